@@ -6,6 +6,8 @@
 //!
 //! `L` is the state of the lane, if clients may borrow it. While the lane sleeps, it is in the queue, and a client can
 //! [borrow](Queue::push_and_borrow_with) it for one operation.
+//!
+//! An operation that a closed queue refuses is dropped after the lock is released, because its drop may use the queue.
 
 use crate::sync::Mutex;
 use kraftlog_io::BoxFuture;
@@ -70,12 +72,18 @@ impl<T, S, L> Queue<T, S, L> {
         }
     }
 
-    /// Changes the state and queues what `step` returns, in one step. `Err` of `step` queues nothing.
+    /// Changes the state and queues what `step` returns, in one step. `Err` of `step` queues nothing. `step` runs under the
+    /// lock, so it must not drop anything that uses this queue.
     pub(crate) fn push_with<R, E: From<QueueClosed>>(
         &self,
         step: impl FnOnce(&mut S) -> Result<(T, R), E>,
     ) -> Result<R, E> {
         let mut inner = self.inner.lock();
+        if inner.closed {
+            // `step` may own the operation.
+            drop(inner);
+            return Err(QueueClosed.into());
+        }
         let answer = inner.push_with(step)?;
         let lane = inner.waker_of_lane();
         drop(inner);
@@ -203,6 +211,11 @@ impl<T, S, L> Queue<T, S, L> {
         step: impl FnOnce(&mut S, bool) -> Result<(T, R), E>,
     ) -> Result<(R, MayBorrow<'_, T, S, L>), E> {
         let mut inner = self.inner.lock();
+        if inner.closed {
+            // `step` may own the operation.
+            drop(inner);
+            return Err(QueueClosed.into());
+        }
         let is_free = matches!(inner.lane, Place::Queue(_)) && !inner.is_called();
         let answer = inner.push_with(|state| step(state, is_free))?;
         let borrowed =
@@ -219,13 +232,7 @@ impl<T, S, L> Queue<T, S, L> {
 }
 
 impl<T, S, L> Inner<T, S, L> {
-    fn push_with<R, E: From<QueueClosed>>(
-        &mut self,
-        step: impl FnOnce(&mut S) -> Result<(T, R), E>,
-    ) -> Result<R, E> {
-        if self.closed {
-            return Err(QueueClosed.into());
-        }
+    fn push_with<R, E>(&mut self, step: impl FnOnce(&mut S) -> Result<(T, R), E>) -> Result<R, E> {
         let (op, answer) = step(&mut self.state)?;
         self.waiting.push_back(op);
         Ok(answer)

@@ -1,7 +1,11 @@
 //! What close leaves for this process and for others.
 
 use crate::support::NO_OP;
+use crate::support::follower::{begin, file, id};
+use crate::support::sim_node::{begin_and_drop, both, machine, open};
 use kraftlog::{Epoch, Isolation, LogConfig, MetadataLog, Offset, QuorumWriteError, WaitError};
+use kraftlog_io::sim::Latency;
+use std::time::Duration;
 
 on_every_backend! {
     // "A tool that ran right after the node had stopped said that the directory is in use": close answered
@@ -30,4 +34,46 @@ on_every_backend! {
         assert!(matches!(clone.flush_blocking(), Err(WaitError::Closed)));
         assert!(matches!(vote.read_blocking(), Err(QuorumWriteError::Closed)));
     }
+}
+
+/// Runs a test on a thread of its own, so that a deadlock fails it and does not stop all tests.
+fn without_deadlock(test: fn()) {
+    let (done, is_done) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        test();
+        done.send(())
+    });
+    is_done.recv_timeout(Duration::from_secs(60)).expect("the test ends");
+}
+
+/// A node that was stopped right after it had fetched a snapshot never ended.
+#[test]
+fn close_returns_while_a_received_snapshot_is_verified() {
+    without_deadlock(|| {
+        let machine = machine(Latency::Between(10, 100));
+        machine.block_on(async {
+            let log = open(&machine).await;
+            let receiver = begin(&log, id(100, 1), &file(id(100, 1), 10)).await.unwrap();
+            machine.rt().sleep(Duration::from_secs(1)).await;
+            let (stored, closed) = both(receiver.finish(), log.close()).await;
+            closed.unwrap();
+            assert_eq!(open(&machine).await.end_offset(), Offset(if stored.is_ok() { 100 } else { 0 }));
+        });
+    });
+}
+
+#[test]
+fn a_log_that_is_dropped_while_a_received_snapshot_is_verified_frees_its_directory() {
+    without_deadlock(|| {
+        let machine = machine(Latency::Between(10, 100));
+        machine.block_on(async {
+            let log = open(&machine).await;
+            let receiver = begin(&log, id(100, 1), &file(id(100, 1), 10)).await.unwrap();
+            machine.rt().sleep(Duration::from_secs(1)).await;
+            begin_and_drop(receiver.finish()).await;
+            drop(log);
+            machine.rt().sleep(Duration::from_secs(1)).await;
+            open(&machine).await.close().await.unwrap();
+        });
+    });
 }
