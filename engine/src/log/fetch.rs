@@ -23,13 +23,18 @@ pub enum FetchAnswer {
     Records {
         /// Batches from there on, perhaps none. The last one may be incomplete.
         bytes: Bytes,
-        /// What is committed.
+        /// What is committed, or [`FetchAnswer::NO_HIGH_WATERMARK`].
         high_watermark: Offset,
     },
     /// The logs differ: the leader's log has this end of an epoch.
     Diverging(EpochEnd),
     /// The leader has removed the records: fetch this snapshot.
     Snapshot(SnapshotId),
+}
+
+impl FetchAnswer {
+    /// The high watermark of a leader that does not know yet what is committed: -1, as in Kafka. A follower ignores it.
+    pub const NO_HIGH_WATERMARK: Offset = Offset(-1);
 }
 
 /// What became of a leader's answer, and what to do next.
@@ -76,6 +81,9 @@ impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
     ///
+    /// The answer has a high watermark only while this log leads, and only after a record of its epoch is committed. Until then, an
+    /// earlier leader may have told a higher one, and the answer has [`FetchAnswer::NO_HIGH_WATERMARK`].
+    ///
     /// # Errors
     /// Those of [`read`](MetadataLog::read).
     ///
@@ -93,11 +101,20 @@ impl MetadataLog {
         match self.validate(asked.end_offset, asked.epoch) {
             Validity::Valid => {
                 let read = self.read(asked.end_offset, Isolation::Uncommitted, bytes_max).await?;
-                Ok(FetchAnswer::Records { bytes: read.bytes, high_watermark: self.high_watermark() })
+                Ok(FetchAnswer::Records { bytes: read.bytes, high_watermark: self.leaders_high_watermark() })
             }
             Validity::Diverging(end) => Ok(FetchAnswer::Diverging(end)),
             Validity::Snapshot(id) => Ok(FetchAnswer::Snapshot(id)),
         }
+    }
+
+    /// The high watermark that followers may be told. A Kafka follower stops if it gets a lower one than before.
+    fn leaders_high_watermark(&self) -> Offset {
+        self.shared().log_queue.with(|order, _| {
+            let high_watermark = self.shared().contents.with(|contents| contents.ends().high_watermark);
+            let is_known = order.leading.is_some_and(|leading| high_watermark > leading.start);
+            if is_known { high_watermark } else { FetchAnswer::NO_HIGH_WATERMARK }
+        })
     }
 
     /// As [`answer_fetch`](MetadataLog::answer_fetch), blocking this thread.

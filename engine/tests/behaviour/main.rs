@@ -15,6 +15,7 @@ mod cluster_id_record;
 mod crash_findings;
 mod dir_replaced;
 mod fence;
+mod fetch_answer;
 mod field_faults;
 mod follower_example;
 mod follower_faults;
