@@ -84,27 +84,32 @@ impl MetadataLog {
     /// The answer has a high watermark only while this log leads, and only after a record of its epoch is committed. Until then, an
     /// earlier leader may have told a higher one, and the answer has [`FetchAnswer::NO_HIGH_WATERMARK`].
     ///
+    /// If records are removed during the call, the complete answer is that of the log after the removal. Send it only if this node
+    /// still leads the epoch of the request.
+    ///
     /// # Errors
     /// Those of [`read`](MetadataLog::read).
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
-        match self.try_answer_fetch(asked, bytes_max).await {
-            // Records were removed after the check, which has another answer now.
-            Err(ReadError::OutOfRange { .. }) => self.try_answer_fetch(asked, bytes_max).await,
-            answer => answer,
-        }
-    }
-
-    async fn try_answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
-        match self.validate(asked.end_offset, asked.epoch) {
-            Validity::Valid => {
-                let read = self.read(asked.end_offset, Isolation::Uncommitted, bytes_max).await?;
-                Ok(FetchAnswer::Records { bytes: read.bytes, high_watermark: self.leaders_high_watermark() })
+        let contents = &self.shared().contents;
+        loop {
+            let (validity, generation) = contents.with(|contents| {
+                let validity = contents.epochs().validate(asked.end_offset, asked.epoch, contents.extent());
+                (validity, contents.ends().generation)
+            });
+            match validity {
+                Validity::Valid => {}
+                Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
+                Validity::Snapshot(id) => return Ok(FetchAnswer::Snapshot(id)),
             }
-            Validity::Diverging(end) => Ok(FetchAnswer::Diverging(end)),
-            Validity::Snapshot(id) => Ok(FetchAnswer::Snapshot(id)),
+            let read = self.read(asked.end_offset, Isolation::Uncommitted, bytes_max).await;
+            let high_watermark = self.leaders_high_watermark();
+            // If records were removed since the check, then check, records, and high watermark may be of different histories.
+            if contents.with(|contents| contents.ends().generation) == generation {
+                return Ok(FetchAnswer::Records { bytes: read?.bytes, high_watermark });
+            }
         }
     }
 
