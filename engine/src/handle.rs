@@ -145,7 +145,7 @@ impl MetadataLog {
         self.position().epoch
     }
 
-    /// The last epoch and the end of the log, which a Fetch request contains.
+    /// The last epoch and the end of the log, which a Fetch request contains. Appends that are still queued are not included.
     pub fn position(&self) -> EpochEnd {
         self.shared().contents.with(Contents::position)
     }

@@ -97,7 +97,13 @@ impl QuorumStateFile {
 
     /// Replaces the state. On return it is durable; act on it only then.
     ///
-    /// A newer epoch ends the leadership of this log: from this call on, it appends nothing more as leader. The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
+    /// A newer epoch ends the older ones from the first poll on: this log appends nothing more as their leader, and accepts no
+    /// records, truncations, or snapshots from their leaders. If the write fails, it continues as before.
+    ///
+    /// Appends that were queued earlier are done before this returns. [`MetadataLog::position`] does not include them while they
+    /// wait. So compare the position with that of the candidate again after this call, before you grant the vote.
+    ///
+    /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
     ///
     /// # Errors
     /// [`QuorumWriteError`]; the old state is still valid.
@@ -114,6 +120,7 @@ impl QuorumStateFile {
             if epoch > order.last_epoch {
                 order.end_leadership();
             }
+            order.recording.push_back(epoch);
             let op = VoteOp { state, led, turn: order.turn, answer };
             Ok::<_, QuorumWriteError>((LogOp::WriteQuorumState(op), ()))
         })?;
@@ -136,9 +143,14 @@ impl LogLane {
     /// Replaces `quorum-state`. If that fails, a leadership that it ended continues.
     pub(crate) async fn write_vote(&mut self, op: &VoteOp) -> Result<(), QuorumWriteError> {
         let written = self.replace_vote(op).await;
-        self.shared.log_queue.with(|order, _| match &written {
-            Ok(()) => order.recorded_epoch = Some(Epoch(op.state.leader_epoch)),
-            Err(_) => order.give_back(op.led, op.turn),
+        let epoch = Epoch(op.state.leader_epoch);
+        self.shared.log_queue.with(|order, _| {
+            let oldest = order.recording.pop_front();
+            assert!(oldest == Some(epoch), "epoch {epoch} was written, but {oldest:?} was queued first");
+            match &written {
+                Ok(()) => order.recorded_epoch = Some(epoch),
+                Err(_) => order.give_back(op.led, op.turn),
+            }
         });
         written
     }

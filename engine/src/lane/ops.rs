@@ -18,6 +18,7 @@ use crate::snapshot::SnapshotReceiveError;
 use crate::types::{Epoch, Offset, SnapshotId};
 use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 /// What the log lane does, in the order of the calls.
@@ -169,6 +170,8 @@ pub(crate) struct Order {
     pub(crate) leading: Option<Leading>,
     /// The epoch in `quorum-state`.
     pub(crate) recorded_epoch: Option<Epoch>,
+    /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
+    pub(crate) recording: VecDeque<Epoch>,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
     /// the log.
     pub(crate) holds: usize,
@@ -181,10 +184,17 @@ impl Order {
     /// True if records of the leader of this epoch are accepted. A node that has no id may have no epoch in `quorum-state`, or
     /// an older one.
     pub(crate) fn follows(&self, epoch: Epoch, has_node_id: bool) -> bool {
-        match self.recorded_epoch {
+        match self.epoch_for(epoch) {
             Some(recorded) => recorded == epoch || (recorded < epoch && !has_node_id),
             None => !has_node_id,
         }
+    }
+
+    /// The epoch of this node, as it counts for the leader of `epoch`. A newer epoch ends that leader from the call of its write on,
+    /// because a vote must cover all that the old leader is told. A new leader counts only when its epoch is durable.
+    pub(crate) fn epoch_for(&self, epoch: Epoch) -> Option<Epoch> {
+        let newer = self.recording.iter().copied().filter(|recording| *recording > epoch).max();
+        newer.max(self.recorded_epoch)
     }
 
     /// This log does not lead any more.

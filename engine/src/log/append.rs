@@ -315,7 +315,7 @@ impl MetadataLog {
                 return Err(AppendError::IsLeader { epoch: leading.epoch });
             }
             if !order.follows(epoch, has_node_id) {
-                return Err(AppendError::NotFollowing { epoch, recorded: order.recorded_epoch });
+                return Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) });
             }
             self.shared().contents.with(|contents| {
                 // An epoch that was begun and has no batch ends with the next leader.

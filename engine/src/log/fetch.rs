@@ -209,7 +209,7 @@ impl MetadataLog {
         let has_node_id = shared.config.node_id.is_some();
         shared.log_queue.with(|order, _| match order.follows(epoch, has_node_id) {
             true => Ok(()),
-            false => Err(AppendError::NotFollowing { epoch, recorded: order.recorded_epoch }),
+            false => Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
         })
     }
 }

@@ -342,6 +342,7 @@ fn shared(
         last_epoch: contents.last_epoch(),
         leading: None,
         recorded_epoch: None,
+        recording: VecDeque::new(),
         holds: 0,
         turn: 0,
     };

@@ -99,7 +99,7 @@ pub(crate) fn check_received(
     shared.log_queue.with(|order, _| match order.leading {
         Some(leading) => Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch }),
         None if order.follows(epoch, has_node_id) => Ok(()),
-        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.recorded_epoch }),
+        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
     })?;
     // Appends of that leader would be refused afterwards: the epoch of a log never goes down.
     if id.epoch > epoch {

@@ -106,7 +106,7 @@ pub enum AppendError {
     NotFollowing {
         /// The epoch of the call.
         epoch: Epoch,
-        /// The epoch in `quorum-state`.
+        /// The epoch in `quorum-state`, or a newer one that is being written there.
         recorded: Option<Epoch>,
     },
     /// The epoch is below that of the log's last batch.

@@ -32,7 +32,7 @@ pub enum SnapshotReceiveError {
     NotFollowing {
         /// The epoch given.
         epoch: Epoch,
-        /// The epoch in `quorum-state`.
+        /// The epoch in `quorum-state`, or a newer one that is being written there.
         recorded: Option<Epoch>,
     },
     /// The epoch of the snapshot is older than the last epoch of the log, or the log has another epoch at its end.

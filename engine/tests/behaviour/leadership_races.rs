@@ -1,9 +1,12 @@
 //! Votes, resignations, and epochs that are written at the same time, or fail.
 
-use crate::support::sim_node::{both, machine, node_1, open, part, state, try_open};
+use crate::support::follower::{follow, id, leader};
+use crate::support::sim_node::{begin_and_drop, both, machine, node_1, open, part, state, try_open};
 use crate::support::{append_from_leader, batch, voters};
 use kraftlog::bootstrap::{ActivateError, ReplayedState};
-use kraftlog::{Epoch, Isolation, LogConfig, NodeId, Offset, Voter};
+use kraftlog::{
+    AppendError, Epoch, EpochEnd, FetchAnswer, FetchError, Isolation, LogConfig, NodeId, Offset, Voter,
+};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
@@ -242,5 +245,49 @@ fn an_epoch_that_began_after_a_failed_append_can_still_be_led() {
         machine.disk().clear_hook();
         let me = Voter { id: 1, ..Voter::default() };
         log.append_leader_change(Epoch(1), &me, &[NodeId(1)]).unwrap().durable().await.unwrap();
+    });
+}
+
+/// A follower acknowledged records to the old leader after its vote for a candidate that did not have them.
+#[test]
+fn answers_of_the_old_leader_are_refused_while_a_vote_is_written() {
+    let answers = [
+        FetchAnswer::Records { bytes: batch(5, 1, 3).into(), high_watermark: Offset(5) },
+        FetchAnswer::Diverging(EpochEnd { epoch: Epoch(1), end_offset: Offset(3) }),
+        FetchAnswer::Snapshot(id(100, 1)),
+    ];
+    for answer in answers {
+        let machine = machine(Latency::Between(10, 100));
+        machine.block_on(async {
+            let log = open(&machine).await;
+            log.follow(Epoch(1), NodeId(1)).await.unwrap();
+            follow(&log, 1, 0..5).await;
+            begin_and_drop(log.quorum_state().write(&state(2, None, Some(2)))).await;
+            let refused = log.apply_fetch(leader(1), log.position(), answer).await.unwrap_err();
+            assert!(matches!(refused, FetchError::Append(AppendError::NotFollowing { .. })), "{refused}");
+            assert!(refused.to_string().contains("ignore this late answer"), "{refused}");
+            log.flush().await.unwrap();
+            assert_eq!(log.end_offset(), Offset(5));
+        });
+    }
+}
+
+#[test]
+fn the_old_leader_is_accepted_again_when_all_votes_have_failed() {
+    let machine = machine(Latency::Between(10, 100));
+    machine.block_on(async {
+        let (log, _) = try_open(&machine, node_1()).await.unwrap();
+        log.follow(Epoch(1), NodeId(9)).await.unwrap();
+        machine.disk().on_step(|_, step| {
+            let fails = step.op == Op::Create && step.path.ends_with("quorum-state.tmp");
+            fails.then_some(Fault::Fails(Errno::NOSPC))
+        });
+        let (quorum, vote) = (log.quorum_state(), state(2, None, Some(2)));
+        let first = async {
+            quorum.write(&vote).await.unwrap_err();
+            assert!(log.append_as_follower(Epoch(1), batch(0, 1, 1)).is_err(), "the second vote waits");
+        };
+        both(first, quorum.write(&vote)).await.1.unwrap_err();
+        follow(&log, 1, 0..1).await;
     });
 }
