@@ -119,6 +119,8 @@ pub struct ControlHistory {
     voters: History<VoterSet>,
     kraft_version: History<i16>,
     static_voters: Option<VoterSet>,
+    /// Every control record from here on has an entry. A snapshot stands for those below.
+    complete_from: Offset,
     next: Offset,
 }
 
@@ -130,6 +132,7 @@ impl ControlHistory {
             voters: History::new(),
             kraft_version: History::new(),
             static_voters,
+            complete_from: Offset(0),
             next: Offset(0),
         }
     }
@@ -161,6 +164,7 @@ impl ControlHistory {
     pub fn reset(&mut self, next: Offset) {
         self.voters.entries.clear();
         self.kraft_version.entries.clear();
+        self.complete_from = next;
         self.next = next;
     }
 
@@ -206,6 +210,11 @@ impl ControlHistory {
         offsets
     }
 
+    /// [`offsets`](ControlHistory::offsets) has all control records from this offset on.
+    pub(crate) fn complete_from(&self) -> Offset {
+        self.complete_from
+    }
+
     /// No other batch below `end` has control records: for open, which reads only the batches that have.
     pub(crate) fn known_up_to(&mut self, end: Offset) {
         self.next = self.next.max(end);
@@ -221,6 +230,7 @@ impl ControlHistory {
     /// A snapshot that ends at `end` is durable: forgets all values below it except the newest.
     pub fn truncate_before(&mut self, end: Offset) {
         let last = Offset(end.0 - 1);
+        self.complete_from = self.complete_from.max(end);
         self.voters.compact(last);
         self.kraft_version.compact(last);
     }

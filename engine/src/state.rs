@@ -72,6 +72,8 @@ pub(crate) struct State {
     pub(crate) epochs: Vec<EpochEntry>,
     /// Offsets of control records with voters or kraft.version below the durable end, or of their batches.
     pub(crate) control: Vec<Offset>,
+    /// `control` is complete from this offset on, the end of the newest snapshot. `None` in the files of older builds.
+    pub(crate) control_from: Option<Offset>,
 }
 
 impl State {
@@ -96,6 +98,9 @@ impl State {
         }
         for entry in &self.epochs {
             let _ = writeln!(text, "epoch {} {}", entry.epoch, entry.start_offset);
+        }
+        if let Some(offset) = self.control_from {
+            let _ = writeln!(text, "control-from {offset}");
         }
         for offset in &self.control {
             let _ = writeln!(text, "control {offset}");
@@ -135,6 +140,7 @@ impl State {
             segments: Vec::new(),
             epochs: Vec::new(),
             control: Vec::new(),
+            control_from: None,
         };
         for line in lines {
             state.take(line).ok_or_else(|| StateFault::Line { line: line.chars().take(80).collect() })?;
@@ -174,6 +180,7 @@ impl State {
                     return None;
                 }
             }
+            "control-from" => self.control_from = Some(offset(word()?)?),
             "control" => self.control.push(offset(word()?)?),
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
@@ -259,6 +266,7 @@ mod tests {
             ],
             epochs: vec![EpochEntry { epoch: 1, start_offset: 0 }, EpochEntry { epoch: 3, start_offset: 50 }],
             control: vec![Offset(0), Offset(50)],
+            control_from: Some(Offset(7)),
         }
     }
 

@@ -489,6 +489,7 @@ impl Contents {
             segments: segments.collect(),
             epochs: self.epochs.entries().to_vec(),
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),
+            control_from: Some(self.control.complete_from().max(self.start)),
         }
     }
 

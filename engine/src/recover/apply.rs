@@ -174,6 +174,7 @@ impl Apply<'_> {
             segments: Vec::new(),
             epochs: Vec::new(),
             control: Vec::new(),
+            control_from: None,
         };
         snapshot::sync_copied(self.disk, self.part_dir, id).await?;
         let replaced = self.replace(STATE_FILE, intent.encode().as_bytes()).await;

@@ -5,6 +5,7 @@
 //! log is read.
 
 use crate::config::LogConfig;
+use crate::control::changes_quorum;
 use crate::recover::batch_reader::BatchReader;
 use crate::recover::found::FoundSegment;
 use crate::recover::index_files::IndexFiles;
@@ -18,6 +19,7 @@ use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::index::OffsetEntry;
 use kraftlog_io::{Disk, IoError, OpenHow};
+use std::ops::Range;
 use std::path::Path;
 
 /// Bytes read at once to find a single batch.
@@ -39,13 +41,15 @@ pub(crate) fn from_scratch(segments: &[FoundSegment]) -> Begin {
     Begin { segment: 0, start: SegmentStart::front(base), gathered: Gathered::new(base), before: Vec::new() }
 }
 
-/// A pass that begins with the last durable batch; `None` if anything disagrees with the hints.
+/// A pass that begins with the last durable batch; `None` if anything disagrees with the hints. Voters and
+/// kraft.version below `snapshot_end` come from a snapshot.
 pub(crate) async fn resume(
     disk: &dyn Disk,
     part_dir: &Path,
     config: &LogConfig,
     state: &State,
     segments: &[FoundSegment],
+    snapshot_end: Option<Offset>,
 ) -> Result<Option<Begin>, IoError> {
     let Some(last) = state.last else { return Ok(None) };
     let was_checked = !config.check_records || state.checked_level == MetadataVersion::LATEST_TESTING.0;
@@ -64,9 +68,14 @@ pub(crate) async fn resume(
     gathered.last_epoch = last.epoch;
     // The batch is read again, and with it an epoch that begins there.
     gathered.epochs = state.epochs.iter().copied().filter(|entry| entry.start_offset < last.base.0).collect();
-    let Some(control) = control_batches(disk, part_dir, segments, &state.control, last.base).await? else {
-        return Ok(None);
+    let needed_from = snapshot_end.unwrap_or(segments[0].base);
+    let control = if state.control_from.is_some_and(|from| from <= needed_from) {
+        control_batches(disk, part_dir, segments, &state.control, last.base).await?
+    } else {
+        // The hints leave out records that a snapshot contained, and that snapshot may be lost.
+        search_control_batches(disk, part_dir, segments, needed_from..last.base).await?
     };
+    let Some(control) = control else { return Ok(None) };
     gathered.control = control;
     let Some(before) = unread(disk, part_dir, &segments[..=number]).await? else { return Ok(None) };
     let Some(start) = start_at(disk, part_dir, segment, last).await? else { return Ok(None) };
@@ -188,6 +197,41 @@ async fn control_batches(
     Ok(Some(batches))
 }
 
+/// Reads all batches with these offsets, and returns those with voters or kraft.version; `None` if a batch is
+/// missing or damaged.
+async fn search_control_batches(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    segments: &[FoundSegment],
+    mut left: Range<Offset>,
+) -> Result<Option<Vec<(Offset, Bytes)>>, IoError> {
+    let first = segments.partition_point(|segment| segment.base <= left.start).saturating_sub(1);
+    let mut found = Vec::new();
+    for segment in &segments[first..] {
+        if left.is_empty() {
+            break;
+        }
+        let position = position_before(disk, part_dir, segment, left.start).await?;
+        let file = disk.open(&segment.path, OpenHow::Read).await?;
+        let mut batches = BatchReader::new(&*file, segment.len, position, CHUNK_BYTES);
+        while !left.is_empty()
+            && let Some(Ok(header)) = batches.next().await?
+        {
+            if header.next_offset() > left.start.0 {
+                let bytes = batches.bytes(&header);
+                let batch = Batch::check(bytes).ok().filter(|_| header.base_offset == left.start.0);
+                let Some(batch) = batch else { return Ok(None) };
+                if changes_quorum(&batch) {
+                    found.push((left.start, Bytes::copy_from_slice(bytes)));
+                }
+                left.start = Offset(header.next_offset());
+            }
+            batches.advance(&header);
+        }
+    }
+    Ok(left.is_empty().then_some(found))
+}
+
 /// The batch that contains `offset`, searched from the index entry before it.
 async fn batch_with(
     disk: &dyn Disk,
@@ -197,11 +241,7 @@ async fn batch_with(
 ) -> Result<Option<(BatchHeader, Bytes)>, IoError> {
     let above = segments.partition_point(|segment| segment.base <= offset);
     let Some(segment) = above.checked_sub(1).map(|at| &segments[at]) else { return Ok(None) };
-    let files = IndexFiles::read(disk, part_dir, segment.base).await?;
-    let index = files.offsets.unwrap_or_default();
-    let relative = offset.0 - segment.base.0;
-    let above = index.partition_point(|entry| i64::from(entry.relative_offset) <= relative);
-    let position = above.checked_sub(1).map_or(0, |at| i64::from(index[at].position).cast_unsigned());
+    let position = position_before(disk, part_dir, segment, offset).await?;
     let file = disk.open(&segment.path, OpenHow::Read).await?;
     let mut batches = BatchReader::new(&*file, segment.len, position, CHUNK_BYTES);
     while let Some(Ok(header)) = batches.next().await? {
@@ -214,6 +254,20 @@ async fn batch_with(
         return Ok(is_wanted.then(|| (header, Bytes::copy_from_slice(bytes))));
     }
     Ok(None)
+}
+
+/// The position of the last index entry that is not after `offset`.
+async fn position_before(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    segment: &FoundSegment,
+    offset: Offset,
+) -> Result<u64, IoError> {
+    let files = IndexFiles::read(disk, part_dir, segment.base).await?;
+    let index = files.offsets.unwrap_or_default();
+    let relative = offset.0 - segment.base.0;
+    let above = index.partition_point(|entry| i64::from(entry.relative_offset) <= relative);
+    Ok(above.checked_sub(1).map_or(0, |at| i64::from(index[at].position).cast_unsigned()))
 }
 
 /// The time from which the age of the segment counts.

@@ -18,6 +18,7 @@
 //! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log |
 //! | closed cleanly, all files as recorded | only the last batch is read |
 //! | not closed | everything after the last durable batch is read, and written again with the same bytes |
+//! | state file that depends on a lost snapshot, or does not say on which | the log after the newest snapshot is also searched for voters and kraft.version |
 //! | no state file, or one from before Kafka used the directory | everything is read and written again |
 //! | index file missing, short, stale, or damaged | rebuilt |
 //! | epoch checkpoint that disagrees with the batches | rebuilt; an unknown version is refused |

@@ -60,7 +60,10 @@ pub(crate) async fn survey(
     let begin = match state {
         // The state file knows nothing of the records before its log start.
         Some(state) if starts_before(state, &found.segments, &inspected) => None,
-        Some(state) => resume(disk, part_dir, config, state, &found.segments).await?,
+        Some(state) => {
+            let snapshot_end = latest_snapshot_end(state, &found.segments, &inspected);
+            resume(disk, part_dir, config, state, &found.segments, snapshot_end).await?
+        }
         None => None,
     };
     let resumed = begin.is_some();
@@ -163,9 +166,14 @@ async fn check_replacement(
 /// [`SnapshotPlan::start_at`].
 fn starts_before(state: &State, segments: &[FoundSegment], inspected: &[Inspected]) -> bool {
     let base = segments.first().map_or(Offset::ZERO, |segment| segment.base);
-    let usable = inspected.iter().filter(|snapshot| snapshot.content.is_ok()).map(|snapshot| snapshot.id);
-    let latest = usable.filter(|id| (base..=state.durable_end).contains(&id.end_offset)).max();
-    base < state.start && latest.is_none_or(|latest| latest.end_offset < state.start)
+    base < state.start && latest_snapshot_end(state, segments, inspected).is_none_or(|end| end < state.start)
+}
+
+/// The end of the newest usable snapshot that the durable part of the log continues.
+fn latest_snapshot_end(state: &State, segments: &[FoundSegment], inspected: &[Inspected]) -> Option<Offset> {
+    let base = segments.first().map_or(Offset::ZERO, |segment| segment.base);
+    let usable = inspected.iter().filter(|snapshot| snapshot.content.is_ok());
+    usable.map(|snapshot| snapshot.id.end_offset).filter(|end| (base..=state.durable_end).contains(end)).max()
 }
 
 /// The pass over the segments.

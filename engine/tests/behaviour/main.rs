@@ -61,6 +61,7 @@ mod restore_faults;
 mod snapshot_beside_log;
 mod snapshot_damaged;
 mod snapshot_log;
+mod snapshot_lost;
 mod snapshot_of_kafka;
 mod snapshot_order;
 mod snapshot_receive;
