@@ -20,6 +20,12 @@ pub fn extend(crc: u32, bytes: &[u8]) -> u32 {
     if bytes.len() < LONG_INPUT_BYTES { ::crc32c::crc32c_append(crc, bytes) } else { extend_long(crc, bytes) }
 }
 
+/// As [`extend`] with `len` zero bytes. The time grows only with the logarithm of `len`.
+pub fn extend_zeros(crc: u32, len: usize) -> u32 {
+    // Zeros only shift the register, which holds the complement of the CRC.
+    !::crc32c::crc32c_combine(!crc, 0, len)
+}
+
 /// With AVX-512, `crc-fast` takes 0.4 of the time of `crc32c` (measured on Intel). Without AVX-512, `crc-fast` takes 1.4 times as long as
 /// `crc32c`. Our own code needs VPCLMULQDQ and takes 0.7 of the time (both measured on AMD). Other architectures were not measured and use
 /// `crc-fast`.

@@ -1,15 +1,20 @@
 //! Reads the batches of a segment file one after another.
 //!
-//! Only the length in each header is used; the caller checks the CRC. Memory is bounded by the bytes in the
-//! file.
+//! The caller checks the CRC. A very large batch is also checked here, in pieces, before memory is allocated
+//! for it: a damaged header in a sparse file can claim gigabytes that the disk does not have.
 
+use crate::recover::scan::Crcs;
 use bytes::BytesMut;
-use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
+use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
+use kraftlog_codecs::crc;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_io::{File, IoError};
+use std::ops::Range;
 
-/// Batches of up to 16 MiB are read without asking how much of them was written. Kafka writes at most 8 MiB.
-const UNCHECKED_BYTES_MAX: u64 = 16 << 20;
+/// Batches of up to 16 MiB are read before their CRC is checked. Kafka writes at most 8 MiB.
+const UNCHECKED_BYTES_MAX: usize = 16 << 20;
+/// Bytes read at once to check a larger batch.
+const PIECE_BYTES: u64 = 1 << 20;
 
 /// Reads a file batch by batch.
 pub(crate) struct BatchReader<'a> {
@@ -20,12 +25,14 @@ pub(crate) struct BatchReader<'a> {
     chunk_bytes: u64,
     /// The bytes of the file from `position` on, as far as they were read.
     buf: BytesMut,
+    /// Set when [`next`](BatchReader::next) has refused a batch because of its CRC.
+    pub(crate) bad_crcs: Option<Crcs>,
 }
 
 impl<'a> BatchReader<'a> {
     /// Begins at `position` and reads `chunk_bytes` at once, or a larger batch.
     pub(crate) fn new(file: &'a dyn File, file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader<'a> {
-        BatchReader { file, file_len, position, chunk_bytes, buf: BytesMut::new() }
+        BatchReader { file, file_len, position, chunk_bytes, buf: BytesMut::new(), bad_crcs: None }
     }
 
     /// The header of the batch at `position`, whose bytes are all in `buf` then; `None` at the end of the
@@ -45,7 +52,20 @@ impl<'a> BatchReader<'a> {
             if self.buf.len() >= size {
                 return Ok(Some(header));
             }
-            if size as u64 > left || !self.fill(size).await? {
+            if size as u64 > left {
+                return Ok(Some(Err(DecodeError::Truncated)));
+            }
+            if size > UNCHECKED_BYTES_MAX
+                && let Ok(header) = header
+            {
+                let covered = self.position + CRC_FROM as u64..self.position + size as u64;
+                let computed = crc_in_pieces(self.file, covered).await?;
+                if computed != header.crc {
+                    self.bad_crcs = Some(Crcs { stored: header.crc, computed });
+                    return Ok(Some(Err(DecodeError::BadCrc)));
+                }
+            }
+            if !self.fill(size).await? {
                 return Ok(Some(Err(DecodeError::Truncated)));
             }
         }
@@ -55,9 +75,6 @@ impl<'a> BatchReader<'a> {
     async fn fill(&mut self, size: usize) -> Result<bool, IoError> {
         let at = self.position + self.buf.len() as u64;
         let missing = (size - self.buf.len()) as u64;
-        if missing > UNCHECKED_BYTES_MAX && is_mostly_hole(self.file, at, at + missing).await? {
-            return Ok(false);
-        }
         let want = self.chunk_bytes.max(missing).min(self.file_len - at);
         let buf = std::mem::take(&mut self.buf);
         self.buf = self.file.read_at(at, usize::try_from(want).unwrap_or(usize::MAX), buf).await?;
@@ -76,15 +93,20 @@ impl<'a> BatchReader<'a> {
     }
 }
 
-/// True if less than a sixteenth of the range was ever written. A header in a sparse file can claim gigabytes
-/// that the disk does not have, and memory must follow the bytes that it has.
-async fn is_mostly_hole(file: &dyn File, from: u64, to: u64) -> Result<bool, IoError> {
-    let (mut at, mut written) = (from, 0);
-    while at < to
-        && let Some(data) = file.next_data(at).await?
-    {
-        written += data.end.min(to).saturating_sub(data.start);
-        at = data.end;
+/// The CRC of a part of a batch. Holes count as zeros and are not read.
+async fn crc_in_pieces(file: &dyn File, range: Range<u64>) -> Result<u32, IoError> {
+    let to_usize = |len| usize::try_from(len).unwrap_or(usize::MAX);
+    let (mut at, mut crc, mut buf) = (range.start, 0, BytesMut::new());
+    while at < range.end {
+        let data = file.next_data(at).await?.unwrap_or(range.end..range.end);
+        let start = data.start.clamp(at, range.end);
+        crc = crc::extend_zeros(crc, to_usize(start - at));
+        at = data.end.clamp(start + 1, start + PIECE_BYTES).min(range.end);
+        if start < at {
+            buf.clear();
+            buf = file.read_at(start, to_usize(at - start), buf).await?;
+            crc = crc::extend(crc, &buf);
+        }
     }
-    Ok(written < (to - from) / 16)
+    Ok(crc)
 }

@@ -143,7 +143,7 @@ pub(crate) async fn scan(
     };
     while let Some(next) = batches.next().await? {
         let taken = next
-            .map_err(|cause| Fault::BadBatch { cause, crcs: None })
+            .map_err(|cause| Fault::BadBatch { cause, crcs: batches.bad_crcs })
             .and_then(|header| take(batches.bytes(&header), &header, gathered, expected).map(|()| header));
         let header = match taken {
             Ok(header) => header,

@@ -1,7 +1,9 @@
 //! Segment files with large holes: open does work for the bytes that were written, not for the length.
 
 use crate::support::{Place, batch, lead};
-use kraftlog::Offset;
+use kraftlog::{LogConfig, Offset};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering::SeqCst;
 
 const GIB: u64 = 1 << 30;
@@ -32,6 +34,31 @@ on_every_backend! {
         drop(log);
         place.settle();
         assert_eq!(place.read_segment(0), good);
+    }
+
+    // After `cp --sparse=always`, open removed an acknowledged batch.
+    #[not_on_sim = "a simulated disk has no holes"]
+    fn a_valid_batch_whose_zeros_are_holes_is_kept(place: &Place) {
+        let mut value = vec![0; 28 << 20];
+        value[20 << 20] = 1;
+        let mut large = Vec::new();
+        let options = BatchOptions { bytes_max: 32 << 20, ..BatchOptions::data(1, 1, 1_700_000_000_000) };
+        let mut builder = BatchBuilder::new(&mut large, options);
+        builder.append(None, &value).unwrap();
+        builder.finish();
+        let bytes = [batch(0, 1, 1), large].concat();
+        place.put_segment(0, &[]);
+        extend(place, bytes.len() as u64);
+        let file = std::fs::File::options().write(true).open(place.segment(0)).unwrap();
+        for (number, block) in bytes.chunks(4096).enumerate() {
+            if block != &[0; 4096][..block.len()] {
+                file.write_all_at(block, number as u64 * 4096).unwrap();
+            }
+        }
+        let mut config = LogConfig::default();
+        config.check_records = false;
+        let (log, report) = place.open_with(config);
+        assert_eq!(log.end_offset(), Offset(2), "{report}");
     }
 
     // The length field of a batch promised 2 GiB, and the file was long enough for it.
