@@ -13,11 +13,21 @@
 //!
 //! A crash can leave the file. The lock itself ends with its process, so the file does no harm.
 
+#[cfg(target_os = "linux")]
+#[expect(unsafe_code, reason = "rustix does not support the locks of open file descriptions")]
+mod linux;
+#[cfg(not(target_os = "linux"))]
+mod posix;
+
+#[cfg(target_os = "linux")]
+use linux as sys;
+#[cfg(not(target_os = "linux"))]
+use posix as sys;
+
 use crate::error::{IoError, Op, Result};
 use crate::registry::Registry;
 use rustix::fs::FlockOperation;
 use rustix::io::Errno;
-use rustix::process::{Flock, FlockType};
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -247,13 +257,7 @@ fn holder(file: &File, path: &Path) -> Result<Option<u32>> {
 
 /// The process whose lock conflicts with ours, if it is known.
 fn conflict(file: &File, path: &Path) -> Result<Option<Option<u32>>> {
-    // Start 0 and length 0 mean the complete file, whatever its length.
-    let wanted = Flock::from(FlockType::WriteLock);
-    match rustix::process::fcntl_getlk(file, &wanted) {
-        Ok(None) => Ok(None),
-        Ok(Some(lock)) => Ok(Some(lock.pid.and_then(|pid| u32::try_from(pid.as_raw_nonzero().get()).ok()))),
-        Err(e) => Err(IoError::new(Op::Lock, path, e)),
-    }
+    sys::conflict(file).map_err(|e| IoError::new(Op::Lock, path, e))
 }
 
 #[cfg(test)]

@@ -230,3 +230,19 @@ fn locking_a_path_that_is_not_a_directory_is_an_error_with_the_path() {
         other => panic!("{other:?}"),
     }
 }
+
+/// Linux reports the process id -1 for the lock of an open file description. This caused a panic.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_lock_without_a_process_id_is_reported_as_that_of_another_process() {
+    use std::os::fd::AsRawFd;
+    let dir = tempfile::tempdir().unwrap();
+    let file = std::fs::File::create_new(dir.path().join(LOCK_FILE)).unwrap();
+    // SAFETY: `flock` has only integers. Zeros mean the complete file.
+    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
+    lock.l_type = libc::F_WRLCK as libc::c_short;
+    // SAFETY: the descriptor is open, and `lock` is valid during the call.
+    assert_eq!(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const lock) }, 0);
+    assert_eq!(locked(dir.path()), (None, false));
+    assert_eq!(DirLock::probe(dir.path()).unwrap(), Some(LockHolder { pid: None, this_process: false }));
+}

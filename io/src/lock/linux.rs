@@ -1,0 +1,40 @@
+//! The system calls of a lock on Linux.
+
+use libc::{F_GETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
+use rustix::io::{Errno, Result};
+use std::fs::File;
+use std::os::fd::AsRawFd;
+
+/// A range of the lock file, which may be beyond its end. Length 0 means that the range has no end.
+#[derive(Clone, Copy)]
+struct Part {
+    start: off_t,
+    len: off_t,
+}
+
+const ALL: Part = Part { start: 0, len: 0 };
+
+/// `Some` if the file is locked, with the holder if it is known.
+pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
+    conflict_in(file, ALL)
+}
+
+fn conflict_in(file: &File, part: Part) -> Result<Option<Option<u32>>> {
+    let found = fcntl(file, F_GETLK, F_WRLCK, part)?;
+    // The id is -1 for an open file description, negative for another machine, and 0 for another PID namespace.
+    let pid = u32::try_from(found.l_pid).ok().filter(|pid| *pid > 0);
+    Ok((c_int::from(found.l_type) != F_UNLCK).then_some(pid))
+}
+
+/// Runs one of the commands for record locks.
+fn fcntl(file: &File, command: c_int, kind: c_int, part: Part) -> Result<libc::flock> {
+    // SAFETY: `flock` has only integers, so zeros are a valid value.
+    let mut lock: libc::flock = unsafe { std::mem::zeroed() };
+    (lock.l_type, lock.l_whence) = (kind as c_short, libc::SEEK_SET as c_short);
+    (lock.l_start, lock.l_len) = (part.start, part.len);
+    // SAFETY: the descriptor is open. Each command of this module uses one `flock`, and only during the call.
+    if unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut lock) } == -1 {
+        return Err(Errno::from_io_error(&std::io::Error::last_os_error()).unwrap_or(Errno::IO));
+    }
+    Ok(lock)
+}
