@@ -6,6 +6,9 @@
 //! registry of the directories that it holds (`registry.rs`), and never while it holds that directory. The
 //! registry identifies a directory by device and inode, so two names of one directory share a lock.
 //!
+//! Other code of the program may open the file anyway. On Linux the directory stays locked then
+//! (`lock/linux.rs`). On other systems the lock is lost, and [`DirLock::is_intact`] does not detect it.
+//!
 //! Kafka deletes the file when it releases the lock, and so do we. A lock on a file that was deleted in the
 //! meantime protects nothing, so the name is checked again after locking. We delete the file *before* the
 //! release. Kafka deletes it after the release, which can delete the new file of another process within
@@ -26,7 +29,6 @@ use posix as sys;
 
 use crate::error::{IoError, Op, Result};
 use crate::registry::Registry;
-use rustix::fs::FlockOperation;
 use rustix::io::Errno;
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io;
@@ -193,7 +195,9 @@ impl Drop for DirLock {
                 // If the file cannot be deleted, it stays, and blocks no other process.
                 let _ = fs::remove_file(self.dir.join(LOCK_FILE));
             }
-            drop(self.file.take());
+            if let Some(file) = self.file.take() {
+                sys::release(file);
+            }
         });
     }
 }
@@ -210,7 +214,7 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<File
             .open(&path)
             .map_err(|e| IoError::new(Op::Lock, &path, e))?;
         opened();
-        match rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive) {
+        match sys::lock(&file) {
             Ok(()) => {}
             Err(Errno::ACCESS | Errno::AGAIN) => return Err(locked(dir, holder(&file, &path)?, false)),
             Err(Errno::INTR) => continue,

@@ -64,7 +64,7 @@ impl Other {
 fn child() {
     let Some(dir) = std::env::var_os("KRAFTLOG_TEST_LOCK_DIR") else { return };
     let dir = Path::new(&dir);
-    let mut held = None;
+    let (mut held, mut held_as_jvm) = (None, None);
     for command in std::io::stdin().lines() {
         let answer = match command.unwrap().as_str() {
             "lock" => match DirLock::acquire(dir) {
@@ -74,6 +74,13 @@ fn child() {
                 }
                 Err(error) => error.to_string(),
             },
+            // The system call of `FileChannel.tryLock`.
+            "lock as jvm" => {
+                let file = std::fs::File::options().append(true).create(true).open(dir.join(LOCK_FILE));
+                let how = rustix::fs::FlockOperation::NonBlockingLockExclusive;
+                let is_locked = rustix::fs::fcntl_lock(held_as_jvm.insert(file.unwrap()), how).is_ok();
+                if is_locked { "locked" } else { "refused" }.to_owned()
+            }
             "unlock" => {
                 drop(held.take());
                 "unlocked".to_owned()
@@ -245,4 +252,22 @@ fn a_lock_without_a_process_id_is_reported_as_that_of_another_process() {
     assert_eq!(unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const lock) }, 0);
     assert_eq!(locked(dir.path()), (None, false));
     assert_eq!(DirLock::probe(dir.path()).unwrap(), Some(LockHolder { pid: None, this_process: false }));
+}
+
+/// A program copied its own directory for a backup. Then Kafka could start in it.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_lock_stays_when_other_code_of_the_process_reads_the_lock_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut other = Other::start(dir.path());
+    let lock = DirLock::acquire(dir.path()).unwrap();
+    assert_eq!(other.ask("lock as jvm"), "refused");
+    std::fs::read(dir.path().join(LOCK_FILE)).unwrap();
+    assert_eq!(other.ask("lock as jvm"), "refused");
+    assert!(other.ask("lock").contains("is in use"));
+    assert_ne!(other.ask("probe"), "None");
+    drop(lock);
+    assert_eq!(other.ask("lock as jvm"), "locked");
+    assert_eq!(locked(dir.path()), (Some(other.child.id()), false));
+    other.kill();
 }

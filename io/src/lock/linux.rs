@@ -1,6 +1,13 @@
 //! The system calls of a lock on Linux.
+//!
+//! A lock has two parts, and each conflicts with a JVM's lock on the complete file:
+//! - The first byte has a lock of the process. It tells others the process id, but it ends when the process closes
+//!   any descriptor of the file.
+//! - The rest has a lock of the open file description (OFD). It has no process id, and stays after such a close.
+//!
+//! The parts must not overlap, because the two kinds conflict also within one process.
 
-use libc::{F_GETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
+use libc::{F_GETLK, F_OFD_SETLK, F_SETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
 use rustix::io::{Errno, Result};
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -13,10 +20,28 @@ struct Part {
 }
 
 const ALL: Part = Part { start: 0, len: 0 };
+const FIRST_BYTE: Part = Part { start: 0, len: 1 };
+const REST: Part = Part { start: 1, len: 0 };
+
+/// Locks the complete file, or fails at once. After a failure, a part may be locked until the file is closed.
+pub(super) fn lock(file: &File) -> Result<()> {
+    fcntl(file, F_SETLK, F_WRLCK, FIRST_BYTE)?;
+    // Without OFD locks, the process locks the rest too. If the cause was a conflict, this call reports it again.
+    fcntl(file, F_OFD_SETLK, F_WRLCK, REST).or_else(|_| fcntl(file, F_SETLK, F_WRLCK, REST)).map(drop)
+}
+
+/// Releases the lock and closes the file.
+pub(super) fn release(file: File) {
+    // A child process shares the description between fork and exec, and would keep its lock after our close.
+    let _ = fcntl(&file, F_OFD_SETLK, F_UNLCK, REST);
+}
 
 /// `Some` if the file is locked, with the holder if it is known.
 pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
-    conflict_in(file, ALL)
+    match conflict_in(file, FIRST_BYTE)? {
+        None => conflict_in(file, ALL),
+        found => Ok(found),
+    }
 }
 
 fn conflict_in(file: &File, part: Part) -> Result<Option<Option<u32>>> {

@@ -1,8 +1,19 @@
 //! The system calls of a lock, on systems other than Linux.
 
+use rustix::fs::FlockOperation;
 use rustix::io::Result;
 use rustix::process::{Flock, FlockType};
 use std::fs::File;
+
+/// Locks the complete file, or fails at once.
+pub(super) fn lock(file: &File) -> Result<()> {
+    rustix::fs::fcntl_lock(file, FlockOperation::NonBlockingLockExclusive)
+}
+
+/// Releases the lock and closes the file.
+pub(super) fn release(file: File) {
+    drop(file);
+}
 
 /// `Some` if the file is locked, with the holder if it is known.
 pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
