@@ -8,13 +8,10 @@
 //! its page as in the file.
 
 use bytes::{Buf, BytesMut};
-use rustix::mm::Advice;
 use std::mem::MaybeUninit;
 
-/// Size of a memory page.
+/// Size of the smallest memory page.
 pub const PAGE_BYTES: usize = 4096;
-/// Size of a large memory page of x86-64 and most other processors.
-const LARGE_PAGE_BYTES: usize = 2 << 20;
 /// New memory for batches has a multiple of this size, because the next batch of Kafka may be some bytes larger.
 pub const ROOM_STEP_BYTES: usize = 1 << 20;
 
@@ -36,16 +33,24 @@ pub fn room_for(len: usize) -> Vec<u8> {
 
 /// Asks Linux for pages of 2 MiB. With pages of 4 KiB, it can take 1.8 times as long to decode the records of a batch of 8 MiB,
 /// because the processor looks up the address of each page. If there are no large ones, the memory has small ones.
+#[cfg(target_os = "linux")]
 fn ask_for_large_pages(memory: *mut u8, len: usize) {
-    let skip = memory.addr().wrapping_neg() % PAGE_BYTES;
-    if len < LARGE_PAGE_BYTES + skip {
+    use rustix::mm::{Advice, madvise};
+    /// Size of a large memory page of x86-64 and most other processors.
+    const LARGE_PAGE_BYTES: usize = 2 << 20;
+
+    if len < LARGE_PAGE_BYTES {
         return;
     }
+    // The address must be that of a real page, which has 16 or 64 KiB with some kernels for aarch64.
+    let skip = memory.addr().wrapping_neg() % rustix::param::page_size();
     #[expect(unsafe_code, reason = "madvise gets an address")]
     // SAFETY: the range is inside the memory of the caller, and this advice does not change what is in it.
-    let _ =
-        unsafe { rustix::mm::madvise(memory.wrapping_add(skip).cast(), len - skip, Advice::LinuxHugepage) };
+    let _ = unsafe { madvise(memory.wrapping_add(skip).cast(), len - skip, Advice::LinuxHugepage) };
 }
+
+#[cfg(not(target_os = "linux"))]
+fn ask_for_large_pages(_memory: *mut u8, _len: usize) {}
 
 /// An empty buffer with room for `len` bytes of a file from `position` on. It uses the memory of `old` again if that is large
 /// enough and nobody else has a part of it.

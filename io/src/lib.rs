@@ -37,37 +37,65 @@
 //! ```
 #![deny(unsafe_code)]
 
+// Everything below is for Unix only, so that this is the only error on other systems.
+#[cfg(not(unix))]
+compile_error!("kraftlog runs on Linux, macOS, and FreeBSD; on Windows, build it in WSL 2");
+
+#[cfg(unix)]
 pub mod atomic;
+#[cfg(unix)]
 pub mod buf;
-#[cfg(feature = "testing")]
+#[cfg(all(unix, feature = "testing"))]
 pub mod conformance;
+#[cfg(unix)]
 pub mod disk;
+#[cfg(unix)]
 pub mod error;
+#[cfg(unix)]
 pub mod lock;
+#[cfg(unix)]
 pub mod probe;
+#[cfg(unix)]
 pub mod rt;
-#[cfg(feature = "sim")]
+#[cfg(all(unix, feature = "sim"))]
 pub mod sim;
 
+#[cfg(unix)]
 mod executor;
+#[cfg(unix)]
 mod file_system;
+#[cfg(unix)]
 mod kept_dirs;
+#[cfg(unix)]
 mod portable;
+#[cfg(unix)]
 mod registry;
+#[cfg(unix)]
 mod sync;
+#[cfg(unix)]
 mod thread_rt;
+#[cfg(unix)]
 mod timer;
-#[cfg(all(target_os = "linux", feature = "uring"))]
+#[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
 mod uring;
-#[cfg(not(all(target_os = "linux", feature = "uring")))]
+#[cfg(not(all(target_os = "linux", target_env = "gnu", feature = "uring")))]
 #[path = "uring/absent.rs"]
+#[cfg(unix)]
 mod uring;
 
+#[cfg(unix)]
 pub use disk::{Allocate, AppendSyncError, BoxFuture, Disk, Entry, EntryKind, File, OpenHow};
+#[cfg(unix)]
 pub use error::{IoError, IoErrorKind, Op};
+#[cfg(unix)]
 pub use file_system::FileSystem;
+#[cfg(unix)]
 pub use lock::{DirId, DirLock, HeldLock, LockError, LockHolder};
+#[cfg(unix)]
 pub use portable::PortableDisk;
+#[cfg(unix)]
 pub use probe::{BackendChoice, BackendError, BackendReport, UringRefusal};
+#[cfg(unix)]
 pub use rt::{LaneFn, LocalFuture, Rt};
+#[cfg(unix)]
 pub use thread_rt::ThreadRt;

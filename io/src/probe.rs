@@ -129,7 +129,7 @@ pub enum BackendError {
 #[non_exhaustive]
 pub enum UringRefusal {
     /// Another operating system, or a build without the feature.
-    #[error("this build has no io_uring (it needs Linux and the feature `uring`)")]
+    #[error("this build has no io_uring (it needs Linux with glibc and the feature `uring`)")]
     NotBuilt,
     /// `EPERM` or `EACCES`.
     #[error("io_uring is forbidden here (sysctl kernel.io_uring_disabled, or a container's seccomp profile)")]

@@ -80,12 +80,8 @@ impl Rt for ThreadRt {
     }
 
     fn random(&self) -> u64 {
-        let mut bytes = [0_u8; 8];
-        match rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty()) {
-            Ok(8) => u64::from_ne_bytes(bytes),
-            // If the system call is missing or interrupted, the random keys of std are good enough for ids.
-            _ => RandomState::new().hash_one(std::process::id()),
-        }
+        // If the system has no random numbers, the keys of std are good enough for ids.
+        getrandom::u64().unwrap_or_else(|_| RandomState::new().hash_one(std::process::id()))
     }
 
     fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {

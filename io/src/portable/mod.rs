@@ -1,4 +1,4 @@
-//! The back end for every platform: blocking system calls on the thread that runs the lane.
+//! The back end for Linux, macOS, and FreeBSD: blocking system calls on the thread that runs the lane.
 //!
 //! Each future does all of its work at the first poll. Dropping it before that means that nothing was done.
 //! There is no thread pool.

@@ -7,7 +7,7 @@ use crate::buf::{append_with, reserve};
 use crate::disk::{Allocate, Entry, EntryKind, OpenHow};
 use crate::error::{IoError, Op, Result};
 use bytes::BytesMut;
-use rustix::fd::{BorrowedFd, OwnedFd};
+use rustix::fd::{AsFd, BorrowedFd, OwnedFd};
 use rustix::io::Errno;
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -115,7 +115,7 @@ pub(crate) fn open_dir(dir: &Path) -> Result<OwnedFd> {
 }
 
 pub(crate) fn sync_open_dir(handle: &OwnedFd, dir: &Path) -> Result<()> {
-    rustix::fs::fsync(handle).map_err(|e| IoError::new(Op::SyncDir, dir, e))
+    full_sync(handle.as_fd()).map_err(|e| IoError::new(Op::SyncDir, dir, e))
 }
 
 /// True if `dir` is the directory that was opened as `handle`.
@@ -181,18 +181,30 @@ pub(crate) fn read_at(
 pub(crate) fn sync_data(fd: BorrowedFd<'_>, path: &Path) -> Result<()> {
     #[cfg(not(target_vendor = "apple"))]
     let synced = rustix::fs::fdatasync(fd);
-    // On Apple systems, fsync leaves the bytes in the cache of the drive.
     #[cfg(target_vendor = "apple")]
-    let synced = rustix::fs::fcntl_fullfsync(fd);
+    let synced = full_sync(fd);
     synced.map_err(|e| IoError::new(Op::Sync, path, e))
 }
 
 pub(crate) fn sync_all(fd: BorrowedFd<'_>, path: &Path) -> Result<()> {
-    #[cfg(not(target_vendor = "apple"))]
-    let synced = rustix::fs::fsync(fd);
-    #[cfg(target_vendor = "apple")]
-    let synced = rustix::fs::fcntl_fullfsync(fd);
-    synced.map_err(|e| IoError::new(Op::Sync, path, e))
+    full_sync(fd).map_err(|e| IoError::new(Op::Sync, path, e))
+}
+
+#[cfg(not(target_vendor = "apple"))]
+fn full_sync(fd: BorrowedFd<'_>) -> io::Result<()> {
+    Ok(rustix::fs::fsync(fd)?)
+}
+
+/// On Apple systems, `fsync` leaves the bytes in the cache of the drive, for files and for directories.
+#[cfg(target_vendor = "apple")]
+fn full_sync(fd: BorrowedFd<'_>) -> io::Result<()> {
+    rustix::fs::fcntl_fullfsync(fd).map_err(|errno| match errno {
+        Errno::NOTSUP | Errno::OPNOTSUPP | Errno::NOTTY | Errno::INVAL => io::Error::new(
+            io::ErrorKind::Unsupported,
+            "this file system has no F_FULLFSYNC, so a power cut could lose acknowledged data; use a local disk",
+        ),
+        other => other.into(),
+    })
 }
 
 #[cfg(target_os = "linux")]
@@ -264,6 +276,7 @@ pub(crate) fn set_len(fd: BorrowedFd<'_>, path: &Path, len: u64) -> Result<()> {
 }
 
 pub(crate) fn set_mode(fd: BorrowedFd<'_>, path: &Path, mode: u32) -> Result<()> {
-    let mode = rustix::fs::Mode::from_raw_mode(mode);
+    // A mode has 16 bits on macOS and FreeBSD.
+    let mode = rustix::fs::Mode::from_raw_mode(mode as rustix::fs::RawMode);
     rustix::fs::fchmod(fd, mode).map_err(|e| IoError::new(Op::SetMode, path, e))
 }

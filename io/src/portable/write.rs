@@ -5,7 +5,9 @@
 
 use super::sys;
 use crate::disk::AppendSyncError;
-use crate::error::{IoError, IoErrorKind, Op, Result};
+#[cfg(target_os = "linux")]
+use crate::error::IoErrorKind;
+use crate::error::{IoError, Op, Result};
 #[cfg(target_os = "linux")]
 use crate::file_system::FileSystem;
 use bytes::Bytes;
