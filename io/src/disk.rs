@@ -1,7 +1,7 @@
 //! The traits [`Disk`] and [`File`]. Each method is a complete operation.
 //!
-//! A disk belongs to one lane. Use that of [`spawn_lane`](crate::Rt::spawn_lane) only on the thread of the lane: with io_uring, a
-//! read panics on any other one. That of [`spawn_shared_lane`](crate::Rt::spawn_shared_lane) works on each thread.
+//! A disk belongs to one lane. The disks of this crate work on every thread. Another [`Rt`](crate::Rt) may limit that of
+//! [`spawn_lane`](crate::Rt::spawn_lane) to the thread of the lane.
 //! Every operation is a future of the lane, and does nothing before its first poll.
 //! Dropping it later is safe: the operation owns its buffers until the kernel has finished with them, and a
 //! write or sync that has begun runs to its end. Only the result is lost, and later steps of the same

@@ -95,9 +95,6 @@ impl Drop for Inside {
     }
 }
 
-/// How a lane ended. `Err` has its panic.
-pub(crate) type Ended = Result<(), Box<dyn Any + Send>>;
-
 /// A future that returns the panic of another one. It drops the inner future at its end or panic, inside the
 /// executor, so that what it owns can still use the executor and notify clients.
 pub(crate) struct CatchPanic<F> {

@@ -3,7 +3,6 @@
 use crate::error::Result;
 #[cfg(target_os = "linux")]
 use crate::error::{IoError, Op};
-#[cfg(target_os = "linux")]
 use rustix::fd::BorrowedFd;
 use std::path::Path;
 
@@ -16,8 +15,7 @@ pub struct FileSystem {
     pub(crate) magic: u32,
     /// Its name, or "this file system".
     pub name: &'static str,
-    /// Whether io_uring is faster; `None` if this was not measured. It makes no append to the log faster, because the log
-    /// lane always has a portable disk (`spawn_shared_lane` in `thread_rt.rs`).
+    /// Whether io_uring is faster for calls that are in flight together; `None` if this was not measured. In memory, no call waits.
     pub(crate) uring_is_faster: Option<bool>,
     /// Whether it overwrites blocks in place. Then a write and sync is faster where zeros were written before, and a part of a file can
     /// be written to the disk without a complete sync. False if this was not measured; `benches/file-systems` measures it.
@@ -51,7 +49,7 @@ impl FileSystem {
 
     /// The file system of an open file.
     #[cfg(target_os = "linux")]
-    pub(crate) fn of_file(fd: BorrowedFd<'_>) -> rustix::io::Result<FileSystem> {
+    pub(crate) fn of_file(fd: BorrowedFd<'_>) -> std::io::Result<FileSystem> {
         Ok(FileSystem::of(&rustix::fs::fstatfs(fd)?))
     }
 
@@ -67,6 +65,11 @@ impl FileSystem {
     pub fn at(_path: &Path) -> Result<FileSystem> {
         Ok(UNKNOWN)
     }
+
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) fn of_file(_fd: BorrowedFd<'_>) -> std::io::Result<FileSystem> {
+        Ok(UNKNOWN)
+    }
 }
 
 const TMPFS: u32 = 0x0102_1994;
@@ -74,13 +77,13 @@ const RAMFS: u32 = 0x8584_58f6;
 
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "the type of a file system is not known"))]
 pub(crate) const FILE_SYSTEMS: &[FileSystem] = &[
-    FileSystem::new(0xEF53, "ext4", Some(false), true),
+    FileSystem::new(0xEF53, "ext4", Some(true), true),
     FileSystem::new(0x5846_5342, "xfs", None, true),
     FileSystem::new(0x9123_683E, "btrfs", None, false),
     FileSystem::new(0x2FC1_2FC1, "zfs", None, false),
     FileSystem::new(0xF2F5_2010, "f2fs", None, false),
-    FileSystem::new(TMPFS, "tmpfs", None, false),
-    FileSystem::new(RAMFS, "ramfs", None, false),
+    FileSystem::new(TMPFS, "tmpfs", Some(false), false),
+    FileSystem::new(RAMFS, "ramfs", Some(false), false),
     FileSystem::new(0x794C_7630, "overlayfs", None, false),
     FileSystem::new(0x6969, "nfs", None, false),
 ];
@@ -96,25 +99,6 @@ mod tests {
         let mut seen = std::collections::BTreeSet::new();
         for row in FILE_SYSTEMS {
             assert!(seen.insert(row.magic), "{} is in the table twice", row.name);
-        }
-    }
-
-    #[cfg(target_os = "linux")]
-    #[test]
-    fn zeros_are_written_where_they_help() {
-        use crate::disk::Allocate;
-        use std::os::fd::AsFd;
-        for dir in [std::env::temp_dir().as_path(), Path::new(env!("CARGO_MANIFEST_DIR"))] {
-            let Ok(file) = tempfile::tempfile_in(dir) else { continue };
-            let at = FileSystem::at(dir).expect("its type");
-            let written = crate::portable::sys::allocate(file.as_fd(), dir, Allocate::Zeros, 0, 4096);
-            assert_eq!(
-                written.is_ok(),
-                at.overwrites_blocks,
-                "{} on {}: {written:?}",
-                dir.display(),
-                at.name
-            );
         }
     }
 }

@@ -5,7 +5,8 @@
 //!
 //! - [`ThreadRt`] gives each lane a thread and one of two back ends: [portable](PortableDisk) system calls,
 //!   or io_uring (Linux, feature `uring`). Both pass the same list of tests (`conformance`, feature
-//!   `testing`), so the choice affects speed, not behaviour. Lanes of `Rt::spawn_shared_lane` always use the portable one.
+//!   `testing`), so the choice affects speed, not behaviour.
+//! - [`together()`] keeps several operations in flight.
 //! - [`atomic`] replaces, creates, and removes files so that a crash cannot leave a part of a change.
 //! - [`DirLock`] prevents that a JVM and this process use a directory at the same time.
 //! - `sim` (feature `sim`) is a simulated machine that crashes on demand, for tests.
@@ -65,17 +66,19 @@ mod executor;
 #[cfg(unix)]
 mod file_system;
 #[cfg(unix)]
-mod kept_dirs;
-#[cfg(unix)]
-mod portable;
+mod refusal;
 #[cfg(unix)]
 mod registry;
 #[cfg(unix)]
 mod sync;
 #[cfg(unix)]
+mod system;
+#[cfg(unix)]
 mod thread_rt;
 #[cfg(unix)]
 mod timer;
+#[cfg(unix)]
+mod together;
 #[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
 mod uring;
 #[cfg(not(all(target_os = "linux", target_env = "gnu", feature = "uring")))]
@@ -92,10 +95,12 @@ pub use file_system::FileSystem;
 #[cfg(unix)]
 pub use lock::{DirId, DirLock, HeldLock, LockError, LockHolder};
 #[cfg(unix)]
-pub use portable::PortableDisk;
-#[cfg(unix)]
 pub use probe::{BackendChoice, BackendError, BackendReport, UringRefusal};
 #[cfg(unix)]
 pub use rt::{LaneFn, LocalFuture, Rt};
 #[cfg(unix)]
+pub use system::SystemDisk as PortableDisk;
+#[cfg(unix)]
 pub use thread_rt::ThreadRt;
+#[cfg(unix)]
+pub use together::{TOGETHER_MAX, together};

@@ -1,10 +1,10 @@
 use super::*;
 use BackendChoice::{Auto, Portable, Uring};
+use std::io;
+use std::sync::Arc;
 
-/// The choice of `Auto` on a file system where io_uring is faster, for a result of the probe.
-fn decided(probed: Result<Backend, Trouble>) -> (Backend, String) {
-    let at = FileSystem { magic: 1, name: "goodfs", uring_is_faster: Some(true), overwrites_blocks: false };
-    decide(at, || Ok(()), || probed)
+fn file_system(uring_is_faster: Option<bool>) -> FileSystem {
+    FileSystem { magic: 1, name: "somefs", uring_is_faster, overwrites_blocks: false }
 }
 
 #[test]
@@ -19,27 +19,23 @@ fn auto_uses_portable_and_reports_every_reason() {
         (UringRefusal::TimedOut { seconds: 10 }, "10 seconds"),
         (UringRefusal::Failed(Arc::new(io::Error::other("odd"))), "odd"),
     ] {
-        let (backend, reason) = decided(Err(Trouble::Refused(refusal)));
-        assert_eq!(backend, Backend::Portable);
+        let (ring, reason) = decide::<()>(file_system(Some(true)), None, || Err(refusal));
+        assert_eq!(ring, None);
         assert!(reason.contains(words), "{reason:?} does not say {words:?}");
     }
 }
 
 #[test]
-fn auto_opens_although_the_probe_found_a_full_disk() {
-    let full = IoError::new(Op::Write, "/d/kraftlog.probe", Errno::NOSPC);
-    let (backend, reason) = decided(Err(Trouble::Disk(full)));
-    assert_eq!(backend, Backend::Portable);
-    assert!(reason.contains("could not write /d/kraftlog.probe: No space left"), "{reason:?}");
-}
-
-#[test]
-fn auto_creates_no_file_if_io_uring_is_not_faster() {
-    for uring_is_faster in [Some(false), None] {
-        let at = FileSystem { magic: 1, name: "slowfs", uring_is_faster, overwrites_blocks: false };
-        let (backend, reason) = decide(at, || Ok(()), || panic!("probed"));
-        assert_eq!(backend, Backend::Portable);
-        assert!(reason.contains("slowfs") && !reason.contains("forbidden"), "{reason:?}");
+fn auto_uses_the_ring_only_where_it_is_faster_and_the_kernel_is_new_enough() {
+    for (uring_is_faster, is_new, ring, words) in [
+        (Some(true), true, Some(()), "io_uring for syncs and reads"),
+        (Some(true), false, None, "Linux 5.12"),
+        (Some(false), true, None, "not faster on somefs"),
+        (None, true, None, "on somefs has not been measured"),
+    ] {
+        let (chosen, reason) = decide(file_system(uring_is_faster), None, || Ok(((), is_new)));
+        assert_eq!(chosen, ring, "{reason}");
+        assert!(reason.contains(words), "{reason:?}");
     }
 }
 
@@ -48,9 +44,9 @@ fn auto_creates_no_file_if_io_uring_is_not_faster() {
 #[test]
 fn auto_reports_that_io_uring_is_forbidden_also_if_it_is_not_faster() {
     for uring_is_faster in [Some(false), None, Some(true)] {
-        let at = FileSystem { magic: 1, name: "somefs", uring_is_faster, overwrites_blocks: false };
-        let (backend, reason) = decide(at, || Err(UringRefusal::Forbidden), || panic!("probed"));
-        assert_eq!(backend, Backend::Portable);
+        let (ring, reason) =
+            decide::<()>(file_system(uring_is_faster), None, || Err(UringRefusal::Forbidden));
+        assert_eq!(ring, None);
         assert!(reason.contains("io_uring is forbidden here"), "{reason:?}");
         assert_eq!(reason.contains("somefs"), uring_is_faster != Some(true), "{reason:?}");
     }
@@ -70,65 +66,20 @@ fn an_unknown_back_end_in_the_environment_is_refused_with_its_value() {
     }
 }
 
-mod ring {
-    use super::*;
-    #[test]
-    fn a_refusal_by_the_kernel_has_a_reason_and_an_error_of_the_disk_is_not_a_refusal() {
-        let refusal = |errno: Errno| UringRefusal::from_operation(&errno.into());
-        assert!(matches!(refusal(Errno::PERM), Some(UringRefusal::Forbidden)));
-        assert!(matches!(refusal(Errno::NOSYS), Some(UringRefusal::NoKernelSupport)));
-        assert!(matches!(refusal(Errno::NOMEM), Some(UringRefusal::NoMemory)));
-        assert!(matches!(refusal(Errno::INVAL), Some(UringRefusal::TooOld)));
-        assert!(refusal(Errno::NOSPC).is_none());
-        assert!(refusal(Errno::IO).is_none());
-        assert!(matches!(UringRefusal::from_start(Errno::MFILE.into()), UringRefusal::Failed(_)));
-    }
-
-    #[test]
-    fn a_probe_leaves_no_file_and_ignores_an_existing_one() {
-        let dir = tempfile::tempdir().unwrap();
-        std::os::unix::fs::symlink("/nowhere", dir.path().join(PROBE_FILE)).unwrap();
-        match choose(dir.path(), Uring) {
-            Ok((backend, _)) => assert_eq!(backend, Backend::Uring),
-            Err(BackendError::Unsupported { reason }) => {
-                println!("not run: {reason}");
-                return;
-            }
-            Err(error) => panic!("{error:?}"),
-        }
-        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
-    }
-
-    #[test]
-    fn concurrent_probes_in_one_directory_do_not_disturb_each_other() {
-        let dir = tempfile::tempdir().unwrap();
-        std::thread::scope(|scope| {
-            for _ in 0..8 {
-                scope.spawn(|| match choose(dir.path(), Uring) {
-                    Ok(_) => {}
-                    Err(BackendError::Unsupported { reason }) => println!("not run: {reason}"),
-                    Err(error) => panic!("{error:?}"),
-                });
-            }
-        });
-        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
-    }
-
-    #[test]
-    fn a_probe_in_a_missing_directory_is_an_error_with_the_path() {
-        let dir = tempfile::tempdir().unwrap();
-        let gone = dir.path().join("gone");
-        match choose(&gone, Uring) {
+#[cfg(target_os = "linux")]
+#[test]
+fn an_open_writes_nothing_and_a_missing_directory_is_an_error_with_the_path() {
+    let dir = tempfile::tempdir().unwrap();
+    let gone = dir.path().join("gone");
+    for choice in [Auto, Uring] {
+        match crate::ThreadRt::open(&gone, choice).map(drop) {
             Err(BackendError::Io(error)) => {
-                assert_eq!(error.path, gone.join(PROBE_FILE));
-                assert_eq!(error.kind(), crate::IoErrorKind::NotFound);
+                assert_eq!((error.kind(), &error.path), (crate::IoErrorKind::NotFound, &gone))
             }
-            Err(BackendError::Unsupported { reason }) => println!("not run: {reason}"),
+            Err(BackendError::Unsupported { reason }) => return println!("not run: {reason}"),
             other => panic!("{other:?}"),
         }
-        match choose(&gone, Auto) {
-            Err(BackendError::Io(error)) => assert_eq!(error.path, gone),
-            other => panic!("{other:?}"),
-        }
+        crate::ThreadRt::open(dir.path(), choice).unwrap();
+        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
     }
 }

@@ -30,12 +30,11 @@ pub trait Rt: Send + Sync {
     /// that wait for the lane.
     ///
     /// # Errors
-    /// If no thread or ring is available. `lane` was not called in this case.
+    /// If no thread is available. `lane` was not called in this case.
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()>;
 
-    /// As [`spawn_lane`](Rt::spawn_lane), but other threads may use the disk of the lane and its files too. So this disk does not
-    /// use io_uring: only the thread that created a ring can wait for it. Use it also for a lane that is
-    /// not faster with io_uring.
+    /// As [`spawn_lane`](Rt::spawn_lane), but other threads may use the disk of the lane and its files too. This disk never
+    /// uses io_uring.
     ///
     /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps another one
     /// must forward this.
@@ -44,6 +43,21 @@ pub trait Rt: Send + Sync {
     /// Those of [`spawn_lane`](Rt::spawn_lane).
     fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.spawn_lane(name, dir, lane)
+    }
+
+    /// As [`spawn_lane`](Rt::spawn_lane), for a lane that makes many calls, one after the other. With io_uring, it gets a ring on its
+    /// own thread, which makes each call faster. Other threads may use its disk and its files too.
+    ///
+    /// The lane must not block its thread while it waits for them. If it drops a write or another change that has begun, later
+    /// ones may overtake it.
+    ///
+    /// The default calls [`spawn_shared_lane`](Rt::spawn_shared_lane). A runtime that wraps another one must forward this, or the
+    /// log does not use io_uring.
+    ///
+    /// # Errors
+    /// Those of [`spawn_lane`](Rt::spawn_lane).
+    fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        self.spawn_shared_lane(name, dir, lane)
     }
 
     /// Completes after `time`, on any executor, and never earlier. If the clock cannot represent the end, it

@@ -7,62 +7,96 @@
 
 use crate::disk::{BoxFuture, Disk};
 use crate::error::{IoError, Op, Result};
-use crate::executor::{self, CatchPanic, Ended, Inside};
-use crate::portable::PortableDisk;
-use crate::probe::{self, Backend, BackendChoice, BackendError, BackendReport};
+use crate::executor::{self, CatchPanic};
+use crate::file_system::FileSystem;
+use crate::probe::{self, BackendChoice, BackendError, BackendReport};
 use crate::rt::{LaneFn, LocalFuture, Rt};
+use crate::system::{Route, SystemDisk};
 use crate::timer::{self, Sleep};
-use crate::uring::Ring;
+use crate::uring;
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::mpsc::sync_channel;
 use std::time::Duration;
 
 /// Threads, clocks, and random numbers of this machine, with one back end.
 #[derive(Debug)]
 pub struct ThreadRt {
-    backend: Backend,
-    /// Whether a lane may use the portable back end if it gets no ring.
-    may_fall_back: bool,
+    route: Route,
 }
 
 impl ThreadRt {
     /// Chooses the back end for the lanes that will work in `dir`, and reports the choice with its reason.
     ///
-    /// This does not read `KRAFTLOG_IO`; see [`BackendChoice::from_env_or`]. To test io_uring, it creates a
-    /// file `kraftlog.probe` in `dir` and removes it.
+    /// This does not read `KRAFTLOG_IO`; see [`BackendChoice::from_env_or`]. It writes nothing.
     ///
     /// # Errors
     /// [`BackendError::Unsupported`] if `choice` is io_uring and it is not available. [`BackendError::Io`]
-    /// with the path if `dir` cannot be read or tested.
+    /// with the path if `dir` cannot be read.
     pub fn open(
         dir: &Path,
         choice: BackendChoice,
     ) -> std::result::Result<(Arc<dyn Rt>, BackendReport), BackendError> {
-        let (backend, report) = probe::choose(dir, choice)?;
+        let (route, report) = probe::choose(dir, choice)?;
+        if choice == BackendChoice::Uring {
+            // A missing directory is an error, as with `Auto`.
+            FileSystem::at(dir)?;
+        }
+        Ok((ThreadRt::start(dir, route)?, report))
+    }
+
+    /// For work that creates `dir`, such as a format. `KRAFTLOG_IO` overrides `choice`, and `dir` need not exist. If the back end is
+    /// unknown or not available, this logs a warning and takes the portable one; the report has the reason.
+    ///
+    /// # Errors
+    /// [`BackendError::Io`] if no thread is available.
+    pub fn open_or_portable(
+        dir: &Path,
+        choice: BackendChoice,
+    ) -> std::result::Result<(Arc<ThreadRt>, BackendReport), BackendError> {
+        let existing = dir.ancestors().find(|above| above.exists()).unwrap_or(Path::new("."));
+        let chosen = BackendChoice::from_env_or(choice).and_then(|choice| probe::choose(existing, choice));
+        let (route, report) = chosen.unwrap_or_else(|error| {
+            let report =
+                BackendReport { backend: Route::Plain.backend(), reason: Some(probe::with_causes(&error)) };
+            tracing::warn!("the back end is {report}");
+            (Route::Plain, report)
+        });
+        Ok((ThreadRt::start(dir, route)?, report))
+    }
+
+    /// A disk with this back end, for a tool without lanes. It works on every thread.
+    pub fn disk(&self) -> Arc<dyn Disk> {
+        SystemDisk::with(self.route.clone())
+    }
+
+    fn start(dir: &Path, route: Route) -> Result<Arc<ThreadRt>> {
         timer::start().map_err(|e| IoError::new(Op::StartLane, dir, e))?;
-        let may_fall_back = choice == BackendChoice::Auto;
-        Ok((Arc::new(ThreadRt { backend, may_fall_back }), report))
+        Ok(Arc::new(ThreadRt { route }))
     }
 }
 
 impl Rt for ThreadRt {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        let (backend, may_fall_back) = (self.backend, self.may_fall_back);
-        let lane_name = name.to_owned();
-        start_thread(
-            name,
-            dir,
-            move || Engine::start(backend, may_fall_back, &lane_name),
-            |engine| engine.run(lane),
-        )
+        let route = self.route.clone();
+        start_thread(name, dir, move || executor::block_on(guarded(lane, route)))
     }
 
     fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        start_thread(name, dir, || Ok(Engine::Portable), |engine| engine.run(lane))
+        start_thread(name, dir, move || executor::block_on(guarded(lane, Route::Plain)))
+    }
+
+    fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        let route @ Route::Ring(_) = self.route.clone() else { return self.spawn_lane(name, dir, lane) };
+        start_thread(name, dir, move || match uring::own() {
+            Some(driver) => {
+                let route = Route::Ring(driver.ring());
+                driver.run(guarded(lane, route));
+            }
+            None => executor::block_on(guarded(lane, route)),
+        })
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
@@ -89,71 +123,19 @@ impl Rt for ThreadRt {
     }
 }
 
-/// Starts the thread of a lane, and returns when `start` has returned on it. Then the thread runs the lane to its end.
-fn start_thread<E>(
-    name: &str,
-    dir: &Path,
-    start: impl FnOnce() -> std::io::Result<E> + Send + 'static,
-    run: impl FnOnce(E) -> Ended + Send + 'static,
-) -> Result<()> {
-    let failed = |e| IoError::new(Op::StartLane, dir, e);
-    let (tell_started, started) = sync_channel(1);
-    let lane = name.to_owned();
-    std::thread::Builder::new()
-        .name(name.to_owned())
-        .spawn(move || match start() {
-            Ok(engine) => {
-                // Fails only if the caller's thread has ended.
-                let _ = tell_started.send(Ok(()));
-                if let Err(panic) = run(engine) {
-                    let text = executor::panic_text(&*panic);
-                    tracing::error!(lane, panic = text, "an I/O lane panicked and has ended");
-                }
-            }
-            Err(error) => drop(tell_started.send(Err(error))),
-        })
-        .map_err(failed)?;
-    match started.recv() {
-        Ok(Ok(())) => Ok(()),
-        Ok(Err(error)) => Err(failed(error)),
-        Err(_) => Err(failed(std::io::Error::other("the lane's thread ended while it started"))),
-    }
+fn start_thread(name: &str, dir: &Path, run: impl FnOnce() + Send + 'static) -> Result<()> {
+    let started = std::thread::Builder::new().name(name.to_owned()).spawn(run);
+    started.map(drop).map_err(|cause| IoError::new(Op::StartLane, dir, cause))
 }
 
-/// The back end of one lane on its thread.
-enum Engine {
-    Portable,
-    Uring(Ring),
-}
-
-impl Engine {
-    fn start(backend: Backend, may_fall_back: bool, name: &str) -> std::io::Result<Engine> {
-        match backend {
-            Backend::Portable => Ok(Engine::Portable),
-            Backend::Uring => match Ring::new() {
-                Ok(ring) => Ok(Engine::Uring(ring)),
-                // The probe got a ring, but this lane does not: memory or descriptors are used up.
-                Err(error) if may_fall_back => {
-                    tracing::warn!(lane = name, %error, "io_uring is not available for this lane; it uses the portable back end");
-                    Ok(Engine::Portable)
-                }
-                Err(error) => Err(error),
-            },
+/// The future of a lane, which logs a panic. It is created at its first poll, so that a panic during the creation is caught too.
+fn guarded(lane: LaneFn, route: Route) -> LocalFuture<'static, ()> {
+    Box::pin(async move {
+        if let Err(panic) =
+            CatchPanic::new(Box::pin(async move { lane(SystemDisk::with(route)).await })).await
+        {
+            let (thread, text) = (std::thread::current(), executor::panic_text(&*panic));
+            tracing::error!(lane = thread.name(), panic = text, "an I/O lane panicked and has ended");
         }
-    }
-
-    fn run(self, lane: LaneFn) -> Ended {
-        match self {
-            Engine::Portable => executor::block_on(guarded(lane, PortableDisk::new())),
-            Engine::Uring(ring) => {
-                let _inside = Inside::enter();
-                ring.run(|disk| guarded(lane, disk))
-            }
-        }
-    }
-}
-
-/// Creates the lane's future at its first poll, so that a panic during the creation is caught too.
-fn guarded(lane: LaneFn, disk: Arc<dyn Disk>) -> CatchPanic<LocalFuture<'static, ()>> {
-    CatchPanic::new(Box::pin(async move { lane(disk).await }))
+    })
 }

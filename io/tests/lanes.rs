@@ -71,7 +71,7 @@ fn no_wake_up_of_a_lane_is_lost() {
     on_each_back_end(|rt, dir| {
         let (there, back) = (Queue::new(), Queue::new());
         let (lane_there, lane_back) = (Arc::clone(&there), Arc::clone(&back));
-        rt.spawn_lane(
+        rt.spawn_busy_lane(
             "echo",
             dir,
             Box::new(move |_| {
@@ -114,7 +114,7 @@ fn a_lane_that_waits_is_not_polled() {
     on_each_back_end(|rt, dir| {
         let (tell, told) = channel::<usize>();
         let clock = Arc::clone(rt);
-        rt.spawn_lane(
+        rt.spawn_busy_lane(
             "sleeper",
             dir,
             Box::new(move |_| {
@@ -209,7 +209,7 @@ fn a_lane_that_panics_drops_what_it_owns_so_that_clients_are_notified() {
         for late in [false, true] {
             let (tell, told) = channel::<()>();
             let path = dir.join("file");
-            rt.spawn_lane(
+            rt.spawn_busy_lane(
                 "doomed",
                 dir,
                 Box::new(move |disk| {
@@ -240,7 +240,7 @@ fn a_lane_that_panics_drops_what_it_owns_so_that_clients_are_notified() {
 fn a_blocking_call_inside_a_lane_or_a_blocked_future_panics() {
     on_each_back_end(|rt, dir| {
         let (tell, told) = channel();
-        rt.spawn_lane(
+        rt.spawn_busy_lane(
             "blocking",
             dir,
             Box::new(move |_| {
@@ -278,7 +278,7 @@ fn a_write_that_began_is_completed_although_its_future_and_its_lane_ended() {
         let kept = bytes.clone();
         let (polled, was_polled) = channel();
         let lane_path = path.clone();
-        rt.spawn_lane(
+        rt.spawn_busy_lane(
             "dropper",
             dir,
             Box::new(move |disk| {
@@ -291,6 +291,27 @@ fn a_write_that_began_is_completed_although_its_future_and_its_lane_ended() {
             block_on(rt.sleep(Duration::from_millis(1)));
         }
         assert!(std::fs::read(&path).unwrap() == kept, "the write was cut off");
+    });
+}
+
+#[test]
+fn a_dropped_write_does_not_overtake_a_later_change() {
+    on_each_back_end(|rt, dir| {
+        let (path, bytes) = (dir.join("file"), Bytes::from(vec![7_u8; 4 << 20]));
+        let (tell, told) = channel();
+        rt.spawn_lane("lender", dir, Box::new(move |disk| Box::pin(async move { tell.send(disk).unwrap() })))
+            .unwrap();
+        let disk = told.recv().unwrap();
+        let file = block_on(disk.open(&path, OpenHow::CreateNew { mode: 0o644 })).unwrap();
+        for _ in 0..10 {
+            let _ =
+                file.write_at(0, vec![bytes.clone()]).as_mut().poll(&mut Context::from_waker(Waker::noop()));
+            block_on(file.set_len(1)).unwrap();
+            while !bytes.is_unique() {
+                block_on(rt.sleep(Duration::from_millis(1)));
+            }
+            assert_eq!(block_on(file.len()).unwrap(), 1);
+        }
     });
 }
 

@@ -34,7 +34,7 @@ fn in_a_lane(test: impl FnOnce(Arc<dyn Disk>, PathBuf) -> LocalFuture<'static, (
             tell.send(()).unwrap();
         })
     };
-    rt.spawn_lane("test", dir.path(), Box::new(lane)).unwrap();
+    rt.spawn_busy_lane("test", dir.path(), Box::new(lane)).unwrap();
     told.recv().expect("the lane panicked");
 }
 

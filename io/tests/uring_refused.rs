@@ -9,28 +9,22 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 #[test]
 fn a_process_without_free_descriptors_gets_an_error_and_leaks_none() {
     let dir = tempfile::tempdir().unwrap();
-    match ThreadRt::open(dir.path(), BackendChoice::Uring) {
-        Ok(_) => {}
-        Err(BackendError::Unsupported { reason }) => {
-            println!("not run: {reason}");
-            return;
-        }
-        Err(error) => panic!("{error:?}"),
-    }
     let open = || std::fs::read_dir("/proc/self/fd").unwrap().count() as u64;
     let (before, limits) = (open(), getrlimit(Resource::Nofile));
     // From no free descriptor to one less than necessary, so that each step of creating a ring fails once.
-    let mut refused = 0;
     for spare in 0..24 {
         setrlimit(Resource::Nofile, Rlimit { current: Some(before + spare), ..limits }).unwrap();
         let opened = ThreadRt::open(dir.path(), BackendChoice::Uring);
         setrlimit(Resource::Nofile, limits).unwrap();
         match opened {
-            Ok(_) => {}
-            Err(BackendError::Unsupported { .. } | BackendError::Io(_)) => refused += 1,
+            Ok(_) => return assert!(spare > 0, "nothing was refused"),
+            Err(BackendError::Unsupported { .. } | BackendError::Io(_)) => {
+                assert_eq!(open(), before, "handles leaked")
+            }
             Err(error) => panic!("{spare} handles to spare: {error:?}"),
         }
     }
-    assert!((1..24).contains(&refused), "{refused} of 24 were refused");
-    assert!(open() <= before + 1, "{} handles leaked", open() - before);
+    let refused =
+        ThreadRt::open(dir.path(), BackendChoice::Uring).err().expect("a ring needs fewer than 24 handles");
+    println!("not run: {refused:?}");
 }

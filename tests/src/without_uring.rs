@@ -17,6 +17,8 @@ pub enum Obstacle {
     NoKernelSupport,
     /// `io_uring_setup` answers `ENOMEM`, as on an old kernel that counts rings as locked memory.
     NoMemory,
+    /// `io_uring_setup` ends the process, as under `SystemCallFilter=` of systemd.
+    Killed,
     /// A ring can be created, but the kernel takes no entries from it.
     Silent,
     /// A ring does nothing as soon as two entries are pushed at once.
@@ -27,7 +29,8 @@ pub enum Obstacle {
 
 impl Obstacle {
     /// All of them.
-    pub const ALL: [Obstacle; 6] = [
+    pub const ALL: [Obstacle; 7] = [
+        Obstacle::Killed,
         Obstacle::Forbidden,
         Obstacle::NoKernelSupport,
         Obstacle::NoMemory,
@@ -42,6 +45,7 @@ impl Obstacle {
             Obstacle::Forbidden => "eperm",
             Obstacle::NoKernelSupport => "enosys",
             Obstacle::NoMemory => "enomem",
+            Obstacle::Killed => "kill",
             Obstacle::Silent => "silent",
             Obstacle::SilentPairs => "silent-pairs",
             Obstacle::NoLockedMemory => "memlock",
@@ -82,14 +86,15 @@ mod imp {
     const NOBODY: u32 = 65534;
 
     pub(super) fn exec(obstacle: Obstacle, command: &mut Command) -> io::Result<Infallible> {
-        let errno = |errno: rustix::io::Errno| errno.raw_os_error() as u32;
+        let errno = |errno: rustix::io::Errno| SeccompAction::Errno(errno.raw_os_error() as u32);
         match obstacle {
             Obstacle::Forbidden => answer(IO_URING_SETUP, errno(rustix::io::Errno::PERM), None)?,
             Obstacle::NoKernelSupport => answer(IO_URING_SETUP, errno(rustix::io::Errno::NOSYS), None)?,
             Obstacle::NoMemory => answer(IO_URING_SETUP, errno(rustix::io::Errno::NOMEM), None)?,
+            Obstacle::Killed => answer(IO_URING_SETUP, SeccompAction::KillProcess, None)?,
             // No error and nothing done: zero entries taken.
-            Obstacle::Silent => answer(IO_URING_ENTER, 0, None)?,
-            Obstacle::SilentPairs => answer(IO_URING_ENTER, 0, Some(2))?,
+            Obstacle::Silent => answer(IO_URING_ENTER, SeccompAction::Errno(0), None)?,
+            Obstacle::SilentPairs => answer(IO_URING_ENTER, SeccompAction::Errno(0), Some(2))?,
             Obstacle::NoLockedMemory => {
                 if !geteuid().is_root() {
                     return Err(io::Error::new(io::ErrorKind::Unsupported, "only root can change the user"));
@@ -101,8 +106,8 @@ mod imp {
         Err(command.exec())
     }
 
-    /// From now on the system call returns `errno`; with `entries_min`, only if it submits at least this many entries.
-    fn answer(call: i64, errno: u32, entries_min: Option<u64>) -> io::Result<()> {
+    /// From now on the system call has this result; with `entries_min`, only if it submits at least this many entries.
+    fn answer(call: i64, action: SeccompAction, entries_min: Option<u64>) -> io::Result<()> {
         const SUBMITTED: u8 = 1;
 
         let failed = |error: String| io::Error::new(io::ErrorKind::Unsupported, error);
@@ -116,7 +121,7 @@ mod imp {
         let filter = SeccompFilter::new(
             BTreeMap::from([(call, rules)]),
             SeccompAction::Allow,
-            SeccompAction::Errno(errno),
+            action,
             TargetArch::x86_64,
         );
         let program: BpfProgram = filter.and_then(TryInto::try_into).map_err(|e| failed(e.to_string()))?;

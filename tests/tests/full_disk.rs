@@ -271,15 +271,6 @@ fn fill_to_the_last_block(mounted: &Mounted, choice: BackendChoice, segment_byte
             log_on.acknowledged.check_open(&log, &log_on.context);
             drop(log);
         }
-        // The probe of io_uring writes a file.
-        Err(error) if choice == BackendChoice::Uring => {
-            println!("a full disk is not opened: {}", chain(&error));
-            let io = match &error {
-                OpenError::Io(io) => Some(io),
-                _ => None,
-            };
-            log_on.is_full(error.kind(), io, &error);
-        }
         Err(error) => panic!("a log on a full disk can be read: {}; {}", chain(&error), log_on.context),
     }
     // Space comes while it is closed.

@@ -6,10 +6,15 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
+use bytes::{Bytes, BytesMut};
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_io::{BackendChoice, FileSystem, ThreadRt};
+use kraftlog_io::rt::block_on;
+use kraftlog_io::{
+    Allocate, AppendSyncError, BackendChoice, FileSystem, LaneFn, Op, OpenHow, PortableDisk, ThreadRt,
+    together,
+};
 use rustix::io::Errno;
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
@@ -18,6 +23,9 @@ use seccompiler::{
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+const PREAD: i64 = 17;
+const FSYNC: i64 = 74;
+const IO_URING_ENTER: i64 = 426;
 const PWRITEV2: i64 = 328;
 const SYNC_FILE_RANGE: i64 = 277;
 
@@ -78,7 +86,7 @@ fn small_appends_continue_with_plain_calls() {
         // Enough for zeros ahead, which the log writes in a pause.
         (0..400).for_each(|_| append(&log, 4).unwrap());
         let (rt, _) = ThreadRt::open(dir.path(), BackendChoice::Portable).unwrap();
-        kraftlog_io::rt::block_on(rt.sleep(Duration::from_millis(100)));
+        block_on(rt.sleep(Duration::from_millis(100)));
         while_refused(PWRITEV2, errno, || (0..50).for_each(|_| append(&log, 4).unwrap()));
         append(&log, 4).unwrap();
         log.close_blocking().unwrap();
@@ -141,4 +149,84 @@ fn a_disk_that_fails_to_write_a_piece_of_a_snapshot_fences_the_log() {
         let failed = while_refused_if(SYNC_FILE_RANGE, rules, errno, write_snapshot);
         assert!(matches!(failed, Err(SnapshotWriteError::Fenced(_))), "{errno:?}: {failed:?}");
     }
+}
+
+/// The call also returns the errors of its sync, and these can look like a full disk or like a refusal.
+#[test]
+fn an_error_of_a_write_with_its_sync_is_a_failed_sync() {
+    let (dir, disk) = (tempfile::tempdir().unwrap(), PortableDisk::new());
+    let file = block_on(disk.open(&dir.path().join("file"), OpenHow::CreateNew { mode: 0o644 })).unwrap();
+    if let Err(error) = block_on(file.allocate(Allocate::Zeros, 0, 4096)) {
+        return println!("not run: {error}");
+    }
+    block_on(file.sync_data()).unwrap();
+    for errno in [Errno::NOSPC, Errno::IO, Errno::INTR].into_iter().chain(REFUSALS) {
+        // A call without buffers does nothing, and succeeds.
+        let buffers = SeccompCondition::new(2, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, 0).unwrap();
+        let rules = vec![SeccompRule::new(vec![buffers]).unwrap()];
+        let append = || block_on(file.append_and_sync(0, &[Bytes::from("new")], None));
+        let failed = while_refused_if(PWRITEV2, rules, errno, append);
+        assert!(matches!(failed, Err(AppendSyncError::Sync(_))), "{errno:?}: {failed:?}");
+    }
+}
+
+#[test]
+fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let rt = match ThreadRt::open(dir.path(), BackendChoice::Uring) {
+        Ok((rt, _)) => rt,
+        Err(error) => return println!("not run: {error}"),
+    };
+    let (path, (tell, told)) = (dir.path().join("file"), std::sync::mpsc::channel());
+    let lane: LaneFn = Box::new(move |disk| {
+        Box::pin(async move {
+            let file = disk.open(&path, OpenHow::CreateNew { mode: 0o644 }).await.unwrap();
+            file.write_at(0, vec![Bytes::from("old")]).await.unwrap();
+            refuse(IO_URING_ENTER, Vec::new(), Errno::AGAIN);
+            // More reads than the ring has entries wait after the write.
+            let context = &mut std::task::Context::from_waker(std::task::Waker::noop());
+            let mut write = file.write_at(0, vec![Bytes::from("new")]);
+            assert!(write.as_mut().poll(context).is_pending());
+            let mut reads: Vec<_> = (0..100).map(|_| file.read_at(0, 3, BytesMut::from("the "))).collect();
+            assert!(reads.iter_mut().all(|read| read.as_mut().poll(context).is_pending()));
+            assert_eq!(write.await.unwrap_err().op, Op::Sync);
+            for read in reads {
+                assert_eq!(read.await.unwrap(), "the old");
+            }
+            file.append_and_sync(3, &[Bytes::from("er")], None).await.unwrap();
+            tell.send(std::fs::read(&path).unwrap()).unwrap();
+        })
+    });
+    rt.spawn_busy_lane("refused", dir.path(), lane).unwrap();
+    assert_eq!(told.recv().unwrap(), b"older");
+}
+
+/// The plain calls fail here, so only what goes through the ring succeeds.
+#[test]
+fn auto_uses_the_ring_for_work_that_runs_together_and_for_nothing_else() {
+    let dir = tempfile::tempdir().unwrap();
+    let (rt, report) = ThreadRt::open_or_portable(dir.path(), BackendChoice::Auto).unwrap();
+    if !report.to_string().contains("that run together") {
+        return println!("not run: the back end is {report}");
+    }
+    let (disk, path) = (rt.disk(), dir.path().join("file"));
+    let file = block_on(disk.open(&path, OpenHow::CreateNew { mode: 0o644 })).unwrap();
+    let content: Bytes = (0..4 << 20).map(|at| (at % 251) as u8).collect();
+    block_on(file.write_at(0, vec![content.clone()])).unwrap();
+    while_refused(FSYNC, Errno::IO, || {
+        let synced = block_on(together(vec![file.sync_all(), disk.sync_dir(dir.path())]));
+        assert!(synced.iter().all(Result::is_ok), "{synced:?}");
+        assert!(block_on(together(vec![file.sync_all()]))[0].is_err());
+        assert!(block_on(file.sync_all()).is_err());
+    });
+    // The first half stays in the page cache. Reads are in it, across its end, after it, and across the end of the file.
+    rustix::fs::fadvise(std::fs::File::open(&path).unwrap(), 2 << 20, None, rustix::fs::Advice::DontNeed)
+        .unwrap();
+    while_refused(PREAD, Errno::IO, || {
+        const BYTES: usize = 100_000;
+        let read = |part: usize| file.read_at((part * BYTES) as u64, BYTES, BytesMut::new());
+        let parts = block_on(together((0..content.len().div_ceil(BYTES)).map(read).collect()));
+        assert!(parts.into_iter().flat_map(Result::unwrap).eq(content.iter().copied()));
+        assert!(block_on(read(0)).is_err());
+    });
 }

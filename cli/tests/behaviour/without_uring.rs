@@ -60,12 +60,15 @@ fn place() -> Place {
 }
 
 /// The obstacles that prevent a ring, and a part of the reported reason.
-const REFUSED: [(Obstacle, &str); 4] = [
+const REFUSED: [(Obstacle, &str); 5] = [
     (Obstacle::Forbidden, "io_uring is forbidden here"),
     (Obstacle::NoKernelSupport, "this kernel has no io_uring"),
     (Obstacle::NoMemory, "there is no memory for a ring"),
     (Obstacle::Silent, "io_uring does not answer"),
+    (Obstacle::SilentPairs, "io_uring does not answer"),
 ];
+/// The reason of `auto` under any filter.
+const NOT_TRIED: &str = "io_uring is not tried, because a seccomp filter may end the process";
 
 #[test]
 fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() {
@@ -76,7 +79,7 @@ fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() 
         let Some(text) = run(&place, obstacle, "auto", &DEMO) else { continue };
         assert_eq!(text.code, 0, "{obstacle:?}: {}{}", text.out, text.err);
         let line = text.out.lines().find(|line| line.contains("back end")).unwrap();
-        assert!(line.contains("portable (") || line.contains("uring (io_uring is faster"), "{line}");
+        assert!(line.contains("portable ("), "{line}");
         let json = run(&place, obstacle, "auto", &[&DEMO[..], &["--output", "json"]].concat()).unwrap();
         assert_eq!(json.code, 0, "{obstacle:?}: {}{}", json.out, json.err);
         let report: serde_json::Value = serde_json::from_str(&json.out).unwrap();
@@ -84,8 +87,8 @@ fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() 
         assert_eq!(open["name"], "open");
         let reason = open["reason"].as_str().unwrap();
         assert!(line.contains(reason), "{line:?} and {reason:?} differ");
-        if let Some((_, words)) = REFUSED.iter().find(|(refused, _)| *refused == obstacle) {
-            assert!(reason.contains(words), "{obstacle:?}: {reason}");
+        if obstacle != Obstacle::NoLockedMemory {
+            assert!(reason.contains(NOT_TRIED), "{obstacle:?}: {reason}");
             assert_eq!(open["backend"], "portable");
         }
         println!("{obstacle:?}: {reason}");
@@ -94,8 +97,7 @@ fn the_demo_works_with_every_obstacle_and_reports_the_reason_as_text_and_json() 
 
 #[test]
 fn an_explicit_uring_fails_with_the_reason() {
-    let timed_out = (Obstacle::SilentPairs, "did not end within 10 seconds");
-    for (obstacle, words) in REFUSED.into_iter().chain([timed_out]) {
+    for (obstacle, words) in REFUSED {
         let place = place();
         let args = ["demo", "--records", "1000", "--tasks", "4"];
         let Some(ran) = run(&place, obstacle, "uring", &args) else { continue };
@@ -107,15 +109,15 @@ fn an_explicit_uring_fails_with_the_reason() {
 
 #[test]
 fn info_reports_the_back_end_and_the_reason_and_writes_nothing() {
-    for (obstacle, words) in REFUSED {
+    for obstacle in [Obstacle::Forbidden, Obstacle::Killed] {
         let place = place();
         let before = place.tree();
         let Some(text) = run(&place, obstacle, "auto", &["info", "-c", "F"]) else { continue };
-        assert!(text.err.contains(words), "{obstacle:?}: {}", text.err);
+        assert!(text.err.contains(NOT_TRIED), "{obstacle:?}: {}", text.err);
         let json = run(&place, obstacle, "auto", &["info", "-c", "F", "--output", "json"]).unwrap();
         let report: serde_json::Value = serde_json::from_str(&json.out).unwrap();
         assert_eq!(report["backend"]["backend"], "portable", "{report}");
-        assert!(report["backend"]["reason"].as_str().unwrap().contains(words), "{report}");
+        assert!(report["backend"]["reason"].as_str().unwrap().contains(NOT_TRIED), "{report}");
         assert_eq!(place.tree(), before);
     }
 }

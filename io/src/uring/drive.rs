@@ -1,80 +1,158 @@
-//! Runs a lane's future. The thread parks while no operation is in flight, and otherwise waits in tokio's
-//! epoll, which watches the ring.
+//! The thread of a ring: moves calls from the queue into the ring, answers them, and polls the lane that runs on this thread.
 //!
-//! A lane that waits for its queue needs no ring, and waking a parked thread is cheaper than waking an epoll
-//! through an eventfd. While the thread is parked, tokio does not run. It has nothing to do, because
-//! [`InFlight`] counts all operations on the ring.
-//!
-//! No wake-up is lost. A waker sets `notified` and then reads whether the lane is parked. The lane sets that
-//! it is parked and then reads `notified`. All threads see these accesses in one order, so either the waker
-//! sees the parked lane and unparks it, or the lane sees `notified` and does not sleep. A lane that is not
-//! parked is woken through its task, also when it was about to return to tokio.
+//! tokio-uring submits entries just before its thread sleeps, and ignores an error of that system call. So the thread wakes up
+//! every [`TICK`] while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
+//! takes no entries: it ends as soon as it is submitted. If it does not end in [`REFUSED_TICKS_MAX`] ticks, the ring stops.
 
-use super::in_flight::InFlight;
-use std::future::{Future, poll_fn};
-use std::pin::pin;
+use super::call::Call;
+use super::entry::{InRing, push};
+use super::queue::{Reply, Ring};
+use super::signal::Signal;
+use crate::executor::{self, Inside, panic_text};
+use crate::rt::LocalFuture;
+use crate::timer::Sleep;
+use futures_util::FutureExt;
+use std::future::poll_fn;
+use std::io;
+use std::panic::{catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, Wake, Waker};
-use std::thread::Thread;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+use tokio::task::unconstrained;
 
-struct Signal {
-    thread: Thread,
-    /// Wakes the lane's task. Its waker never changes.
-    task: Waker,
-    parked: AtomicBool,
-    notified: AtomicBool,
+/// Small enough for the limits on locked memory of old kernels.
+pub(super) const RING_ENTRIES: u32 = 64;
+/// With the empty entry, the ring is never more than full. Otherwise tokio-uring would submit at once, and panic after an error.
+const IN_FLIGHT_MAX: usize = RING_ENTRIES as usize - 1;
+const TICK: Duration = Duration::from_millis(10);
+/// Five seconds. These are ticks and not a time, so that a process that was stopped for a while keeps its ring.
+const REFUSED_TICKS_MAX: u32 = 500;
+
+/// A ring and its executor, on the thread that created them.
+pub(crate) struct Driver {
+    runtime: tokio_uring::Runtime,
+    in_flight: InFlight,
 }
 
-impl Wake for Signal {
-    fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
+impl Driver {
+    /// Creates the ring without flags. With `DEFER_TASKRUN`, tokio-uring never ends. After an error, tokio-uring may have leaked
+    /// its executor.
+    pub(super) fn new() -> io::Result<Driver> {
+        // It panics on some errors, for example if an epoll has no space.
+        let made = catch_unwind(|| tokio_uring::Runtime::new(tokio_uring::builder().entries(RING_ENTRIES)));
+        let runtime = made.map_err(|panic| io::Error::other(panic_text(&*panic).to_owned()))??;
+        Ok(Driver {
+            runtime,
+            in_flight: InFlight { ring: Ring::new(), calls: Vec::new(), tick: None, empty: None },
+        })
     }
 
-    fn wake_by_ref(self: &Arc<Self>) {
-        if self.notified.swap(true, Ordering::SeqCst) {
-            // Only the first one that sets it wakes the lane.
-            return;
+    pub(crate) fn ring(&self) -> Arc<Ring> {
+        Arc::clone(&self.in_flight.ring)
+    }
+
+    /// Runs a lane to its end, and then everything that is still in flight.
+    pub(crate) fn run(self, lane: LocalFuture<'static, ()>) {
+        if let Some(lane) = self.run_until_stopped(lane) {
+            executor::block_on(lane);
         }
-        if self.parked.load(Ordering::SeqCst) {
-            self.thread.unpark();
-        } else {
-            self.task.wake_by_ref();
+    }
+
+    /// Returns the lane if the ring stopped before its end.
+    pub(super) fn run_until_stopped(
+        self,
+        lane: LocalFuture<'static, ()>,
+    ) -> Option<LocalFuture<'static, ()>> {
+        let Driver { runtime, mut in_flight } = self;
+        let _inside = Inside::enter();
+        let task = async move { (in_flight.drive(lane).await, in_flight) };
+        // As a task, because a completion can wake a task without a system call. Unconstrained, because tokio wakes a task that
+        // has used its budget only when it runs again, and a parked thread does not run it.
+        let ended = runtime.block_on(async { tokio_uring::spawn(unconstrained(task)).await });
+        let (lane, in_flight) = ended.unwrap_or_else(|error| resume_unwind(error.into_panic()));
+        if !in_flight.is_empty() {
+            tracing::error!(
+                "the kernel takes no more work from io_uring; plain system calls replace this ring"
+            );
+            // Dropping it would submit the entries after their callers got an error. It also keeps their buffers.
+            std::mem::forget(runtime);
         }
+        lane
     }
 }
 
-impl Signal {
-    /// Sleeps until a waker notifies it.
-    fn park(&self) {
-        self.parked.store(true, Ordering::SeqCst);
-        while !self.notified.load(Ordering::SeqCst) {
-            std::thread::park();
-        }
-        self.parked.store(false, Ordering::SeqCst);
+/// The entries in the ring.
+struct InFlight {
+    ring: Arc<Ring>,
+    calls: Vec<(InRing, Reply)>,
+    tick: Option<Sleep>,
+    /// The empty entry, and its age in ticks.
+    empty: Option<(InRing, u32)>,
+}
+
+impl Drop for InFlight {
+    fn drop(&mut self) {
+        self.ring.close();
     }
 }
 
-/// Runs `future` as a separate task on a tokio-uring runtime.
-pub(super) async fn drive<F: Future>(future: F, in_flight: &InFlight) -> F::Output {
-    let task = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
-    let thread = std::thread::current();
-    let (parked, notified) = (AtomicBool::new(false), AtomicBool::new(false));
-    let signal = Arc::new(Signal { thread, task, parked, notified });
-    let waker = Waker::from(Arc::clone(&signal));
-    let mut future = pin!(future);
-    poll_fn(|_| {
-        loop {
-            signal.notified.store(false, Ordering::SeqCst);
-            if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
-                return Poll::Ready(output);
+impl InFlight {
+    async fn drive(&mut self, lane: LocalFuture<'static, ()>) -> Option<LocalFuture<'static, ()>> {
+        let signal = Signal::new(poll_fn(|context| Poll::Ready(context.waker().clone())).await);
+        let (waker, mut lane) = (Waker::from(Arc::clone(&signal)), Some(lane));
+        poll_fn(|_| {
+            let context = &mut Context::from_waker(&waker);
+            loop {
+                // Completions arrive only while tokio runs, so none is missed between these two steps.
+                self.answer_completed(context);
+                signal.clear();
+                lane.take_if(|lane| lane.poll_unpin(context).is_ready());
+                while self.calls.len() < IN_FLIGHT_MAX
+                    && let Some((call, reply)) = self.ring.next(&waker)
+                {
+                    self.calls.push((begin(call, context), reply));
+                }
+                if !self.is_empty() {
+                    return self.poll_refused(context);
+                }
+                if lane.is_none() {
+                    return Poll::Ready(());
+                }
+                signal.park();
             }
-            // A waker that notified since then has also woken the task, because the lane was not parked.
-            if in_flight.count() > 0 {
-                return Poll::Pending;
+        })
+        .await;
+        lane
+    }
+
+    fn is_empty(&self) -> bool {
+        self.calls.is_empty() && self.empty.is_none()
+    }
+
+    fn answer_completed(&mut self, context: &mut Context<'_>) {
+        self.calls.retain_mut(|(call, reply)| {
+            call.poll_unpin(context).map(|answer| reply.set(answer)).is_pending()
+        });
+        self.empty.take_if(|(entry, _)| entry.poll_unpin(context).is_ready());
+    }
+
+    /// Ready if the kernel has taken no entry for too long. One tick serves many calls, so a call does not pay for a timer.
+    fn poll_refused(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        while self.tick.get_or_insert_with(|| Sleep::new(TICK)).poll_unpin(context).is_ready() {
+            self.tick = None;
+            let (_, ticks) = self.empty.get_or_insert_with(|| (begin(Call::Nothing, context), 0));
+            *ticks += 1;
+            if *ticks > REFUSED_TICKS_MAX {
+                return Poll::Ready(());
             }
-            signal.park();
         }
-    })
-    .await
+        Poll::Pending
+    }
+}
+
+/// Adds a call to the ring. Its completion wakes `context`.
+fn begin(call: Call, context: &mut Context<'_>) -> InRing {
+    let mut entry = push(call);
+    assert!(entry.poll_unpin(context).is_pending(), "an entry ended before it was submitted");
+    entry
 }

@@ -1,0 +1,113 @@
+//! An open file of a real disk.
+
+use super::handle::Handle;
+use super::zeros::ZerosEnd;
+use super::{plain, write};
+use crate::disk::{Allocate, AppendSyncError, BoxFuture, File};
+use crate::error::{Op, Result};
+use bytes::{Bytes, BytesMut};
+use rustix::io::Errno;
+use std::ops::Range;
+use std::path::Path;
+
+pub(super) struct SystemFile {
+    handle: Handle,
+    zeros: ZerosEnd,
+}
+
+impl SystemFile {
+    pub(super) fn new(handle: Handle) -> SystemFile {
+        SystemFile { handle, zeros: ZerosEnd::default() }
+    }
+}
+
+impl File for SystemFile {
+    fn path(&self) -> &Path {
+        &self.handle.path
+    }
+
+    fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
+        Box::pin(async move { plain::len(self.handle.fd(), self.path()) })
+    }
+
+    fn read_at<'a>(
+        &'a self,
+        position: u64,
+        len: usize,
+        mut buf: BytesMut,
+    ) -> BoxFuture<'a, Result<BytesMut>> {
+        Box::pin(async move {
+            self.handle.read(position, len, &mut buf).await?;
+            Ok(buf)
+        })
+    }
+
+    fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {
+        Box::pin(async move { plain::next_data(self.handle.fd(), self.path(), position) })
+    }
+
+    fn write_at<'a>(&'a self, position: u64, bufs: Vec<Bytes>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { write::write_at(&self.handle, position, &bufs).await })
+    }
+
+    fn append_and_sync<'a>(
+        &'a self,
+        position: u64,
+        bufs: &'a [Bytes],
+        written: Option<Box<dyn FnOnce() + Send + 'a>>,
+    ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>> {
+        Box::pin(async move {
+            if written.is_none()
+                && self.zeros.contain(position, bufs)
+                && write::overwrite_and_sync(&self.handle, position, bufs)
+                    .await
+                    .map_err(AppendSyncError::Sync)?
+            {
+                return Ok(());
+            }
+            write::append_and_sync(&self.handle, position, bufs, written).await?;
+            self.zeros.synced();
+            Ok(())
+        })
+    }
+
+    fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(write::write_out(&self.handle, range))
+    }
+
+    fn sync_data<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.handle.sync(true).await?;
+            self.zeros.synced();
+            Ok(())
+        })
+    }
+
+    fn sync_all<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
+        Box::pin(self.handle.sync(false))
+    }
+
+    fn allocate<'a>(&'a self, how: Allocate, position: u64, len: u64) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let failed = |cause| self.handle.failed(Op::Allocate, cause);
+            let end = position.checked_add(len).ok_or_else(|| failed(Errno::FBIG.into()))?;
+            if how != Allocate::Zeros {
+                return self.handle.allocate(position..end, how == Allocate::KeepSize).await.map_err(failed);
+            }
+            write::write_zeros(&self.handle, position..end).await?;
+            self.zeros.written(end);
+            Ok(())
+        })
+    }
+
+    fn set_len<'a>(&'a self, len: u64) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.zeros.truncated(len);
+            plain::set_len(self.handle.fd(), self.path(), len)
+        })
+    }
+
+    fn set_mode<'a>(&'a self, mode: u32) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { plain::set_mode(self.handle.fd(), self.path(), mode) })
+    }
+}

@@ -1,0 +1,69 @@
+//! Which calls go through a ring. This is the only difference between the back ends of a real disk.
+
+use crate::error::{IoError, Op};
+use crate::together::is_together;
+use crate::uring::Ring;
+use crate::uring::call::OutcomeUnknown;
+use std::path::Path;
+use std::sync::Arc;
+use std::{fmt, io};
+
+/// The way of the calls of one disk.
+#[derive(Clone)]
+pub(crate) enum Route {
+    /// Plain system calls.
+    Plain,
+    /// Everything goes through the ring.
+    Ring(Arc<Ring>),
+    /// Only reads go through the ring, because the kernel is too old for more.
+    RingForReads(Arc<Ring>),
+    /// The ring for calls that wait for the disk [`together`](crate::together()), and plain calls for all others.
+    RingIfTogether(Arc<Ring>),
+}
+
+/// The kind of a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Read,
+    Sync,
+    /// It usually needs only the memory of the kernel, and takes less time than a hand-over to another thread.
+    Quick,
+}
+
+impl Route {
+    /// The back end that appends, as [`Disk::backend`](crate::Disk::backend) names it.
+    pub(crate) fn backend(&self) -> &'static str {
+        match self {
+            Route::Plain | Route::RingIfTogether(_) => "portable",
+            Route::Ring(_) | Route::RingForReads(_) => "uring",
+        }
+    }
+
+    /// The ring for a call that begins now; `None` for a plain call.
+    #[inline]
+    pub(super) fn ring(&self, kind: Kind) -> Option<&Ring> {
+        match self {
+            Route::Ring(ring) => Some(ring),
+            Route::RingForReads(ring) if kind == Kind::Read => Some(ring),
+            Route::RingIfTogether(ring) if kind != Kind::Quick && is_together() => Some(ring),
+            _ => None,
+        }
+    }
+
+    /// True if a read first takes what the page cache has with a plain call, and uses the ring only for the rest.
+    pub(super) fn reads_cache_first(&self) -> bool {
+        matches!(self, Route::RingIfTogether(_))
+    }
+}
+
+impl fmt::Debug for Route {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.backend())
+    }
+}
+
+/// The error of a call. A change with an unknown outcome counts as a failed sync, so that nobody builds on it.
+pub(super) fn failed(op: Op, path: &Path, cause: io::Error) -> IoError {
+    let is_unknown = cause.get_ref().is_some_and(|inner| inner.is::<OutcomeUnknown>());
+    IoError::new(if is_unknown && op != Op::SyncDir { Op::Sync } else { op }, path, cause)
+}

@@ -1,0 +1,101 @@
+//! A system call as a value. It owns everything that the kernel uses: files, buffers, and names.
+
+use crate::disk::EntryKind;
+use bytes::{Bytes, BytesMut};
+use rustix::fs::OFlags;
+use std::ffi::CString;
+use std::fs::File;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// What a ring can do. An open file stays open until the end of its call, so that its number cannot refer to another file.
+pub(crate) enum Call {
+    /// Reads up to `len` bytes into the spare capacity of `buf`.
+    Read {
+        file: Arc<File>,
+        position: u64,
+        len: usize,
+        buf: BytesMut,
+    },
+    /// `pwritev2`, with `RWF_DSYNC` if `is_synced`.
+    Write {
+        file: Arc<File>,
+        position: u64,
+        bufs: Vec<Bytes>,
+        is_synced: bool,
+    },
+    /// `fsync` or `fdatasync`.
+    Sync {
+        file: Arc<File>,
+        is_data_only: bool,
+    },
+    /// `sync_file_range`.
+    SyncRange {
+        file: Arc<File>,
+        position: u64,
+        len: u32,
+        flags: u32,
+    },
+    /// `fallocate`.
+    Allocate {
+        file: Arc<File>,
+        range: Range<u64>,
+        keeps_size: bool,
+    },
+    Open {
+        path: CString,
+        flags: OFlags,
+        mode: u32,
+    },
+    Stat {
+        path: CString,
+    },
+    CreateDir {
+        path: CString,
+    },
+    Rename {
+        from: CString,
+        to: CString,
+    },
+    Remove {
+        path: CString,
+        is_dir: bool,
+    },
+    /// Does nothing, and ends as soon as the kernel takes it.
+    Nothing,
+}
+
+impl Call {
+    /// True if the call can change the disk.
+    pub(crate) fn is_change(&self) -> bool {
+        match self {
+            Call::Read { .. } | Call::Stat { .. } | Call::Nothing => false,
+            Call::Open { flags, .. } => flags.contains(OFlags::CREATE),
+            _ => true,
+        }
+    }
+}
+
+/// What a successful call returns.
+pub(crate) enum Value {
+    /// The bytes that were written; 0 for calls without a value.
+    Count(usize),
+    /// The buffer of a read, with the new bytes.
+    Read(BytesMut),
+    Opened(File),
+    Found {
+        kind: EntryKind,
+        len: u64,
+    },
+}
+
+/// The result of a call. `None` if the ring could not make it and nothing has changed: then a plain call does the work.
+pub(crate) type Answer = Option<io::Result<Value>>;
+
+/// The error of a change that was in a ring when the ring stopped. It means the same as a failed sync.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the kernel takes no more work from io_uring, so the result is unknown; check free memory and seccomp filters, or set KRAFTLOG_IO=portable"
+)]
+pub(crate) struct OutcomeUnknown;

@@ -1,0 +1,151 @@
+//! The calls that wait for a ring, and the way back of their answers.
+//!
+//! The types of tokio-uring cannot leave the thread of their ring. With this queue, every thread can use a ring.
+//! Every call gets exactly one answer, also if the ring stops.
+
+use super::call::{Answer, Call, OutcomeUnknown};
+use parking_lot::{Condvar, Mutex};
+use std::collections::VecDeque;
+use std::io;
+use std::panic::RefUnwindSafe;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::thread::{self, ThreadId};
+
+/// A ring, as its callers see it.
+pub(crate) struct Ring {
+    /// The thread that drives it.
+    thread: ThreadId,
+    queue: Mutex<Queue>,
+}
+
+/// A panic cannot leave the queue half changed.
+impl RefUnwindSafe for Ring {}
+
+#[derive(Default)]
+struct Queue {
+    waiting: VecDeque<(Call, Reply)>,
+    driver: Option<Waker>,
+    is_closed: bool,
+}
+
+impl Ring {
+    /// For the calling thread.
+    pub(super) fn new() -> Arc<Ring> {
+        Arc::new(Ring { thread: thread::current().id(), queue: Mutex::default() })
+    }
+
+    /// Queues a call at once.
+    pub(crate) fn call(&self, call: Call) -> Pending<'_> {
+        let slot = Arc::new(Slot::default());
+        let pending = Pending { ring: self, slot: Arc::clone(&slot), is_change: call.is_change() };
+        let reply = Reply { slot, answer: None, may_have_changed: false };
+        let mut queue = self.queue.lock();
+        if !queue.is_closed {
+            queue.waiting.push_back((call, reply));
+        }
+        // The driver looks at the queue after each poll of its lane.
+        let driver = queue.driver.take_if(|_| !self.is_driven_here());
+        drop(queue);
+        driver.into_iter().for_each(Waker::wake);
+        pending
+    }
+
+    /// The next call. If there is none, `driver` is woken when there is one.
+    pub(super) fn next(&self, driver: &Waker) -> Option<(Call, Reply)> {
+        let mut queue = self.queue.lock();
+        let Some((call, mut reply)) = queue.waiting.pop_front() else {
+            queue.driver.get_or_insert_with(|| driver.clone());
+            return None;
+        };
+        reply.may_have_changed = call.is_change();
+        Some((call, reply))
+    }
+
+    /// The calls that wait, and all later ones, are not made.
+    pub(super) fn close(&self) {
+        let left = std::mem::replace(&mut *self.queue.lock(), Queue { is_closed: true, ..Queue::default() });
+        drop(left);
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.queue.lock().is_closed
+    }
+
+    fn is_driven_here(&self) -> bool {
+        thread::current().id() == self.thread
+    }
+}
+
+#[derive(Default)]
+struct Slot {
+    state: Mutex<State>,
+    ended: Condvar,
+}
+
+#[derive(Default)]
+struct State {
+    has_ended: bool,
+    answer: Answer,
+    caller: Option<Waker>,
+}
+
+/// Answers a call when it is dropped.
+pub(super) struct Reply {
+    slot: Arc<Slot>,
+    answer: Answer,
+    /// The call is a change, is in the ring, and has no result.
+    may_have_changed: bool,
+}
+
+impl Reply {
+    pub(super) fn set(&mut self, answer: Answer) {
+        (self.answer, self.may_have_changed) = (answer, false);
+    }
+}
+
+impl Drop for Reply {
+    fn drop(&mut self) {
+        let answer = if self.may_have_changed {
+            Some(Err(io::Error::other(OutcomeUnknown)))
+        } else {
+            self.answer.take()
+        };
+        let before =
+            std::mem::replace(&mut *self.slot.state.lock(), State { has_ended: true, answer, caller: None });
+        self.slot.ended.notify_one();
+        before.caller.into_iter().for_each(Waker::wake);
+    }
+}
+
+/// The answer to a call. Dropping it does not stop the call.
+pub(crate) struct Pending<'a> {
+    ring: &'a Ring,
+    slot: Arc<Slot>,
+    is_change: bool,
+}
+
+impl Future for Pending<'_> {
+    type Output = Answer;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer> {
+        let mut state = self.slot.state.lock();
+        if state.has_ended {
+            return Poll::Ready(state.answer.take());
+        }
+        state.caller = Some(context.waker().clone());
+        Poll::Pending
+    }
+}
+
+/// Waits for the end of a change, as a plain call does. Otherwise it could overtake later changes, or reach the disk after the
+/// caller has unlocked the directory. The thread of the ring cannot wait for itself.
+impl Drop for Pending<'_> {
+    fn drop(&mut self) {
+        let mut state = self.slot.state.lock();
+        while self.is_change && !state.has_ended && !self.ring.is_driven_here() {
+            self.slot.ended.wait(&mut state);
+        }
+    }
+}
