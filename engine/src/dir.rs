@@ -151,7 +151,6 @@ impl MetadataDir {
         let real = path.canonicalize().map_err(|cause| LockError::Io(IoError::new(Op::Lock, path, cause)))?;
         let path = real.as_path();
         check_path(path)?;
-        // The lock first: the choice of the back end may write a probe file.
         let acquire = || DirLock::acquire(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
         let (lock, id) = lock(|| DirId::of(path), acquire).await?;
         let (rt, backend) = ThreadRt::open(path, BackendChoice::from_env_or(choice)?)?;

@@ -22,7 +22,7 @@ use crate::log::observed::Observed;
 use crate::metrics::Metrics;
 use crate::snapshot::Snapshots;
 use crate::sync::OnceLock;
-use kraftlog_io::{Disk, IoError, Rt};
+use kraftlog_io::{Disk, IoError, LaneFn, Rt};
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
@@ -62,19 +62,26 @@ impl Shared {
     where
         F: Future<Output = ()> + 'static,
     {
+        self.rt.spawn_lane(name, &self.part_dir, self.counted(lane))
+    }
+
+    /// A lane that holds the directory, and for whose end `close` waits.
+    pub(crate) fn counted<F>(
+        self: &Arc<Shared>,
+        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
+    ) -> LaneFn
+    where
+        F: Future<Output = ()> + 'static,
+    {
         let (shared, running, lease) = (Arc::clone(self), self.running.enter(), self.lease.upgrade());
-        self.rt.spawn_lane(
-            name,
-            &self.part_dir,
-            Box::new(move |disk| {
-                Box::pin(async move {
-                    lane(shared, disk).await;
-                    // In this order: `close` waits until no lane runs, and then the directory is free.
-                    drop(lease);
-                    drop(running);
-                })
-            }),
-        )
+        Box::new(move |disk| {
+            Box::pin(async move {
+                lane(shared, disk).await;
+                // In this order: `close` waits until no lane runs, and then the directory is free.
+                drop(lease);
+                drop(running);
+            })
+        })
     }
 
     /// Nothing more is written after `cause`, or after an earlier one, which is returned. Wakes all tasks that wait.

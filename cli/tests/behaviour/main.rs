@@ -6,6 +6,7 @@
 #![allow(clippy::disallowed_methods, reason = "tests prepare files without the engine")]
 
 mod support;
+mod system_calls;
 
 mod bench;
 mod check_start;

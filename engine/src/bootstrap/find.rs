@@ -183,7 +183,7 @@ impl Bootstrap {
     pub(super) async fn find_in(rt: &Arc<dyn Rt>, dir: &Path) -> Result<Bootstrap, BootstrapError> {
         let path = dir.to_path_buf();
         let found =
-            on_lane(rt, dir, move |disk| Box::pin(async move { Bootstrap::read(&*disk, &path).await }));
+            on_lane(&**rt, dir, move |disk| Box::pin(async move { Bootstrap::read(&*disk, &path).await }));
         found.await?.ok_or(BootstrapError::LaneGone)?
     }
 

@@ -40,7 +40,7 @@ pub use warning::FormatWarning;
 use crate::lane::once::on_lane;
 use crate::node::NodeConfig;
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_io::{BackendChoice, ThreadRt};
+use kraftlog_io::{BackendChoice, Rt, ThreadRt};
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -178,9 +178,9 @@ impl Layout {
 /// A format that has begun continues to its end.
 pub async fn format(request: &FormatRequest) -> Result<FormatPlan, FormatError> {
     let request = request.clone();
-    let (rt, _) = ThreadRt::open(Path::new("/"), BackendChoice::Portable)?;
+    let (rt, _) = ThreadRt::open_or_portable(request.config.metadata_dir(), BackendChoice::Portable)?;
     let own_rt = Arc::clone(&rt);
-    let formatted = on_lane(&rt, Path::new("/"), move |disk| {
+    let formatted = on_lane(&*rt, Path::new("/"), move |disk| {
         Box::pin(async move {
             let plan = FormatPlan::make(&*disk, &request, &mut || own_rt.random()).await?;
             plan.execute(&*disk, &*own_rt, |_| {}).await.map_err(|failure| failure.error)?;

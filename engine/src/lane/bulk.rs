@@ -55,8 +55,13 @@ struct Part {
     span: Span,
 }
 
+/// Starts the lane.
+pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(), IoError> {
+    shared.rt.spawn_busy_lane("kraftlog-bulk", &shared.part_dir, shared.counted(run))
+}
+
 /// Serves the bulk queue until it is closed and empty. Then it removes the remaining `.part` files.
-pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
+async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     let mut lane = BulkLane { shared, disk, parts: HashMap::new(), pace: Pace::new(), space: 0 };
     let mut ops = VecDeque::new();
     while lane.shared.snapshots.bulk_queue().take(&mut ops).await {

@@ -13,6 +13,7 @@ pub(crate) mod commit;
 pub(crate) mod log_lane;
 pub(crate) mod once;
 pub(crate) mod oneshot;
+pub(crate) mod open_files;
 pub(crate) mod ops;
 pub(crate) mod pace;
 pub(crate) mod queue;

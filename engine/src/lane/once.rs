@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// # Errors
 /// If the lane cannot start. `work` did not run.
 pub(crate) async fn on_lane<T: Send + 'static>(
-    rt: &Arc<dyn Rt>,
+    rt: &dyn Rt,
     dir: &Path,
     work: impl FnOnce(Arc<dyn Disk>) -> LocalFuture<'static, T> + Send + 'static,
 ) -> Result<Option<T>, IoError> {

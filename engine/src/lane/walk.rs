@@ -17,9 +17,14 @@ use bytes::BytesMut;
 use kraftlog_codecs::batch::{Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_io::File;
+use kraftlog_io::buf::for_read;
 
 /// Bytes read at once.
 const CHUNK_BYTES: u64 = 128 * 1024;
+/// More than the usual distance from an index entry to the wanted batch.
+const SEARCH_BYTES: u64 = 16 * 1024;
+/// The largest buffer that is allocated before its bytes are known to be needed.
+const PLANNED_BYTES_MAX: u64 = 8 << 20;
 
 /// A position at the start of a batch.
 pub(crate) struct Walk<'a> {
@@ -51,6 +56,12 @@ impl<'a> Walk<'a> {
     /// Empty if the first batch ends above the limit.
     pub(crate) async fn collect(mut self) -> Result<Fetched, ReadError> {
         let Wanted { from, limit, bytes_max, .. } = self.wanted;
+        // One buffer for the complete answer. One that grows would copy each byte again.
+        let planned = (bytes_max as u64)
+            .saturating_add(SEARCH_BYTES)
+            .min(PLANNED_BYTES_MAX)
+            .min(self.placed.bytes.saturating_sub(self.buf_at));
+        self.buf = for_read(BytesMut::new(), planned as usize, self.buf_at);
         let mut header = self.header().await?;
         while header.next_offset() <= from.0 {
             self.skip(&header);
@@ -171,7 +182,9 @@ impl<'a> Walk<'a> {
             if missing > left {
                 return Ok(false);
             }
-            let want = missing.max(CHUNK_BYTES).min(left);
+            let room = (self.buf.capacity() - self.buf.len()) as u64;
+            let chunk = if missing <= room { CHUNK_BYTES.min(room) } else { CHUNK_BYTES };
+            let want = missing.max(chunk).min(left);
             let before = self.buf.len();
             let buf = std::mem::take(&mut self.buf);
             self.buf = self.file.read_at(have, usize::try_from(want).unwrap_or(usize::MAX), buf).await?;

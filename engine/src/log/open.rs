@@ -68,7 +68,7 @@ impl MetadataLog {
         let mut opening = Opening(Arc::downgrade(&lease));
         let (answer, opened) = oneshot();
         let lane_dir = dir.path().to_path_buf();
-        rt.spawn_shared_lane(
+        rt.spawn_busy_lane(
             "kraftlog-log",
             &lane_dir,
             Box::new(move |disk| {

@@ -4,8 +4,8 @@
 //! ends. So a dropped future does not stop a write, a second call does not start another one, and the next
 //! start in this process waits until the files are complete.
 //!
-//! A data directory that fails does not stop the others. The metadata directory is last: when its file is durable, the
-//! node knows its cluster.
+//! The data directories are written together, and one that fails does not stop the others. The metadata directory is last:
+//! when its file is durable, the node knows its cluster.
 //!
 //! After a crash, each file has its old content or its new one. The next start, or the next call, writes the
 //! others.
@@ -22,7 +22,7 @@ use crate::files::write_meta_properties;
 use crate::lane::oneshot::{Receiver, oneshot};
 use crate::sync::Mutex;
 use kraftlog_codecs::meta_properties::MetaProperties;
-use kraftlog_io::{DirId, Disk, HeldLock, IoError, Op, Rt};
+use kraftlog_io::{DirId, Disk, HeldLock, IoError, Op, Rt, together};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -180,26 +180,32 @@ impl IdentityFiles {
     }
 
     async fn write_cluster_id(&self, disk: &dyn Disk, id: &str) -> Result<(), LearnError> {
-        let files = self.state.lock().files.clone();
-        for (index, mut file) in files.into_iter().enumerate() {
-            if file.props.cluster_id.is_some() || file.failed_sync().is_some() {
-                continue;
+        let last = self.state.lock().files.len() - 1;
+        let write_data_dir = |index| async move {
+            if let Err(cause) = self.write_one(disk, index, id).await {
+                let dir = self.state.lock().files[index].dir.clone();
+                tracing::error!(dir = %dir.display(), %cause, "log directory is offline until the next start");
             }
-            let mut props = file.props.clone();
-            props.set_cluster_id(id);
-            file.failed = file.write(disk, &*self.rt, &props).await.err();
-            if file.failed.is_none() {
-                file.props = props;
-            }
-            self.state.lock().files[index] = file.clone();
-            if let Some(cause) = file.failed {
-                if file.dir == self.metadata_dir {
-                    return Err(cause.into());
-                }
-                tracing::error!(dir = %file.dir.display(), %cause, "log directory is offline until the next start");
-            }
+        };
+        together((0..last).map(write_data_dir).collect()).await;
+        Ok(self.write_one(disk, last, id).await?)
+    }
+
+    /// Writes the id to the file with this number, unless it has one or may not be written any more.
+    async fn write_one(&self, disk: &dyn Disk, index: usize, id: &str) -> Result<(), IoError> {
+        let mut file = self.state.lock().files[index].clone();
+        if file.props.cluster_id.is_some() || file.failed_sync().is_some() {
+            return Ok(());
         }
-        Ok(())
+        let mut props = file.props.clone();
+        props.set_cluster_id(id);
+        let written = file.write(disk, &*self.rt, &props).await;
+        file.failed = written.clone().err();
+        if written.is_ok() {
+            file.props = props;
+        }
+        self.state.lock().files[index] = file;
+        written
     }
 
     fn finish(&self, id: &str, is_durable: bool) {

@@ -73,7 +73,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct StartOptions {
-    /// Back end of the metadata log.
+    /// Back end of the metadata log and of `meta.properties`. `KRAFTLOG_IO` overrides it.
     pub backend: BackendChoice,
     /// The expected cluster id. Directories of another cluster are refused. A node that does not know its cluster stores this id
     /// and need not learn it.
@@ -146,8 +146,7 @@ impl Node {
     /// # Cancel safety
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
-        // The files are small and written once, so the portable back end is good for them on every machine.
-        let (rt, _) = ThreadRt::open(Path::new("/"), BackendChoice::Portable)
+        let (rt, _) = ThreadRt::open_or_portable(config.metadata_dir(), options.backend)
             .map_err(|error| StartError::Dir(error.into()))?;
         Node::start_in(config, options, rt, None).await
     }

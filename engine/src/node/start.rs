@@ -2,7 +2,8 @@
 //!
 //! The node locks every directory before it writes a `meta.properties`. It locks the metadata directory
 //! first, because a running node always has that lock. The plan that counts is made from what was read under the locks.
-//! Each file is replaced as a whole, and the metadata directory is last. The next start completes what a crash leaves.
+//! Each file is replaced as a whole: those of the data directories together, and that of the metadata directory last.
+//! The next start completes what a crash leaves.
 
 use super::config::NodeConfig;
 use super::ensemble::LogDirError;
@@ -12,7 +13,7 @@ use super::plan::{OfflineDir, StartPlan};
 use crate::files::write_meta_properties;
 use crate::lane::once::on_lane;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic};
+use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic, together};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -34,12 +35,14 @@ impl Starting {
     /// Refuses what can be refused without locks, and creates missing directories. Returns the plan so far.
     pub(super) async fn look(&self) -> Result<StartPlan, StartError> {
         let (start, dir) = (self.clone(), self.config.metadata_dir());
-        let looked = on_lane(&self.rt, dir, move |disk| {
+        let looked = on_lane(&*self.rt, dir, move |disk| {
             Box::pin(async move {
                 let plan = start.plan(&*disk).await?;
-                for file in plan.files().iter().filter(|file| file.found.is_none()) {
-                    atomic::create_dir_all_durably(&*disk, &file.dir).await?;
-                }
+                let new = plan.files().iter().filter(|file| file.found.is_none());
+                let created =
+                    together(new.map(|file| atomic::create_dir_all_durably(&*disk, &file.dir)).collect())
+                        .await;
+                created.into_iter().collect::<Result<(), _>>()?;
                 Ok(plan)
             })
         });
@@ -77,7 +80,7 @@ impl Starting {
         locks: impl Send + 'static,
     ) -> Result<StartedDirs, StartError> {
         let (start, dir) = (self.clone(), self.config.metadata_dir());
-        let completed = on_lane(&self.rt, dir, move |disk| {
+        let completed = on_lane(&*self.rt, dir, move |disk| {
             Box::pin(async move {
                 let started = match start.plan(&*disk).await {
                     Ok(plan) => start.execute(&*disk, plan, offline).await,
@@ -116,26 +119,37 @@ impl Starting {
         offline.extend(late);
         let online: Vec<_> =
             plan.files().iter().filter(|file| !offline.iter().any(|dir| dir.path == file.dir)).collect();
+        // The files of one step are written together.
+        let (data, metadata): (Vec<_>, Vec<_>) =
+            online.into_iter().partition(|file| file.dir != self.config.metadata_dir());
         // A cluster id beside a directory without a file means a lost disk. So no file gets the id before every
         // directory has a file.
-        for file in online.iter().filter(|file| file.found.is_none() && plan.cluster_id().is_some()) {
-            let props = MetaProperties { version: MetaVersion::V2, cluster_id: None, ..file.props.clone() };
-            write_meta_properties(disk, &*self.rt, &file.dir, &props).await?;
+        for step in [&data, &metadata] {
+            let new = step.iter().filter(|file| file.found.is_none() && plan.cluster_id().is_some());
+            let writes = new.map(|file| async {
+                let props =
+                    MetaProperties { version: MetaVersion::V2, cluster_id: None, ..file.props.clone() };
+                write_meta_properties(disk, &*self.rt, &file.dir, &props).await
+            });
+            together(writes.collect()).await.into_iter().collect::<Result<(), _>>()?;
         }
-        let mut files = Vec::with_capacity(online.len());
-        for file in online {
-            let written = if file.needs_write() {
+        let mut files = Vec::new();
+        for step in [&data, &metadata] {
+            let writes = step.iter().map(|file| async {
+                if !file.needs_write() {
+                    return disk.sync_dir(&file.dir).await;
+                }
                 tracing::info!(dir = %file.dir.display(), "writing meta.properties");
                 write_meta_properties(disk, &*self.rt, &file.dir, &file.props).await
-            } else {
-                disk.sync_dir(&file.dir).await
-            };
-            match written {
-                Ok(()) => files.push((file.dir.clone(), file.props.clone())),
-                Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {
-                    offline.push(OfflineDir { path: file.dir.clone(), cause: LogDirError::Io { error } });
+            });
+            for (file, written) in step.iter().zip(together(writes.collect()).await) {
+                match written {
+                    Ok(()) => files.push((file.dir.clone(), file.props.clone())),
+                    Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {
+                        offline.push(OfflineDir { path: file.dir.clone(), cause: LogDirError::Io { error } });
+                    }
+                    Err(error) => return Err(error.into()),
                 }
-                Err(error) => return Err(error.into()),
             }
         }
         for dir in &offline {

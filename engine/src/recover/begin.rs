@@ -18,7 +18,7 @@ use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::index::OffsetEntry;
-use kraftlog_io::{Disk, IoError, OpenHow};
+use kraftlog_io::{Disk, IoError, OpenHow, together};
 use std::ops::Range;
 use std::path::Path;
 
@@ -101,19 +101,24 @@ async fn unread(
     part_dir: &Path,
     segments: &[FoundSegment],
 ) -> Result<Option<Vec<KnownSegment>>, IoError> {
-    let mut known = Vec::new();
-    for pair in segments.windows(2) {
-        let [segment, next] = pair else { continue };
-        let files = IndexFiles::read(disk, part_dir, segment.base).await?;
-        let (Some(index), Some(times)) = (files.offsets, files.times) else { return Ok(None) };
-        if !index_fits(&index, segment.len, next.base.0 - segment.base.0 - 1) {
-            return Ok(None);
-        }
-        // A truncation can make it the active segment again.
-        let first_timestamp = first_timestamp(disk, segment).await?;
-        known.push(KnownSegment::unread(segment, index, &times, first_timestamp));
+    let all = segments.windows(2).map(|pair| unread_one(disk, part_dir, &pair[0], pair[1].base)).collect();
+    together(all).await.into_iter().collect()
+}
+
+async fn unread_one(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    segment: &FoundSegment,
+    end: Offset,
+) -> Result<Option<KnownSegment>, IoError> {
+    let files = IndexFiles::read(disk, part_dir, segment.base).await?;
+    let (Some(index), Some(times)) = (files.offsets, files.times) else { return Ok(None) };
+    if !index_fits(&index, segment.len, end.0 - segment.base.0 - 1) {
+        return Ok(None);
     }
-    Ok(Some(known))
+    // A truncation can make it the active segment again.
+    let first_timestamp = first_timestamp(disk, segment).await?;
+    Ok(Some(KnownSegment::unread(segment, index, &times, first_timestamp)))
 }
 
 /// The position of the last durable batch with the index entries before it; `None` if an index file is not

@@ -1,8 +1,8 @@
 //! What open reads from a snapshot file: the header batch, the footer batch, and the size.
 //!
 //! The CRCs between them are checked when the complete snapshot is read. Only if the file does not end with a
-//! footer as Kafka writes it does open read the complete file, to find out what is wrong. One file is open at
-//! a time, however many there are.
+//! footer as Kafka writes it does open read the complete file, to find out what is wrong. Several files are read
+//! together, and only these are open, however many there are.
 
 use super::catalog::{Catalog, checkpoint_path};
 use super::complete::{BatchScan, SnapshotSummary, Step, Verifier};
@@ -12,7 +12,7 @@ use super::head::{Inspected, SnapshotHead};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
-use kraftlog_io::{Disk, File, IoError, OpenHow};
+use kraftlog_io::{Disk, File, IoError, OpenHow, together};
 use std::path::Path;
 
 /// Size of the first read: enough for a header batch with a few voters.
@@ -20,18 +20,17 @@ const HEAD_BYTES: usize = 4096;
 /// A footer batch as every Kafka writes it: a header of 61 bytes and a record of 14.
 const FOOTER_BYTES: usize = 75;
 
-/// Inspects every snapshot of the catalog, oldest first.
+/// Inspects every snapshot of the catalog. The oldest one is the first result.
 ///
 /// # Errors
 /// Only those of the disk, with the path of the file: a file that cannot be read is no reason to start from
 /// an older state. What is wrong with the contents is in [`Inspected::content`].
 pub async fn inspect_all(disk: &dyn Disk, dir: &Path, catalog: &Catalog) -> Result<Vec<Inspected>, IoError> {
-    let mut all = Vec::new();
-    for (id, len) in catalog.known() {
-        let content = inspect(disk, &checkpoint_path(dir, id), len).await?;
-        all.push(Inspected { id, len, content });
-    }
-    Ok(all)
+    let one = |(id, len)| async move {
+        Ok(Inspected { id, len, content: inspect(disk, &checkpoint_path(dir, id), len).await? })
+    };
+    let all = catalog.known().map(one).collect();
+    together(all).await.into_iter().collect()
 }
 
 /// Inspects header, footer, and size of one snapshot.

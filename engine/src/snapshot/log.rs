@@ -52,7 +52,7 @@ impl MetadataLog {
         self.wait_durable(id.end_offset).await?;
         let last_contained_log_timestamp = self.check_end(id).await?;
         let head = self.head_of(id, last_contained_log_timestamp)?;
-        let spawn = || shared.spawn_lane("kraftlog-bulk", bulk::run);
+        let spawn = || bulk::spawn(shared);
         shared.snapshots.start_bulk(spawn).map_err(SnapshotWriteError::Io)?;
         // The lane checks the id again. Had a newer snapshot been published before `head_of`, the log might
         // have forgotten the voters.

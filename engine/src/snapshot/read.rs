@@ -65,8 +65,7 @@ impl SnapshotReader {
         let (sender, items) = channel(BATCHES_AHEAD);
         let path = checkpoint_path(dir, id);
         let lane_path = path.clone();
-        // It makes one read after the other, mostly from the page cache. Plain calls are faster for this than io_uring.
-        rt.spawn_shared_lane(
+        rt.spawn_busy_lane(
             "kraftlog-snapshot-read",
             dir,
             Box::new(move |disk| Box::pin(async move { lane(&*disk, lane_path, len, sender).await })),

@@ -81,7 +81,7 @@ impl MetadataLog {
             checked = check_received(shared, id, leader.epoch);
         }
         checked?;
-        shared.snapshots.start_bulk(|| shared.spawn_lane("kraftlog-bulk", bulk::run))?;
+        shared.snapshots.start_bulk(|| bulk::spawn(shared))?;
         let writer = shared.snapshots.next_writer();
         let (answer, created) = oneshot();
         let (node, epoch, bytes) = (leader.node.0, leader.epoch.0, tracing::field::Empty);

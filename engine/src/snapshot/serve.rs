@@ -1,18 +1,19 @@
 //! Serves parts of snapshot files to followers that fetch them.
 //!
 //! A separate lane reads them, so that appends and snapshot writers do not wait. It keeps the file of the
-//! last part open, because a follower asks for one part after the other. It never keeps more than this one
-//! file open.
+//! last part open, because a follower asks for one part after the other. Parts for several followers are read
+//! together.
 //!
 //! The lane does not check the bytes. The follower has to check the complete file in any case.
 
 use super::catalog::checkpoint_path;
 use super::fault::SnapshotError;
 use super::ops::ServeOp;
+use crate::lane::open_files::OpenFiles;
 use crate::shared::Shared;
 use crate::types::SnapshotId;
 use bytes::{Bytes, BytesMut};
-use kraftlog_io::{Disk, File, IoError, IoErrorKind, Op, OpenHow};
+use kraftlog_io::{Disk, IoError, IoErrorKind, Op, together};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -40,24 +41,21 @@ impl SnapshotBytes {
 /// Serves the queue until it is closed and empty.
 pub(super) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     let _end = EndOfLane(&shared);
-    let mut open: Option<(SnapshotId, Arc<dyn File>)> = None;
+    let (shared, files) = (&*shared, &OpenFiles::new(disk, 1));
     let mut ops = VecDeque::new();
     while shared.snapshots.serve_queue().take(&mut ops).await {
-        for op in ops.drain(..) {
-            let read = match read(&shared, &*disk, &mut open, &op).await {
+        let serve = |op: ServeOp| async move {
+            let read = match read(shared, files, &op).await {
                 Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
                     Err(shared.snapshots.file_is_gone(op.id, &cause.path))
                 }
                 read => read,
             };
             op.answer.send(read);
-        }
+        };
+        together(ops.drain(..).map(serve).collect()).await;
         // An open file would keep the space of a deleted snapshot.
-        if let Some((id, _)) = &open
-            && shared.snapshots.len_of(*id).is_none()
-        {
-            open = None;
-        }
+        files.retain(|id| shared.snapshots.len_of(*id).is_some());
     }
 }
 
@@ -73,27 +71,14 @@ impl Drop for EndOfLane<'_> {
     }
 }
 
-async fn read(
-    shared: &Shared,
-    disk: &dyn Disk,
-    open: &mut Option<(SnapshotId, Arc<dyn File>)>,
-    op: &ServeOp,
-) -> Result<Bytes, SnapshotError> {
-    let path = checkpoint_path(&shared.part_dir, op.id);
-    let file = match open {
-        Some((id, file)) if *id == op.id => Arc::clone(file),
-        _ => {
-            let file = disk.open(&path, OpenHow::Read).await?;
-            *open = Some((op.id, Arc::clone(&file)));
-            file
-        }
-    };
+async fn read(shared: &Shared, files: &OpenFiles<SnapshotId>, op: &ServeOp) -> Result<Bytes, SnapshotError> {
+    let file = files.get(op.id, || checkpoint_path(&shared.part_dir, op.id)).await?;
     let buf = file.read_at(op.position, op.len, BytesMut::with_capacity(op.len)).await?;
     if buf.is_empty() && op.len > 0 {
         // The file has become shorter. After an empty answer, a follower would ask for the same position
         // forever.
         let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
-        return Err(IoError::new(Op::Read, path, cause).into());
+        return Err(IoError::new(Op::Read, file.path(), cause).into());
     }
     Ok(buf.freeze())
 }

@@ -22,6 +22,7 @@ mod follower_faults;
 mod format_interrupted;
 mod format_kafka_bytes;
 mod format_size;
+mod in_flight;
 mod leadership;
 mod leadership_races;
 mod lock_lost;

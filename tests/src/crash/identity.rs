@@ -26,6 +26,8 @@ use std::time::Duration;
 
 const METADATA_DIR: &str = "/srv/metadata";
 const DATA_DIR: &str = "/srv/data";
+/// Data directories that are written together. Two have a parent that must be created first.
+const DATA_DIRS: [&str; 3] = [DATA_DIR, "/srv/more/a", "/srv/more/b"];
 const CLUSTER_ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 const OTHER_CLUSTER_ID: &str = "UxKV8_q9Td6gUtqlso_yHw";
 const META_PROPERTIES: &str = "meta.properties";
@@ -93,18 +95,23 @@ fn promised(promise: &Shared) -> Arc<Promise> {
 }
 
 impl Story {
+    fn data_dirs(self) -> &'static [&'static str] {
+        if matches!(self, Story::Discover | Story::StartWithId) { &DATA_DIRS } else { &[DATA_DIR] }
+    }
+
     fn config(self) -> NodeConfig {
         let (roles, listeners) = match self {
             Story::Discover | Story::StartWithId => ("broker", "PLAINTEXT://h:9092"),
             _ => ("broker,controller", "PLAINTEXT://h:9092,CONTROLLER://h:9093"),
         };
+        let data_dirs = self.data_dirs().join(",");
         let properties: Properties = [
             ("process.roles", roles),
             ("node.id", "1"),
             ("listeners", listeners),
             ("controller.listener.names", "CONTROLLER"),
             ("controller.quorum.bootstrap.servers", "h:9093"),
-            ("log.dirs", DATA_DIR),
+            ("log.dirs", &data_dirs),
             ("metadata.log.dir", METADATA_DIR),
         ]
         .into_iter()
@@ -246,6 +253,20 @@ async fn in_lane<T: Send + 'static, F: Future<Output = T>>(
 fn can_lose_names(disk: &SimDisk, file_system: FileSystem) -> bool {
     let is_formatted = |dir: &str| disk.read(&Path::new(dir).join(META_PROPERTIES)).is_some();
     file_system == FileSystem::Weak && [METADATA_DIR, DATA_DIR].into_iter().all(is_formatted)
+}
+
+/// If no step fails, the metadata directory is the last one that gets the cluster id.
+fn check_order(disk: &SimDisk, story: Story) -> Result<(), String> {
+    let has_id = |dir: &str| {
+        let bytes = disk.read(&Path::new(dir).join(META_PROPERTIES)).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).contains(CLUSTER_ID)
+    };
+    match story.data_dirs().iter().find(|dir| !has_id(dir)) {
+        Some(dir) if has_id(METADATA_DIR) => {
+            Err(format!("the metadata directory has the cluster id before {dir}"))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Compares the disk that a crash left with what the node returned.
@@ -425,7 +446,8 @@ fn crash_everywhere(
             tally.images += 1;
             let key = hash(&format!("{story:?} {file_system:?} {lost_names} {}", promise.version));
             if tally.seen.insert((image.fingerprint(), key))
-                && let Err(what) = check(&image, story, &promise, lost_names)
+                && let Err(what) =
+                    check_order(&image, story).and_then(|()| check(&image, story, &promise, lost_names))
             {
                 return Err(violation(number, what, &at, &image));
             }

@@ -47,6 +47,9 @@ impl Rt for FaultyRt {
     fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<(), IoError> {
         self.inner.spawn_shared_lane(name, dir, self.with_faults(lane))
     }
+    fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<(), IoError> {
+        self.inner.spawn_busy_lane(name, dir, self.with_faults(lane))
+    }
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         self.inner.sleep(time)
     }

@@ -57,17 +57,17 @@ pub(crate) struct TracedRt {
 }
 
 impl Rt for TracedRt {
-    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+    fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         if name != "kraftlog-bulk" {
-            return self.inner.spawn_lane(name, dir, lane);
+            return self.inner.spawn_busy_lane(name, dir, lane);
         }
         let trace = Arc::clone(&self.trace);
         let lane: LaneFn =
             Box::new(move |inner| lane(Arc::new(TracedDisk { inner, trace }) as Arc<dyn Disk>));
-        self.inner.spawn_lane(name, dir, lane)
+        self.inner.spawn_busy_lane(name, dir, lane)
     }
-    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_shared_lane(name, dir, lane)
+    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        self.inner.spawn_lane(name, dir, lane)
     }
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         self.inner.sleep(time)
