@@ -41,6 +41,13 @@ fn append(criterion: &mut Criterion) {
                     BatchSize::SmallInput,
                 );
             });
+            group.bench_function(format!("1 tokio task/{name}"), |bencher| {
+                bencher.iter_batched(
+                    || vec![batch.clone()],
+                    |batches| log.append_from_tokio(batches),
+                    BatchSize::SmallInput,
+                );
+            });
             group.throughput(Throughput::Elements((CLIENTS * EACH) as u64));
             group.bench_function(format!("{CLIENTS} clients/{name}"), |bencher| {
                 bencher.iter_batched(

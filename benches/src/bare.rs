@@ -61,7 +61,10 @@ impl BareLog {
             }
             self.reserved += len;
         }
-        must(self.file.write_all_at(bytes, self.written), &self.path);
+        // In the same pieces as the log. A larger write needs larger blocks of memory, which some virtual machines are slow to give.
+        for (piece, position) in bytes.chunks(PIECE_BYTES).zip((self.written..).step_by(PIECE_BYTES)) {
+            must(self.file.write_all_at(piece, position), &self.path);
+        }
         must(fdatasync(&self.file), &self.path);
         self.written = end;
     }
@@ -98,8 +101,8 @@ pub fn forget(path: &Path) {
     must(fadvise(&file, 0, None, Advice::DontNeed), path);
 }
 
-/// Size of a piece of a snapshot that is synced before the next one is written, so that appends to another file do not wait
-/// long.
+/// Size of one write. A piece of a snapshot is synced before the next one is written, so that appends to another file do not
+/// wait long.
 const PIECE_BYTES: usize = 256 * 1024;
 
 /// Writes `content` to a new file, reads it again into `buf`, and makes it durable under its name, with the same steps as for a

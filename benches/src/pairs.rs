@@ -2,6 +2,7 @@
 //! a pair that was disturbed on one side only does not change the median of the ratios.
 
 use crate::clock::{self, Spent};
+use std::cell::RefCell;
 use std::time::Duration;
 
 /// The result of alternating bursts of two sides.
@@ -26,14 +27,28 @@ const TIME_MAX: Duration = Duration::from_secs(10);
 /// `prepare` makes the buffers of each burst. Its time is not counted, and neither is a rest after each burst.
 pub fn alternate<P>(
     rounds: usize,
-    mut prepare: impl FnMut() -> P,
+    prepare: impl FnMut() -> P,
     mut ours: impl FnMut(P) -> usize,
     mut theirs: impl FnMut(P) -> usize,
 ) -> Pairs {
+    let prepare = RefCell::new(prepare);
+    let burst = |side: &mut dyn FnMut(P) -> usize| {
+        let prepared = prepare.borrow_mut()();
+        clock::each(|| side(prepared))
+    };
+    Pairs::of(&in_turn(rounds, || burst(&mut ours), || burst(&mut theirs)))
+}
+
+/// As [`alternate`], for sides that measure themselves. Returns each pair, ours first.
+pub fn in_turn(
+    rounds: usize,
+    mut ours: impl FnMut() -> Spent,
+    mut theirs: impl FnMut() -> Spent,
+) -> Vec<(Spent, Spent)> {
     let mut times = Vec::with_capacity(rounds);
     // The first burst of each side fills the caches and is not counted.
-    ours(prepare());
-    theirs(prepare());
+    ours();
+    theirs();
     let from = clock::now();
     while times.len() < rounds && (times.len() < ROUNDS_MIN || from.elapsed() < TIME_MAX) {
         // The disk gets the same rest before each burst.
@@ -41,17 +56,14 @@ pub fn alternate<P>(
             clock::rest(clock::REST_AFTER_BURST);
             spent
         };
-        let mut our_burst = |prepared| rested(clock::each(|| ours(prepared)));
-        let mut their_burst = |prepared| rested(clock::each(|| theirs(prepared)));
         times.push(if times.len() % 2 == 0 {
-            let ours = our_burst(prepare());
-            (ours, their_burst(prepare()))
+            (rested(ours()), rested(theirs()))
         } else {
-            let theirs = their_burst(prepare());
-            (our_burst(prepare()), theirs)
+            let theirs = rested(theirs());
+            (rested(ours()), theirs)
         });
     }
-    Pairs::of(&times)
+    times
 }
 
 impl Pairs {

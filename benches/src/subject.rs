@@ -13,9 +13,9 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
-/// The two back ends.
-pub const BACKENDS: [(&str, BackendChoice); 2] =
-    [("portable", BackendChoice::Portable), ("uring", BackendChoice::Uring)];
+/// The choices of a back end.
+pub const BACKENDS: [(&str, BackendChoice); 3] =
+    [("portable", BackendChoice::Portable), ("auto", BackendChoice::Auto), ("uring", BackendChoice::Uring)];
 
 /// Why a back end is not available on this machine, or `None` if it is.
 pub fn refusal(dir: &Path, choice: BackendChoice) -> Option<String> {
@@ -65,7 +65,8 @@ impl Subject {
         Subject::open_with(path, choice, LogConfig::default())
     }
 
-    fn open_with(path: &Path, choice: BackendChoice, config: LogConfig) -> Subject {
+    /// Opens the log in the directory `path`, to read it.
+    pub fn open_with(path: &Path, choice: BackendChoice, config: LogConfig) -> Subject {
         let dir = must(MetadataDir::open_blocking(path, choice), path);
         let (log, _report) = must(MetadataLog::open_blocking(dir, config), path);
         Subject { path: path.to_path_buf(), epoch: log.last_epoch(), log }
@@ -121,6 +122,21 @@ impl Subject {
     /// Appends a batch and waits until it is durable.
     pub async fn append_durably_as_task(&self, batch: Vec<u8>) {
         must(self.append(batch).durable().await, &self.path);
+    }
+
+    /// Appends one batch after the other from a task of tokio, while the log is watched, as a leader with followers does.
+    pub fn append_from_tokio(&self, batches: Vec<Vec<u8>>) {
+        thread_local! {
+            static TOKIO: tokio::runtime::Runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        }
+        let _watch = self.log.watch();
+        TOKIO.with(|tokio| {
+            tokio.block_on(async {
+                for batch in batches {
+                    self.append_durably_as_task(batch).await;
+                }
+            });
+        });
     }
 
     /// Writes a snapshot of the complete log. Returns its path and length.
@@ -249,7 +265,7 @@ impl Swapper {
         let (tell_done, done) = sync_channel(1);
         let path = path.to_path_buf();
         let lane_path = path.clone();
-        let lane = rt.spawn_lane(
+        let lane = rt.spawn_busy_lane(
             "bench-replace",
             &dir,
             Box::new(move |disk| {

@@ -1,33 +1,35 @@
 //! Compares kraftlog with the plain system calls that do the same work, and writes `docs/performance.md`.
 //!
 //! ```text
-//! cargo run --release -p kraftlog-benches --bin ratios                 everything, about three minutes
-//! cargo run --release -p kraftlog-benches --bin ratios -- --quick      a first look, about one minute
+//! cargo run --release -p kraftlog-benches --bin ratios                 everything, about 15 minutes
+//! cargo run --release -p kraftlog-benches --bin ratios -- --quick      a first look, about five minutes
 //! cargo run --release -p kraftlog-benches --bin ratios -- appends      some parts only
 //! ```
 //!
 //! Only a complete run writes the documents. `benches/README.md` explains the rows.
 
+mod back_ends;
 mod report;
 mod rows;
 mod table;
 
 use kraftlog_benches::place;
 use kraftlog_benches::subject::{self, BACKENDS};
+use kraftlog_io::BackendChoice;
 use std::path::Path;
 use std::process::ExitCode;
-use table::Table;
+use table::{Other, Table};
 
-/// The parts of the table. The back ends differ only in how they read, so most parts are measured once.
-const PARTS: [(&str, rows::Measure, bool); 5] = [
-    ("appends", rows::one_client, false),
-    ("groups", rows::many_clients, false),
-    ("files", rows::small_files, false),
-    ("beside", rows::beside_a_snapshot, true),
-    ("snapshots", rows::snapshots, true),
+/// The parts of the tables.
+const PARTS: [(&str, rows::Measure, Other); 7] = [
+    ("appends", rows::one_client, Other::PlainCalls),
+    ("groups", rows::many_clients, Other::PlainCalls),
+    ("files", rows::small_files, Other::PlainCalls),
+    ("beside", rows::beside_a_snapshot, Other::PlainCalls),
+    ("snapshots", rows::snapshots, Other::PlainCalls),
+    ("one-by-one", back_ends::one_by_one, Other::Portable),
+    ("together", back_ends::together, Other::Portable),
 ];
-/// The back end of a row that belongs to both.
-const BOTH: &str = "both";
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -51,11 +53,18 @@ fn main() -> ExitCode {
             }
         })
         .collect();
-    for (_, measure, has_each_back_end) in PARTS.into_iter().filter(|(part, ..)| is_wanted(part)) {
-        if has_each_back_end {
-            backends.iter().for_each(|&(name, choice)| measure(&mut table, base, name, choice));
-        } else if let Some(&(_, choice)) = backends.first() {
-            measure(&mut table, base, BOTH, choice);
+    let has_portable = backends.iter().any(|(_, choice)| *choice == BackendChoice::Portable);
+    for (_, measure, other) in PARTS.into_iter().filter(|(part, ..)| is_wanted(part)) {
+        table.compare_with(other);
+        for &(name, choice) in &backends {
+            let is_measured = match other {
+                // For this work, `Auto` makes the calls of the portable back end.
+                Other::PlainCalls => choice != BackendChoice::Auto || !has_portable,
+                Other::Portable => choice != BackendChoice::Portable && has_portable,
+            };
+            if is_measured {
+                measure(&mut table, base, name, choice);
+            }
         }
     }
     println!(
@@ -64,7 +73,7 @@ fn main() -> ExitCode {
     let invalid = table.rows().iter().filter(|row| !row.is_valid()).count();
     if invalid > 0 {
         println!("{invalid} rows are not valid, because the speed of the disk changed too often; run again");
-    } else if parts.is_empty() && !is_quick {
+    } else if parts.is_empty() && !is_quick && has_portable {
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
         report::write(&docs, base, table.rows());
         println!("written: {0}/performance.md, {0}/performance.json, {0}/performance.svg", docs.display());

@@ -1,7 +1,6 @@
 //! `docs/performance.md` with its plot, and the same numbers as JSON.
 
-use crate::BOTH;
-use crate::table::{Row, Unit};
+use crate::table::{Other, Row, Unit};
 use kraftlog_benches::page;
 use kraftlog_benches::place::must;
 use kraftlog_io::FileSystem;
@@ -10,10 +9,11 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 /// The rows in the plot, with a text for newcomers. Those of the back end that is chosen by default.
-const PLOTTED: [(&str, &str); 9] = [
+const PLOTTED: [(&str, &str); 10] = [
     ("append 512 B (plain calls: reserved file)", "Append a small batch (512 bytes)"),
     ("append 4096 B (plain calls: reserved file)", "Append a batch of 4 KiB"),
     ("append 4096 B, and a follower fetches", "The same, while a follower fetches it"),
+    ("append 4096 B, one tokio task with a watch", "The same from an async task"),
     ("append 1 MiB (plain calls: reserved file)", "Append a batch of 1 MiB"),
     ("append 8 MiB (plain calls: reserved file)", "Append a batch of 8 MiB"),
     ("replace a file of 122 B", "Replace a small file, such as a vote"),
@@ -49,7 +49,14 @@ fn machine(base: &Path) -> String {
     let kernel = read("/proc/sys/kernel/osrelease");
     let kernel = kernel.split(['-', '\n']).next().unwrap_or_default().to_owned();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    format!("{cores} cores, Linux {kernel}, {}", must(FileSystem::at(base), base).name)
+    let processors = read("/proc/cpuinfo");
+    let field = |name: &str| {
+        let mut fields = processors.lines().filter_map(|line| line.split_once(':'));
+        fields.find(|(key, _)| key.trim() == name).map_or("unknown", |(_, value)| value.trim())
+    };
+    let processor =
+        format!("{} (family {}, model {})", field("model name"), field("cpu family"), field("model"));
+    format!("{cores} cores of {processor}, Linux {kernel}, {}", must(FileSystem::at(base), base).name)
 }
 
 fn value(row: &Row) -> Value {
@@ -60,6 +67,7 @@ fn value(row: &Row) -> Value {
         "backend": row.backend,
         "kraftlog": side(row.pairs.ours),
         "bare": side(row.pairs.theirs),
+        "comparedWith": row.other.name(),
         "ratio": row.ratio(),
         "higherIsBetter": !matches!(row.unit, Unit::Time),
         "goal": goal,
@@ -70,7 +78,7 @@ fn value(row: &Row) -> Value {
 /// # Panics
 /// If there is no such row.
 fn row<'a>(rows: &'a [Row], what: &str) -> &'a Row {
-    let found = rows.iter().find(|row| row.what == what && [BACKEND, BOTH, "-"].contains(&&*row.backend));
+    let found = rows.iter().find(|row| row.what == what && [BACKEND, "-"].contains(&&*row.backend));
     found.unwrap_or_else(|| panic!("no row has the name \"{what}\""))
 }
 
@@ -84,26 +92,19 @@ fn page(rows: &[Row], machine: &str, groups: f64, old: &str) -> String {
          the blocks of a file before it needs them.\n\
          With {} clients at the same time, appends are {:.0} times as fast as one client with the plain calls, because they share \
          the work of the disk.\n\n\
-         ## All measurements\n\n\
+         ## Compared with plain calls\n\n\
          Measured with {machine}. **Ratio** compares durations (lower is better) or speeds (higher is better). **CPU** is the CPU \
          time of kraftlog relative to that of the plain calls. Compare ratios, not the times of different tables: each table has its own \
-         run, and the speed of the disk changes. Goals are for kraftlog, not for the disk.\n\n\
-         | what | back end | kraftlog | plain calls | ratio | goal | | CPU |\n\
-         | --- | --- | ---: | ---: | ---: | ---: | --- | ---: |\n",
+         run, and the speed of the disk changes. Goals are for kraftlog, not for the disk.\n\
+         For this work, `auto` makes the same calls as `portable`. An async node gets the rows with tasks; the other appends block \
+         their thread.\nLoads and checks of snapshots depend on the processor more than on the disk.\n\n",
         64, groups
     );
-    for row in rows {
-        let (goal, verdict) = row.verdict();
-        let (ours, bare) = (row.shown(row.pairs.ours), row.shown(row.pairs.theirs));
-        let _ = writeln!(
-            page,
-            "| {} | {} | {ours} | {bare} | {:.2} | {goal} | {verdict} | {} |",
-            row.what,
-            row.backend,
-            row.ratio(),
-            row.cpu()
-        );
-    }
+    page += &table(rows, Other::PlainCalls);
+    page += "\n## Compared with the portable back end\n\n\
+             Durations in the same run; lower is better. *Cold* files are not in the page cache. [back-ends.md](back-ends.md) says what \
+             runs where.\n\n";
+    page += &table(rows, Other::Portable);
     for (title, names) in page::KEPT {
         let _ = writeln!(page, "\n## {title}");
         for name in names {
@@ -114,6 +115,26 @@ fn page(rows: &[Row], machine: &str, groups: f64, old: &str) -> String {
             `kraftlog bench DIR` tells whether the disk of a directory is good enough for a controller.\n\n\
             `cargo run --release -p kraftlog-benches --bin ratios` writes this page again. [benches/README.md](../benches/README.md) \
             explains each row, and how a busy disk is noticed. Nothing else should run meanwhile.\n"
+}
+
+fn table(rows: &[Row], other: Other) -> String {
+    let mut table = format!(
+        "| what | back end | kraftlog | {} | ratio | goal | | CPU |\n| --- | --- | ---: | ---: | ---: | ---: | --- | ---: |\n",
+        other.name()
+    );
+    for row in rows.iter().filter(|row| row.other == other) {
+        let (goal, verdict) = row.verdict();
+        let (ours, bare) = (row.shown(row.pairs.ours), row.shown(row.pairs.theirs));
+        let _ = writeln!(
+            table,
+            "| {} | {} | {ours} | {bare} | {:.2} | {goal} | {verdict} | {} |",
+            row.what,
+            row.backend,
+            row.ratio(),
+            row.cpu()
+        );
+    }
+    table
 }
 
 /// Horizontal bars of our speed in percent of the bare one.

@@ -15,19 +15,47 @@ use std::time::Duration;
 
 /// Number of appends of one client in one burst. The first one after a rest takes up to four times as long as the others, on both
 /// sides, because the disk and the caches have to wake up.
-const BURST: usize = 64;
+pub(crate) const BURST: usize = 64;
 /// Number of concurrent clients for group commit.
-const CLIENTS: usize = 64;
+pub(crate) const CLIENTS: usize = 64;
 /// Number of appends of each client in one burst.
-const EACH: usize = 32;
+pub(crate) const EACH: usize = 32;
 /// Size of the replaced file, as of a `meta.properties` file.
 const SMALL_FILE: &[u8] = &[b'k'; 122];
 
 /// After this time without an append, a snapshot is written at full speed (`engine/src/lane/pace.rs`).
-const QUIET: Duration = Duration::from_millis(1100);
+pub(crate) const QUIET: Duration = Duration::from_millis(1100);
 
 /// Adds the rows of one part of the table for one back end.
 pub(crate) type Measure = fn(&mut Table, &Path, &str, BackendChoice);
+
+/// Who appends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Client {
+    /// A thread that blocks.
+    Thread,
+    /// The same, and another thread reads each batch.
+    ThreadAndFollower,
+    /// A task of tokio, while the log is watched.
+    Task,
+    /// [`CLIENTS`] tasks, each with [`EACH`] batches.
+    Tasks,
+}
+
+impl Client {
+    pub(crate) fn append(self, log: &Subject, batches: Vec<Vec<u8>>) {
+        match self {
+            Client::Thread | Client::ThreadAndFollower => {
+                batches.into_iter().for_each(|batch| log.append_durably(batch))
+            }
+            Client::Task => log.append_from_tokio(batches),
+            Client::Tasks => {
+                let mut batches = batches.into_iter();
+                tasks(log, (0..CLIENTS).map(|_| batches.by_ref().take(EACH).collect()).collect());
+            }
+        }
+    }
+}
 
 pub(crate) fn one_client(table: &mut Table, base: &Path, backend: &str, choice: BackendChoice) {
     let rounds = table.rounds(100);
@@ -38,22 +66,29 @@ pub(crate) fn one_client(table: &mut Table, base: &Path, backend: &str, choice: 
         for (bytes, goal) in goals {
             let what = format!("append {bytes} B (plain calls: {file} file)");
             table.add(what, backend, Unit::Time, Goal::AtMost(goal), || {
-                appends(base, choice, layout, bytes, (BURST, rounds), false)
+                appends(base, choice, layout, bytes, (BURST, rounds), Client::Thread)
             });
         }
     }
     table.add("append 4096 B, and a follower fetches", backend, Unit::Time, Goal::None, || {
-        appends(base, choice, Layout::Extended, 4096, (BURST, rounds), true)
+        appends(base, choice, Layout::Extended, 4096, (BURST, rounds), Client::ThreadAndFollower)
     });
     for bytes in [512, 4096] {
+        table.add(
+            format!("append {bytes} B, one tokio task with a watch"),
+            backend,
+            Unit::Time,
+            Goal::None,
+            || appends(base, choice, Layout::Extended, bytes, (BURST, rounds), Client::Task),
+        );
         table.add(format!("append {bytes} B after a rest"), backend, Unit::Time, Goal::None, || {
-            appends(base, choice, Layout::Extended, bytes, (1, rounds), false)
+            appends(base, choice, Layout::Extended, bytes, (1, rounds), Client::Thread)
         });
     }
     for (bytes, burst, rounds) in [(1 << 20, 4, table.rounds(24)), (8 << 20, 1, table.rounds(16))] {
         let what = format!("append {} MiB (plain calls: reserved file)", bytes >> 20);
         table.add(what, backend, Unit::Bytes(bytes as u64), Goal::AtLeast(0.95), || {
-            appends(base, choice, Layout::Extended, bytes, (burst, rounds), false)
+            appends(base, choice, Layout::Extended, bytes, (burst, rounds), Client::Thread)
         });
     }
 }
@@ -65,18 +100,18 @@ fn appends(
     layout: Layout,
     bytes: usize,
     (burst, rounds): (usize, usize),
-    has_follower: bool,
+    client: Client,
 ) -> Pairs {
     let batch = input::batch_of(bytes);
     let dir = place::must(tempfile::tempdir_in(base), base);
     let ours = Subject::create(dir.path(), "ours", choice);
-    let follower = has_follower.then(|| ours.start_follower());
+    let follower = (client == Client::ThreadAndFollower).then(|| ours.start_follower());
     let mut bare = BareLog::create(&dir.path().join("bare"), layout);
     let pairs = pairs::alternate(
         rounds,
         || vec![batch.clone(); burst],
         |batches| {
-            batches.into_iter().for_each(|batch| ours.append_durably(batch));
+            client.append(&ours, batches);
             burst
         },
         |batches| {
@@ -257,7 +292,7 @@ pub(crate) fn snapshots(table: &mut Table, base: &Path, backend: &str, choice: B
     table.add("load a snapshot, read ahead by a lane", backend, unit, Goal::AtLeast(0.4), || {
         compare(false, 10, &|| ours.load_ahead(&checkpoint) > 0)
     });
-    if choice == BackendChoice::Portable {
+    if choice != BackendChoice::Uring {
         table.add("load a snapshot on one thread", "-", unit, Goal::AtLeast(0.3), || {
             compare(false, 10, &|| subject::load(path) > 0)
         });

@@ -25,7 +25,25 @@ pub(crate) enum Unit {
     Bytes(u64),
 }
 
+/// The other side of a row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Other {
+    PlainCalls,
+    /// kraftlog with the portable back end.
+    Portable,
+}
+
+impl Other {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Other::PlainCalls => "plain calls",
+            Other::Portable => "portable",
+        }
+    }
+}
+
 pub(crate) struct Row {
+    pub(crate) other: Other,
     pub(crate) what: String,
     pub(crate) backend: String,
     pub(crate) unit: Unit,
@@ -79,17 +97,29 @@ pub(crate) struct Table {
     guard: Guard,
     rows: Vec<Row>,
     is_quick: bool,
+    other: Other,
 }
 
 impl Table {
     pub(crate) fn new(base: &Path, is_quick: bool) -> Table {
         let guard = Guard::new(base);
         println!("files in {}; one bare 4 KiB sync takes {}", base.display(), time(guard.last()));
+        Table { guard, rows: Vec::new(), is_quick, other: Other::PlainCalls }
+    }
+
+    /// Sets the other side of the next rows, and prints their heading.
+    pub(crate) fn compare_with(&mut self, other: Other) {
+        self.other = other;
         println!(
             "{:<52} {:<9} {:>12} {:>12} {:>7} {:>8} {:>7}",
-            "what", "back end", "kraftlog", "bare", "ratio", "goal", "CPU"
+            "what",
+            "back end",
+            "kraftlog",
+            other.name(),
+            "ratio",
+            "goal",
+            "CPU"
         );
-        Table { guard, rows: Vec::new(), is_quick }
     }
 
     pub(crate) fn rows(&self) -> &[Row] {
@@ -117,7 +147,17 @@ impl Table {
         measure: impl FnMut() -> Pairs,
     ) {
         let (pairs, moved) = self.guard.watch_until_valid(measure);
-        let row = Row { what: what.into(), backend: backend.to_owned(), unit, goal, pairs, moved };
+        // The goals of io_uring are relative to the portable back end.
+        let goal = if self.other == Other::PlainCalls && backend == "uring" { Goal::None } else { goal };
+        let row = Row {
+            other: self.other,
+            what: what.into(),
+            backend: backend.to_owned(),
+            unit,
+            goal,
+            pairs,
+            moved,
+        };
         let (goal, verdict) = row.verdict();
         let note = if row.is_valid() {
             String::new()
