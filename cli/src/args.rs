@@ -18,6 +18,7 @@ use std::path::PathBuf;
 /// Formats and inspects the metadata directory of a Kafka controller. Needs no JVM.
 #[derive(Parser)]
 #[command(name = "kraftlog", version, args_override_self = true)]
+#[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring")]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,

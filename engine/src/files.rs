@@ -3,7 +3,7 @@
 use crate::types::Offset;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
-use kraftlog_io::{BoxFuture, Disk, EntryKind, IoError, IoErrorKind, Rt, atomic};
+use kraftlog_io::{BoxFuture, Disk, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
 use std::path::Path;
 
 /// Mode of new files, as in Kafka. Only snapshots have another one.
@@ -12,6 +12,23 @@ pub(crate) const FILE_MODE: u32 = 0o644;
 /// Wall clock in milliseconds, as in batches and `meta.properties`.
 pub(crate) fn now_ms(rt: &dyn Rt) -> i64 {
     i64::try_from(rt.now().as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Does `work` for all items together, and returns the results in their order. Work that finds no free file handle is repeated
+/// alone, so this needs no more handles than one item after the other.
+pub(crate) async fn for_all<I: Copy, T, F>(items: Vec<I>, work: impl Fn(I) -> F) -> Vec<Result<T, IoError>>
+where
+    F: Future<Output = Result<T, IoError>>,
+{
+    let all = items.iter().map(|item| work(*item)).collect();
+    let mut results = together(all).await;
+    let were_several = items.len() > 1;
+    for (item, result) in items.into_iter().zip(&mut results) {
+        if were_several && result.as_ref().is_err_and(|error| error.kind() == IoErrorKind::TooManyOpenFiles) {
+            *result = work(item).await;
+        }
+    }
+    results
 }
 
 /// Removes a file. It may be missing.

@@ -230,7 +230,7 @@
 //!
 //! # Features
 //!
-//! - `uring` (default): the io_uring back end, on Linux. See [`io::BackendChoice`] for how one is chosen.
+//! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
 #![forbid(unsafe_code)]

@@ -4,7 +4,8 @@
 #![cfg(target_os = "linux")]
 #![expect(clippy::unwrap_used, reason = "a test fails with a panic")]
 
-use kraftlog::io::BackendChoice;
+use kraftlog::io::{BackendChoice, ThreadRt};
+use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::{AppendError, Epoch, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -70,4 +71,46 @@ fn a_truncation_can_be_tried_again() {
         }
         log.truncate_to_blocking(Offset(1)).map(drop).map_err(|error| error.kind())
     });
+}
+
+/// Work that ran together used up the handles: healthy directories were offline, and the log did not open.
+#[test]
+fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
+    const DIRS: usize = 24;
+    let _one_by_one = LIMIT.lock().unwrap();
+    let root = tempfile::tempdir().unwrap();
+    if let Err(error) = ThreadRt::open(root.path(), BackendChoice::Uring) {
+        return println!("not run: {error}");
+    }
+    let dirs: Vec<String> = (0..DIRS).map(|dir| format!("{}/{dir}", root.path().display())).collect();
+    let properties = [
+        ("process.roles", "broker"),
+        ("node.id", "1"),
+        ("listeners", "PLAINTEXT://h:9092"),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.bootstrap.servers", "h:9093"),
+        ("log.dirs", &dirs.join(",")),
+    ];
+    let start = || {
+        let (mut options, mut config) = (StartOptions::default(), LogConfig::default());
+        (options.backend, config.segment_bytes_max) = (BackendChoice::Uring, 100);
+        let node = NodeConfig::from_properties(&properties.into_iter().collect()).unwrap();
+        let node = Node::start_with_blocking(node, options).unwrap();
+        assert!(node.offline_dirs().is_empty(), "{:?}", node.offline_dirs());
+        MetadataLog::open_blocking(node.metadata_dir().clone(), config).unwrap().0
+    };
+    let log = start();
+    (0..60).for_each(|_| append(&log).unwrap());
+    log.close_blocking().unwrap();
+    drop(log);
+
+    let limits = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();
+    let mut handles: Vec<File> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
+    // One for the lock of each directory.
+    handles.truncate(handles.len() - DIRS - FREE_MAX);
+    let log = start();
+    assert_eq!(log.end_offset(), Offset(60));
+    log.close_blocking().unwrap();
+    setrlimit(Resource::Nofile, limits).unwrap();
 }

@@ -5,7 +5,8 @@
 //! Every operation is a future of the lane, and does nothing before its first poll.
 //! Dropping it later is safe: the operation owns its buffers until the kernel has finished with them, and a
 //! write or sync that has begun runs to its end. Only the result is lost, and later steps of the same
-//! operation may be left out.
+//! operation may be left out. With io_uring, the drop blocks the thread until such a change has ended, except on a
+//! [busy lane](crate::Rt::spawn_busy_lane).
 //!
 //! Every error names the operation and the path that failed.
 //!

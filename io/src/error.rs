@@ -40,7 +40,7 @@ pub enum Op {
     SetMode,
     /// Locking a directory.
     Lock,
-    /// Starting the thread or ring of a lane.
+    /// Starting the thread of a lane.
     StartLane,
 }
 

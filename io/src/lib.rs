@@ -4,7 +4,7 @@
 //! and source of random numbers.
 //!
 //! - [`ThreadRt`] gives each lane a thread and one of two back ends: [portable](PortableDisk) system calls,
-//!   or io_uring (Linux, feature `uring`). Both pass the same list of tests (`conformance`, feature
+//!   or io_uring (Linux with glibc, feature `uring`). Both pass the same list of tests (`conformance`, feature
 //!   `testing`), so the choice affects speed, not behaviour.
 //! - [`together()`] keeps several operations in flight.
 //! - [`atomic`] replaces, creates, and removes files so that a crash cannot leave a part of a change.

@@ -1,8 +1,7 @@
 //! Chooses the back end for a directory, and reports the reason.
 //!
-//! `Auto` never measures, so it makes the same choice on each run. It uses the table in `file_system.rs`. It checks whether
-//! io_uring is available also where it does not use it, so the reason tells an operator if io_uring is forbidden. Nothing is
-//! written to the directory.
+//! `Auto` never measures, so it makes the same choice on each run. It uses the table in `file_system.rs`. Nothing is written to
+//! the directory.
 
 pub use crate::refusal::UringRefusal;
 
@@ -25,7 +24,8 @@ pub const PROBE_FILE: &str = "kraftlog.probe";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum BackendChoice {
     /// The faster way for each kind of work: io_uring for syncs and reads that wait for the disk [`together`](crate::together()),
-    /// and plain calls for all others. Without io_uring, and under a seccomp filter, it is the same as `Portable`.
+    /// and plain calls for all others. It is the same as `Portable` without io_uring, under a seccomp filter, and on file systems
+    /// for which no gain was measured. The [report](BackendReport) says which case applies.
     #[default]
     Auto,
     /// Blocking system calls on the thread that runs the lane.
@@ -58,7 +58,7 @@ impl BackendChoice {
 /// The chosen back end. `Display` is one line for people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackendReport {
-    /// The back end of appends: `portable` or `uring`, like [`Disk::backend`].
+    /// The back end of appends: `portable` or `uring`, like [`Disk::backend`](crate::Disk::backend).
     pub backend: &'static str,
     /// What runs where, or why; `None` if the back end that the caller chose does everything.
     pub reason: Option<String>,
@@ -118,7 +118,8 @@ pub(crate) fn choose(dir: &Path, choice: BackendChoice) -> Result<(Route, Backen
             }
         }
         BackendChoice::Auto => {
-            let (ring, reason) = decide(FileSystem::at(dir)?, seccomp_risk(), uring::shared);
+            let (ring, reason) =
+                decide(FileSystem::at(dir)?, seccomp_risk(), uring::test_kernel, uring::shared);
             (ring.map_or(Route::Plain, Route::RingIfTogether), Some(reason))
         }
     };
@@ -130,30 +131,34 @@ pub(crate) fn choose(dir: &Path, choice: BackendChoice) -> Result<(Route, Backen
 fn decide<R>(
     at: FileSystem,
     risk: Option<&str>,
+    test: impl FnOnce() -> Result<bool, UringRefusal>,
     start: impl FnOnce() -> Result<(R, bool), UringRefusal>,
 ) -> (Option<R>, String) {
     if let Some(risk) = risk {
-        return (
-            None,
-            format!("io_uring is not tried, because {risk}; if it is allowed, KRAFTLOG_IO=uring uses it"),
-        );
+        return (None, format!("io_uring is not tried, because {risk}"));
     }
     let name = at.name;
-    let reason = match (start(), at.uring_is_faster) {
-        (Ok((ring, true)), Some(true)) => {
-            let reason = "plain calls for appends and scans, io_uring for syncs and reads that run together";
-            return (Some(ring), reason.to_owned());
-        }
-        (Ok((_, false)), Some(true)) => "io_uring is chosen only with Linux 5.12 or later".to_owned(),
-        (Ok(_), Some(false)) => format!("io_uring is not faster on {name}"),
-        (Ok(_), None) => format!("the speed of io_uring on {name} has not been measured"),
-        (Err(refusal), Some(true)) => with_causes(&refusal),
-        (Err(refusal), Some(false)) => {
-            format!("{}; it is not faster on {name} either", with_causes(&refusal))
-        }
-        (Err(refusal), None) => {
-            format!("{}; its speed on {name} has not been measured either", with_causes(&refusal))
-        }
+    let reason = match at.uring_is_faster {
+        Some(true) => match start() {
+            Ok((ring, true)) => {
+                let reason =
+                    "plain calls for appends and scans, io_uring only for several reads or syncs at once";
+                return (Some(ring), reason.to_owned());
+            }
+            Ok((_, false)) => "io_uring is chosen only with Linux 5.12 or later".to_owned(),
+            Err(refusal) => with_causes(&refusal),
+        },
+        // The reason still tells an operator if io_uring is forbidden.
+        measured => match (test(), measured) {
+            (Ok(_), Some(_)) => format!("io_uring is not faster on {name}"),
+            (Ok(_), None) => format!("the speed of io_uring on {name} has not been measured"),
+            (Err(refusal), Some(_)) => {
+                format!("{}; it is not faster on {name} either", with_causes(&refusal))
+            }
+            (Err(refusal), None) => {
+                format!("{}; its speed on {name} has not been measured either", with_causes(&refusal))
+            }
+        },
     };
     (None, reason)
 }

@@ -19,7 +19,7 @@ fn auto_uses_portable_and_reports_every_reason() {
         (UringRefusal::TimedOut { seconds: 10 }, "10 seconds"),
         (UringRefusal::Failed(Arc::new(io::Error::other("odd"))), "odd"),
     ] {
-        let (ring, reason) = decide::<()>(file_system(Some(true)), None, || Err(refusal));
+        let (ring, reason) = decide::<()>(file_system(Some(true)), None, || Ok(true), || Err(refusal));
         assert_eq!(ring, None);
         assert!(reason.contains(words), "{reason:?} does not say {words:?}");
     }
@@ -28,24 +28,28 @@ fn auto_uses_portable_and_reports_every_reason() {
 #[test]
 fn auto_uses_the_ring_only_where_it_is_faster_and_the_kernel_is_new_enough() {
     for (uring_is_faster, is_new, ring, words) in [
-        (Some(true), true, Some(()), "io_uring for syncs and reads"),
+        (Some(true), true, Some(()), "io_uring only for several"),
         (Some(true), false, None, "Linux 5.12"),
         (Some(false), true, None, "not faster on somefs"),
         (None, true, None, "on somefs has not been measured"),
     ] {
-        let (chosen, reason) = decide(file_system(uring_is_faster), None, || Ok(((), is_new)));
+        let (chosen, reason) = decide(file_system(uring_is_faster), None, || Ok(is_new), || Ok(((), is_new)));
         assert_eq!(chosen, ring, "{reason}");
         assert!(reason.contains(words), "{reason:?}");
     }
 }
 
-/// A user in a container saw that `auto` reported no gain from io_uring on ext4. Only an explicit `uring`
-/// told him that the container forbids it.
+/// A user saw that `auto` reported no gain from io_uring on ext4. Only an explicit `uring`
+/// told him that the kernel forbids it.
 #[test]
 fn auto_reports_that_io_uring_is_forbidden_also_if_it_is_not_faster() {
     for uring_is_faster in [Some(false), None, Some(true)] {
-        let (ring, reason) =
-            decide::<()>(file_system(uring_is_faster), None, || Err(UringRefusal::Forbidden));
+        let (ring, reason) = decide::<()>(
+            file_system(uring_is_faster),
+            None,
+            || Err(UringRefusal::Forbidden),
+            || Err(UringRefusal::Forbidden),
+        );
         assert_eq!(ring, None);
         assert!(reason.contains("io_uring is forbidden here"), "{reason:?}");
         assert_eq!(reason.contains("somefs"), uring_is_faster != Some(true), "{reason:?}");

@@ -34,7 +34,7 @@ pub trait Rt: Send + Sync {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()>;
 
     /// As [`spawn_lane`](Rt::spawn_lane), but other threads may use the disk of the lane and its files too. This disk never
-    /// uses io_uring.
+    /// uses io_uring. For one that does, see [`spawn_busy_lane`](Rt::spawn_busy_lane).
     ///
     /// The default calls [`spawn_lane`](Rt::spawn_lane), whose disk must then work on every thread. A runtime that wraps another one
     /// must forward this.
@@ -48,8 +48,8 @@ pub trait Rt: Send + Sync {
     /// As [`spawn_lane`](Rt::spawn_lane), for a lane that makes many calls, one after the other. With io_uring, it gets a ring on its
     /// own thread, which makes each call faster. Other threads may use its disk and its files too.
     ///
-    /// The lane must not block its thread while it waits for them. If it drops a write or another change that has begun, later
-    /// ones may overtake it.
+    /// The lane must not block its thread while it waits for such a thread. If it drops a write or another change that has begun,
+    /// later ones may overtake it.
     ///
     /// The default calls [`spawn_shared_lane`](Rt::spawn_shared_lane). A runtime that wraps another one must forward this, or the
     /// log does not use io_uring.

@@ -52,7 +52,7 @@ impl ThreadRt {
     ///
     /// # Errors
     /// [`BackendError::Io`] if no thread is available.
-    pub fn open_or_portable(
+    pub fn from_env_or_portable(
         dir: &Path,
         choice: BackendChoice,
     ) -> std::result::Result<(Arc<ThreadRt>, BackendReport), BackendError> {

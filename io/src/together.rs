@@ -32,12 +32,14 @@ thread_local! {
 /// ```
 ///
 /// # Cancel safety
-/// Dropping the future drops all of them.
-pub async fn together<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
-    let are_several = futures.len() > 1;
+/// Dropping the future drops all of them. See [`disk`](crate::disk) for changes that have begun.
+pub async fn together<F: Future>(mut futures: Vec<F>) -> Vec<F::Output> {
+    if futures.len() == 1 {
+        return vec![futures.remove(0).await];
+    }
     let mut all = pin!(iter(futures).buffered(TOGETHER_MAX).collect());
     poll_fn(|context| {
-        let _outer = Restore(IS_TOGETHER.replace(are_several || is_together()));
+        let _outer = Restore(IS_TOGETHER.replace(true));
         all.as_mut().poll(context)
     })
     .await

@@ -198,15 +198,22 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
         })
     });
     rt.spawn_busy_lane("refused", dir.path(), lane).unwrap();
-    assert_eq!(told.recv().unwrap(), b"older");
+    assert_eq!(
+        told.recv_timeout(Duration::from_secs(600)).expect("the lane has panicked, or hangs"),
+        b"older"
+    );
 }
 
 /// The plain calls fail here, so only what goes through the ring succeeds.
 #[test]
 fn auto_uses_the_ring_for_work_that_runs_together_and_for_nothing_else() {
     let dir = tempfile::tempdir().unwrap();
-    let (rt, report) = ThreadRt::open_or_portable(dir.path(), BackendChoice::Auto).unwrap();
-    if !report.to_string().contains("that run together") {
+    let (rt, report) = ThreadRt::from_env_or_portable(dir.path(), BackendChoice::Auto).unwrap();
+    let has_ring =
+        ThreadRt::open(dir.path(), BackendChoice::Uring).is_ok_and(|(_, uring)| uring.reason.is_none());
+    let has_filter = !std::fs::read_to_string("/proc/thread-self/status").unwrap().contains("Seccomp:\t0");
+    let is_auto = BackendChoice::from_env_or(BackendChoice::Auto).unwrap() == BackendChoice::Auto;
+    if !has_ring || has_filter || !is_auto || FileSystem::at(dir.path()).unwrap().name != "ext4" {
         return println!("not run: the back end is {report}");
     }
     let (disk, path) = (rt.disk(), dir.path().join("file"));

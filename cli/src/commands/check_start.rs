@@ -4,7 +4,7 @@
 //! a lock file.
 
 use super::info::describe;
-use super::{machine, read_config};
+use super::{machine_for, read_config};
 use crate::args::CheckStartArgs;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::Output;
@@ -13,7 +13,7 @@ use kraftlog::node::{
     DirState, LogDir, LogDirError, NodeConfig, OfflineDir, PlannedFile, StartError, StartFindings, StartPlan,
     StartWarning, check_log,
 };
-use kraftlog_io::{DirLock, IoError, LockError, Op, PortableDisk, rt};
+use kraftlog_io::{DirLock, IoError, LockError, Op, PortableDisk, Rt, rt};
 use rustix::fs::Access;
 use serde_json::{Value, json};
 use std::error::Error;
@@ -45,7 +45,7 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
 
 impl Check {
     fn make(config: &NodeConfig, cluster_id: Option<&str>) -> Result<Check, Failure> {
-        let machine = machine()?;
+        let (machine, _) = machine_for(config, Exit::FINDINGS)?;
         let disk = PortableDisk::new();
         let found = rt::block_on(StartFindings::read(&*disk, config))
             .map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;

@@ -2,7 +2,7 @@
 //!
 //! Texts and exit statuses are those of `kafka-storage format` 4.4. `kraftlog::format` does the work.
 
-use super::read_config;
+use super::{machine_for, read_config};
 use crate::args::{FormatArgs, LayoutArg};
 use crate::exit::{Exit, Failure, chain, next_step};
 use crate::output::{Output, kafka_text, say};
@@ -10,14 +10,13 @@ use kraftlog::format::{
     FormatError, FormatEvent, FormatFailure, FormatPlan, FormatRequest, Layout, QuorumArgument,
 };
 use kraftlog::node::LogDirError;
-use kraftlog_io::{BackendChoice, IoErrorKind, LockError, Rt, ThreadRt, rt};
+use kraftlog_io::{IoErrorKind, LockError, Rt, rt};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 pub(crate) fn run(args: &FormatArgs, out: &mut Output) -> Result<Exit, Failure> {
     let request = request(args)?;
-    let (machine, _) = ThreadRt::open_or_portable(request.config.metadata_dir(), BackendChoice::Portable)
-        .map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
+    let (machine, _) = machine_for(&request.config, Exit::FINDINGS)?;
     let disk = machine.disk();
     let plan = rt::block_on(FormatPlan::make(&*disk, &request, &mut || machine.random()));
     let plan = match plan {

@@ -21,7 +21,7 @@ use kraftlog::restore::{
     is_interrupted, old_files,
 };
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
-use kraftlog_io::{BackendChoice, BackendReport, Disk, Rt, ThreadRt, rt};
+use kraftlog_io::{BackendReport, Disk, Rt, rt};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -58,8 +58,7 @@ struct Machine {
 
 pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure> {
     let config = read_config(&args.config)?;
-    let (rt, backend) = ThreadRt::open_or_portable(config.metadata_dir(), BackendChoice::Portable)
-        .map_err(|error| Failure::of(Exit::IO, "IoError", &error))?;
+    let (rt, backend) = super::machine_for(&config, Exit::IO)?;
     let machine = Machine { disk: rt.disk(), rt, backend };
     if args.discard_old {
         return discard(&machine, &config, out);

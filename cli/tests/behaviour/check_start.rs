@@ -129,3 +129,13 @@ fn a_missing_configuration_is_a_usage_error() {
     assert_eq!(place.run(&["check-start"]).code, 2);
     assert_eq!(place.run(&["check-start", "-c", "missing"]).code, 3);
 }
+
+#[test]
+fn a_misspelled_back_end_gets_a_warning() {
+    let place = Place::new(BROKER);
+    for args in [&["check-start", "-c", "F"][..], &["format", "-c", "F", "-t", ID]] {
+        let ran: Ran = place.command(args).env("KRAFTLOG_IO", "io_uring").output().unwrap().into();
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert!(ran.err.contains("warning: KRAFTLOG_IO is `io_uring`"), "{}", ran.err);
+    }
+}

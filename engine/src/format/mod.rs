@@ -178,7 +178,7 @@ impl Layout {
 /// A format that has begun continues to its end.
 pub async fn format(request: &FormatRequest) -> Result<FormatPlan, FormatError> {
     let request = request.clone();
-    let (rt, _) = ThreadRt::open_or_portable(request.config.metadata_dir(), BackendChoice::Portable)?;
+    let (rt, _) = ThreadRt::from_env_or_portable(request.config.metadata_dir(), BackendChoice::Portable)?;
     let own_rt = Arc::clone(&rt);
     let formatted = on_lane(&*rt, Path::new("/"), move |disk| {
         Box::pin(async move {

@@ -190,7 +190,7 @@ impl Order {
         }
     }
 
-    /// The epoch of this node, as it counts for the leader of `epoch`. A newer epoch ends that leader from the call of its write on,
+    /// The epoch of this node, as it counts for the leader of `epoch`. Once the write of a newer epoch is queued, that leader is refused,
     /// because a vote must cover all that the old leader is told. A new leader counts only when its epoch is durable.
     pub(crate) fn epoch_for(&self, epoch: Epoch) -> Option<Epoch> {
         let newer = self.recording.iter().copied().filter(|recording| *recording > epoch).max();

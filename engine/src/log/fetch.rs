@@ -95,11 +95,8 @@ impl MetadataLog {
     pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
         let contents = &self.shared().contents;
         loop {
-            let (validity, generation) = contents.with(|contents| {
-                let validity = contents.epochs().validate(asked.end_offset, asked.epoch, contents.extent());
-                (validity, contents.ends().generation)
-            });
-            match validity {
+            let generation = contents.with(|contents| contents.ends().generation);
+            match self.validate(asked.end_offset, asked.epoch) {
                 Validity::Valid => {}
                 Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
                 Validity::Snapshot(id) => return Ok(FetchAnswer::Snapshot(id)),

@@ -18,11 +18,11 @@ use super::plan::OfflineDir;
 use super::start::StartedDirs;
 use crate::dir::{DirInner, MetadataDir};
 use crate::error::fences;
-use crate::files::write_meta_properties;
+use crate::files::{for_all, write_meta_properties};
 use crate::lane::oneshot::{Receiver, oneshot};
 use crate::sync::Mutex;
 use kraftlog_codecs::meta_properties::MetaProperties;
-use kraftlog_io::{DirId, Disk, HeldLock, IoError, Op, Rt, together};
+use kraftlog_io::{DirId, Disk, HeldLock, IoError, Op, Rt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -181,13 +181,13 @@ impl IdentityFiles {
 
     async fn write_cluster_id(&self, disk: &dyn Disk, id: &str) -> Result<(), LearnError> {
         let last = self.state.lock().files.len() - 1;
-        let write_data_dir = |index| async move {
-            if let Err(cause) = self.write_one(disk, index, id).await {
+        let results = for_all((0..last).collect(), |index| self.write_one(disk, index, id)).await;
+        for (index, written) in results.into_iter().enumerate() {
+            if let Err(cause) = written {
                 let dir = self.state.lock().files[index].dir.clone();
                 tracing::error!(dir = %dir.display(), %cause, "log directory is offline until the next start");
             }
-        };
-        together((0..last).map(write_data_dir).collect()).await;
+        }
         Ok(self.write_one(disk, last, id).await?)
     }
 

@@ -146,7 +146,7 @@ impl Node {
     /// # Cancel safety
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
-        let (rt, _) = ThreadRt::open_or_portable(config.metadata_dir(), options.backend)
+        let (rt, _) = ThreadRt::from_env_or_portable(config.metadata_dir(), options.backend)
             .map_err(|error| StartError::Dir(error.into()))?;
         Node::start_in(config, options, rt, None).await
     }

@@ -10,10 +10,10 @@ use super::ensemble::LogDirError;
 use super::error::StartError;
 use super::findings::StartFindings;
 use super::plan::{OfflineDir, StartPlan};
-use crate::files::write_meta_properties;
+use crate::files::{for_all, write_meta_properties};
 use crate::lane::once::on_lane;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic, together};
+use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -40,8 +40,7 @@ impl Starting {
                 let plan = start.plan(&*disk).await?;
                 let new = plan.files().iter().filter(|file| file.found.is_none());
                 let created =
-                    together(new.map(|file| atomic::create_dir_all_durably(&*disk, &file.dir)).collect())
-                        .await;
+                    for_all(new.collect(), |file| atomic::create_dir_all_durably(&*disk, &file.dir)).await;
                 created.into_iter().collect::<Result<(), _>>()?;
                 Ok(plan)
             })
@@ -126,23 +125,23 @@ impl Starting {
         // directory has a file.
         for step in [&data, &metadata] {
             let new = step.iter().filter(|file| file.found.is_none() && plan.cluster_id().is_some());
-            let writes = new.map(|file| async {
+            let writes = for_all(new.collect(), |file| async move {
                 let props =
                     MetaProperties { version: MetaVersion::V2, cluster_id: None, ..file.props.clone() };
                 write_meta_properties(disk, &*self.rt, &file.dir, &props).await
             });
-            together(writes.collect()).await.into_iter().collect::<Result<(), _>>()?;
+            writes.await.into_iter().collect::<Result<(), _>>()?;
         }
         let mut files = Vec::new();
         for step in [&data, &metadata] {
-            let writes = step.iter().map(|file| async {
+            let writes = for_all(step.clone(), |file| async move {
                 if !file.needs_write() {
                     return disk.sync_dir(&file.dir).await;
                 }
                 tracing::info!(dir = %file.dir.display(), "writing meta.properties");
                 write_meta_properties(disk, &*self.rt, &file.dir, &file.props).await
             });
-            for (file, written) in step.iter().zip(together(writes.collect()).await) {
+            for (file, written) in step.iter().zip(writes.await) {
                 match written {
                     Ok(()) => files.push((file.dir.clone(), file.props.clone())),
                     Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {

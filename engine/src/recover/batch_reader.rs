@@ -3,7 +3,6 @@
 //! The caller checks the CRC. A very large batch is also checked here, in pieces, before memory is allocated
 //! for it: a damaged header in a sparse file can claim gigabytes that the disk does not have.
 
-use crate::recover::scan::Crcs;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, HEADER_BYTES};
 use kraftlog_codecs::crc;
@@ -15,6 +14,13 @@ use std::ops::Range;
 const UNCHECKED_BYTES_MAX: usize = 16 << 20;
 /// Bytes read at once to check a larger batch.
 const PIECE_BYTES: u64 = 1 << 20;
+
+/// The CRC in a batch header, and the CRC of its bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Crcs {
+    pub(crate) stored: u32,
+    pub(crate) computed: u32,
+}
 
 /// Reads a file batch by batch.
 pub(crate) struct BatchReader<'a> {

@@ -6,6 +6,7 @@
 
 use crate::config::LogConfig;
 use crate::control::changes_quorum;
+use crate::files::for_all;
 use crate::recover::batch_reader::BatchReader;
 use crate::recover::found::FoundSegment;
 use crate::recover::index_files::IndexFiles;
@@ -18,7 +19,7 @@ use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::index::OffsetEntry;
-use kraftlog_io::{Disk, IoError, OpenHow, together};
+use kraftlog_io::{Disk, IoError, OpenHow};
 use std::ops::Range;
 use std::path::Path;
 
@@ -101,8 +102,8 @@ async fn unread(
     part_dir: &Path,
     segments: &[FoundSegment],
 ) -> Result<Option<Vec<KnownSegment>>, IoError> {
-    let all = segments.windows(2).map(|pair| unread_one(disk, part_dir, &pair[0], pair[1].base)).collect();
-    together(all).await.into_iter().collect()
+    let one = |next: usize| unread_one(disk, part_dir, &segments[next - 1], segments[next].base);
+    for_all((1..segments.len()).collect(), one).await.into_iter().collect()
 }
 
 async fn unread_one(

@@ -3,7 +3,7 @@
 //! Work is linear in the bytes of the file. Memory is bounded by the largest batch in it. Nothing is written.
 
 use crate::control::changes_quorum;
-use crate::recover::batch_reader::BatchReader;
+use crate::recover::batch_reader::{BatchReader, Crcs};
 use crate::segment::Indexer;
 use crate::state::{LastBatch, State};
 use crate::types::{Epoch, Offset};
@@ -30,13 +30,6 @@ pub(crate) enum Fault {
     EpochGoesDown { epoch: Epoch },
     /// A complete batch of another epoch than the state file has for its offset.
     WrongEpoch { epoch: Epoch, expected: Epoch },
-}
-
-/// The CRC in a batch header, and the CRC of its bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Crcs {
-    pub(crate) stored: u32,
-    pub(crate) computed: u32,
 }
 
 /// A record that this build must not ignore, because only a newer build understands it.

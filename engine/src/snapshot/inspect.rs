@@ -9,10 +9,11 @@ use super::complete::{BatchScan, SnapshotSummary, Step, Verifier};
 use super::fault::SnapshotFault;
 use super::file::READ_BYTES;
 use super::head::{Inspected, SnapshotHead};
+use crate::files::for_all;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
-use kraftlog_io::{Disk, File, IoError, OpenHow, together};
+use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::path::Path;
 
 /// Size of the first read: enough for a header batch with a few voters.
@@ -29,8 +30,8 @@ pub async fn inspect_all(disk: &dyn Disk, dir: &Path, catalog: &Catalog) -> Resu
     let one = |(id, len)| async move {
         Ok(Inspected { id, len, content: inspect(disk, &checkpoint_path(dir, id), len).await? })
     };
-    let all = catalog.known().map(one).collect();
-    together(all).await.into_iter().collect()
+    let all = catalog.known().collect();
+    for_all(all, one).await.into_iter().collect()
 }
 
 /// Inspects header, footer, and size of one snapshot.

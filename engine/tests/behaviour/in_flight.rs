@@ -101,6 +101,7 @@ fn reads_in_flight_during_a_truncation_return_their_batch_or_nothing() {
     let machine = machine(Latency::Between(1, 300));
     machine.block_on(async {
         let log = filled(&machine).await;
+        log.update_high_watermark(Offset(10));
         log.resign();
         let read_all =
             || together((0..FILES).map(|from| log.read(Offset(from), Isolation::Uncommitted, 1)).collect());
@@ -108,7 +109,9 @@ fn reads_in_flight_during_a_truncation_return_their_batch_or_nothing() {
         truncated.unwrap();
         for (from, read) in (0..).zip(reads) {
             match read {
-                Ok(read) => assert!(read.bytes.is_empty() || read.bytes == batch(from, 1, 1), "{from}"),
+                Ok(read) => {
+                    assert!(from >= 10 && read.bytes.is_empty() || read.bytes == batch(from, 1, 1), "{from}")
+                }
                 Err(error) => {
                     assert!(from > 10 && matches!(error, ReadError::OutOfRange { .. }), "{from}: {error}")
                 }

@@ -77,14 +77,14 @@ impl File for SystemFile {
 
     fn sync_data<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            self.handle.sync(true).await?;
+            self.handle.sync_data().await?;
             self.zeros.synced();
             Ok(())
         })
     }
 
     fn sync_all<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.handle.sync(false))
+        Box::pin(self.handle.sync_all())
     }
 
     fn allocate<'a>(&'a self, how: Allocate, position: u64, len: u64) -> BoxFuture<'a, Result<()>> {

@@ -82,16 +82,25 @@ impl Handle {
     /// Writes the buffers, or their first bytes, and returns how many. If `is_synced`, these bytes are durable.
     pub(super) async fn write(&self, position: u64, bufs: &[Bytes], is_synced: bool) -> io::Result<usize> {
         let call = |file| Call::Write { file, position, bufs: bufs.to_vec(), is_synced };
-        if let Some(ring) = self.route.ring(if is_synced { Kind::Sync } else { Kind::Quick })
-            && let Some(Value::Count(count)) = ring.call(call(Arc::clone(&self.file))).await.transpose()?
+        if let Some(ring) = self.route.ring(if is_synced { Kind::Sync } else { Kind::Buffered })
+            && let Some(value) = ring.call(call(Arc::clone(&self.file))).await.transpose()?
         {
+            let Value::Count(count) = value else { unreachable!("a write returns a count") };
             return Ok(count);
         }
         plain::write(self.fd(), position, bufs, is_synced)
     }
 
-    /// `fdatasync` or `fsync`. Its first result is final, because after a failed sync the kernel may forget what it did not write.
-    pub(super) async fn sync(&self, is_data_only: bool) -> Result<()> {
+    pub(super) fn sync_data(&self) -> impl Future<Output = Result<()>> {
+        self.sync(true)
+    }
+
+    pub(super) fn sync_all(&self) -> impl Future<Output = Result<()>> {
+        self.sync(false)
+    }
+
+    /// The first result is final, because after a failed sync the kernel may forget what it did not write.
+    async fn sync(&self, is_data_only: bool) -> Result<()> {
         let answer = self.through_ring(Kind::Sync, |file| Call::Sync { file, is_data_only }).await;
         answer
             .unwrap_or_else(|| plain::sync(self.fd(), is_data_only))
@@ -110,7 +119,7 @@ impl Handle {
     /// `fallocate`.
     pub(super) async fn allocate(&self, range: Range<u64>, keeps_size: bool) -> io::Result<()> {
         let call = |file| Call::Allocate { file, range: range.clone(), keeps_size };
-        let answer = self.through_ring(Kind::Quick, call).await;
+        let answer = self.through_ring(Kind::Buffered, call).await;
         answer.unwrap_or_else(|| plain::allocate(self.fd(), range, keeps_size))
     }
 

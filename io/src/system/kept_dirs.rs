@@ -51,7 +51,7 @@ impl KeptDirs {
             // If it cannot be opened, the names in it are not durable, as after a failed sync.
             None => names::open_dir(route, dir).await.map_err(failed)?,
         };
-        handle.sync(false).await.map_err(failed)
+        handle.sync_all().await.map_err(failed)
     }
 
     /// Removes an empty directory. A new one may get its path.

@@ -37,7 +37,8 @@ async fn open_with(route: &Route, path: &Path, flags: OFlags, mode: u32) -> io::
         .transpose()?
     {
         Some(Value::Opened(file)) => file,
-        _ => plain::open(path, flags, mode)?,
+        Some(_) => unreachable!("an open returns a file"),
+        None => plain::open(path, flags, mode)?,
     };
     Ok(Handle::new(file, path, route))
 }
@@ -77,7 +78,7 @@ pub(super) async fn remove_dir(route: &Route, path: &Path) -> Result<()> {
 }
 
 async fn through_ring(route: &Route, call: impl FnOnce() -> Option<Call>) -> Answer {
-    let pending = route.ring(Kind::Quick)?.call(call()?);
+    let pending = route.ring(Kind::Buffered)?.call(call()?);
     pending.await
 }
 

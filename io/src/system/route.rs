@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fmt, io};
 
-/// The way of the calls of one disk.
+/// Which calls of one disk use a ring.
 #[derive(Clone)]
 pub(crate) enum Route {
     /// Plain system calls.
@@ -27,7 +27,7 @@ pub(super) enum Kind {
     Read,
     Sync,
     /// It usually needs only the memory of the kernel, and takes less time than a hand-over to another thread.
-    Quick,
+    Buffered,
 }
 
 impl Route {
@@ -45,7 +45,7 @@ impl Route {
         match self {
             Route::Ring(ring) => Some(ring),
             Route::RingForReads(ring) if kind == Kind::Read => Some(ring),
-            Route::RingIfTogether(ring) if kind != Kind::Quick && is_together() => Some(ring),
+            Route::RingIfTogether(ring) if kind != Kind::Buffered && is_together() => Some(ring),
             _ => None,
         }
     }
@@ -65,5 +65,32 @@ impl fmt::Debug for Route {
 /// The error of a call. A change with an unknown outcome counts as a failed sync, so that nobody builds on it.
 pub(super) fn failed(op: Op, path: &Path, cause: io::Error) -> IoError {
     let is_unknown = cause.get_ref().is_some_and(|inner| inner.is::<OutcomeUnknown>());
-    IoError::new(if is_unknown && op != Op::SyncDir { Op::Sync } else { op }, path, cause)
+    IoError::new(if is_unknown { Op::Sync } else { op }, path, cause)
+}
+
+#[cfg(all(test, feature = "testing"))]
+mod tests {
+    use super::*;
+    use crate::conformance::{Outcome, behaviours};
+    use crate::system::SystemDisk;
+
+    /// `tests/conformance.rs` has the two other routes.
+    #[test]
+    fn the_mixed_routes_have_every_behaviour() {
+        let ring = match crate::uring::shared() {
+            Ok((ring, _)) => ring,
+            Err(reason) => return println!("not run: {reason}"),
+        };
+        for route in [Route::RingIfTogether(Arc::clone(&ring)), Route::RingForReads(ring)] {
+            for behaviour in behaviours() {
+                let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+                let runs = dirs
+                    .iter()
+                    .map(|dir| (behaviour.run)(SystemDisk::with(route.clone()), dir.path().into()));
+                if let Outcome::NotRun(reason) = &crate::rt::block_on(crate::together(runs.collect()))[0] {
+                    println!("not run: {}: {reason}", behaviour.name);
+                }
+            }
+        }
+    }
 }

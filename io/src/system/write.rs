@@ -52,7 +52,7 @@ pub(super) async fn append_and_sync(
     if let Some(written) = written {
         written();
     }
-    file.sync(true).await.map_err(AppendSyncError::Sync)
+    file.sync_data().await.map_err(AppendSyncError::Sync)
 }
 
 /// Writes all buffers over blocks that are on the disk already, and makes these bytes durable in the same call. False if this call
@@ -80,7 +80,7 @@ pub(super) async fn write_out(file: &Handle, range: Range<u64>) -> Result<()> {
             return Err(error);
         }
     }
-    file.sync(true).await
+    file.sync_data().await
 }
 
 /// Writes zeros, 16 KiB at a time. The page cache keeps each piece in one folio. With larger folios, later appends of 512 B take a few
@@ -92,18 +92,21 @@ pub(super) async fn write_zeros(file: &Handle, range: Range<u64>) -> Result<()> 
     if !FileSystem::of_file(file.fd()).map_err(failed)?.overwrites_blocks {
         return Err(failed(Errno::OPNOTSUPP.into()));
     }
-    // A ring takes several pieces with one hand-over.
-    let at_once = if file.route.ring(Kind::Quick).is_some() { 16 } else { 1 };
-    let mut at = range.start;
-    while at < range.end {
-        let mut writes = Vec::new();
-        while at < range.end && writes.len() < at_once {
-            let len = (PIECE.len() as u64 - at % PIECE.len() as u64).min(range.end - at);
-            let piece = [Bytes::from_static(&PIECE[..len as usize])];
-            writes.push(async move { write_all(file, at, &piece, false).await.map_err(failed) });
-            at += len;
+    let mut next = range.start;
+    let mut writes = std::iter::from_fn(|| {
+        let (at, len) = (next, (PIECE.len() as u64 - next % PIECE.len() as u64).min(range.end - next));
+        next += len;
+        let piece = [Bytes::from_static(&PIECE[..len as usize])];
+        (len > 0).then_some(async move { write_all(file, at, &piece, false).await.map_err(failed) })
+    });
+    while let Some(first) = writes.next() {
+        if file.route.ring(Kind::Buffered).is_none() {
+            first.await?;
+        } else {
+            // A ring takes 16 pieces with one hand-over.
+            let all = join_all(std::iter::once(first).chain(writes.by_ref().take(15)).collect::<Vec<_>>());
+            worst(all.await)?;
         }
-        worst(join_all(writes).await)?;
     }
     Ok(())
 }
@@ -203,6 +206,14 @@ mod tests {
             let mut bufs = ["ab", "", "cde", "f"].map(Bytes::from).to_vec();
             skip(&mut bufs, count);
             assert_eq!(bufs.concat(), b"abcdef"[count..]);
+        }
+    }
+
+    #[test]
+    fn a_failed_write_does_not_hide_a_failed_sync() {
+        for ops in [[Op::Write, Op::Sync], [Op::Sync, Op::Write]] {
+            let results = ops.map(|op| Err(IoError::new(op, "file", Errno::IO)));
+            assert_eq!(worst(results).unwrap_err().op, Op::Sync);
         }
     }
 

@@ -39,3 +39,7 @@ pub(crate) fn shared() -> Result<(Arc<Ring>, bool), UringRefusal> {
 pub(crate) fn own() -> Option<Driver> {
     None
 }
+
+pub(crate) fn test_kernel() -> Result<bool, UringRefusal> {
+    Err(UringRefusal::NotBuilt)
+}

@@ -49,7 +49,7 @@ pub(crate) fn shared() -> Result<(Arc<Ring>, bool), UringRefusal> {
 
 /// A ring for the calling thread; `None` if memory or file handles are short.
 pub(crate) fn own() -> Option<Driver> {
-    /// Each failure of tokio-uring leaks file handles, so there is only one.
+    /// Each failure of tokio-uring leaks file handles, so we do not try again.
     static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
     if HAS_FAILED.load(Ordering::Relaxed) || check_free_handles().is_err() {
@@ -77,7 +77,7 @@ fn start_shared() -> io::Result<Arc<Ring>> {
 }
 
 /// Submits two empty entries to a new ring. This uses no file and does not wait. True if rings may change files.
-fn test_kernel() -> Result<bool, UringRefusal> {
+pub(crate) fn test_kernel() -> Result<bool, UringRefusal> {
     /// `EAGAIN` and `EINTR` do not last.
     const ATTEMPTS: usize = 100;
 
@@ -98,8 +98,8 @@ fn test_kernel() -> Result<bool, UringRefusal> {
     Ok(ring.params().is_feature_native_workers())
 }
 
-/// Fails unless ten file handles are free. That is more than a ring and tokio need.
+/// Fails unless 20 file handles are free. A ring and tokio need about five, and must not take the last ones.
 fn check_free_handles() -> io::Result<()> {
     let (handle, _other) = io::pipe()?;
-    (0..8).map(|_| handle.try_clone()).collect::<io::Result<Vec<_>>>().map(drop)
+    (2..20).map(|_| handle.try_clone()).collect::<io::Result<Vec<_>>>().map(drop)
 }

@@ -1,7 +1,7 @@
 //! Runs a command without io_uring.
 //!
 //! ```text
-//! without-uring eperm|enosys|enomem|silent|silent-pairs|memlock COMMAND [ARGUMENT..]
+//! without-uring eperm|enosys|enomem|kill|silent|silent-pairs|memlock COMMAND [ARGUMENT..]
 //! ```
 //!
 //! Exit code: the command's; 125 if this machine cannot put up the obstacle, 127 if the command does not
