@@ -4,10 +4,14 @@
 //! header, an LZ4 frame, a zstd frame. Each codec is a feature of this crate.
 //!
 //! The input is untrusted. The output ends at the limit of the caller, and memory grows with the
-//! decompressed data, not with sizes in a header. (A zstd frame is decompressed directly into the output,
-//! so its window needs no memory.)
+//! decompressed data, not with sizes in a header.
+
+#[cfg(feature = "zstd")]
+mod zstd_frames;
 
 use crate::error::DecodeError;
+#[cfg(feature = "zstd")]
+use zstd_frames::zstd;
 
 /// Compression of the records of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -99,7 +103,7 @@ impl Sink<'_> {
 
     /// Lets `fill` write into up to `len` zero bytes at the end, and keeps the number of bytes that it
     /// returns.
-    #[cfg(any(feature = "snappy", feature = "lz4", feature = "zstd"))]
+    #[cfg(any(feature = "snappy", feature = "lz4"))]
     fn fill<E>(&mut self, len: usize, fill: impl FnOnce(&mut [u8]) -> Result<usize, E>) -> Result<(), E> {
         let before = self.out.len();
         self.out.resize(before + len.min(self.free_bytes()), 0);
@@ -268,30 +272,6 @@ fn lz4_frame(frame: &mut Lz4Frame<'_>, sink: &mut Sink<'_>) -> Result<(), Decode
 #[cfg(feature = "lz4")]
 fn xxh32(bytes: &[u8]) -> u32 {
     twox_hash::XxHash32::oneshot(0, bytes)
-}
-
-#[cfg(feature = "zstd")]
-fn zstd(input: &[u8], sink: &mut Sink<'_>) -> Result<(), DecodeError> {
-    use ::zstd::zstd_safe;
-    /// `ZSTD_error_dstSize_tooSmall`, a constant of zstd_errors.h. Functions return it as a negative
-    /// number.
-    const TOO_SMALL: usize = 0usize.wrapping_sub(70);
-    const FIRST_SIZE_MIN: usize = 4096;
-
-    // The context needs about 100 KiB for any input. The content size in the header cannot be trusted, and
-    // Kafka does not write it. So the space is doubled until the content fits. Each attempt starts again,
-    // which at most doubles the total work.
-    let mut context = zstd_safe::DCtx::try_create().ok_or(DecodeError::BadCompressedData)?;
-    let mut size = input.len().saturating_mul(4).max(FIRST_SIZE_MIN);
-    loop {
-        let last = size >= sink.free_bytes();
-        match sink.fill(size, |space| context.decompress(space, input)) {
-            Ok(()) => return Ok(()),
-            Err(TOO_SMALL) if last => return Err(DecodeError::DecompressedTooLong),
-            Err(TOO_SMALL) => size = size.saturating_mul(2),
-            Err(_) => return Err(DecodeError::BadCompressedData),
-        }
-    }
 }
 
 /// Replaces each codec that is not part of this build.

@@ -150,7 +150,7 @@ fn no_memory_is_allocated_for_the_size_in_a_snappy_block() {
 
 #[cfg(feature = "zstd")]
 #[test]
-fn zstd_content_larger_than_the_first_buffer_is_complete() {
+fn zstd_content_of_many_blocks_is_complete() {
     let content: Vec<u8> = (0..2_000_000u32).map(|i| (i / 1000) as u8).collect();
     let input = ::zstd::bulk::compress(&content, 3).unwrap();
     assert!(input.len() * 4 < content.len());
