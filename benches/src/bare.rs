@@ -6,7 +6,7 @@
 
 use crate::place::must;
 use kraftlog_io::buf::{PAGE_BYTES, skip_for};
-use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate, fdatasync, fsync};
+use rustix::fs::{FallocateFlags, fallocate, fsync};
 use std::fs::{File, OpenOptions};
 use std::io::Read;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -65,7 +65,7 @@ impl BareLog {
         for (piece, position) in bytes.chunks(PIECE_BYTES).zip((self.written..).step_by(PIECE_BYTES)) {
             must(self.file.write_all_at(piece, position), &self.path);
         }
-        must(fdatasync(&self.file), &self.path);
+        must(self.file.sync_data(), &self.path);
         self.written = end;
     }
 }
@@ -98,7 +98,9 @@ pub fn read(path: &Path, buf: &mut Vec<u8>) -> u64 {
 pub fn forget(path: &Path) {
     let file = must(File::open(path), path);
     must(fsync(&file), path);
-    must(fadvise(&file, 0, None, Advice::DontNeed), path);
+    // macOS has no such call, so its reads stay warm.
+    #[cfg(not(target_vendor = "apple"))]
+    must(rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed), path);
 }
 
 /// Size of one write. A piece of a snapshot is synced before the next one is written, so that appends to another file do not
@@ -125,7 +127,7 @@ fn write_paced<'a>(path: &Path, pieces: impl Iterator<Item = &'a [u8]>) {
     let (file, mut position) = (create(path), 0);
     for piece in pieces {
         must(file.write_all_at(piece, position), path);
-        must(fdatasync(&file), path);
+        must(file.sync_data(), path);
         position += piece.len() as u64;
     }
 }

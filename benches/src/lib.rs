@@ -17,6 +17,7 @@
 pub mod bare;
 pub mod clients;
 pub mod clock;
+#[cfg(target_os = "linux")]
 pub mod direct;
 pub mod guard;
 pub mod input;

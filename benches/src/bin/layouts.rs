@@ -8,6 +8,7 @@
 //! several file systems.
 
 use kraftlog_benches::bare::{BareLog, Layout};
+#[cfg(target_os = "linux")]
 use kraftlog_benches::direct::DirectLog;
 use kraftlog_benches::guard::{Guard, MOVED};
 use kraftlog_benches::pairs::{self, Pairs};
@@ -48,6 +49,9 @@ fn print_row(guard: &mut Guard, base: &Path, bytes: usize) {
     };
     let growing = value(|path| buffered(path, Layout::Growing));
     let zeroed = value(|path| buffered(path, Layout::Zeroed));
+    #[cfg(not(target_os = "linux"))]
+    let direct = "not run";
+    #[cfg(target_os = "linux")]
     let direct = value(|path| {
         let mut log = DirectLog::create(path);
         Box::new(move |bytes| log.append(bytes))
