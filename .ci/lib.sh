@@ -1,0 +1,31 @@
+# shellcheck shell=bash
+# What the checks in this folder share.
+
+# The released commit. Its public API must stay.
+export RELEASED=20c419b5bc393cd1144b3102570425141c86491c
+NOT_RUN=125
+
+# Ends a check that this machine cannot do.
+not_run() {
+    echo "not run: $*"
+    exit "$NOT_RUN"
+}
+
+# Runs a check. It is no failure if the check says "not run".
+may_skip() {
+    "$@" || [ "$?" -eq "$NOT_RUN" ]
+}
+
+# `need_program PROGRAM PACKAGE...` installs Debian's packages if the program is missing and this user may do it.
+need_program() {
+    command -v "$1" >/dev/null ||
+        { apt-get update && apt-get install -y --no-install-recommends "${@:2}"; } >/dev/null 2>&1 ||
+        not_run "$0 ($1 is missing; install ${*:2})"
+}
+
+# Fetches the released commit if this checkout does not have it.
+need_released() {
+    git cat-file -e "$RELEASED^{tree}" 2>/dev/null ||
+        GIT_TERMINAL_PROMPT=0 git fetch --quiet origin "$RELEASED" ||
+        not_run "$0 (commit $RELEASED is not in this checkout and cannot be fetched)"
+}
