@@ -66,7 +66,7 @@ pub fn exec(obstacle: Obstacle, command: &mut Command) -> io::Result<Infallible>
     imp::exec(obstacle, command)
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 mod imp {
     use super::Obstacle;
     use rustix::process::{Resource, Rlimit, geteuid, setrlimit};
@@ -129,7 +129,7 @@ mod imp {
     }
 }
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
 mod imp {
     use super::Obstacle;
     use std::convert::Infallible;
@@ -137,6 +137,9 @@ mod imp {
     use std::process::Command;
 
     pub(super) fn exec(_: Obstacle, _: &mut Command) -> io::Result<Infallible> {
-        Err(io::Error::new(io::ErrorKind::Unsupported, "obstacles are put up on Linux on x86_64 only"))
+        Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "obstacles are put up on Linux with glibc on x86_64 only",
+        ))
     }
 }

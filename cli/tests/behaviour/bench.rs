@@ -1,12 +1,11 @@
 //! `kraftlog bench`: the verdict on a disk, and the files that it must not leave. No test looks at a duration.
 
-use super::support::{DYNAMIC, Place, Running, ending_signals, kraftlog, left_overs};
+use super::support::{DYNAMIC, Place, Running, ending_signals, left_overs};
 use kraftlog::{LogConfig, MetadataDir, MetadataLog};
 use kraftlog_io::BackendChoice;
 use rustix::process::Signal;
-use std::path::Path;
-use std::process::Command;
-use std::time::Duration;
+#[cfg(target_os = "linux")]
+use {super::support::kraftlog, std::path::Path, std::process::Command, std::time::Duration};
 
 #[test]
 fn a_disk_gets_a_verdict_and_no_file_is_left() {

@@ -47,6 +47,9 @@ pub(crate) fn make_ext4(image: &Path, mib: u64) -> Result<(), NotRun> {
 }
 
 fn needs_root() -> Result<(), NotRun> {
+    if !cfg!(target_os = "linux") {
+        return Err(NotRun("these file systems are mounted on Linux only".to_owned()));
+    }
     match rustix::process::geteuid().is_root() {
         true => Ok(()),
         false => Err(NotRun("a file system can be mounted by root only".to_owned())),
