@@ -218,6 +218,9 @@ on_every_backend! {
         log.read_blocking(Offset(1), Isolation::Committed, 1).unwrap();
         assert_eq!(log.delete_before_blocking(id(10)).unwrap(), Offset(10));
         let dir = place.part().to_string_lossy().into_owned();
+        if !cfg!(target_os = "linux") {
+            return println!("not run: only Linux lists the open files in /proc");
+        }
         let keeps_a_file = || {
             let open = std::fs::read_dir("/proc/self/fd").unwrap();
             let mut names = open.filter_map(|entry| std::fs::read_link(entry.unwrap().path()).ok());

@@ -398,6 +398,9 @@ on_every_backend! {
         // Their epochs do not prevent a snapshot with a higher end offset.
         log.update_high_watermark(Offset(7));
         log.create_snapshot_blocking(id(7, 2)).unwrap().freeze_blocking().unwrap();
+        if !cfg!(target_os = "linux") {
+            return println!("not run: only Linux lists the open files in /proc");
+        }
         let open_files = fs::read_dir("/proc/self/fd").unwrap();
         let snapshots = open_files.filter_map(|fd| fs::read_link(fd.unwrap().path()).ok());
         assert_eq!(
