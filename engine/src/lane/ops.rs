@@ -197,6 +197,11 @@ impl Order {
         newer.max(self.recorded_epoch)
     }
 
+    /// True if `quorum-state` has a newer epoch, or its write is queued. Then this log must not lead `epoch`.
+    pub(crate) fn has_passed(&self, epoch: Epoch) -> bool {
+        self.epoch_for(epoch) > Some(epoch)
+    }
+
     /// This log does not lead any more.
     pub(crate) fn end_leadership(&mut self) {
         self.leading = None;
@@ -206,7 +211,10 @@ impl Order {
     /// The operation of this turn failed: the leadership that it ended continues, unless something else has ended it.
     pub(crate) fn give_back(&mut self, led: Option<Leading>, turn: u64) {
         if self.turn == turn {
-            self.leading = self.leading.or(led).filter(|led| led.epoch >= self.last_epoch);
+            self.leading = self
+                .leading
+                .or(led)
+                .filter(|led| led.epoch >= self.last_epoch && !self.has_passed(led.epoch));
             if let Some(leading) = &mut self.leading {
                 // Appends before its start may have failed meanwhile.
                 leading.start = leading.start.min(self.next);

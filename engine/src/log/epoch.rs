@@ -218,7 +218,9 @@ impl LogLane {
             Ok(()) if order.last_epoch > op.epoch => {
                 Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
             }
-            Ok(()) if order.turn != op.turn => Err(EpochError::Ended { given: op.epoch }),
+            Ok(()) if order.turn != op.turn || order.has_passed(op.epoch) => {
+                Err(EpochError::Ended { given: op.epoch })
+            }
             Ok(()) => {
                 // What is queued is of an older epoch, and comes before it.
                 order.leading = Some(Leading { epoch: op.epoch, start: order.next.max(end) });
@@ -246,6 +248,9 @@ impl LogLane {
         }
         if let Some(node) = self.vote.lacks_leadership(op.epoch) {
             return Err(EpochError::NotRecorded { given: op.epoch, node });
+        }
+        if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
+            return Err(EpochError::Ended { given: op.epoch });
         }
         let epochs = self.shared.contents.with(|contents| {
             let mut epochs = contents.epochs().clone();

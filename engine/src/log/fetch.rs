@@ -81,7 +81,7 @@ impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
     ///
-    /// The answer has a high watermark only while this log leads, and only after a record of its epoch is committed. Until then, an
+    /// The answer has a high watermark only after a record of the newest epoch of this log is committed. Until then, an
     /// earlier leader may have told a higher one, and the answer has [`FetchAnswer::NO_HIGH_WATERMARK`].
     ///
     /// If records are removed during the call, the complete answer is that of the log after the removal. Send it only if this node
@@ -113,8 +113,14 @@ impl MetadataLog {
     /// The high watermark that followers may be told. A Kafka follower stops if it gets a lower one than before.
     fn leaders_high_watermark(&self) -> Offset {
         self.shared().log_queue.with(|order, _| {
-            let high_watermark = self.shared().contents.with(|contents| contents.ends().high_watermark);
-            let is_known = order.leading.is_some_and(|leading| high_watermark > leading.start);
+            let (high_watermark, newest) = self.shared().contents.with(|contents| {
+                (
+                    contents.ends().high_watermark,
+                    contents.epochs().entries().last().map(|newest| Offset(newest.start_offset)),
+                )
+            });
+            // A log that has begun no epoch, or does not lead any more, has only its records to go by.
+            let is_known = Some(high_watermark) > order.leading.map(|leading| leading.start).or(newest);
             if is_known { high_watermark } else { FetchAnswer::NO_HIGH_WATERMARK }
         })
     }

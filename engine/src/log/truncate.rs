@@ -139,7 +139,7 @@ impl LogLane {
             order.last_epoch = newest_epoch(last_epoch, pending.iter().chain(waiting.iter()));
             if let Some(leading) = &mut order.leading {
                 // An epoch may have begun after appends that failed later.
-                leading.start = end;
+                leading.start = leading.start.min(end);
             }
         });
     }

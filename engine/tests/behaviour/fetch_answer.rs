@@ -18,7 +18,7 @@ async fn told(log: &MetadataLog) -> Offset {
 
 /// A new leader sent a lower high watermark than the old one. This ends a Kafka follower.
 #[test]
-fn only_a_leader_that_has_committed_in_its_epoch_tells_a_high_watermark() {
+fn a_high_watermark_is_told_only_after_a_commit_in_the_newest_epoch() {
     let machine = machine(Latency::None);
     machine.block_on(async {
         let log = open(&machine).await;
@@ -33,7 +33,10 @@ fn only_a_leader_that_has_committed_in_its_epoch_tells_a_high_watermark() {
         }
         log.resign();
         answers.push(told(&log).await);
-        assert_eq!(answers, [-1, -1, -1, 11, -1].map(Offset));
+        assert_eq!(answers, [9, -1, -1, 11, 11].map(Offset));
+        log.initialize_leader_epoch(Epoch(3)).await.unwrap();
+        log.resign();
+        assert_eq!(told(&log).await, Offset(-1));
     });
 }
 

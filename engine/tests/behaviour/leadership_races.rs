@@ -291,3 +291,26 @@ fn the_old_leader_is_accepted_again_when_all_votes_have_failed() {
         follow(&log, 1, 0..1).await;
     });
 }
+
+/// The begin of epoch 2 failed and gave the leadership of epoch 1 back, although a vote in epoch 2 waited after it.
+#[test]
+fn no_epoch_below_that_of_a_vote_is_led() {
+    let (with_id, without_id) = (machine(Latency::None), machine(Latency::None));
+    let vote = state(2, None, Some(2));
+    with_id.block_on(async {
+        let (log, _) = try_open(&with_id, node_1()).await.unwrap();
+        log.quorum_state().write(&state(1, Some(1), Some(1))).await.unwrap();
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+        let (begun, voted) =
+            both(log.initialize_leader_epoch(Epoch(2)), log.quorum_state().write(&vote)).await;
+        assert!(begun.is_err() && voted.is_ok(), "{begun:?}, {voted:?}");
+        assert!(log.append_as_leader(Epoch(1), batch(0, 1, 1)).is_err());
+    });
+    without_id.block_on(async {
+        let log = open(&without_id).await;
+        log.quorum_state().write(&vote).await.unwrap();
+        assert!(log.initialize_leader_epoch(Epoch(1)).await.is_err());
+        assert!(log.append_as_leader(Epoch(1), batch(0, 1, 1)).is_err());
+        assert_eq!(log.last_epoch(), Epoch(0), "a refusal changes nothing");
+    });
+}
