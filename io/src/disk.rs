@@ -209,10 +209,9 @@ pub async fn read_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Optio
     /// A small file fits in the first read, and the second one finds its end.
     const READ_BYTES: usize = 64 * 1024;
 
+    let entry = disk.stat(path).await.ok().flatten();
     // Opening a pipe waits for a writer, perhaps forever.
-    if let Ok(Some(entry)) = disk.stat(path).await
-        && entry.kind == EntryKind::Other
-    {
+    if entry.as_ref().is_some_and(|entry| entry.kind == EntryKind::Other) {
         let cause = std::io::Error::new(std::io::ErrorKind::InvalidInput, "it is not a regular file");
         return Err(IoError::new(Op::Open, path, cause));
     }
@@ -222,9 +221,12 @@ pub async fn read_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Optio
         Err(error) => return Err(error),
     };
     let mut bytes = BytesMut::new();
+    // Many small files may be read together, so the first buffer is not larger than its file.
+    let mut step =
+        entry.map_or(READ_BYTES, |entry| entry.len.saturating_add(1).min(READ_BYTES as u64) as usize);
     loop {
         // One byte more than allowed, to detect a file that is too long.
-        let want = READ_BYTES.min(max.saturating_add(1) - bytes.len());
+        let want = std::mem::replace(&mut step, READ_BYTES).min(max.saturating_add(1) - bytes.len());
         let before = bytes.len();
         bytes = file.read_at(before as u64, want, bytes).await?;
         if bytes.len() > max {

@@ -14,7 +14,8 @@
 //! release. Kafka deletes it after the release, which can delete the new file of another process within
 //! microseconds. [`DirLock::is_intact`] detects this.
 //!
-//! A crash can leave the file. The lock itself ends with its process, so the file does no harm.
+//! A crash can leave the file. The lock itself ends with its process, so the file does no harm. On Linux, a child
+//! that was forked without `exec` keeps it until its own end.
 
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "rustix does not support the locks of open file descriptions")]

@@ -348,3 +348,23 @@ fn many_lanes_work_at_the_same_time_and_all_end() {
         }
     });
 }
+
+#[test]
+fn an_append_over_zeros_can_be_read_when_it_says_so() {
+    on_each_back_end(|rt, dir| {
+        let (path, (tell, told)) = (dir.join("file"), channel());
+        let lane: kraftlog_io::LaneFn = Box::new(move |disk| {
+            Box::pin(async move {
+                let file = disk.open(&path, OpenHow::CreateNew { mode: 0o644 }).await.unwrap();
+                // Without support for zeros, the result is the same.
+                let _ = file.allocate(kraftlog_io::Allocate::Zeros, 0, 4096).await;
+                file.sync_data().await.unwrap();
+                let written = Box::new(|| tell.send(std::fs::read(&path).unwrap()[..4].to_vec()).unwrap());
+                file.append_and_sync(1, &["ab".into(), "c".into()], Some(written)).await.unwrap();
+                tell.send(b"durable".to_vec()).unwrap();
+            })
+        });
+        rt.spawn_busy_lane("appender", dir, lane).unwrap();
+        assert_eq!(told.iter().collect::<Vec<_>>(), [&b"\0abc"[..], b"durable"]);
+    });
+}

@@ -81,3 +81,18 @@ fn dropped_reads_do_not_affect_later_ones() {
         })
     });
 }
+
+/// Its thread never slept, so nothing was submitted, and the ring was taken for one that does not answer.
+#[test]
+fn a_lane_that_always_wakes_itself_gets_its_answers() {
+    in_a_lane(|disk, path| {
+        Box::pin(async move {
+            let mut created = disk.create_dir(&path);
+            let restless = std::future::poll_fn(|context| {
+                context.waker().wake_by_ref();
+                created.as_mut().poll(context)
+            });
+            restless.await.unwrap();
+        })
+    });
+}

@@ -57,15 +57,21 @@ impl File for SystemFile {
         written: Option<Box<dyn FnOnce() + Send + 'a>>,
     ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>> {
         Box::pin(async move {
-            if written.is_none()
-                && self.zeros.contain(position, bufs)
-                && write::overwrite_and_sync(&self.handle, position, bufs)
-                    .await
-                    .map_err(AppendSyncError::Sync)?
+            let (file, is_prepared) = (&self.handle, self.zeros.contain(position, bufs));
+            if is_prepared
+                && written.is_none()
+                && write::overwrite_and_sync(file, position, bufs).await.map_err(AppendSyncError::Sync)?
             {
                 return Ok(());
             }
-            write::append_and_sync(&self.handle, position, bufs, written).await?;
+            match written {
+                Some(written) if is_prepared && write::is_twice_faster(file, bufs) => {
+                    // On the heap, so that the future of the other appends stays small.
+                    let twice = Box::pin(write::overwrite_twice(file, position, bufs, written));
+                    return twice.await.map_err(AppendSyncError::Sync);
+                }
+                written => write::append_and_sync(file, position, bufs, written).await?,
+            }
             self.zeros.synced();
             Ok(())
         })

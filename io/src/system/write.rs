@@ -22,6 +22,8 @@ const BUFFERS_PER_WRITE_MAX: usize = 1024;
 ///
 /// A piece ends at a multiple of this size in the file. If it ended inside a memory page, this page would be written twice.
 const PIECE_BYTES: usize = 256 * 1024;
+/// A second copy of this many bytes takes less time than a hand-over to a thread of the kernel.
+const TWICE_BYTES_MAX: usize = 64 * 1024;
 /// Flags of `sync_file_range`: begin to write.
 const BEGIN: u32 = 2;
 /// Flags of `sync_file_range`: wait for earlier writes, write, and wait again.
@@ -65,6 +67,26 @@ pub(super) async fn overwrite_and_sync(file: &Handle, position: u64, bufs: &[Byt
     let error = file.failed(Op::Sync, cause);
     // A failed sync can have any error number. Without bytes, the call syncs nothing, and fails only if it is refused.
     if is_refused(&error) && file.write(position, &[], true).await.is_err() { Ok(false) } else { Err(error) }
+}
+
+/// True if [`overwrite_twice`] is faster than a write and then a sync.
+pub(super) fn is_twice_faster(file: &Handle, bufs: &[Bytes]) -> bool {
+    file.route.ring(Kind::Buffered).is_some() && total(bufs) <= TWICE_BYTES_MAX
+}
+
+/// As [`overwrite_and_sync`], and calls `written` as soon as the bytes can be read.
+///
+/// A ring gets two writes of the same bytes with one hand-over: one ends when they can be read, and one when they are durable. So
+/// their order does not matter. A sync that is linked to its write would depend on it, and a partial submission cuts such a link.
+pub(super) async fn overwrite_twice(
+    file: &Handle,
+    position: u64,
+    bufs: &[Bytes],
+    written: impl FnOnce(),
+) -> Result<()> {
+    let readable = async { write_all(file, position, bufs, false).await.map(|()| written()) };
+    let (readable, durable) = join(readable, write_all(file, position, bufs, true)).await;
+    durable.and(readable).map_err(|cause| file.failed(Op::Sync, cause))
 }
 
 /// Writes a range from the page cache to the disk, and waits for it. A complete sync would also write metadata of the file system and

@@ -106,7 +106,10 @@ impl InFlight {
                 // Completions arrive only while tokio runs, so none is missed between these two steps.
                 self.answer_completed(context);
                 signal.clear();
-                lane.take_if(|lane| lane.poll_unpin(context).is_ready());
+                // A lane that always wakes itself would keep the thread from sleeping, and so from submitting.
+                if self.empty.is_none() {
+                    lane.take_if(|lane| lane.poll_unpin(context).is_ready());
+                }
                 while self.calls.len() < IN_FLIGHT_MAX
                     && let Some((call, reply)) = self.ring.next(&waker)
                 {
