@@ -111,6 +111,12 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     handles.truncate(handles.len() - DIRS - FREE_MAX);
     let log = start();
     assert_eq!(log.end_offset(), Offset(60));
+    handles.extend(std::iter::from_fn(|| File::open("/dev/null").ok()));
+    handles.truncate(handles.len() - FREE_MAX);
+    let reads = (0..59).map(|from| log.read(Offset(from), kraftlog::Isolation::Uncommitted, 1));
+    for (from, read) in (0..).zip(kraftlog::io::rt::block_on(kraftlog::io::together(reads.collect()))) {
+        assert_eq!(read.unwrap().start, Offset(from));
+    }
     log.close_blocking().unwrap();
     setrlimit(Resource::Nofile, limits).unwrap();
 }

@@ -51,7 +51,7 @@ fn with_uring_no_plain_call_uses_a_file_of_the_node() {
         calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock")).collect();
     assert!(plain.is_empty(), "{plain:#?}");
     let rings = calls.matches("io_uring_setup(").count();
-    assert!((1..=12).contains(&rings), "{rings} rings in two processes");
+    assert!((1..=14).contains(&rings), "{rings} rings in two processes");
 }
 
 /// A read waited for ever after one submission had failed.

@@ -17,6 +17,7 @@ pub(crate) mod open_files;
 pub(crate) mod ops;
 pub(crate) mod pace;
 pub(crate) mod queue;
+mod read_ahead;
 pub(crate) mod read_lane;
 pub(crate) mod running;
 pub(crate) mod small_files;

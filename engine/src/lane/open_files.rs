@@ -1,10 +1,19 @@
 //! The few files that a lane keeps open between reads. Reads that run together share them.
 
-use kraftlog_io::{Disk, File, IoError, OpenHow};
+use kraftlog_io::{Disk, File, IoError, OpenHow, together};
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
+
+/// Serves all operations together. `serve` gives an operation back if it finds no free file handle and is not alone, which its
+/// second argument tells. That one is served again after the others.
+pub(crate) async fn serve_all<T>(ops: &mut VecDeque<T>, serve: impl AsyncFn(T, bool) -> Option<T>) {
+    let is_alone = ops.len() == 1;
+    for op in together(ops.drain(..).map(|op| serve(op, is_alone)).collect()).await.into_iter().flatten() {
+        assert!(serve(op, true).await.is_none(), "an operation that ran alone has no answer");
+    }
+}
 
 /// Open files by key.
 pub(crate) struct OpenFiles<K> {

@@ -4,15 +4,16 @@
 //! if records were removed in the meantime, the bytes may belong to two histories, and it reads again. A few segment files
 //! stay open; a file belongs to a segment's identity, not to its name.
 
-use crate::lane::open_files::OpenFiles;
-use crate::lane::ops::Wanted;
+use crate::lane::open_files::{OpenFiles, serve_all};
+use crate::lane::ops::{ReadOp, Wanted};
+use crate::lane::read_ahead::ReadAhead;
 use crate::lane::walk::Walk;
 use crate::log::contents::{Placed, SegmentId};
 use crate::metrics::Metrics;
 use crate::outcome::read::{Fetched, ReadError};
 use crate::shared::Shared;
 use kraftlog_codecs::names;
-use kraftlog_io::{Disk, together};
+use kraftlog_io::{Disk, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -21,13 +22,10 @@ const FILES_MAX: usize = 4;
 
 /// Serves the read queue until it is closed and empty.
 pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
-    let lane = &ReadLane { shared, files: OpenFiles::new(disk, FILES_MAX) };
+    let lane = &ReadLane { shared, files: OpenFiles::new(disk, FILES_MAX), ahead: ReadAhead::default() };
     let mut ops = VecDeque::new();
     while lane.shared.read_queue.take(&mut ops).await {
-        together(
-            ops.drain(..).map(|op| async move { op.answer.send(lane.serve(op.wanted).await) }).collect(),
-        )
-        .await;
+        serve_all(&mut ops, async |op, is_alone| lane.answer(op, is_alone).await).await;
         // An open file would keep the space of a removed segment.
         let generation = lane.shared.contents.view().generation;
         lane.files.retain(|(_, opened_in)| *opened_in == generation);
@@ -38,6 +36,7 @@ struct ReadLane {
     shared: Arc<Shared>,
     /// With the [`Ends::generation`](crate::Ends::generation) before the file was opened.
     files: OpenFiles<(SegmentId, u64)>,
+    ahead: ReadAhead,
 }
 
 impl Drop for ReadLane {
@@ -50,8 +49,29 @@ impl Drop for ReadLane {
 }
 
 impl ReadLane {
-    async fn serve(&self, wanted: Wanted) -> Result<Fetched, ReadError> {
+    /// Answers a read, or gives it back as [`serve_all`] allows.
+    async fn answer(&self, op: ReadOp, is_alone: bool) -> Option<ReadOp> {
+        let read = self.serve(op.wanted).await;
+        if !is_alone
+            && matches!(&read, Err(ReadError::Io(cause)) if cause.kind() == IoErrorKind::TooManyOpenFiles)
+        {
+            return Some(op);
+        }
         Metrics::add(&self.shared.metrics.reads_from_disk, 1);
+        let next = read.as_ref().ok().and_then(|read| self.ahead.after(op.wanted, read));
+        let is_idle = is_alone && self.shared.read_queue.with(|(), waiting| waiting.is_empty());
+        op.answer.send(read);
+        // After an error, the reader gets it from its own read.
+        if is_idle
+            && let Some(next) = next
+            && let Ok(read) = self.serve(next).await
+        {
+            self.ahead.keep(next, read);
+        }
+        None
+    }
+
+    async fn serve(&self, wanted: Wanted) -> Result<Fetched, ReadError> {
         let mut wanted = wanted;
         loop {
             let (ends, placed) =
@@ -79,6 +99,9 @@ impl ReadLane {
     }
 
     async fn read(&self, wanted: Wanted, placed: &Placed) -> Result<Fetched, ReadError> {
+        if let Some(read) = self.ahead.take(wanted) {
+            return Ok(read);
+        }
         let path = || self.shared.part_dir.join(names::segment_name(placed.base.0));
         let file = self.files.get((placed.segment, wanted.generation), path).await?;
         match Walk::new(&*file, placed, placed.floor, wanted).collect().await {

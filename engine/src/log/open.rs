@@ -179,7 +179,7 @@ async fn open(
     let ends = shared.contents.view();
     (report.start, report.end, report.segments) = (ends.start, ends.end, bases.len());
     Span::current().record("start", ends.start.0).record("end", ends.end.0);
-    shared.spawn_lane("kraftlog-read", read_lane::run)?;
+    shared.rt.spawn_busy_lane("kraftlog-read", &shared.part_dir, shared.counted(read_lane::run))?;
     shared.cleaning.start_if_needed(&shared);
     if report.is_quiet() {
         tracing::info!("{report}");

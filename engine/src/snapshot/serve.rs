@@ -9,11 +9,11 @@
 use super::catalog::checkpoint_path;
 use super::fault::SnapshotError;
 use super::ops::ServeOp;
-use crate::lane::open_files::OpenFiles;
+use crate::lane::open_files::{OpenFiles, serve_all};
 use crate::shared::Shared;
 use crate::types::SnapshotId;
 use bytes::{Bytes, BytesMut};
-use kraftlog_io::{Disk, IoError, IoErrorKind, Op, together};
+use kraftlog_io::{Disk, IoError, IoErrorKind, Op};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -44,16 +44,22 @@ pub(super) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     let (shared, files) = (&*shared, &OpenFiles::new(disk, 1));
     let mut ops = VecDeque::new();
     while shared.snapshots.serve_queue().take(&mut ops).await {
-        let serve = |op: ServeOp| async move {
+        let serve = async |op: ServeOp, is_alone: bool| {
             let read = match read(shared, files, &op).await {
                 Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
                     Err(shared.snapshots.file_is_gone(op.id, &cause.path))
                 }
+                Err(SnapshotError::Io(cause))
+                    if !is_alone && cause.kind() == IoErrorKind::TooManyOpenFiles =>
+                {
+                    return Some(op);
+                }
                 read => read,
             };
             op.answer.send(read);
+            None
         };
-        together(ops.drain(..).map(serve).collect()).await;
+        serve_all(&mut ops, serve).await;
         // An open file would keep the space of a deleted snapshot.
         files.retain(|id| shared.snapshots.len_of(*id).is_some());
     }
