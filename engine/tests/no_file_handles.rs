@@ -102,7 +102,6 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     let log = start();
     (0..60).for_each(|_| append(&log).unwrap());
     log.close_blocking().unwrap();
-    drop(log);
 
     let limits = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();

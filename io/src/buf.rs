@@ -43,7 +43,7 @@ fn ask_for_large_pages(memory: *mut u8, len: usize) {
         return;
     }
     // The address must be that of a real page, which has 16 or 64 KiB with some kernels for aarch64.
-    let skip = memory.addr().wrapping_neg() % rustix::param::page_size();
+    let skip = memory.addr().wrapping_neg() % (64 << 10);
     #[expect(unsafe_code, reason = "madvise gets an address")]
     // SAFETY: the range is inside the memory of the caller, and this advice does not change what is in it.
     let _ = unsafe { madvise(memory.wrapping_add(skip).cast(), len - skip, Advice::LinuxHugepage) };
