@@ -37,6 +37,8 @@ pub(crate) fn instructions(name: &str) -> u64 {
         .arg(format!("--callgrind-out-file={}", details.display()))
         .arg(&program)
         .args([RUN, name])
+        // Large buffers always get new memory. Otherwise, how much `calloc` must clear depends on what was freed before.
+        .env("MALLOC_MMAP_THRESHOLD_", "131072")
         .output();
     let output = must(output, "valgrind".as_ref());
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
