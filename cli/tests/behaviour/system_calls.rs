@@ -50,8 +50,9 @@ fn with_uring_no_plain_call_uses_a_file_of_the_node() {
     let plain: Vec<&str> =
         calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock")).collect();
     assert!(plain.is_empty(), "{plain:#?}");
+    // Two for each of two processes and of four opens, and one for each snapshot that is written or read.
     let rings = calls.matches("io_uring_setup(").count();
-    assert!((1..=14).contains(&rings), "{rings} rings in two processes");
+    assert!((1..=15).contains(&rings), "{rings} rings in two processes");
 }
 
 /// A read waited for ever after one submission had failed.
