@@ -50,7 +50,9 @@ pub fn in_turn(
     ours();
     theirs();
     let from = clock::now();
-    while times.len() < rounds && (times.len() < ROUNDS_MIN || from.elapsed() < TIME_MAX) {
+    // The time limit ends the series only when both sides have started equally often.
+    let may_end = |pairs: usize| pairs >= ROUNDS_MIN && pairs.is_multiple_of(2) && from.elapsed() >= TIME_MAX;
+    while times.len() < rounds && !may_end(times.len()) {
         // The disk gets the same rest before each burst.
         let rested = |spent| {
             clock::rest(clock::REST_AFTER_BURST);
@@ -82,10 +84,16 @@ impl Pairs {
     }
 }
 
-/// The median. For an even number of values, the upper one of the two in the middle. 0 if there are no
-/// values.
-pub fn median(values: Vec<f64>) -> f64 {
-    quantile(values, 50)
+/// The median, or 0 if there are no values.
+///
+/// For an even number of values, it is the geometric mean of the two in the middle. If the side that starts a pair is always
+/// slower, half of the ratios are too high and half too low, and each of the two alone would favour one side.
+pub fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    match values.len() {
+        0 => 0.0,
+        len => (values[(len - 1) / 2] * values[len / 2]).sqrt(),
+    }
 }
 
 /// The value that `percent` of the values are below. 0 if there are no values.
@@ -101,7 +109,7 @@ mod tests {
     #[test]
     fn the_median_is_in_the_middle() {
         assert_eq!(median(vec![3.0, 1.0, 2.0]), 2.0);
-        assert_eq!(median(vec![4.0, 1.0, 2.0, 3.0]), 3.0);
+        assert_eq!(median(vec![2.0, 0.5, 2.0, 0.5]), 1.0);
         assert_eq!(median(vec![]), 0.0);
         assert_eq!(quantile((0..1000).map(f64::from).collect(), 99), 990.0);
     }

@@ -20,7 +20,7 @@ const CLUSTER_ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 /// Segments, and also snapshots, of the log that is opened.
 const FILES: usize = 200;
 const FETCHES: usize = 32;
-/// Appends are measured on this number of new logs of each side, because the place of a file changes their time.
+/// Writes are measured on this number of new logs of each side, because the place of a file changes their time.
 const LOGS: usize = 4;
 
 /// Work with one operation in flight.
@@ -43,19 +43,17 @@ pub(crate) fn one_by_one(table: &mut Table, base: &Path, backend: &str, choice: 
                 burst
             })
         };
-        table.add(what, backend, Unit::Time, goal, || {
-            Pairs::of(&(0..LOGS).flat_map(|_| on_new_logs(base, choice, rounds, append)).collect::<Vec<_>>())
-        });
+        table.add(what, backend, Unit::Time, goal, || on_new_logs(base, choice, rounds, append));
     }
-    let (records, rounds) = (Records::topics(table.snapshot_bytes() / 2), table.rounds(10));
+    let (records, rounds) = (Records::topics(table.snapshot_bytes() / 2), table.rounds(6));
     table.add("write and verify a snapshot", backend, Unit::Time, goal, || {
-        Pairs::of(&on_new_logs(base, choice, rounds, |log| {
+        on_new_logs(base, choice, rounds, |log| {
             log.append_durably(input::batch_of(512));
             clock::rest(QUIET);
             let (spent, written) = timed(|| log.write_checkpoint(&records));
             must(std::fs::remove_file(&written.path), &written.path);
             spent
-        }))
+        })
     });
 }
 
@@ -109,19 +107,17 @@ pub(crate) fn together(table: &mut Table, base: &Path, backend: &str, choice: Ba
     });
 }
 
-fn on_new_logs(
-    base: &Path,
-    choice: BackendChoice,
-    rounds: usize,
-    side: impl Fn(&Subject) -> Spent,
-) -> Vec<(Spent, Spent)> {
-    let dir = new_dir(base);
-    let (ours, portable) =
-        (Subject::create(dir.path(), "ours", choice), Subject::create(dir.path(), "portable", Portable));
-    let times = pairs::in_turn(rounds, || side(&ours), || side(&portable));
-    ours.close();
-    portable.close();
-    times
+fn on_new_logs(base: &Path, choice: BackendChoice, rounds: usize, side: impl Fn(&Subject) -> Spent) -> Pairs {
+    let mut times = Vec::new();
+    for _ in 0..LOGS {
+        let dir = new_dir(base);
+        let (ours, portable) =
+            (Subject::create(dir.path(), "ours", choice), Subject::create(dir.path(), "portable", Portable));
+        times.extend(pairs::in_turn(rounds, || side(&ours), || side(&portable)));
+        ours.close();
+        portable.close();
+    }
+    Pairs::of(&times)
 }
 
 /// Starts a broker that does not know its cluster.
