@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 6] = [
+const ALLOWED: [(&str, &[&str]); 7] = [
     ("kraftlog-codecs", &[]),
+    ("kraftlog-image", &["kraftlog-codecs"]),
     ("kraftlog-io", &[]),
-    ("kraftlog", &["kraftlog-codecs", "kraftlog-io"]),
-    ("kraftlog-cli", &["kraftlog", "kraftlog-codecs", "kraftlog-io"]),
-    ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-io"]),
-    ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-io"]),
+    ("kraftlog", &["kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-cli", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];
 
 fn metadata() -> Value {
@@ -86,7 +87,7 @@ fn the_documents_name_only_files_that_exist() {
     let mut missing = Vec::new();
     for document in documents {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
-        let folders = ["cli/", "codecs/", "engine/", "io/", "tests/", "benches/", "fuzz/", "docs/"];
+        let folders = ["cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/"];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])
             .filter(|name| folders.iter().any(|f| name.starts_with(f)))

@@ -1,0 +1,94 @@
+//! What differs between two images.
+
+use crate::group::boxed;
+use crate::image::Image;
+use crate::map::Change;
+use crate::nodes::{Broker, Controller};
+use crate::partition::Partition;
+use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
+use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
+use crate::topics::Topic;
+use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::uuid::Uuid;
+
+/// One thing that was added, changed, or removed: its key, and its value in both images.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub enum Difference<'a> {
+    /// The metadata.version.
+    MetadataVersion(Change<MetadataVersion>),
+    /// The level of the feature with this name.
+    Feature(&'a str, Change<i16>),
+    /// The cluster id.
+    ClusterId(Change<&'a str>),
+    /// The broker with this id.
+    Broker(i32, Change<&'a Broker>),
+    /// The controller with this id.
+    Controller(i32, Change<&'a Controller>),
+    /// The topic with this id was added or removed, or has another name. Its partitions follow as differences of their own.
+    Topic(Uuid, Change<&'a Topic>),
+    /// The partition with this number. The topic is that of the second image, if it is there.
+    Partition(&'a Topic, i32, Box<Change<Partition<'a>>>),
+    /// The config with this name.
+    Config(&'a ConfigResource, &'a str, Change<&'a ConfigValue>),
+    /// The quota with this name.
+    Quota(&'a QuotaEntity, &'a str, Change<Quota>),
+    /// The next producer id.
+    NextProducerId(Change<i64>),
+    /// The ACL with this id.
+    Acl(Uuid, Change<&'a Acl>),
+    /// A SCRAM credential.
+    ScramCredential(&'a ScramUser, Change<&'a ScramCredential>),
+    /// The delegation token with this id.
+    DelegationToken(&'a str, Change<&'a DelegationToken>),
+}
+
+impl Image {
+    /// What differs between this image and `after`, in the order of snapshot records.
+    ///
+    /// If one image was replayed from the other, the parts that they share are not visited.
+    pub fn differences<'a>(&'a self, after: &'a Image) -> impl Iterator<Item = Difference<'a>> + Send {
+        use Difference as D;
+        let both = Change { before: Some(self), after: Some(after) };
+        [
+            boxed(both.and_then(Image::metadata_version).if_different().map(D::MetadataVersion)),
+            boxed(
+                both.map(Image::features)
+                    .entries()
+                    .map(|(name, change)| D::Feature(name, change.map(|level| *level))),
+            ),
+            boxed(both.and_then(Image::cluster_id).if_different().map(D::ClusterId)),
+            boxed(both.map(Image::brokers).entries().map(|(id, change)| D::Broker(*id, change))),
+            boxed(both.map(Image::controllers).entries().map(|(id, change)| D::Controller(*id, change))),
+            boxed(both.map(|image| &image.topics().by_id).entries().flat_map(|(_, change)| of_topic(change))),
+            boxed(both.map(Image::configs).entries().flat_map(|(resource, configs)| {
+                configs.entries().map(move |(name, change)| D::Config(resource, name, change))
+            })),
+            boxed(both.map(Image::quotas).entries().flat_map(|(entity, quotas)| {
+                quotas.entries().map(move |(name, change)| D::Quota(entity, name, change.map(|quota| *quota)))
+            })),
+            boxed(both.and_then(Image::next_producer_id).if_different().map(D::NextProducerId)),
+            boxed(both.map(Image::acls).entries().map(|(id, change)| D::Acl(*id, change))),
+            boxed(
+                both.map(Image::scram_credentials)
+                    .entries()
+                    .map(|(user, change)| D::ScramCredential(user, change)),
+            ),
+            boxed(
+                both.map(Image::delegation_tokens)
+                    .entries()
+                    .map(|(id, change)| D::DelegationToken(id, change)),
+            ),
+        ]
+        .into_iter()
+        .flatten()
+    }
+}
+
+fn of_topic(both: Change<&Topic>) -> impl Iterator<Item = Difference<'_>> {
+    let topic = both.after.or(both.before).expect("one image has the topic");
+    let itself = both.map(Topic::name).if_different().map(|_| Difference::Topic(topic.id(), both));
+    let partitions =
+        both.partitions().map(move |(id, change)| Difference::Partition(topic, id, Box::new(change)));
+    itself.into_iter().chain(partitions)
+}

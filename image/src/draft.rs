@@ -1,0 +1,181 @@
+//! The state while records are applied to it: what each record type means. Transactions are in `replay.rs`.
+//!
+//! A record that conflicts changes nothing. As in Kafka's image, it is no conflict to remove a broker, controller, config, quota,
+//! credential, or token that does not exist.
+
+use crate::error::{Conflict, ReplayError};
+use crate::image::State;
+use crate::incomplete::{Incomplete, Missing};
+use crate::nodes::{Broker, Controller};
+use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
+use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
+use crate::topics::PartitionEditor;
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
+use std::fmt;
+use std::sync::Arc;
+
+#[derive(Clone, Default)]
+pub(crate) struct Draft {
+    state: State,
+    partitions: PartitionEditor,
+    /// An aborted transaction does not undo this: the unknown record may have ended it.
+    pub(crate) incomplete: Option<Incomplete>,
+}
+
+/// A record that begins or ends a transaction.
+#[derive(Clone, Copy)]
+pub(crate) enum Marker {
+    Begin,
+    End,
+    Abort,
+}
+
+impl Draft {
+    /// Continues with another state.
+    pub(crate) fn reset(&mut self, state: &State) {
+        self.partitions.discard();
+        self.state = state.clone();
+    }
+
+    /// The state after all records so far.
+    pub(crate) fn freeze(&mut self) -> Arc<State> {
+        self.partitions.close(&mut self.state.topics);
+        Arc::new(self.state.clone())
+    }
+
+    /// Applies an encoded record. A marker is returned to the caller.
+    #[inline]
+    pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
+        let framed = MetadataRecord::decode(value).map_err(|cause| ReplayError::new(offset, cause))?;
+        let applied = match framed.record {
+            // Most records of a snapshot.
+            MetadataRecord::Partition(record) if record.unknown_tags.is_empty() => {
+                self.partitions.set(&mut self.state.topics, &record).map(|()| None)
+            }
+            record => {
+                if let Some(missing) = Missing::of(&record) {
+                    self.lacks(offset, missing);
+                }
+                self.apply_record(offset, &record)
+            }
+        };
+        applied.or_else(|conflict| self.conflict(offset, conflict).map(|()| None))
+    }
+
+    /// A conflict is an error, unless it can be the result of an earlier record that is missing.
+    #[cold]
+    pub(crate) fn conflict(&self, offset: i64, conflict: Conflict) -> Result<(), ReplayError> {
+        if self.incomplete.is_some() { Ok(()) } else { Err(ReplayError::new(offset, conflict)) }
+    }
+
+    pub(crate) fn lacks(&mut self, offset: i64, missing: Missing) {
+        self.incomplete.get_or_insert(Incomplete { offset, missing });
+    }
+
+    #[inline(never)]
+    fn apply_record(&mut self, offset: i64, record: &MetadataRecord<'_>) -> Result<Option<Marker>, Conflict> {
+        use MetadataRecord as R;
+        let Draft { state, partitions, .. } = self;
+        match record {
+            R::BeginTransaction(_) => return Ok(Some(Marker::Begin)),
+            R::EndTransaction(_) => return Ok(Some(Marker::End)),
+            R::AbortTransaction(_) => return Ok(Some(Marker::Abort)),
+            R::NoOp(_) | R::ZkMigrationState(_) => {}
+            R::FeatureLevel(record) => state.set_feature(record),
+            R::ClusterId(record) => state.set_cluster_id(record.cluster_id)?,
+            R::RegisterBroker(record) => state.brokers.insert(record.broker_id, Broker::of(record)),
+            R::UnregisterBroker(record) => state.brokers.set(record.broker_id, None),
+            R::FenceBroker(record) => state.broker(record.id, record.epoch)?.fenced = true,
+            R::UnfenceBroker(record) => state.broker(record.id, record.epoch)?.fenced = false,
+            R::BrokerRegistrationChange(record) => {
+                state.broker(record.broker_id, record.broker_epoch)?.change(record)?;
+            }
+            R::RegisterController(record) => {
+                state.controllers.insert(record.controller_id, Controller::of(record))
+            }
+            R::UnregisterController(record) => state.controllers.set(record.controller_id, None),
+            R::Topic(record) => {
+                partitions.close(&mut state.topics);
+                state.topics.create(record.topic_id, record.name)?;
+            }
+            R::RemoveTopic(record) => {
+                partitions.close(&mut state.topics);
+                let topic = state.topics.remove(record.topic_id)?;
+                state.configs.remove(&ConfigResource::topic(topic.name()));
+            }
+            R::Partition(record) => partitions.set(&mut state.topics, record)?,
+            R::PartitionChange(record) => partitions.change(&mut state.topics, record)?,
+            R::ClearElr(record) => partitions.clear_elr(&mut state.topics, record.topic_name)?,
+            R::Config(record) => state.configs.set_inner(
+                ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },
+                record.name.into(),
+                record.value.map(|value| ConfigValue(value.into())),
+            ),
+            R::ClientQuota(record) => state.quotas.set_inner(
+                QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name))),
+                record.key.into(),
+                (!record.remove).then_some(Quota(record.value)),
+            ),
+            R::ProducerIds(record) => {
+                state.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
+            }
+            R::AccessControlEntry(record) => state.acls.insert(record.id, Acl::of(record)),
+            R::RemoveAccessControlEntry(record) => {
+                state.acls.remove(&record.id).ok_or(Conflict::UnknownAcl(record.id))?;
+            }
+            R::UserScramCredential(record) => {
+                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
+                state.scram_credentials.insert(user, ScramCredential::of(record));
+            }
+            R::RemoveUserScramCredential(record) => {
+                let user = ScramUser { mechanism: record.mechanism, name: record.name.into() };
+                state.scram_credentials.remove(&user);
+            }
+            R::DelegationToken(record) => {
+                state.delegation_tokens.insert(record.token_id.into(), DelegationToken::of(record));
+            }
+            R::RemoveDelegationToken(record) => state.delegation_tokens.set(record.token_id.into(), None),
+            // Also a type that the codecs know, but this list does not.
+            _ => self.lacks(
+                offset,
+                Missing::Record { api_key: record.api_key(), version: record.highest_version() },
+            ),
+        }
+        Ok(None)
+    }
+}
+
+impl State {
+    fn set_feature(&mut self, record: &FeatureLevelRecord<'_>) {
+        let level = record.feature_level;
+        if record.name == METADATA_VERSION {
+            self.metadata_version = Some(MetadataVersion(level));
+        } else if record.name != Feature::KRaftVersion.name() {
+            // Only control records set kraft.version; Kafka ignores it here, too.
+            self.features.set(record.name.into(), (level != 0).then_some(level));
+        }
+    }
+
+    fn set_cluster_id(&mut self, found: &str) -> Result<(), Conflict> {
+        let expected = &**self.cluster_id.get_or_insert_with(|| found.into());
+        if expected != found {
+            return Err(Conflict::ClusterIdChanged { expected: expected.into(), found: found.into() });
+        }
+        Ok(())
+    }
+
+    fn broker(&mut self, id: i32, epoch: i64) -> Result<&mut Broker, Conflict> {
+        let broker = self.brokers.get_mut(&id).ok_or(Conflict::UnknownBroker(id))?;
+        if broker.epoch != epoch {
+            return Err(Conflict::BrokerEpoch { id, expected: broker.epoch, found: epoch });
+        }
+        Ok(broker)
+    }
+}
+
+impl fmt::Debug for Draft {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Draft").field("incomplete", &self.incomplete).finish_non_exhaustive()
+    }
+}

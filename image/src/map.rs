@@ -1,0 +1,138 @@
+//! The sorted, persistent map of the image. It keeps `imbl` out of the public API.
+
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+use std::borrow::Borrow;
+use std::fmt;
+use std::sync::Arc;
+
+/// A sorted map that can only be read. A clone shares all entries.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Map<K: Ord, V>(OrdMap<K, Arc<V>>);
+
+/// A value in two images. At least one of them has it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Change<T> {
+    /// The value in the first image. `None` if it was added.
+    pub before: Option<T>,
+    /// The value in the second image. `None` if it was removed.
+    pub after: Option<T>,
+}
+
+impl<K: Ord, V> Map<K, V> {
+    /// The value of a key.
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        self.0.get(key).map(|value| &**value)
+    }
+
+    /// The entries in the order of their keys.
+    pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
+        self.0.iter().map(|(key, value)| (key, &**value))
+    }
+
+    /// The keys in ascending order.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.0.keys()
+    }
+
+    /// The values in the order of their keys.
+    pub fn values(&self) -> impl Iterator<Item = &V> {
+        self.iter().map(|(_, value)| value)
+    }
+
+    /// The number of entries.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// True if there are no entries.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl<K: Ord + Clone, V: Clone> Map<K, V> {
+    pub(crate) fn insert(&mut self, key: K, value: V) {
+        self.0.insert(key, Arc::new(value));
+    }
+
+    pub(crate) fn remove(&mut self, key: &K) -> Option<Arc<V>> {
+        self.0.remove(key)
+    }
+
+    /// Inserts `Some` value, or removes the key.
+    pub(crate) fn set(&mut self, key: K, value: Option<V>) {
+        match value {
+            Some(value) => self.insert(key, value),
+            None => drop(self.remove(&key)),
+        }
+    }
+
+    /// Copies the value and the path to it, if another map shares them.
+    pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        self.0.get_mut(key).map(Arc::make_mut)
+    }
+}
+
+impl<K: Ord + Clone, L: Ord + Clone, V: Clone> Map<K, Map<L, V>> {
+    /// As [`Map::set`] for the inner map of `outer`, which exists only while it has entries.
+    pub(crate) fn set_inner(&mut self, outer: K, key: L, value: Option<V>) {
+        let inner = Arc::make_mut(self.0.entry(outer.clone()).or_default());
+        inner.set(key, value);
+        if inner.is_empty() {
+            self.remove(&outer);
+        }
+    }
+}
+
+impl<K: Ord, V> Default for Map<K, V> {
+    fn default() -> Self {
+        Map(OrdMap::new())
+    }
+}
+
+impl<K: Ord + fmt::Debug, V: fmt::Debug> fmt::Debug for Map<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+impl<T> Change<T> {
+    /// Converts both values.
+    pub fn map<U>(self, convert: impl Fn(T) -> U) -> Change<U> {
+        self.and_then(|value| Some(convert(value)))
+    }
+
+    pub(crate) fn and_then<U>(self, convert: impl Fn(T) -> Option<U>) -> Change<U> {
+        Change { before: self.before.and_then(&convert), after: self.after.and_then(&convert) }
+    }
+
+    pub(crate) fn if_different(self) -> Option<Change<T>>
+    where
+        T: PartialEq,
+    {
+        (self.before != self.after).then_some(self)
+    }
+}
+
+impl<'a, K: Ord, V: Eq> Change<&'a Map<K, V>> {
+    /// The entries that differ. Nodes that both maps share are not visited.
+    pub(crate) fn entries(self) -> impl Iterator<Item = (&'a K, Change<&'a V>)> {
+        let Change { before, after } = self.map(|map| &map.0);
+        let both = before.zip(after).into_iter().flat_map(|(before, after)| before.diff(after));
+        let removed = before.filter(|_| after.is_none()).into_iter().flatten();
+        let added = after.filter(|_| before.is_none()).into_iter().flatten();
+        both.chain(removed.map(|(key, value)| DiffItem::Remove(key, value)))
+            .chain(added.map(|(key, value)| DiffItem::Add(key, value)))
+            .map(|item| match item {
+                DiffItem::Add(key, new) => (key, Change { before: None, after: Some(&**new) }),
+                DiffItem::Remove(key, old) => (key, Change { before: Some(&**old), after: None }),
+                DiffItem::Update { old: (key, old), new: (_, new) } => {
+                    (key, Change { before: Some(&**old), after: Some(&**new) })
+                }
+            })
+    }
+}

@@ -1,0 +1,187 @@
+//! From the batches of the log to one image after the other, with transactions.
+//!
+//! Each call is one step, which is applied completely or not at all. Between steps, the draft has the state of the open transaction,
+//! or else that of the image.
+
+use crate::draft::{Draft, Marker};
+use crate::error::{Conflict, ReplayError};
+use crate::image::{Image, Provenance, State};
+use crate::incomplete::Missing;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::error::DecodeError;
+use std::sync::Arc;
+
+/// Applies the log to an image. The default begins with the empty image at offset 0.
+///
+/// Records below [`next_offset`](Replayer::next_offset) are ignored. Gaps are allowed, so control batches can be left out.
+#[derive(Debug, Clone, Default)]
+pub struct Replayer {
+    position: Position,
+    draft: Draft,
+    /// The offset of a record that was refused, until the position has passed it.
+    refused: Option<i64>,
+}
+
+/// What a failed step returns to.
+#[derive(Debug, Clone, Default)]
+struct Position {
+    image: Image,
+    /// The state with the records of the open transaction.
+    latest: Arc<State>,
+    /// The offset at which the open transaction began.
+    open: Option<i64>,
+    next: i64,
+}
+
+impl Replayer {
+    /// Continues after an image.
+    pub fn new(image: Image) -> Replayer {
+        let mut replayer = Replayer::default();
+        let (latest, next) = (Arc::clone(&image.state), image.provenance.end_offset);
+        replayer.return_to(Position { image, latest, open: None, next });
+        replayer
+    }
+
+    /// The newest image. It ends before the open transaction, if there is one.
+    pub fn image(&self) -> &Image {
+        &self.position.image
+    }
+
+    /// The offset at which the open transaction began.
+    pub fn open_transaction(&self) -> Option<i64> {
+        self.position.open
+    }
+
+    /// The offset after the last record that was applied, also inside a transaction.
+    pub fn next_offset(&self) -> i64 {
+        self.position.next
+    }
+
+    /// Applies a batch of the log. A control batch changes only the provenance. The checksum is not checked.
+    ///
+    /// # Errors
+    /// [`ReplayError`]. Nothing of the batch is applied. If you continue after it, all later images are incomplete.
+    pub fn apply_batch(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
+        self.apply_batch_before(batch, i64::MAX)
+    }
+
+    /// As [`apply_batch`](Replayer::apply_batch), for the records below `end_offset`.
+    ///
+    /// # Errors
+    /// As `apply_batch`.
+    pub fn apply_batch_before(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
+        let header = batch.header();
+        let after = Provenance {
+            end_offset: end_offset.min(header.next_offset()),
+            epoch: header.leader_epoch,
+            timestamp_ms: header.max_timestamp,
+            is_batch_end: end_offset >= header.next_offset(),
+        };
+        if header.is_control() {
+            return self.step(header.base_offset, std::iter::empty(), after);
+        }
+        match batch.records() {
+            Ok(records) => self.step(header.base_offset, records.map(|record| Ok(record?.payload())), after),
+            Err(cause) => self.step(header.base_offset, std::iter::once(Err(cause)), after),
+        }
+    }
+
+    /// Applies an encoded record as a batch of its own, with the epoch and the time of the image.
+    ///
+    /// # Errors
+    /// As [`apply_batch`](Replayer::apply_batch).
+    pub fn apply_record(&mut self, offset: i64, value: &[u8]) -> Result<(), ReplayError> {
+        let end_offset = offset.checked_add(1).ok_or(ReplayError::new(offset, DecodeError::BadOffset))?;
+        let after = Provenance { end_offset, is_batch_end: true, ..self.image().provenance };
+        self.step(offset, std::iter::once(Ok(value)), after)
+    }
+
+    /// Moves to the end of control batches that were left out. `epoch` is that of the last one.
+    pub fn advance(&mut self, end_offset: i64, epoch: i32) {
+        if end_offset > self.position.next {
+            self.skip_to(end_offset);
+            self.end_step(Provenance { end_offset, epoch, is_batch_end: true, ..self.image().provenance });
+        }
+    }
+
+    fn step<'a>(
+        &mut self,
+        base_offset: i64,
+        values: impl Iterator<Item = Result<&'a [u8], DecodeError>>,
+        after: Provenance,
+    ) -> Result<(), ReplayError> {
+        let first = base_offset.max(self.position.next);
+        if after.end_offset <= first {
+            return Ok(());
+        }
+        let before = self.position.clone();
+        self.skip_to(first);
+        // The end of a batch is checked only by asking for a record after its last one.
+        let last = if after.is_batch_end { after.end_offset } else { after.end_offset - 1 };
+        let applied = (base_offset..=last).zip(values).try_for_each(|(offset, value)| {
+            let value =
+                value.map_err(|cause| ReplayError::new(offset.clamp(first, after.end_offset - 1), cause))?;
+            if offset >= first
+                && let Some(marker) = self.draft.apply(offset, value)?
+            {
+                if offset > first {
+                    self.publish(Provenance { end_offset: offset, is_batch_end: false, ..after });
+                }
+                self.apply_marker(offset, marker)?;
+            }
+            Ok::<(), ReplayError>(())
+        });
+        match &applied {
+            Ok(()) => self.end_step(after),
+            Err(error) => {
+                self.refused.get_or_insert(error.offset);
+                self.return_to(before);
+            }
+        }
+        applied
+    }
+
+    fn apply_marker(&mut self, offset: i64, marker: Marker) -> Result<(), ReplayError> {
+        let Replayer { position, draft, .. } = self;
+        match (marker, position.open) {
+            (Marker::Begin, None) => position.open = Some(offset),
+            (Marker::End, Some(_)) => position.open = None,
+            (Marker::Abort, Some(_)) => {
+                draft.reset(&position.image.state);
+                position.open = None;
+            }
+            (Marker::Begin, Some(open)) => draft.conflict(offset, Conflict::TransactionOpen(open))?,
+            (Marker::End | Marker::Abort, None) => draft.conflict(offset, Conflict::NoTransaction)?,
+        }
+        Ok(())
+    }
+
+    /// Notices if the records that are left out include a refused one.
+    fn skip_to(&mut self, offset: i64) {
+        if let Some(refused) = self.refused.filter(|refused| *refused < offset) {
+            self.draft.lacks(refused, Missing::Refused);
+        }
+    }
+
+    fn end_step(&mut self, after: Provenance) {
+        self.publish(after);
+        self.position.next = after.end_offset;
+        self.refused.take_if(|refused| *refused < after.end_offset);
+    }
+
+    /// Makes the draft the image, unless a transaction is open.
+    fn publish(&mut self, provenance: Provenance) {
+        let Position { image, latest, open, .. } = &mut self.position;
+        *latest = self.draft.freeze();
+        image.incomplete = self.draft.incomplete;
+        if open.is_none() {
+            (image.state, image.provenance) = (Arc::clone(latest), provenance);
+        }
+    }
+
+    fn return_to(&mut self, position: Position) {
+        self.draft.reset(&position.latest);
+        self.draft.incomplete = position.image.incomplete;
+        self.position = position;
+    }
+}

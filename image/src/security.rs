@@ -1,0 +1,110 @@
+//! ACLs, SCRAM credentials, and delegation tokens.
+
+use kraftlog_codecs::metadata::{AccessControlEntryRecord, DelegationTokenRecord, UserScramCredentialRecord};
+use std::fmt;
+use std::sync::Arc;
+
+/// An access control entry. [`AccessControlEntryRecord`] explains the numbers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Acl {
+    /// Topic, group, cluster, and so on.
+    pub resource_type: i8,
+    /// Name or prefix of the resource.
+    pub resource_name: String,
+    /// Literal or prefixed.
+    pub pattern_type: i8,
+    /// For example `User:alice`.
+    pub principal: String,
+    /// `*`, an address, or a CIDR block.
+    pub host: String,
+    /// Read, write, and so on.
+    pub operation: i8,
+    /// Deny or allow.
+    pub permission_type: i8,
+}
+
+/// What a SCRAM credential belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ScramUser {
+    /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    pub mechanism: i8,
+    /// The name of the user.
+    pub name: Arc<str>,
+}
+
+/// A SCRAM credential. `Debug` shows neither salt nor keys.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ScramCredential {
+    /// Salt of the hash.
+    pub salt: Vec<u8>,
+    /// Stored key of RFC 5802.
+    pub stored_key: Vec<u8>,
+    /// Server key of RFC 5802.
+    pub server_key: Vec<u8>,
+    /// Number of hash iterations.
+    pub iterations: i32,
+}
+
+/// A delegation token. Its HMAC is not metadata.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DelegationToken {
+    /// For example `User:alice`.
+    pub owner: String,
+    /// The principal that requested the token.
+    pub requester: String,
+    /// The principals that may renew it.
+    pub renewers: Vec<String>,
+    /// Time of issue, in ms.
+    pub issue_timestamp: i64,
+    /// Latest possible expiry time, in ms.
+    pub max_timestamp: i64,
+    /// Time until which it must be renewed, in ms.
+    pub expiration_timestamp: i64,
+}
+
+impl Acl {
+    pub(crate) fn of(record: &AccessControlEntryRecord<'_>) -> Acl {
+        Acl {
+            resource_type: record.resource_type,
+            resource_name: record.resource_name.into(),
+            pattern_type: record.pattern_type,
+            principal: record.principal.into(),
+            host: record.host.into(),
+            operation: record.operation,
+            permission_type: record.permission_type,
+        }
+    }
+}
+
+impl ScramCredential {
+    pub(crate) fn of(record: &UserScramCredentialRecord<'_>) -> ScramCredential {
+        ScramCredential {
+            salt: record.salt.into(),
+            stored_key: record.stored_key.into(),
+            server_key: record.server_key.into(),
+            iterations: record.iterations,
+        }
+    }
+}
+
+impl fmt::Debug for ScramCredential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ScramCredential").field("iterations", &self.iterations).finish_non_exhaustive()
+    }
+}
+
+impl DelegationToken {
+    pub(crate) fn of(record: &DelegationTokenRecord<'_>) -> DelegationToken {
+        DelegationToken {
+            owner: record.owner.into(),
+            requester: record.requester.into(),
+            renewers: record.renewers.iter().map(String::from).collect(),
+            issue_timestamp: record.issue_timestamp,
+            max_timestamp: record.max_timestamp,
+            expiration_timestamp: record.expiration_timestamp,
+        }
+    }
+}

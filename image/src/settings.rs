@@ -1,0 +1,71 @@
+//! Keys and values of dynamic configs and client quotas.
+
+use crate::map::Map;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+/// The configs of one resource or the quotas of one entity, by their names.
+pub type Settings<V> = Map<Arc<str>, V>;
+
+/// What a config belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConfigResource {
+    /// 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group.
+    pub resource_type: i8,
+    /// The name. Empty means the default of all brokers.
+    pub name: Arc<str>,
+}
+
+/// The value of a config. It can be a password, so `Debug` does not show it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ConfigValue(pub(crate) Box<str>);
+
+/// The clients that a quota is for.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct QuotaEntity(Arc<[(String, Option<String>)]>);
+
+/// The value of a quota. Two values are equal if they have the same bits.
+#[derive(Debug, Clone, Copy)]
+pub struct Quota(pub f64);
+
+impl ConfigResource {
+    /// The topic with this name.
+    pub fn topic(name: &str) -> ConfigResource {
+        ConfigResource { resource_type: 2, name: name.into() }
+    }
+}
+
+impl ConfigValue {
+    /// The text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for ConfigValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("ConfigValue").finish_non_exhaustive()
+    }
+}
+
+impl QuotaEntity {
+    /// The entity with these [parts](QuotaEntity::parts), in any order. Of two with one type, the last counts.
+    pub fn new<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> QuotaEntity {
+        let parts = BTreeMap::from_iter(parts).into_iter();
+        QuotaEntity(parts.map(|(kind, name)| (kind.into(), name.map(String::from))).collect())
+    }
+
+    /// Type (`user`, `client-id`, `ip`) and name of each part, sorted by type. No name means the default of the type.
+    pub fn parts(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
+        self.0.iter().map(|(kind, name)| (kind.as_str(), name.as_deref()))
+    }
+}
+
+impl PartialEq for Quota {
+    fn eq(&self, other: &Quota) -> bool {
+        self.0.to_bits() == other.0.to_bits()
+    }
+}
+
+impl Eq for Quota {}

@@ -1,0 +1,10 @@
+//! The rules of the image. The comparisons with Kafka's image are in `tests/src/image` of the workspace.
+#![allow(clippy::unwrap_used)]
+
+mod conflicts;
+mod incomplete;
+mod memory;
+mod reading;
+mod support;
+mod transactions;
+mod writing;
