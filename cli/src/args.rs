@@ -1,16 +1,22 @@
 //! The command line: commands, options, and usage errors.
 //!
 //! The five commands of `kafka-storage` have its options and rules: `--opt value`, `--opt=value`, or
-//! `-o value`; the last value of a repeated option is used; `@file` is replaced by the lines of the file.
+//! `-o value`; the last value of a repeated option is used; `@file` is replaced by the lines of the file;
+//! a unique beginning of an option is enough.
 //! Their usage errors have Kafka's text and exit status 1. Those of the other commands have the text of
 //! clap and exit status 2.
 
+mod files;
+mod kafka_usage;
+
+use files::Arguments;
+use kafka_usage::kafka_sentence;
 use crate::commands::dump::DumpArgs;
 use crate::commands::restore::RestoreArgs;
 use crate::exit::Exit;
-use crate::output::OutputFormat;
+use crate::output::{OutputFormat, say};
 use clap::builder::ValueParser;
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
@@ -25,6 +31,22 @@ pub(crate) struct Cli {
     /// Format of the result.
     #[arg(long, global = true, value_enum, default_value_t = OutputFormat::Human, value_name = "FORMAT")]
     pub(crate) output: OutputFormat,
+    #[arg(skip)]
+    suspect_arguments: Vec<String>,
+}
+
+impl Cli {
+    /// The mistakes in typed files that may be the reason why the command failed.
+    pub(crate) fn suspects(&self) -> Vec<String> {
+        let (config, dirs): (_, &[PathBuf]) = match &self.command {
+            Command::Info(args) => (args.config.as_deref(), args.dir.as_slice()),
+            Command::Format(args) => (Some(&*args.config), &[]),
+            Command::CheckStart(args) => (Some(&*args.config), &[]),
+            Command::Restore(args) => (Some(&*args.config), &args.from),
+            _ => (None, &[]),
+        };
+        [self.suspect_arguments.clone(), crate::input::suspects(config, dirs)].concat()
+    }
 }
 
 #[derive(Subcommand)]
@@ -32,6 +54,7 @@ pub(crate) enum Command {
     /// Show the identity of a node, its metadata log, and problems with them.
     Info(InfoArgs),
     /// Format the log directories of a node before its first start.
+    #[command(after_help = "@FILE is replaced by the lines of FILE: one argument per line, without quotes.")]
     Format(Box<FormatArgs>),
     /// Show the feature levels of a release.
     VersionMapping(VersionMappingArgs),
@@ -77,7 +100,8 @@ pub(crate) struct FormatArgs {
     #[arg(long, short = 't', value_name = "ID")]
     pub(crate) cluster_id: String,
     /// Add a SCRAM user, for example 'SCRAM-SHA-256=[name=alice,password=alice-secret]'. Can be repeated.
-    #[arg(long, short = 'S', value_name = "USER")]
+    // For Kafka, `--a` is a unique beginning.
+    #[arg(long, short = 'S', alias = "a", value_name = "USER")]
     pub(crate) add_scram: Vec<String>,
     /// Skip directories that are already formatted. Without this option, they are an error.
     #[arg(long, short = 'g')]
@@ -194,18 +218,18 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
         Some(command) => KAFKA_COMMANDS.iter().any(|known| OsStr::new(known) == command),
         None => false,
     };
-    let args = match of_kafka {
-        true => expand_files(args)?,
-        false => args,
-    };
-    let mut command = Cli::command();
-    let parsed = command.try_get_matches_from_mut(&args).and_then(|m| Cli::from_arg_matches(&m));
-    parsed.map_err(|error| {
+    let args = Arguments::new(args, of_kafka).map_err(|error| {
+        say(format_args!("could not read the argument file {error}"));
+        Exit::FINDINGS
+    })?;
+    let mut command = Cli::command().infer_long_args(of_kafka);
+    let parsed = command.try_get_matches_from_mut(&args.values).and_then(|m| Cli::from_arg_matches(&m));
+    parsed.map(|cli| Cli { suspect_arguments: args.suspects(), ..cli }).map_err(|error| {
         if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
             let _ = error.print();
             return Exit::SOUND;
         }
-        let name = args.iter().find_map(|arg| KAFKA_COMMANDS.iter().find(|known| OsStr::new(known) == arg));
+        let name = args.values.iter().find_map(|arg| KAFKA_COMMANDS.iter().find(|known| OsStr::new(known) == arg));
         let status = match (of_kafka, error.kind()) {
             (true, _) | (_, ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand) => Exit::FINDINGS,
             (_, ErrorKind::MissingSubcommand | ErrorKind::InvalidSubcommand) => Exit::FINDINGS,
@@ -223,6 +247,7 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
             },
             None => error.print(),
         };
+        args.suspects().iter().for_each(say);
         status
     })
 }
@@ -241,126 +266,3 @@ fn command_name(args: &[OsString]) -> Option<&OsString> {
     }
 }
 
-/// Replaces `@file` with the lines of the file, as argparse4j does.
-fn expand_files(args: Vec<OsString>) -> Result<Vec<OsString>, Exit> {
-    let mut expanded = Vec::with_capacity(args.len());
-    for arg in args {
-        let Some(path) = arg.to_str().and_then(|arg| arg.strip_prefix('@')) else {
-            expanded.push(arg);
-            continue;
-        };
-        let text = crate::input::read_small(path.as_ref()).and_then(|bytes| {
-            String::from_utf8(bytes)
-                .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
-        });
-        match text {
-            Ok(text) => expanded.extend(text.lines().map(OsString::from)),
-            Err(error) => {
-                anstream::eprintln!("could not read the argument file {path}: {error}");
-                return Err(Exit::FINDINGS);
-            }
-        }
-    }
-    Ok(expanded)
-}
-
-/// The text of `kafka-storage` for the same mistake, if it has one.
-fn kafka_sentence(
-    command: &clap::Command,
-    name: Option<&str>,
-    args: &[OsString],
-    error: &clap::Error,
-) -> Option<String> {
-    // clap gives the name as in the usage text: `--cluster-id <ID>`.
-    let argument = |kind: ContextKind| -> Option<String> {
-        let text = match error.get(kind)? {
-            ContextValue::String(text) => text.clone(),
-            ContextValue::Strings(texts) => {
-                // Kafka names the last of its required options first.
-                texts.iter().find(|t| t.starts_with("--cluster-id")).or(texts.first())?.clone()
-            }
-            _ => return None,
-        };
-        let long = text.split([' ', '=']).next()?.trim_start_matches("--").to_owned();
-        let short = command
-            .find_subcommand(name?)?
-            .get_arguments()
-            .find(|arg| arg.get_long() == Some(long.as_str()))
-            .and_then(clap::Arg::get_short);
-        Some(match short {
-            Some(short) => format!("--{long}/-{short}"),
-            None => format!("--{long}"),
-        })
-    };
-    let text = |kind| match error.get(kind) {
-        Some(ContextValue::String(text)) => Some(text.clone()),
-        _ => None,
-    };
-    match error.kind() {
-        ErrorKind::MissingSubcommand | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-            Some("too few arguments".to_owned())
-        }
-        ErrorKind::InvalidSubcommand => Some(format!(
-            "invalid choice: {} (choose from {})",
-            shown(args, &text(ContextKind::InvalidSubcommand)?),
-            choices(command)
-        )),
-        ErrorKind::MissingRequiredArgument => {
-            let name = argument(ContextKind::InvalidArg)?;
-            let tip = match name.starts_with("--cluster-id") {
-                true => {
-                    "\n\n  tip: all nodes of a cluster need the same id; `kraftlog random-uuid` prints a new one"
-                }
-                false => "",
-            };
-            Some(format!("argument {name} is required{tip}"))
-        }
-        ErrorKind::InvalidValue if text(ContextKind::InvalidValue).is_none_or(|value| value.is_empty()) => {
-            Some(format!("argument {}: expected one argument", argument(ContextKind::InvalidArg)?))
-        }
-        ErrorKind::UnknownArgument => {
-            Some(format!("unrecognized arguments: {}", shown(args, &text(ContextKind::InvalidArg)?)))
-        }
-        ErrorKind::ArgumentConflict => {
-            let (mut late, mut early) =
-                (argument(ContextKind::InvalidArg)?, argument(ContextKind::PriorArg)?);
-            // Kafka names first the one that comes later on the command line.
-            if last_place(args, &late) < last_place(args, &early) {
-                std::mem::swap(&mut late, &mut early);
-            }
-            Some(format!("argument {late}: not allowed with argument {early}"))
-        }
-        _ => None,
-    }
-}
-
-/// An argument in quotes, or only its position if the command line has passwords.
-fn shown(args: &[OsString], text: &str) -> String {
-    if !args.iter().any(|arg| arg.to_string_lossy().contains("SCRAM-")) {
-        return format!("'{}'", text.escape_debug());
-    }
-    // clap gives an unknown option without its value.
-    let is_it = |arg: &OsString| {
-        let arg = arg.to_string_lossy();
-        arg == text || arg.split('=').next() == Some(text)
-    };
-    let position = args.iter().rposition(is_it).map_or_else(String::new, |position| format!(" {position}"));
-    format!("argument{position} (not shown, because it may contain a password)")
-}
-
-/// Position of the last use of an option, given as `--long/-s`.
-fn last_place(args: &[OsString], option: &str) -> Option<usize> {
-    let names: Vec<&str> = option.split('/').collect();
-    args.iter().rposition(|arg| {
-        let name = arg.to_str().and_then(|arg| arg.split('=').next()).unwrap_or_default();
-        names.contains(&name)
-    })
-}
-
-fn choices(command: &clap::Command) -> String {
-    let names = command
-        .get_subcommands()
-        .filter(|c| !c.is_hide_set() && c.get_name() != "help")
-        .map(|c| format!("'{}'", c.get_name()));
-    names.collect::<Vec<_>>().join(", ")
-}

@@ -27,8 +27,14 @@ fn main() -> ExitCode {
     let mut out = Output::new(cli.output);
     let run = run(&cli.command, &mut out).and_then(|exit| out.flush().map(|()| exit));
     match run {
-        Ok(exit) => exit.into(),
+        Ok(exit) => {
+            if exit != Exit::SOUND {
+                cli.suspects().iter().for_each(|line| output::say(format_args!("note: {line}")));
+            }
+            exit.into()
+        }
         Err(failure) => {
+            let failure = failure.with(cli.suspects());
             report(&failure, out.is_json());
             failure.exit.into()
         }

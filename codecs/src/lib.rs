@@ -17,6 +17,7 @@ pub mod compress;
 pub mod control;
 pub mod crc;
 pub mod cursor;
+pub mod encoding;
 pub mod epochs;
 pub mod error;
 pub mod features;

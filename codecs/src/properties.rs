@@ -32,16 +32,16 @@ impl Properties {
     /// # Errors
     /// [`PropertiesError::BadEscape`]. Every other text is valid.
     pub fn parse(bytes: &[u8]) -> Result<Properties, PropertiesError> {
-        let mut entries = BTreeMap::new();
-        let mut lines = LogicalLines { bytes, at: 0, line: 1, first_line: 1, content: Vec::new() };
-        while lines.next_line() {
-            let (key, value) = split(&lines.content);
-            let bad_escape = || PropertiesError::BadEscape { line: lines.first_line };
-            let key = unescape(key).ok_or_else(bad_escape)?;
-            let value = unescape(value).ok_or_else(bad_escape)?;
-            entries.insert(key, value);
-        }
-        Ok(Properties { entries })
+        entries(bytes).map(|entry| entry.map(|entry| (entry.key, entry.value))).collect()
+    }
+
+    /// Parses a text that is already decoded, like `Properties.load(Reader)`.
+    ///
+    /// # Errors
+    /// As [`Properties::parse`].
+    pub fn parse_text(text: &str) -> Result<Properties, PropertiesError> {
+        let decode = |part: &[u8]| unescape(String::from_utf8_lossy(part).encode_utf16());
+        decoded_entries(text.as_bytes(), decode).map(|entry| entry.map(|entry| (entry.key, entry.value))).collect()
     }
 
     /// The value of `key`.
@@ -75,6 +75,39 @@ impl<K: Into<String>, V: Into<String>> FromIterator<(K, V)> for Properties {
         let entries = iter.into_iter().map(|(key, value)| (key.into(), value.into())).collect();
         Properties { entries }
     }
+}
+
+/// One key of a file with its value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Entry {
+    /// Number of its first line, from 1.
+    pub line: usize,
+    /// The key.
+    pub key: String,
+    /// The value.
+    pub value: String,
+}
+
+/// The entries of a file in their order, also those with a repeated key.
+pub fn entries(bytes: &[u8]) -> impl Iterator<Item = Result<Entry, PropertiesError>> {
+    decoded_entries(bytes, |part| {
+        if part.is_ascii() && !part.contains(&b'\\') {
+            return Some(String::from_utf8_lossy(part).into_owned());
+        }
+        unescape(part.iter().copied().map(u16::from))
+    })
+}
+
+fn decoded_entries(bytes: &[u8], decode: fn(&[u8]) -> Option<String>) -> impl Iterator<Item = Result<Entry, PropertiesError>> {
+    let mut lines = LogicalLines { bytes, at: 0, line: 1, first_line: 1, content: Vec::new() };
+    std::iter::from_fn(move || {
+        lines.next_line().then(|| {
+            let (line, (key, value)) = (lines.first_line, split(&lines.content));
+            let (key, value) = decode(key).zip(decode(value)).ok_or(PropertiesError::BadEscape { line })?;
+            Ok(Entry { line, key, value })
+        })
+    })
 }
 
 /// Joins physical lines to logical ones and removes comments. This has the same states as the JDK's
@@ -190,35 +223,28 @@ fn skip_white(text: &[u8]) -> &[u8] {
 }
 
 /// Resolves escapes. `None` if a `\u` escape is not valid.
-fn unescape(text: &[u8]) -> Option<String> {
-    if text.is_ascii() && !text.contains(&b'\\') {
-        return Some(String::from_utf8_lossy(text).into_owned());
-    }
+fn unescape(mut text: impl Iterator<Item = u16>) -> Option<String> {
     // Use UTF-16, because two escapes can be the two halves of one character.
-    let mut units: Vec<u16> = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((&byte, after)) = rest.split_first() {
-        rest = after;
-        let Some((&escaped, after)) = rest.split_first().filter(|_| byte == b'\\') else {
-            units.push(u16::from(byte));
+    let mut units: Vec<u16> = Vec::with_capacity(text.size_hint().0);
+    while let Some(unit) = text.next() {
+        if unit != u16::from(b'\\') {
+            units.push(unit);
             continue;
-        };
-        rest = after;
-        units.push(match escaped {
-            b't' => u16::from(b'\t'),
-            b'n' => u16::from(b'\n'),
-            b'r' => u16::from(b'\r'),
-            b'f' => 0x0c,
-            b'u' => {
-                let (digits, after) = rest.split_first_chunk::<4>()?;
-                rest = after;
+        }
+        let escaped = text.next().unwrap_or(unit);
+        units.push(match u8::try_from(escaped) {
+            Ok(b't') => u16::from(b'\t'),
+            Ok(b'n') => u16::from(b'\n'),
+            Ok(b'r') => u16::from(b'\r'),
+            Ok(b'f') => 0x0c,
+            Ok(b'u') => {
                 let mut unit = 0;
-                for digit in digits {
-                    unit = unit << 4 | u16::try_from(char::from(*digit).to_digit(16)?).ok()?;
+                for _ in 0..4 {
+                    unit = unit << 4 | u16::try_from(char::from_u32(text.next()?.into())?.to_digit(16)?).ok()?;
                 }
                 unit
             }
-            other => u16::from(other),
+            _ => escaped,
         });
     }
     Some(String::from_utf16_lossy(&units))

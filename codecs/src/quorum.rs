@@ -8,6 +8,7 @@
 //! The file records a vote, which must not be forgotten. If the file cannot be read, it is refused. It is
 //! never rebuilt or guessed.
 
+use crate::encoding::ForeignEncoding;
 use crate::text_lines;
 use crate::uuid::Uuid;
 use serde_json::{Map, Value};
@@ -117,6 +118,23 @@ pub enum QuorumStateFault {
         /// The expected value.
         expected: &'static str,
     },
+    /// The file is a JSON object, but its first line is not.
+    #[error("the JSON does not end in line 1, and Kafka reads only that line")]
+    SeveralLines,
+    /// An editor has changed the encoding.
+    #[error(transparent)]
+    Encoding(ForeignEncoding),
+}
+
+impl QuorumStateError {
+    /// What an operator can do about such a file.
+    pub fn next_step(&self) -> &'static str {
+        match self {
+            QuorumStateError::Invalid { what: QuorumStateFault::SeveralLines } => "put its content on one line, as `jq -c .` does",
+            QuorumStateError::Invalid { what: QuorumStateFault::Encoding(_) } => "correct its encoding",
+            _ => "restore the file from a copy",
+        }
+    }
 }
 
 impl QuorumState {
@@ -128,12 +146,16 @@ impl QuorumState {
         if bytes.is_empty() {
             return Err(QuorumStateFault::Empty.into());
         }
+        if let Some(encoding) = ForeignEncoding::of(bytes) {
+            return Err(QuorumStateFault::Encoding(encoding).into());
+        }
         let not_json = |detail: String| QuorumStateFault::NotJson { detail };
         let text = std::str::from_utf8(bytes).map_err(|error| not_json(error.to_string()))?;
         let line = text_lines::lines(text).next().unwrap_or_default();
         let value = serde_json::Deserializer::from_str(line).into_iter::<Value>().next();
         let members = match value {
             Some(Ok(Value::Object(members))) => members,
+            _ if serde_json::from_str::<Members>(text).is_ok() => return Err(QuorumStateFault::SeveralLines.into()),
             Some(Ok(_)) | None => return Err(QuorumStateFault::NotAnObject.into()),
             Some(Err(error)) => return Err(not_json(error.to_string()).into()),
         };

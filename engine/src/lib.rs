@@ -269,6 +269,7 @@ mod replay;
 pub mod restore;
 pub mod scram;
 mod segment;
+pub mod settings;
 mod shared;
 pub mod snapshot;
 mod state;

@@ -2,6 +2,7 @@
 
 use crate::config::LogConfig;
 use crate::node::ConfigError;
+use crate::settings::{Settings, trim};
 use kraftlog_codecs::properties::Properties;
 use std::str::FromStr;
 
@@ -38,8 +39,18 @@ impl LogConfig {
     /// Also returns the keys that begin with `metadata.` and that no Kafka has: they are probably misspelled.
     ///
     /// # Errors
-    /// [`ConfigError::Invalid`] for a value that Kafka refuses.
+    /// [`ConfigError::Invalid`] for a value that Kafka refuses, [`ConfigError::Provider`] if its
+    /// [config provider](crate::settings) fails.
     pub fn from_properties(properties: &Properties) -> Result<(LogConfig, Vec<String>), ConfigError> {
+        let settings = Settings::from_properties(properties);
+        let resolved = settings.resolve(LogConfig::KEYS.iter().copied())?;
+        let config = LogConfig::from_resolved(&resolved).map_err(|error| error.without_secrets(&settings))?;
+        let keys = properties.iter().map(|(key, _)| key).filter(|key| key.starts_with("metadata."));
+        let unknown = keys.filter(|key| !LogConfig::KEYS.contains(key) && !NOT_OF_THE_LOG.contains(key));
+        Ok((config, unknown.map(str::to_owned).collect()))
+    }
+
+    pub(crate) fn from_resolved(properties: &Properties) -> Result<LogConfig, ConfigError> {
         let default = LogConfig::default();
         let segment_bytes = long(properties, "metadata.log.segment.bytes", Limit::Int(at_least!(8388608)))?;
         let segment_bytes_in_tests =
@@ -50,7 +61,7 @@ impl LogConfig {
             long(properties, "metadata.log.max.record.bytes.between.snapshots", Limit::Long(at_least!(1)))?;
         let snapshot_ms =
             long(properties, "metadata.log.max.snapshot.interval.ms", Limit::Long(at_least!(0)))?;
-        let config = LogConfig {
+        Ok(LogConfig {
             segment_bytes_max: segment_bytes_in_tests
                 .or(segment_bytes)
                 .map_or(default.segment_bytes_max, i64::unsigned_abs),
@@ -64,10 +75,7 @@ impl LogConfig {
                 .and_then(|bytes| usize::try_from(bytes).ok())
                 .unwrap_or(default.batch_bytes_max),
             ..default
-        };
-        let keys = properties.iter().map(|(key, _)| key).filter(|key| key.starts_with("metadata."));
-        let unknown = keys.filter(|key| !LogConfig::KEYS.contains(key) && !NOT_OF_THE_LOG.contains(key));
-        Ok((config, unknown.map(str::to_owned).collect()))
+        })
     }
 }
 
@@ -115,5 +123,5 @@ pub(crate) fn number<T: FromStr>(
     not_a_number: &'static str,
 ) -> Result<T, ConfigError> {
     let invalid = |_| ConfigError::Invalid { key, value: text.to_owned(), reason: not_a_number };
-    text.trim().parse().map_err(invalid)
+    trim(text).parse().map_err(invalid)
 }

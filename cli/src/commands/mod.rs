@@ -12,25 +12,12 @@ pub(crate) mod restore;
 pub(crate) mod version_mapping;
 
 use crate::exit::{Exit, Failure};
+use crate::input::read_config;
 use crate::output::say;
 use kraftlog::node::NodeConfig;
-use kraftlog_codecs::properties::Properties;
 use kraftlog_io::{BackendChoice, BackendReport, Rt, ThreadRt};
 use std::path::Path;
 use std::sync::Arc;
-
-/// Reads a server.properties file.
-fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
-    let invalid = |text: String| Failure::new(Exit::USAGE, "UsageError", text);
-    let bytes = crate::input::read_small(path).map_err(|error| {
-        let text = format!("could not open the configuration file {}: {error}", path.display());
-        Failure::new(Exit::IO, "IoError", text)
-    })?;
-    let properties =
-        Properties::parse(&bytes).map_err(|error| invalid(format!("{}: {error}", path.display())))?;
-    NodeConfig::from_properties(&properties)
-        .map_err(|error| invalid(error.to_string()).with([format!("in {}", path.display())]))
-}
 
 /// Clock and random numbers of this machine.
 fn machine() -> Result<Arc<dyn Rt>, Failure> {

@@ -58,6 +58,7 @@ struct Machine {
 
 pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure> {
     let config = read_config(&args.config)?;
+    crate::input::require_resolved_dir(&config)?;
     let (rt, backend) = super::machine_for(&config, Exit::IO)?;
     let machine = Machine { disk: rt.disk(), rt, backend };
     if args.discard_old {

@@ -10,6 +10,7 @@ mod system_calls;
 
 mod bench;
 mod check_start;
+mod config_providers;
 mod demo;
 mod dump_damage;
 mod dump_of_kafka;
@@ -19,4 +20,5 @@ mod info;
 mod kafka_storage_texts;
 mod restore;
 mod restore_refusals;
+mod typed_files;
 mod without_uring;

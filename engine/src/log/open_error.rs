@@ -215,7 +215,7 @@ pub enum OpenError {
         cause: EpochsError,
     },
     /// `quorum-state` cannot be read. Open does not replace it, because it may contain a vote.
-    #[error("{} cannot be read, and without it this node could vote twice in one epoch; restore the file from a copy", path.display())]
+    #[error("{} cannot be read, and without it this node could vote twice in one epoch; {}", path.display(), cause.next_step())]
     QuorumStateInvalid {
         /// The file.
         path: PathBuf,

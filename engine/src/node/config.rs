@@ -8,10 +8,12 @@ use super::config_error::{ConfigError, VoterIds};
 use super::listeners::{Listener, Listeners, list};
 use crate::config::{LogConfig, Role};
 use crate::log_properties::{NOT_AN_INT, number};
+use crate::settings::{Mistake, Remark, Settings, trim};
 use crate::types::{Endpoint, NodeId, Voter, VoterSet};
 use kraftlog_codecs::properties::Properties;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// A role of a node (`process.roles`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +52,7 @@ pub struct NodeConfig {
     /// The options that the log reads itself.
     log: LogConfig,
     other_keys: Vec<String>,
+    settings: Arc<Settings>,
 }
 
 const KEYS: [&str; 15] = [
@@ -70,12 +73,30 @@ const KEYS: [&str; 15] = [
     "metadata.max.idle.interval.ms",
 ];
 
+/// All keys that this crate reads.
+fn keys() -> impl Iterator<Item = &'static str> {
+    KEYS.iter().chain(LogConfig::KEYS).copied()
+}
+
 impl NodeConfig {
-    /// Reads and checks the storage settings.
+    /// Like [`from_settings`](NodeConfig::from_settings), for properties that are already parsed.
     ///
     /// # Errors
-    /// The first of Kafka's rules that the configuration violates.
+    /// The same.
     pub fn from_properties(properties: &Properties) -> Result<NodeConfig, ConfigError> {
+        NodeConfig::from_settings(&Settings::from_properties(properties))
+    }
+
+    /// Reads and checks the storage settings. Their [config providers](crate::settings) can read the environment and files.
+    ///
+    /// # Errors
+    /// A provider fails, or the first of Kafka's rules that the configuration violates. [`ConfigError::details`] has the lines.
+    pub fn from_settings(settings: &Settings) -> Result<NodeConfig, ConfigError> {
+        let properties = settings.resolve(keys())?;
+        NodeConfig::from_resolved(&properties, settings).map_err(|error| error.without_secrets(settings))
+    }
+
+    fn from_resolved(properties: &Properties, settings: &Settings) -> Result<NodeConfig, ConfigError> {
         let get = |key: &str| properties.get(key);
         let roles = roles(list(get("process.roles")).ok_or(ConfigError::Missing { key: "process.roles" })?)?;
         let node_id = get("node.id").or(get("broker.id")).ok_or(ConfigError::Missing { key: "node.id" })?;
@@ -99,7 +120,7 @@ impl NodeConfig {
             None => 1,
         };
         let idle_interval_ms = idle_interval_ms(properties)?;
-        let (log, _) = LogConfig::from_properties(properties)?;
+        let log = LogConfig::from_resolved(properties)?;
         let listeners = Listeners::from_properties(properties, &controller_listener_names)?;
         let voters = voters(list(get("controller.quorum.voters")).unwrap_or_default())?;
         let bootstrap_servers = list(get("controller.quorum.bootstrap.servers")).unwrap_or_default();
@@ -107,8 +128,8 @@ impl NodeConfig {
             return Err(ConfigError::NoQuorum);
         }
         check_roles(&roles, NodeId(node_id), &voters, &listeners)?;
-        let is_read = |key: &&str| KEYS.contains(key) || LogConfig::KEYS.contains(key);
-        let other_keys = properties.iter().map(|(key, _)| key).filter(|key| !is_read(key));
+        let is_read = |key: &&str| keys().any(|read| read == *key);
+        let other_keys = settings.written().iter().map(|(key, _)| key).filter(|key| !is_read(key));
         Ok(NodeConfig {
             roles,
             node_id: NodeId(node_id),
@@ -123,6 +144,7 @@ impl NodeConfig {
             idle_interval_ms,
             log,
             other_keys: other_keys.map(str::to_owned).collect(),
+            settings: Arc::new(settings.clone()),
         })
     }
 
@@ -201,6 +223,19 @@ impl NodeConfig {
         &self.other_keys
     }
 
+    /// Returns the complete configuration, with the value and the line of every key.
+    pub fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// Returns the probable mistakes that Kafka accepts in the storage settings, such as a placeholder that stays in the name
+    /// of a directory.
+    pub fn remarks(&self) -> Vec<Remark> {
+        let remarks = keys().chain(["config.providers"]).flat_map(|key| self.settings.remarks(key));
+        // The values are trimmed.
+        remarks.filter(|remark| remark.mistake != Mistake::StrayBlank).collect()
+    }
+
     /// Returns the options of the metadata log that follow from this configuration.
     pub(crate) fn log_config(&self) -> LogConfig {
         LogConfig {
@@ -272,7 +307,7 @@ fn directories(properties: &Properties) -> Result<(Vec<PathBuf>, PathBuf), Confi
     if dirs.iter().any(String::is_empty) {
         return Err(ConfigError::EmptyElement { key: "log.dirs" });
     }
-    let metadata_dir = properties.get("metadata.log.dir").map(str::trim).filter(|dir| !dir.is_empty());
+    let metadata_dir = properties.get("metadata.log.dir").map(trim).filter(|dir| !dir.is_empty());
     let metadata_dir = PathBuf::from(metadata_dir.unwrap_or(first));
     let dirs: Vec<PathBuf> = dirs.into_iter().map(PathBuf::from).collect();
     let all = || dirs.iter().chain([&metadata_dir]);
@@ -298,7 +333,7 @@ fn idle_interval_ms(properties: &Properties) -> Result<i32, ConfigError> {
 
 /// Reads a boolean that is false by default.
 fn boolean(properties: &Properties, key: &'static str) -> Result<bool, ConfigError> {
-    match properties.get(key).map(str::trim) {
+    match properties.get(key).map(trim) {
         None => Ok(false),
         Some(text) if text.eq_ignore_ascii_case("true") => Ok(true),
         Some(text) if text.eq_ignore_ascii_case("false") => Ok(false),

@@ -1,5 +1,6 @@
 //! Why a configuration is refused, in the words of Kafka.
 
+use crate::settings::ProviderError;
 use crate::types::NodeId;
 use std::fmt;
 use std::path::PathBuf;
@@ -69,6 +70,8 @@ pub enum ConfigError {
         first.display(), second.display()
     )]
     TwoSpellings { first: PathBuf, second: PathBuf },
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
 }
 
 /// The ids of `controller.quorum.voters`. `Display` is that of a Scala set, for Kafka's messages.

@@ -1,6 +1,7 @@
 //! The listeners of a node: `listeners`, `advertised.listeners`, and which of them are for controllers.
 
 use super::config_error::ConfigError;
+use crate::settings::trim;
 use kraftlog_codecs::properties::Properties;
 
 /// One entry of `listeners` or `advertised.listeners`.
@@ -30,7 +31,7 @@ impl Listeners {
         let known =
             names_with_protocol(properties.get("listener.security.protocol.map"), controller_listener_names);
         let bound = parse_all(properties.get("listeners").unwrap_or("PLAINTEXT://:9092"), &known)?;
-        let advertised = properties.get("advertised.listeners").filter(|text| !text.trim().is_empty());
+        let advertised = properties.get("advertised.listeners").filter(|text| !trim(text).is_empty());
         let advertised = advertised.map(|text| parse_all(text, &known)).transpose()?;
         let controller_names = controller_listener_names.iter().map(|name| name.to_uppercase()).collect();
         Ok(Listeners { controller_names, bound, advertised })
@@ -72,7 +73,7 @@ impl Listeners {
 fn names_with_protocol(map: Option<&str>, controller_names: &[String]) -> Vec<String> {
     if let Some(entries) = list(map) {
         let names = entries.iter().filter_map(|entry| entry.split_once(':'));
-        return names.map(|(name, _)| name.trim().to_uppercase()).collect();
+        return names.map(|(name, _)| trim(name).to_uppercase()).collect();
     }
     let protocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
     protocols.into_iter().map(str::to_owned).chain(controller_names.iter().cloned()).collect()
@@ -110,9 +111,9 @@ fn parse(entry: &str) -> Option<Listener> {
 
 /// Reads a list like Kafka: split at commas, elements trimmed, and no element for an empty text.
 pub(super) fn list(text: Option<&str>) -> Option<Vec<String>> {
-    let text = text?.trim();
+    let text = trim(text?);
     if text.is_empty() {
         return Some(Vec::new());
     }
-    Some(text.split(',').map(|part| part.trim().to_owned()).collect())
+    Some(text.split(',').map(|part| trim(part).to_owned()).collect())
 }

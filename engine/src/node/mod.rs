@@ -30,6 +30,7 @@
 mod cluster_id;
 mod config;
 mod config_error;
+mod config_refusal;
 mod ensemble;
 mod error;
 mod findings;

@@ -1,0 +1,145 @@
+//! The keys of one file with their lines and values. Each value is resolved at most once, so all its readers agree.
+
+use super::file::{FileError, FileFault, read_file};
+use super::providers::{self, ProviderError, Resolved};
+use super::remark::{self, Location, Mistake, Remark};
+use kraftlog_codecs::encoding::ForeignEncoding;
+use kraftlog_codecs::properties::{self, Properties};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+/// The content of a typed properties file. See the [module](super).
+#[derive(Clone, Default)]
+pub struct Settings {
+    path: Option<PathBuf>,
+    encoding: Option<ForeignEncoding>,
+    written: Properties,
+    /// Has the same keys as `written`.
+    entries: BTreeMap<String, Entry>,
+}
+
+#[derive(Clone, Default)]
+struct Entry {
+    line: Option<usize>,
+    /// The last line before `line` that gives the key another value.
+    overridden_line: Option<usize>,
+    resolved: OnceLock<Result<Resolved, ProviderError>>,
+}
+
+impl Settings {
+    /// Reads a file or a pipe.
+    ///
+    /// # Errors
+    /// It cannot be read, is larger than 16 MiB, or has an invalid `\u` escape.
+    pub fn read(path: impl AsRef<Path>) -> Result<Settings, FileError> {
+        let path = path.as_ref();
+        let bytes = read_file(path)?;
+        let mut settings =
+            Settings { path: Some(path.into()), encoding: ForeignEncoding::of(&bytes), ..Settings::default() };
+        for found in properties::entries(&bytes) {
+            let found = found.map_err(|error| FileFault::Syntax(error).at(path))?;
+            let entry = settings.entries.entry(found.key.clone()).or_default();
+            if settings.written.get(&found.key) != Some(&found.value) {
+                entry.overridden_line = entry.line;
+            }
+            entry.line = Some(found.line);
+            settings.written.set(found.key, found.value);
+        }
+        Ok(settings)
+    }
+
+    /// Takes settings that have no file and no lines.
+    pub fn from_properties(properties: &Properties) -> Settings {
+        let entries = properties.iter().map(|(key, _)| (key.to_owned(), Entry::default())).collect();
+        Settings { written: properties.clone(), entries, ..Settings::default() }
+    }
+
+    /// Returns the value of `key` with its placeholders replaced, not trimmed. It may be a secret: in messages, show the
+    /// [`written`](Settings::written) value.
+    ///
+    /// # Errors
+    /// The value depends on a provider that fails, or that does not come with Kafka.
+    pub fn get(&self, key: &str) -> Result<Option<&str>, ProviderError> {
+        Ok(self.resolved(key)?.map(|resolved| resolved.value.as_str()))
+    }
+
+    /// Returns the values of several keys, like [`get`](Settings::get).
+    ///
+    /// # Errors
+    /// The error of the first key that has one.
+    pub fn resolve<'k>(&self, keys: impl IntoIterator<Item = &'k str>) -> Result<Properties, ProviderError> {
+        keys.into_iter().filter_map(|key| self.get(key).map(|value| Some((key, value?))).transpose()).collect()
+    }
+
+    /// Returns all keys and values as they are written, with their placeholders.
+    pub fn written(&self) -> &Properties {
+        &self.written
+    }
+
+    /// Returns the file and the last line that sets `key`.
+    pub fn location(&self, key: &str) -> Location {
+        Location { path: self.path.clone(), line: self.entries.get(key).and_then(|entry| entry.line) }
+    }
+
+    /// Returns the probable mistakes in the value of `key`, or those that hide the key.
+    pub fn remarks(&self, key: &str) -> Vec<Remark> {
+        let remark = |at: &str, mistake| Remark { location: self.location(at), key: key.to_owned(), mistake };
+        let (Some(entry), Some(written)) = (self.entries.get(key), self.written.get(key)) else {
+            return self.hidden_by(key).map(|(other, mistake)| remark(other, mistake)).into_iter().collect();
+        };
+        let mut mistakes = Vec::from_iter(entry.overridden_line.map(|earlier_line| Mistake::Doubled { earlier_line }));
+        if let Ok(Some(resolved)) = self.resolved(key) {
+            mistakes.extend(resolved.unresolved.iter().cloned().map(Mistake::Unresolved));
+            mistakes.extend(remark::in_value(written, &resolved.value));
+        }
+        mistakes.dedup();
+        mistakes.into_iter().map(|mistake| remark(key, mistake)).collect()
+    }
+
+    /// Creates every provider and resolves every value, as Kafka does when it starts, and returns the errors.
+    pub fn provider_errors(&self) -> Vec<ProviderError> {
+        let of_values = self.entries.keys().filter_map(|key| self.get(key).err());
+        let of_values = of_values.filter(|error| error.provider_key().is_none());
+        providers::declaration_errors(&self.written).chain(of_values).collect()
+    }
+
+    fn resolved(&self, key: &str) -> Result<Option<&Resolved>, ProviderError> {
+        let Some(entry) = self.entries.get(key) else { return Ok(None) };
+        entry.resolved.get_or_init(|| providers::resolve(&self.written, key)).as_ref().map(Some).map_err(Clone::clone)
+    }
+
+    /// Finds the entry that was meant to set a missing key.
+    fn hidden_by(&self, key: &str) -> Option<(&str, Mistake)> {
+        // A key can be the end of another one, as `listeners` is.
+        let assigns = |value: &str| {
+            value.match_indices(key).any(|(at, _)| {
+                !value[..at].ends_with('.') && value[at + key.len()..].trim_start().starts_with('=')
+            })
+        };
+        self.written.iter().find_map(|(other, value)| {
+            // After a byte-order mark, a comment is a key.
+            if other.contains('#') {
+                return None;
+            }
+            if !remark::look_alike(key, other) {
+                return assigns(value).then_some((other, Mistake::InOtherValue));
+            }
+            let is_first = self.location(other).line == Some(1);
+            let encoding = self.encoding.filter(|&encoding| is_first || encoding == ForeignEncoding::Wide);
+            Some((other, encoding.map_or(Mistake::Misspelled, Mistake::Encoding)))
+        })
+    }
+}
+
+impl fmt::Debug for Settings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Settings").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+/// Trims like Java. `str::trim` would also remove a no-break space, which Kafka keeps.
+pub(crate) fn trim(text: &str) -> &str {
+    text.trim_matches(|c| c <= ' ')
+}
