@@ -67,7 +67,7 @@ pub(crate) enum Command {
     /// This is about the identity of the node and its metadata. The partitions of a broker are not checked: Kafka also refuses to
     /// start if a log directory contains a directory whose name is not that of a partition.
     CheckStart(CheckStartArgs),
-    /// Show the content of segments, snapshots, and indexes.
+    /// Show the content of segments, snapshots, indexes, and the other files of a log directory.
     Dump(DumpArgs),
     /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
     Restore(RestoreArgs),

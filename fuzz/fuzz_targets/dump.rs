@@ -77,7 +77,8 @@ mod dump {
         for general in batch.records_general(records).map_while(Result::ok) {
             let content = Content::of(&header, &general.record);
             json::record(out, &header, &general, &content);
-            text::record(&mut text, &header, &general, &content);
+            text::record(&mut text, &header, &general, &content, false);
+            text::payload_only(&mut text, &general.record, &Content::Text);
         }
     }
 }

@@ -13,6 +13,10 @@ pub(super) enum Content<'a> {
     Control(ControlRecord<'a>),
     /// A value that does not have the expected format.
     Bad(DecodeError),
+    /// Key and value are shown as text.
+    Text,
+    /// Key and value are not shown.
+    NotShown,
 }
 
 impl<'a> Content<'a> {

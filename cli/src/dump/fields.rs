@@ -16,18 +16,6 @@ pub(super) fn size(bytes: Option<&[u8]>) -> i64 {
     bytes.map_or(-1, |bytes| bytes.len() as i64)
 }
 
-/// Kafka's name for a state of the migration from ZooKeeper (`ZkMigrationState`).
-pub(super) fn migration_state(state: i8) -> &'static str {
-    match state {
-        0 => "NONE",
-        1 => "MIGRATION",
-        2 => "PRE_MIGRATION",
-        3 => "POST_MIGRATION",
-        4 => "ZK",
-        _ => "unknown state",
-    }
-}
-
 /// Writes bytes as hexadecimal digits in quotes.
 pub(super) fn put_hex(out: &mut Vec<u8>, bytes: &[u8]) {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";

@@ -1,107 +1,160 @@
 //! Prints offset and time indexes like kafka-dump-log, and compares them with their segment.
 //!
-//! An index that is in use has zeros after its entries. The dump ends at the first zero entry, as in
-//! Kafka. An index is a cache, and every node can rebuild it: a difference is reported, but no data is lost.
+//! An index that is in use has zeros after its entries. The dump ends there. Kafka prints the first entry even if it is
+//! zero. An index is a cache, and every node can rebuild it: a difference is reported, but no data is lost.
 
-use super::Dump;
 use super::kind::Kind;
+use super::options::IndexWork;
+use super::printer::Printer;
 use crate::exit::Failure;
 use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::cursor::Reader;
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
 use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
 
-/// Largest number of bytes that are read from an index.
-const INDEX_BYTES_MAX: u64 = 64 << 20;
-
-pub(super) fn dump(dump: &mut Dump<'_>, path: &Path, kind: Kind) -> Result<(), Failure> {
-    let mut file = dump.open(path)?;
-    let size = file.metadata().map_err(|error| super::io_failure(path, "read", &error))?.len();
-    dump.begin_file(path, size, kind)?;
-    let entry_bytes = if kind == Kind::Index { 8 } else { 12 };
-    let base_offset = base_offset(path);
-    let mut log = Log::open(path);
-    let (mut entries, mut mismatches) = (0u64, Vec::new());
-    let mut bytes = Vec::new();
-    let mut left = size.min(INDEX_BYTES_MAX);
-    'file: while left > 0 {
-        bytes.clear();
-        let chunk = left.min(64 * 1024 * entry_bytes);
-        let read = (&mut file)
-            .take(chunk)
-            .read_to_end(&mut bytes)
-            .map_err(|error| super::io_failure(path, "read", &error))?;
-        if read == 0 {
-            break;
-        }
-        left -= read as u64;
-        for entry in bytes.chunks_exact(entry_bytes as usize) {
-            if entry.iter().all(|&byte| byte == 0) {
-                break 'file;
-            }
-            let mut reader = Reader::new(entry);
-            if kind == Kind::Index {
-                let (Ok(relative), Ok(position)) = (reader.i32(), reader.i32()) else { break 'file };
-                let offset = base_offset + i64::from(relative);
-                let last =
-                    log.as_mut().and_then(|log| log.batch_at(position)).map(|header| header.last_offset());
-                if last != Some(offset) && log.is_some() {
-                    mismatches.push((offset, last));
-                }
-                dump.entry(&[("offset", offset), ("position", i64::from(position))])?;
-            } else {
-                let (Ok(timestamp), Ok(relative)) = (reader.i64(), reader.i32()) else { break 'file };
-                let offset = base_offset + i64::from(relative);
-                dump.entry(&[("timestamp", timestamp), ("offset", offset)])?;
-            }
-            entries += 1;
-        }
-    }
-    if entries == 0 {
-        dump.text_line(format_args!("{} is empty.", path.display()))?;
-    }
-    if size % entry_bytes != 0 {
-        dump.finding(format_args!(
-            "IndexInvalid: {}: size {size} is not a multiple of {entry_bytes}; a node rebuilds the index when it starts",
-            path.display()
-        ));
-    }
-    if !mismatches.is_empty() {
-        dump.finding(format_args!("Mismatches in :{}", path.display()));
-        for (offset, last) in mismatches {
-            match last {
-                Some(last) => dump.finding(format_args!("  Index offset: {offset}, log offset: {last}")),
-                None => dump.finding(format_args!("  Index offset: {offset}, no batch in the log there")),
-            }
-        }
-    }
-    dump.end_entries(entries)
+struct Index<'i> {
+    path: &'i Path,
+    bytes: &'i [u8],
+    has_times: bool,
+    base_offset: i64,
 }
 
-/// The segment of an index.
-struct Log {
-    file: File,
+#[derive(Clone, Copy)]
+struct Entry {
+    offset: i64,
+    /// A position or a timestamp.
+    value: i64,
 }
 
-impl Log {
-    fn open(index: &Path) -> Option<Log> {
-        let name = index.file_name()?.to_str()?;
-        let name = name.strip_suffix(".deleted").unwrap_or(name);
-        let path: PathBuf = index.with_file_name(format!("{}.log", name.split_once('.')?.0));
-        Some(Log { file: File::open(path).ok()? })
+pub(super) fn dump(printer: &mut Printer<'_>, path: &Path, kind: Kind, bytes: &[u8]) -> Result<(), Failure> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let stem = name.split('.').next().unwrap_or_default();
+    let index = Index { path, bytes, has_times: kind == Kind::TimeIndex, base_offset: stem.parse().unwrap_or(0) };
+    let (work, like_kafka) = (printer.options.index_work, printer.options.like_kafka);
+    let count = index.entries().count().max(usize::from(like_kafka && index.slots().next().is_some()));
+    let is_called_empty = count == 0 && !(like_kafka && index.has_times);
+    if is_called_empty {
+        printer.text_line(format_args!("{} is empty.", path.display()))?;
+    }
+    if work == IndexWork::Print {
+        index.print(printer, count)?;
+    }
+    let fault = index.size_fault().or_else(|| index.order_fault().filter(|_| work == IndexWork::SanityCheck));
+    if let Some(fault) = &fault {
+        printer.finding(format_args!("IndexInvalid: {}: {fault}; a node rebuilds the index when it starts", path.display()));
+    }
+    if work == IndexWork::SanityCheck {
+        if fault.is_none() && !is_called_empty {
+            printer.text_line(format_args!("{} passed sanity check.", path.display()))?;
+        }
+        return printer.end_entries(count as u64);
+    }
+    let must_compare = like_kafka || work == IndexWork::Verify;
+    match super::input::open(&path.with_file_name(format!("{stem}.log"))) {
+        Ok(log) if !index.has_times => index.compare_positions(printer, &log),
+        Ok(log) if must_compare => index.compare_times(printer, &log),
+        Err(failure) if must_compare => printer.skip(failure)?,
+        _ => {}
+    }
+    printer.end_entries(count as u64)
+}
+
+impl Index<'_> {
+    fn entry_bytes(&self) -> usize {
+        if self.has_times { TIME_ENTRY_BYTES } else { OFFSET_ENTRY_BYTES }
     }
 
-    fn batch_at(&mut self, position: i32) -> Option<BatchHeader> {
-        let position = u64::try_from(position).ok()?;
-        let mut header = [0; HEADER_BYTES];
-        self.file.seek(SeekFrom::Start(position)).ok()?;
-        self.file.read_exact(&mut header).ok()?;
-        BatchHeader::parse(&header).ok()
+    /// The entries and the zeros after them.
+    fn slots(&self) -> impl DoubleEndedIterator<Item = Entry> {
+        self.bytes.chunks_exact(self.entry_bytes()).filter_map(|bytes| {
+            let mut reader = Reader::new(bytes);
+            let timestamp = if self.has_times { reader.i64().ok() } else { None };
+            let offset = self.base_offset.saturating_add(reader.i32().ok()?.into());
+            Some(Entry { offset, value: timestamp.or_else(|| reader.i32().ok().map(i64::from))? })
+        })
+    }
+
+    fn entries(&self) -> impl Iterator<Item = Entry> {
+        self.slots().take_while(|entry| (entry.offset, entry.value) != (self.base_offset, 0))
+    }
+
+    fn print(&self, printer: &mut Printer<'_>, count: usize) -> Result<(), Failure> {
+        self.slots().take(count).try_for_each(|Entry { offset, value }| {
+            let offset = ("offset", offset);
+            printer.entry(&if self.has_times { [("timestamp", value), offset] } else { [offset, ("position", value)] })
+        })
+    }
+
+    fn size_fault(&self) -> Option<String> {
+        let (size, entry) = (self.bytes.len(), self.entry_bytes());
+        (size % entry != 0).then(|| format!("size {size} is not a multiple of {entry}"))
+    }
+
+    /// Kafka's sanity check takes the end of the file for the last entry.
+    fn order_fault(&self) -> Option<String> {
+        let (first, last) = (self.slots().next()?, self.slots().next_back()?);
+        if self.has_times && last.value < first.value {
+            let cause = if last.value == 0 { ", as in every index that was not closed" } else { "" };
+            return Some(format!("the last timestamp {} is below the first one, {}{cause}", last.value, first.value));
+        }
+        (last.offset < self.base_offset).then(|| format!("the last offset {} is below the base offset", last.offset))
+    }
+
+    fn compare_positions(&self, printer: &mut Printer<'_>, log: &File) {
+        let mismatches = self.entries().filter_map(|Entry { offset, value }| {
+            match batch_at(log, value).map(|header| header.last_offset()) {
+                Some(last) if last == offset => None,
+                Some(last) => Some(format!("  Index offset: {offset}, log offset: {last}")),
+                None => Some(format!("  Index offset: {offset}, no batch in the log there")),
+            }
+        });
+        self.report(printer, "Mismatches in", mismatches);
+    }
+
+    fn compare_times(&self, printer: &mut Printer<'_>, log: &File) {
+        let mismatches = self.with_batches(log).filter_map(|(entry, batch)| {
+            let time = batch.filter(|batch| batch.last_offset() == entry.offset)?.max_timestamp;
+            (time != entry.value).then(|| format!("  Index timestamp: {}, log timestamp: {time}", entry.value))
+        });
+        self.report(printer, "Found timestamp mismatch in", mismatches);
+        let pairs = self.entries().zip(self.entries().skip(1)).filter(|(before, entry)| before.value >= entry.value);
+        let unordered = pairs.map(|(before, entry)| {
+            format!("  Index timestamp: {}, Previously indexed timestamp: {}", entry.value, before.value)
+        });
+        self.report(printer, "Found out of order timestamp in", unordered);
+        let missing = self.with_batches(log).filter_map(|(entry, batch)| {
+            let last = batch.map_or(-1, |batch| batch.last_offset());
+            (last != entry.offset).then(|| format!("Indexed offset: {}, found log offset: {last}", entry.offset))
+        });
+        self.report(printer, "The following indexed offsets are not found in", missing);
+    }
+
+    /// Each entry with the next batch that ends at or after its offset.
+    fn with_batches(&self, log: &File) -> impl Iterator<Item = (Entry, Option<BatchHeader>)> {
+        let (mut position, mut batch) = (0, batch_at(log, 0));
+        self.entries().map(move |entry| {
+            while let Some(before) = batch.filter(|batch| batch.last_offset() < entry.offset) {
+                position += before.size() as i64;
+                batch = batch_at(log, position);
+            }
+            (entry, batch)
+        })
+    }
+
+    fn report(&self, printer: &mut Printer<'_>, title: &str, lines: impl Iterator<Item = String>) {
+        for (number, line) in lines.enumerate() {
+            if number == 0 {
+                printer.finding(format_args!("{title} :{}", self.path.display()));
+            }
+            printer.finding(line);
+        }
     }
 }
 
-fn base_offset(path: &Path) -> i64 {
-    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    name.split('.').next().and_then(|stem| stem.parse().ok()).unwrap_or(0)
+fn batch_at(log: &File, position: i64) -> Option<BatchHeader> {
+    let mut header = [0; HEADER_BYTES];
+    log.read_exact_at(&mut header, u64::try_from(position).ok()?).ok()?;
+    BatchHeader::parse(&header).ok()
 }

@@ -4,7 +4,7 @@
 //! same file (`tests/fixtures`). The kind `damage` describes bytes that cannot be read.
 
 use super::content::Content;
-use super::fields::{compression, migration_state, put_hex, size, timestamp_type};
+use super::fields::{compression, put_hex, size, timestamp_type};
 use super::kind::Kind;
 use kraftlog_codecs::batch::{BatchHeader, GeneralRecord};
 use kraftlog_codecs::control::ControlRecord;
@@ -23,7 +23,10 @@ pub(super) fn file(out: &mut Vec<u8>, name: &str, bytes: u64, kind: Kind) {
         Kind::Bootstrap => "bootstrap",
         Kind::Index => "index",
         Kind::TimeIndex => "timeindex",
-        Kind::Foreign => "foreign",
+Kind::TransactionIndex => "txnindex",
+Kind::Producers => "producers",
+Kind::Text => "text",
+ Kind::Foreign | Kind::Internal | Kind::Stream => "foreign",
     };
     json::put_str(line.field("type"), kind_name);
     match kind {
@@ -83,6 +86,14 @@ pub(super) fn record(
     match content {
         Content::Metadata(framed) => metadata(&mut line, framed),
         Content::Control(control) => control_fields(&mut line, control),
+        Content::NotShown => {}
+        Content::Text => {
+            for (name, bytes) in [("keyText", record.key), ("valueText", record.value)] {
+                if let Some(bytes) = bytes {
+                    json::put_str(line.field(name), &String::from_utf8_lossy(bytes));
+                }
+            }
+        }
         Content::Bad(error) => {
             json::put_str(line.field("error"), &error.to_string());
             put_hex(line.field("value"), record.value.unwrap_or_default());
@@ -195,9 +206,30 @@ pub(super) fn entry(out: &mut Vec<u8>, fields: &[(&str, i64)]) {
     out.push(b'\n');
 }
 
+/// A line of a text file.
+pub(super) fn line(out: &mut Vec<u8>, text: &str) {
+    let mut line = begin(out, "line");
+    json::put_str(line.field("text"), text);
+    line.end();
+    out.push(b'\n');
+}
+
 #[inline]
 fn begin<'o>(out: &'o mut Vec<u8>, kind: &str) -> Object<'o> {
     let mut line = Object::begin(out);
     json::put_str(line.field("kind"), kind);
     line
 }
+
+/// Kafka's name for a state of the migration from ZooKeeper (`ZkMigrationState`).
+fn migration_state(state: i8) -> &'static str {
+    match state {
+        0 => "NONE",
+        1 => "MIGRATION",
+        2 => "PRE_MIGRATION",
+        3 => "POST_MIGRATION",
+        4 => "ZK",
+        _ => "unknown state",
+    }
+}
+

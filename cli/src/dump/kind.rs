@@ -2,8 +2,22 @@
 //!
 //! Files whose names kafka-dump-log ignores or cannot parse are dumped too.
 
+use kraftlog_codecs::names;
 use std::ffi::OsStr;
 use std::path::Path;
+
+/// The text files of a log directory and of a partition.
+const TEXT_FILES: [&str; 9] = [
+    names::META_PROPERTIES,
+    names::QUORUM_STATE,
+    names::LEADER_EPOCH_CHECKPOINT,
+    names::PARTITION_METADATA,
+    names::CLEAN_SHUTDOWN,
+    "cleaner-offset-checkpoint",
+    "log-start-offset-checkpoint",
+    "recovery-point-offset-checkpoint",
+    "replication-offset-checkpoint",
+];
 
 /// The content of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +34,16 @@ pub(crate) enum Kind {
     Index,
     /// A time index.
     TimeIndex,
+    /// The aborted transactions of a segment.
+    TransactionIndex,
+    /// A producer snapshot.
+    Producers,
+    /// Lines of text.
+    Text,
+    /// The lock file, or a file or directory that only kraftlog uses.
+    Internal,
+    /// Batches from standard input or a pipe.
+    Stream,
     /// Any other name. If the user names the file, it is read as batches.
     Foreign,
 }
@@ -31,11 +55,19 @@ impl Kind {
         if name == "bootstrap.checkpoint" {
             return Kind::Bootstrap;
         }
+        if path == Path::new("/dev/stdin") {
+            return Kind::Stream;
+        }
+        if TEXT_FILES.contains(&name.trim_end_matches(names::TEMPORARY_SUFFIX)) {
+            return Kind::Text;
+        }
         let Some((stem, suffix)) = name.split_once('.') else { return Kind::Foreign };
         match suffix {
             "log" => Kind::Log(digits(stem)),
             "index" => Kind::Index,
             "timeindex" => Kind::TimeIndex,
+            "txnindex" => Kind::TransactionIndex,
+ "snapshot" if digits(stem).is_some() => Kind::Producers,
             "checkpoint" => match id(stem) {
                 Some((offset, epoch)) => Kind::Checkpoint(offset, epoch),
                 None => Kind::Foreign,
@@ -45,13 +77,26 @@ impl Kind {
                 Some((offset, epoch)) => Kind::Part(offset, epoch),
                 None => Kind::Foreign,
             },
+            _ if stem == "kraftlog" || name == names::LOCK => Kind::Internal,
             _ => Kind::Foreign,
         }
     }
 
     /// True for files with batches, which the dump of a directory shows.
     pub(crate) fn has_records(self) -> bool {
-        matches!(self, Kind::Log(_) | Kind::Checkpoint(..) | Kind::Part(..) | Kind::Bootstrap)
+        matches!(self, Kind::Log(_) | Kind::Checkpoint(..) | Kind::Part(..) | Kind::Bootstrap | Kind::Stream)
+    }
+
+    /// True if kafka-dump-log does not know the end of the name.
+    pub(crate) fn is_ignored_by_kafka(self, path: &Path) -> bool {
+        let known = ["log", "checkpoint", "index", "timeindex", "txnindex", "snapshot"];
+        self != Kind::Stream && !known.iter().any(|known| path.extension() == Some(OsStr::new(known)))
+    }
+
+    /// True for a name such as `0.log.bak`: the file should have batches.
+    pub(crate) fn is_renamed(path: &Path) -> bool {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        name.contains(".log") || name.contains(".checkpoint")
     }
 
     /// True for indexes.
@@ -91,9 +136,9 @@ mod tests {
             ("-1-1.checkpoint", Kind::Foreign),
             ("00000000000000000000.index", Kind::Index),
             ("00000000000000000000.timeindex", Kind::TimeIndex),
-            ("00000000000000000000.snapshot", Kind::Foreign),
+            ("00000000000000000000.snapshot", Kind::Producers),
             ("x.bin", Kind::Foreign),
-            ("quorum-state", Kind::Foreign),
+            ("quorum-state", Kind::Text),
         ] {
             assert_eq!(Kind::of(&Path::new("/some.where").join(name)), kind, "{name}");
         }

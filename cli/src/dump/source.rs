@@ -80,6 +80,14 @@ impl Source {
         self.size
     }
 
+    /// Before the first step: ignores the bytes from this position. Returns true if there are any.
+    pub(crate) fn end_at(&mut self, position: u64) -> bool {
+        let is_cut = position < self.size;
+        self.size = self.size.min(position);
+        self.file.set_limit(self.size);
+        is_cut
+    }
+
     /// Position of the next step.
     pub(crate) fn position(&self) -> u64 {
         self.position

@@ -1,13 +1,16 @@
-//! The text output of `dump`: the same lines as `kafka-dump-log --cluster-metadata-decoder`.
+//! The text output of `dump`: the same lines as kafka-dump-log.
 //!
 //! The code does not use `format!`, because a dump spends most of its time on formatting.
 
 use super::content::Content;
-use super::fields::{compression, migration_state, put_hex, size, timestamp_type};
-use kraftlog_codecs::batch::{BatchHeader, GeneralRecord};
+use super::fields::{compression, put_hex, size, timestamp_type};
+use kraftlog_codecs::batch::{BatchHeader, GeneralRecord, Record};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::json;
 use kraftlog_codecs::metadata::MetadataRecord;
+
+/// The field of an entry that Java prints as an `OptionalLong`.
+pub(super) const OPTIONAL_OFFSET: &str = "currentTxnFirstOffset";
 
 /// Appends texts and integers in order.
 macro_rules! put {
@@ -74,6 +77,7 @@ pub(super) fn record(
     header: &BatchHeader,
     general: &GeneralRecord<'_>,
     content: &Content<'_>,
+    like_kafka: bool,
 ) {
     let record = &general.record;
     let sequence = match header.base_sequence {
@@ -88,18 +92,68 @@ pub(super) fn record(
     }
     put!(out, "]");
     match content {
-        Content::Metadata(framed) => {
-            put!(out, " payload: ");
-            framed_json(out, framed.record, framed.version);
+        Content::Control(ControlRecord::Unknown { type_id, .. }) if like_kafka => {
+            put!(out, " controlType: UNKNOWN(", *type_id, ")");
         }
         Content::Control(control) => control_text(out, control),
-        Content::Bad(error) => {
-            put!(out, " payload: Error at ", record.offset, ", skipping. ", &*error.to_string());
-            put!(out, "; value ");
-            put_hex(out, record.value.unwrap_or_default());
+        _ => payload(out, " ", record, content),
+    }
+    put!(out, "\n");
+}
+
+/// The line of a record with only its key and value. It is empty for a control record.
+pub(super) fn payload_only(out: &mut Vec<u8>, record: &Record<'_>, content: &Content<'_>) {
+    payload(out, "| ", record, content);
+    put!(out, "\n");
+}
+
+/// The line of an entry of an index or a producer snapshot.
+pub(super) fn entry(out: &mut Vec<u8>, fields: &[(&str, i64)]) {
+    for (index, &(name, value)) in fields.iter().enumerate() {
+        put!(out, if index == 0 { "" } else { " " }, name, ": ");
+        match (name, value) {
+            (OPTIONAL_OFFSET, ..0) => put!(out, "OptionalLong.empty"),
+            (OPTIONAL_OFFSET, _) => put!(out, "OptionalLong[", value, "]"),
+            _ => put!(out, value),
         }
     }
     put!(out, "\n");
+}
+
+#[inline]
+fn payload(out: &mut Vec<u8>, mut before: &str, record: &Record<'_>, content: &Content<'_>) {
+    match content {
+        Content::Metadata(framed) => {
+            put!(out, before, "payload: ");
+            framed_json(out, framed.record, framed.version);
+        }
+        Content::Bad(error) => {
+            put!(out, before, "payload: Error at ", record.offset, ", skipping. ", &*error.to_string());
+            put!(out, "; value ");
+            put_hex(out, record.value.unwrap_or_default());
+        }
+        Content::Text => {
+            for (name, bytes) in [("key: ", record.key), ("payload: ", record.value)] {
+                let Some(bytes) = bytes else { continue };
+                put!(out, std::mem::replace(&mut before, " "), name);
+                java_text(out, bytes);
+            }
+        }
+        Content::Control(_) | Content::NotShown => {}
+    }
+}
+
+/// Replaces invalid UTF-8 like Java. An encoded surrogate becomes one U+FFFD, where Rust makes one of each byte.
+fn java_text(out: &mut Vec<u8>, mut bytes: &[u8]) {
+    while let Some(chunk) = bytes.utf8_chunks().next() {
+        bytes = &bytes[chunk.valid().len()..];
+        put!(out, chunk.valid(), if bytes.is_empty() { "" } else { "\u{fffd}" });
+        bytes = match bytes {
+            [0xed, 0xa0..=0xbf, 0x80..=0xbf, rest @ ..] => rest,
+            [0xed, 0xa0..=0xbf, rest @ ..] => rest,
+            _ => &bytes[chunk.invalid().len()..],
+        };
+    }
 }
 
 #[inline]
@@ -112,7 +166,7 @@ fn framed_json(out: &mut Vec<u8>, record: MetadataRecord<'_>, version: i16) {
         }
         put!(out, ",\"version\":", unknown.version, ",\"hex\":");
         put_hex(out, unknown.body);
-        put!(out, "} (needs a newer kraftlog)");
+        put!(out, ",\"note\":\"needs a newer kraftlog\"}");
         return;
     }
     put!(
@@ -125,9 +179,6 @@ fn framed_json(out: &mut Vec<u8>, record: MetadataRecord<'_>, version: i16) {
     );
     record.write_json(version, out);
     put!(out, "}");
-    if let MetadataRecord::ZkMigrationState(state) = &record {
-        put!(out, " (", migration_state(state.zk_migration_state), ")");
-    }
 }
 
 fn control_text(out: &mut Vec<u8>, control: &ControlRecord<'_>) {

@@ -257,7 +257,7 @@ fn a_closed_pipe_ends_the_dump_without_a_message() {
 }
 
 #[test]
-fn the_state_of_a_migration_is_shown_with_its_name() {
+fn the_state_of_a_migration_has_its_name_only_in_json() {
     for (name, state) in
         [("log-zkmig-1", "MIGRATION"), ("log-zkmig-2", "PRE_MIGRATION"), ("log-zkmig-3", "POST_MIGRATION")]
     {
@@ -267,7 +267,9 @@ fn the_state_of_a_migration_is_shown_with_its_name() {
         let text = dump(&[], &write_log(&place, &bytes));
         assert_eq!(text.code, 0, "{}", text.err);
         let line = text.out.lines().find(|line| line.starts_with("| offset: 7 ")).unwrap();
-        assert!(line.ends_with(&format!(" ({state})")), "{line}");
+        serde_json::from_str::<Value>(line.split_once("payload: ").unwrap().1).unwrap();
+        let records = json(&write_log(&place, &bytes)).lines("record");
+        assert_eq!(records[7]["zkMigrationState"], state);
     }
 }
 
@@ -297,15 +299,20 @@ fn a_missing_file_is_an_io_error_with_its_path() {
 }
 
 #[test]
-fn a_pipe_is_refused_with_a_way_to_dump_its_content() {
-    let place = Place::empty();
-    let mut child = place.command(&["dump", "/dev/stdin"]);
-    let (reader, mut writer) = std::io::pipe().unwrap();
-    writer.write_all(&case("fx-log")).unwrap();
-    drop(writer);
-    let ran: Ran = child.stdin(reader).output().unwrap().into();
-    assert_eq!((ran.code, ran.out.as_str()), (3, ""));
-    assert!(ran.err.contains("/dev/stdin is not a regular file; copy"), "{}", ran.err);
+fn standard_input_is_dumped_like_a_file() {
+    let (place, log) = (Place::empty(), case("fx-log"));
+    for (bytes, code) in [(&log[..], 0), (&log[..300], 1), (&log[..30], 1)] {
+        let of_file = json(&write_log(&place, bytes));
+        for name in ["-", "/dev/stdin", "--files=-"] {
+            let (reader, mut writer) = std::io::pipe().unwrap();
+            writer.write_all(bytes).unwrap();
+            drop(writer);
+            let mut child = place.command(&["dump", "--output=json", "--cluster-metadata-decoder", name]);
+            let ran: Ran = child.stdin(reader).output().unwrap().into();
+            assert_eq!(ran.code, code, "{}", ran.err);
+            assert!(ran.out.lines().skip(1).eq(of_file.out.lines().skip(1)), "{}", ran.out);
+        }
+    }
 }
 
 #[test]

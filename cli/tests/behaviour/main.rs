@@ -14,6 +14,7 @@ mod config_providers;
 mod demo;
 mod dump_damage;
 mod dump_of_kafka;
+mod dump_options;
 mod format;
 mod format_order;
 mod info;
