@@ -12,6 +12,7 @@ mod kafka_usage;
 use files::Arguments;
 use kafka_usage::kafka_sentence;
 use crate::commands::dump::DumpArgs;
+use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::restore::RestoreArgs;
 use crate::exit::Exit;
 use crate::output::{OutputFormat, say};
@@ -76,6 +77,10 @@ pub(crate) enum Command {
     Bench(BenchArgs),
     /// Run a controller's storage in a temporary directory, kill it, recover it, and check the result.
     Demo(DemoArgs),
+    /// Print a script with which a shell completes commands and options.
+    Completions(CompletionsArgs),
+    /// Write a man page for each command.
+    Man(ManArgs),
     /// The child process of `demo`, which is killed.
     #[command(hide = true)]
     DemoChild(DemoChildArgs),

@@ -13,7 +13,8 @@ mod output;
 mod restore;
 mod temporary_dir;
 
-use args::Command;
+use args::{Cli, Command};
+use clap::CommandFactory;
 use exit::{Exit, Failure};
 use output::Output;
 use serde_json::json;
@@ -53,6 +54,8 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Restore(args) => commands::restore::run(args, out),
         Command::Bench(args) => commands::bench::run(args, out),
         Command::Demo(args) => commands::demo::run(args, out),
+        Command::Completions(args) => commands::manual::completions(args, &Cli::command(), out),
+        Command::Man(args) => commands::manual::man(args, Cli::command(), out),
         Command::DemoChild(args) => commands::demo::run_child(args),
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod dump;
 pub(crate) mod feature_dependencies;
 pub(crate) mod format;
 pub(crate) mod info;
+pub(crate) mod manual;
 pub(crate) mod random_uuid;
 pub(crate) mod restore;
 pub(crate) mod version_mapping;

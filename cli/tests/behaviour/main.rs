@@ -19,6 +19,7 @@ mod format;
 mod format_order;
 mod info;
 mod kafka_storage_texts;
+mod manual;
 mod restore;
 mod restore_refusals;
 mod typed_files;
