@@ -9,8 +9,6 @@
 mod files;
 mod kafka_usage;
 
-use files::Arguments;
-use kafka_usage::kafka_sentence;
 use crate::commands::dump::DumpArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::restore::RestoreArgs;
@@ -19,6 +17,8 @@ use crate::output::{OutputFormat, say};
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use files::Arguments;
+use kafka_usage::kafka_sentence;
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 
@@ -234,7 +234,8 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
             let _ = error.print();
             return Exit::SOUND;
         }
-        let name = args.values.iter().find_map(|arg| KAFKA_COMMANDS.iter().find(|known| OsStr::new(known) == arg));
+        let name =
+            args.values.iter().find_map(|arg| KAFKA_COMMANDS.iter().find(|known| OsStr::new(known) == arg));
         let status = match (of_kafka, error.kind()) {
             (true, _) | (_, ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand) => Exit::FINDINGS,
             (_, ErrorKind::MissingSubcommand | ErrorKind::InvalidSubcommand) => Exit::FINDINGS,
@@ -270,4 +271,3 @@ fn command_name(args: &[OsString]) -> Option<&OsString> {
         }
     }
 }
-

@@ -8,6 +8,8 @@ use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names::META_PROPERTIES;
 use std::path::{Path, PathBuf};
 
+pub(crate) use kraftlog::settings::read_file as read_small;
+
 /// Reads a server.properties file. Warns where Kafka accepts it, but reads something else than its author meant.
 pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
     let settings = Settings::read(path).map_err(|error| match error.fault {
@@ -37,7 +39,9 @@ pub(crate) fn require_resolved_dir(config: &NodeConfig) -> Result<(), Failure> {
 /// After a failure: what is suspect in a configuration that was accepted, in its directories, and in `other_dirs`.
 pub(crate) fn suspects(config: Option<&Path>, other_dirs: &[PathBuf]) -> Vec<String> {
     let (mut lines, mut dirs) = (Vec::new(), Vec::new());
-    if let Some(config) = config.and_then(read_again).and_then(|settings| NodeConfig::from_settings(&settings).ok()) {
+    if let Some(config) =
+        config.and_then(read_again).and_then(|settings| NodeConfig::from_settings(&settings).ok())
+    {
         lines.extend(config.remarks().iter().filter(|remark| is_doubled(remark)).map(Remark::to_string));
         dirs = config.all_dirs();
     }

@@ -41,7 +41,9 @@ impl Properties {
     /// As [`Properties::parse`].
     pub fn parse_text(text: &str) -> Result<Properties, PropertiesError> {
         let decode = |part: &[u8]| unescape(String::from_utf8_lossy(part).encode_utf16());
-        decoded_entries(text.as_bytes(), decode).map(|entry| entry.map(|entry| (entry.key, entry.value))).collect()
+        decoded_entries(text.as_bytes(), decode)
+            .map(|entry| entry.map(|entry| (entry.key, entry.value)))
+            .collect()
     }
 
     /// The value of `key`.
@@ -99,7 +101,10 @@ pub fn entries(bytes: &[u8]) -> impl Iterator<Item = Result<Entry, PropertiesErr
     })
 }
 
-fn decoded_entries(bytes: &[u8], decode: fn(&[u8]) -> Option<String>) -> impl Iterator<Item = Result<Entry, PropertiesError>> {
+fn decoded_entries(
+    bytes: &[u8],
+    decode: fn(&[u8]) -> Option<String>,
+) -> impl Iterator<Item = Result<Entry, PropertiesError>> {
     let mut lines = LogicalLines { bytes, at: 0, line: 1, first_line: 1, content: Vec::new() };
     std::iter::from_fn(move || {
         lines.next_line().then(|| {
@@ -240,7 +245,8 @@ fn unescape(mut text: impl Iterator<Item = u16>) -> Option<String> {
             Ok(b'u') => {
                 let mut unit = 0;
                 for _ in 0..4 {
-                    unit = unit << 4 | u16::try_from(char::from_u32(text.next()?.into())?.to_digit(16)?).ok()?;
+                    unit =
+                        unit << 4 | u16::try_from(char::from_u32(text.next()?.into())?.to_digit(16)?).ok()?;
                 }
                 unit
             }

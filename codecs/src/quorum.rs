@@ -130,7 +130,9 @@ impl QuorumStateError {
     /// What an operator can do about such a file.
     pub fn next_step(&self) -> &'static str {
         match self {
-            QuorumStateError::Invalid { what: QuorumStateFault::SeveralLines } => "put its content on one line, as `jq -c .` does",
+            QuorumStateError::Invalid { what: QuorumStateFault::SeveralLines } => {
+                "put its content on one line, as `jq -c .` does"
+            }
             QuorumStateError::Invalid { what: QuorumStateFault::Encoding(_) } => "correct its encoding",
             _ => "restore the file from a copy",
         }
@@ -155,7 +157,9 @@ impl QuorumState {
         let value = serde_json::Deserializer::from_str(line).into_iter::<Value>().next();
         let members = match value {
             Some(Ok(Value::Object(members))) => members,
-            _ if serde_json::from_str::<Members>(text).is_ok() => return Err(QuorumStateFault::SeveralLines.into()),
+            _ if serde_json::from_str::<Members>(text).is_ok() => {
+                return Err(QuorumStateFault::SeveralLines.into());
+            }
             Some(Ok(_)) | None => return Err(QuorumStateFault::NotAnObject.into()),
             Some(Err(error)) => return Err(not_json(error.to_string()).into()),
         };

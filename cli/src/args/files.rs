@@ -62,7 +62,8 @@ fn file_of(arg: &OsString) -> Option<&str> {
 }
 
 fn mistake(line: &str) -> Option<&'static str> {
-    let (option, value) = if line.starts_with('-') { line.split_once('=').unwrap_or((line, "")) } else { ("", line) };
+    let (option, value) =
+        if line.starts_with('-') { line.split_once('=').unwrap_or((line, "")) } else { ("", line) };
     if option.trim_end().contains(char::is_whitespace) || line.contains(" --") || line.ends_with(" \\") {
         Some("write one argument per line: the option, then its value in the next line, or --option=value")
     } else if line.trim() != line {

@@ -8,10 +8,11 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 /// The class with which kafka-dump-log decodes keys and values by default, and its name before Kafka 4.0.
-const TEXT_DECODERS: [&str; 2] = ["org.apache.kafka.tools.api.StringDecoder", "kafka.serializer.StringDecoder"];
+const TEXT_DECODERS: [&str; 2] =
+    ["org.apache.kafka.tools.api.StringDecoder", "kafka.serializer.StringDecoder"];
 
 #[derive(Args)]
-#[command(version, infer_long_args = true)]
+#[command(version)]
 pub(crate) struct DumpArgs {
     /// Files or directories (a log directory or its __cluster_metadata-0). `-` is a segment or snapshot on standard input.
     #[arg(required_unless_present = "files", value_name = "PATH")]
@@ -76,7 +77,9 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
     let kafka = &args.kafka;
     let usage = |text: &str| Failure::new(Exit::USAGE, "UsageError", text);
     if let Some(option) = kafka.other_decoder() {
-        return Err(usage(&format!("--{option} does not apply to a metadata directory; use kafka-dump-log for it")));
+        return Err(usage(&format!(
+            "--{option} does not apply to a metadata directory; use kafka-dump-log for it"
+        )));
     }
     // Scripts that join names leave a comma at the end.
     let files = kafka.files.iter().filter(|file| !file.is_empty()).map(java_path);
@@ -105,7 +108,8 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
 
 impl KafkaArgs {
     fn other_decoder(&self) -> Option<&'static str> {
-        let is_other = |class: &Option<String>| class.as_deref().is_some_and(|class| !TEXT_DECODERS.contains(&class));
+        let is_other =
+            |class: &Option<String>| class.as_deref().is_some_and(|class| !TEXT_DECODERS.contains(&class));
         let options = [
             (self.offsets_decoder, "offsets-decoder"),
             (self.transaction_log_decoder, "transaction-log-decoder"),
@@ -120,7 +124,10 @@ impl KafkaArgs {
     fn records(&self) -> Records {
         if self.cluster_metadata_decoder {
             Records::Metadata
-        } else if self.print_data_log || self.key_decoder_class.is_some() || self.value_decoder_class.is_some() {
+        } else if self.print_data_log
+            || self.key_decoder_class.is_some()
+            || self.value_decoder_class.is_some()
+        {
             Records::Text
         } else if self.deep_iteration {
             Records::WithoutPayload

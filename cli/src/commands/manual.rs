@@ -22,7 +22,10 @@ pub(crate) struct ManArgs {
 pub(crate) fn completions(args: &CompletionsArgs, cli: &Command, out: &mut Output) -> Result<Exit, Failure> {
     // The generators would offer hidden commands, too.
     let visible = cli.get_subcommands().filter(|command| !command.is_hide_set());
-    let mut offered = Command::new("kraftlog").version(env!("CARGO_PKG_VERSION")).args(cli.get_arguments()).subcommands(visible);
+    let mut offered = Command::new("kraftlog")
+        .version(env!("CARGO_PKG_VERSION"))
+        .args(cli.get_arguments())
+        .subcommands(visible);
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut offered, cli.get_name(), &mut script);
     let script = String::from_utf8_lossy(&script);
@@ -33,9 +36,12 @@ pub(crate) fn completions(args: &CompletionsArgs, cli: &Command, out: &mut Outpu
 
 pub(crate) fn man(args: &ManArgs, cli: Command, out: &mut Output) -> Result<Exit, Failure> {
     let dir = args.dir.display();
-    std::fs::create_dir_all(&args.dir).and_then(|()| clap_mangen::generate_to(cli, &args.dir)).map_err(|error| {
-        Failure::new(Exit::IO, "IoError", format!("could not write the man pages to {dir}: {error}")).with(next_step(&error))
-    })?;
+    std::fs::create_dir_all(&args.dir).and_then(|()| clap_mangen::generate_to(cli, &args.dir)).map_err(
+        |error| {
+            Failure::new(Exit::IO, "IoError", format!("could not write the man pages to {dir}: {error}"))
+                .with(next_step(&error))
+        },
+    )?;
     out.line(format_args!("Wrote the man pages to {dir}."))?;
     out.object(&json!({ "dir": dir.to_string() }))?;
     Ok(Exit::SOUND)

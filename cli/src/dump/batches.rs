@@ -38,7 +38,8 @@ pub(super) fn dump(printer: &mut Printer<'_>, path: &Path, kind: Kind, file: Fil
         (Records::MetadataOrText, _) => Records::Metadata,
         (records, _) => records,
     };
-    Batches { printer, path, records, scratch: Vec::new(), last_offset: None, has_gap: false }.file(kind, file)
+    Batches { printer, path, records, scratch: Vec::new(), last_offset: None, has_gap: false }
+        .file(kind, file)
 }
 
 /// What the directory of a segment says about its records. The name alone proves nothing: a copy can be in `backup-1`.
@@ -92,7 +93,11 @@ impl Batches<'_, '_> {
                 Step::End { valid_bytes, trailing_bytes, zero } => {
                     let counts = (batches, records);
                     let corrupt = self.printer.findings > findings_before;
-                    let name = if is_cut { None } else { self.tail(kind, counts, valid_bytes, trailing_bytes, zero)? };
+                    let name = if is_cut {
+                        None
+                    } else {
+                        self.tail(kind, counts, valid_bytes, trailing_bytes, zero)?
+                    };
                     let name = name.or(corrupt.then_some("CorruptBatch"));
                     if self.printer.options.json {
                         json::file_end(&mut self.printer.out, counts, valid_bytes, trailing_bytes, name);
@@ -123,7 +128,10 @@ impl Batches<'_, '_> {
         }
         if trailing_bytes > 0 {
             let name = self.path.file_name().unwrap_or_default().to_string_lossy();
-            if self.printer.options.bytes_max.is_none() { self.printer.text_line(format_args!("Found {trailing_bytes} invalid bytes at the end of {name}"))?; }
+            if self.printer.options.bytes_max.is_none() {
+                self.printer
+                    .text_line(format_args!("Found {trailing_bytes} invalid bytes at the end of {name}"))?;
+            }
             let what =
                 if zero { "zero bytes (preallocated space)" } else { "bytes without a complete batch" };
             let text = format!(
@@ -145,7 +153,8 @@ impl Batches<'_, '_> {
     }
 
     fn in_range(&self, header: &BatchHeader) -> bool {
-        header.base_offset <= self.printer.options.offset_to && header.last_offset() >= self.printer.options.offset_from
+        header.base_offset <= self.printer.options.offset_to
+            && header.last_offset() >= self.printer.options.offset_from
     }
 
     fn batch_line(&mut self, position: u64, header: &BatchHeader, valid: bool) {
@@ -164,8 +173,8 @@ impl Batches<'_, '_> {
         }
         self.batch_line(position, &header, true);
         if self.records == Records::None {
- return self.printer.flush_if_full().map(|()| 0);
-}
+            return self.printer.flush_if_full().map(|()| 0);
+        }
         let mut scratch = std::mem::take(&mut self.scratch);
         scratch.clear();
         let bytes = match header.compression() {
@@ -219,14 +228,16 @@ impl Batches<'_, '_> {
             return Ok(());
         }
         let like_kafka = self.printer.options.like_kafka;
-if like_kafka { self.note_gap(offset); }
-let content = self.content(header, general);
+        if like_kafka {
+            self.note_gap(offset);
+        }
+        let content = self.content(header, general);
         if self.printer.options.json {
             json::record(&mut self.printer.out, header, general, &content);
         } else if self.printer.options.payload_only {
- text::payload_only(&mut self.printer.out, &general.record, &content);
-} else {
- text::record(&mut self.printer.out, header, general, &content, like_kafka);
+            text::payload_only(&mut self.printer.out, &general.record, &content);
+        } else {
+            text::record(&mut self.printer.out, header, general, &content, like_kafka);
         }
         if let Content::Bad(error) = content {
             self.printer.finding(format_args!(
@@ -253,7 +264,10 @@ let content = self.content(header, general);
 
     /// A gap is no damage in a compacted topic, so it does not change the exit status.
     fn note_gap(&mut self, offset: i64) {
-        let Some(last) = self.last_offset.replace(offset).filter(|last| last.checked_add(1) != Some(offset)) else { return };
+        let Some(last) = self.last_offset.replace(offset).filter(|last| last.checked_add(1) != Some(offset))
+        else {
+            return;
+        };
         if !std::mem::replace(&mut self.has_gap, true) {
             self.printer.note(format_args!("Non-consecutive offsets in {}", self.path.display()));
         }
@@ -272,4 +286,3 @@ fn progress(size: u64) -> ProgressBar {
     }
     bar
 }
-

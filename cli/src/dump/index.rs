@@ -31,7 +31,8 @@ struct Entry {
 pub(super) fn dump(printer: &mut Printer<'_>, path: &Path, kind: Kind, bytes: &[u8]) -> Result<(), Failure> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let stem = name.split('.').next().unwrap_or_default();
-    let index = Index { path, bytes, has_times: kind == Kind::TimeIndex, base_offset: stem.parse().unwrap_or(0) };
+    let index =
+        Index { path, bytes, has_times: kind == Kind::TimeIndex, base_offset: stem.parse().unwrap_or(0) };
     let (work, like_kafka) = (printer.options.index_work, printer.options.like_kafka);
     let count = index.entries().count().max(usize::from(like_kafka && index.slots().next().is_some()));
     let is_called_empty = count == 0 && !(like_kafka && index.has_times);
@@ -43,7 +44,10 @@ pub(super) fn dump(printer: &mut Printer<'_>, path: &Path, kind: Kind, bytes: &[
     }
     let fault = index.size_fault().or_else(|| index.order_fault().filter(|_| work == IndexWork::SanityCheck));
     if let Some(fault) = &fault {
-        printer.finding(format_args!("IndexInvalid: {}: {fault}; a node rebuilds the index when it starts", path.display()));
+        printer.finding(format_args!(
+            "IndexInvalid: {}: {fault}; a node rebuilds the index when it starts",
+            path.display()
+        ));
     }
     if work == IndexWork::SanityCheck {
         if fault.is_none() && !is_called_empty {
@@ -83,7 +87,11 @@ impl Index<'_> {
     fn print(&self, printer: &mut Printer<'_>, count: usize) -> Result<(), Failure> {
         self.slots().take(count).try_for_each(|Entry { offset, value }| {
             let offset = ("offset", offset);
-            printer.entry(&if self.has_times { [("timestamp", value), offset] } else { [offset, ("position", value)] })
+            printer.entry(&if self.has_times {
+                [("timestamp", value), offset]
+            } else {
+                [offset, ("position", value)]
+            })
         })
     }
 
@@ -97,9 +105,13 @@ impl Index<'_> {
         let (first, last) = (self.slots().next()?, self.slots().next_back()?);
         if self.has_times && last.value < first.value {
             let cause = if last.value == 0 { ", as in every index that was not closed" } else { "" };
-            return Some(format!("the last timestamp {} is below the first one, {}{cause}", last.value, first.value));
+            return Some(format!(
+                "the last timestamp {} is below the first one, {}{cause}",
+                last.value, first.value
+            ));
         }
-        (last.offset < self.base_offset).then(|| format!("the last offset {} is below the base offset", last.offset))
+        (last.offset < self.base_offset)
+            .then(|| format!("the last offset {} is below the base offset", last.offset))
     }
 
     fn compare_positions(&self, printer: &mut Printer<'_>, log: &File) {
@@ -116,17 +128,20 @@ impl Index<'_> {
     fn compare_times(&self, printer: &mut Printer<'_>, log: &File) {
         let mismatches = self.with_batches(log).filter_map(|(entry, batch)| {
             let time = batch.filter(|batch| batch.last_offset() == entry.offset)?.max_timestamp;
-            (time != entry.value).then(|| format!("  Index timestamp: {}, log timestamp: {time}", entry.value))
+            (time != entry.value)
+                .then(|| format!("  Index timestamp: {}, log timestamp: {time}", entry.value))
         });
         self.report(printer, "Found timestamp mismatch in", mismatches);
-        let pairs = self.entries().zip(self.entries().skip(1)).filter(|(before, entry)| before.value >= entry.value);
+        let pairs =
+            self.entries().zip(self.entries().skip(1)).filter(|(before, entry)| before.value >= entry.value);
         let unordered = pairs.map(|(before, entry)| {
             format!("  Index timestamp: {}, Previously indexed timestamp: {}", entry.value, before.value)
         });
         self.report(printer, "Found out of order timestamp in", unordered);
         let missing = self.with_batches(log).filter_map(|(entry, batch)| {
             let last = batch.map_or(-1, |batch| batch.last_offset());
-            (last != entry.offset).then(|| format!("Indexed offset: {}, found log offset: {last}", entry.offset))
+            (last != entry.offset)
+                .then(|| format!("Indexed offset: {}, found log offset: {last}", entry.offset))
         });
         self.report(printer, "The following indexed offsets are not found in", missing);
     }

@@ -23,10 +23,10 @@ pub(super) fn file(out: &mut Vec<u8>, name: &str, bytes: u64, kind: Kind) {
         Kind::Bootstrap => "bootstrap",
         Kind::Index => "index",
         Kind::TimeIndex => "timeindex",
-Kind::TransactionIndex => "txnindex",
-Kind::Producers => "producers",
-Kind::Text => "text",
- Kind::Foreign | Kind::Internal | Kind::Stream => "foreign",
+        Kind::TransactionIndex => "txnindex",
+        Kind::Producers => "producers",
+        Kind::Text => "text",
+        Kind::Foreign | Kind::Internal | Kind::Stream => "foreign",
     };
     json::put_str(line.field("type"), kind_name);
     match kind {
@@ -232,4 +232,3 @@ fn migration_state(state: i8) -> &'static str {
         _ => "unknown state",
     }
 }
-

@@ -67,7 +67,7 @@ impl Kind {
             "index" => Kind::Index,
             "timeindex" => Kind::TimeIndex,
             "txnindex" => Kind::TransactionIndex,
- "snapshot" if digits(stem).is_some() => Kind::Producers,
+            "snapshot" if digits(stem).is_some() => Kind::Producers,
             "checkpoint" => match id(stem) {
                 Some((offset, epoch)) => Kind::Checkpoint(offset, epoch),
                 None => Kind::Foreign,

@@ -93,7 +93,8 @@ impl<'o> Dump<'o> {
         if files.is_empty() && Kind::of(path) == Kind::Internal {
             self.printer.ignore(path);
         } else if files.is_empty() {
-            self.printer.finding(format_args!("{}: the directory has no segment and no snapshot", path.display()));
+            self.printer
+                .finding(format_args!("{}: the directory has no segment and no snapshot", path.display()));
         }
         files.iter().try_for_each(|file| self.path(file))
     }
@@ -154,5 +155,4 @@ impl<'o> Dump<'o> {
             }
         }
     }
-
 }

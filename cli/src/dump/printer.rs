@@ -34,8 +34,7 @@ impl<'o> Printer<'o> {
             options,
             out: Vec::with_capacity(2 * OUTPUT_BYTES),
             stdout,
-            
-            
+
             findings: 0,
             failed: false,
             closed: false,
@@ -82,7 +81,13 @@ impl<'o> Printer<'o> {
         }
     }
 
-    pub(super) fn damage(&mut self, path: &Path, position: u64, bytes: u64, error: &str) -> Result<(), Failure> {
+    pub(super) fn damage(
+        &mut self,
+        path: &Path,
+        position: u64,
+        bytes: u64,
+        error: &str,
+    ) -> Result<(), Failure> {
         if self.options.json {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             json::damage(&mut self.out, &name, position, bytes, error);
@@ -96,8 +101,8 @@ impl<'o> Printer<'o> {
         if self.options.json {
             json::entry(&mut self.out, fields);
         } else {
- text::entry(&mut self.out, fields);
-}
+            text::entry(&mut self.out, fields);
+        }
         self.flush_if_full()
     }
 
@@ -146,4 +151,3 @@ impl<'o> Printer<'o> {
         Ok(result?)
     }
 }
-

@@ -18,9 +18,17 @@ pub(super) fn producers(printer: &mut Printer<'_>, path: &Path, bytes: &[u8]) ->
     }
 }
 
-pub(super) fn aborted_transactions(printer: &mut Printer<'_>, path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub(super) fn aborted_transactions(
+    printer: &mut Printer<'_>,
+    path: &Path,
+    bytes: &[u8],
+) -> Result<(), Failure> {
     let mut reader = Reader::new(bytes);
-    print(printer, path, std::iter::from_fn(|| (!reader.is_empty()).then(|| aborted_transaction(&mut reader))))
+    print(
+        printer,
+        path,
+        std::iter::from_fn(|| (!reader.is_empty()).then(|| aborted_transaction(&mut reader))),
+    )
 }
 
 /// Prints the lines. Control characters of a damaged file must not reach a terminal.
@@ -46,7 +54,10 @@ fn print(
         match entry {
             Ok(entry) => printer.entry(&entry)?,
             Err(error) => {
-                printer.finding(format_args!("{}: cannot be read after {count} entries: {error}", path.display()));
+                printer.finding(format_args!(
+                    "{}: cannot be read after {count} entries: {error}",
+                    path.display()
+                ));
                 break;
             }
         }
@@ -67,7 +78,8 @@ fn producer_count(reader: &mut Reader<'_>) -> Result<i32, DecodeError> {
 }
 
 fn producer(reader: &mut Reader<'_>) -> Result<Entry, DecodeError> {
-    let (id, epoch, last_sequence, last_offset) = (reader.i64()?, reader.i16()?, reader.i32()?, reader.i64()?);
+    let (id, epoch, last_sequence, last_offset) =
+        (reader.i64()?, reader.i16()?, reader.i32()?, reader.i64()?);
     let (delta, timestamp, coordinator_epoch) = (reader.i32()?, reader.i64()?, reader.i32()?);
     let mut entry = vec![
         ("producerId", id),

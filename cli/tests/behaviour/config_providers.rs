@@ -29,9 +29,14 @@ fn each_placeholder_has_the_result_that_it_has_in_kafka() {
         let more = more.replace("ROOT/", fixture("").to_str().unwrap());
         let place = with_providers(STATIC, &format!("{more}\nlog.dirs=<{value}>"));
         let mut command = place.command(&["format", "--dry-run", "--output", "json", "-t", ID, "-c"]);
-        let ran: Ran = command.arg(place.path("F")).current_dir(fixture("")).env("DATA", "d").output().unwrap().into();
+        let ran: Ran =
+            command.arg(place.path("F")).current_dir(fixture("")).env("DATA", "d").output().unwrap().into();
         if kafka == "refused" {
-            assert!(ran.code == 1 && ran.err.contains("log.dirs depends on the config provider"), "{row}: {}", ran.err);
+            assert!(
+                ran.code == 1 && ran.err.contains("log.dirs depends on the config provider"),
+                "{row}: {}",
+                ran.err
+            );
             assert!(ran.err.contains("F, line 12: log.dirs"), "{row}: {}", ran.err);
             continue;
         }
@@ -75,7 +80,11 @@ fn an_invalid_value_from_a_provider_is_not_printed() {
     for key in [&keys, &more[..], LogConfig::KEYS].concat() {
         for secret in ["hunter2", "hunter2@a:1,b", "hunter2://a:1"] {
             let ran = run(&with_providers(STATIC, &format!("{key}=${{env:DATA}}")), secret, &["info"]);
-            assert!(ran.err.contains("${env:DATA}") && ran.err.contains(&format!("in F, line 11: {key}")), "{}", ran.err);
+            assert!(
+                ran.err.contains("${env:DATA}") && ran.err.contains(&format!("in F, line 11: {key}")),
+                "{}",
+                ran.err
+            );
             assert!(ran.code == 1 && !(ran.out + &ran.err).to_lowercase().contains("hunter"), "{}", ran.err);
         }
     }
@@ -83,19 +92,24 @@ fn an_invalid_value_from_a_provider_is_not_printed() {
 
 #[test]
 fn the_providers_of_other_keys_do_not_stop_a_format() {
-    let more = "config.providers.env.class=com.example.Vault\nbroker.rack=${env:a}\nssl.key.password=${file:none:a}";
+    let more =
+        "config.providers.env.class=com.example.Vault\nbroker.rack=${env:a}\nssl.key.password=${file:none:a}";
     let place = with_providers(STATIC, more);
     let ran = place.format(&[]);
     assert_eq!((ran.code, ran.err.as_str()), (0, ""));
     let errors = Settings::read(place.path("F")).unwrap().provider_errors();
-    assert_eq!(errors.iter().map(|error| &error.key).collect::<Vec<_>>(), ["config.providers", "ssl.key.password"]);
+    assert_eq!(
+        errors.iter().map(|error| &error.key).collect::<Vec<_>>(),
+        ["config.providers", "ssl.key.password"]
+    );
 }
 
 #[test]
 fn the_library_resolves_the_keys_of_the_log_and_shows_no_password() {
     let files = Place::empty();
     let path = files.write("values", "ms=1234\npassword=hunter2").display().to_string();
-    let more = format!("metadata.log.segment.ms=${{file:{path}:ms}}\nssl.key.password=${{file:{path}:password}}");
+    let more =
+        format!("metadata.log.segment.ms=${{file:{path}:ms}}\nssl.key.password=${{file:{path}:password}}");
     let settings = Settings::read(with_providers(STATIC, &more).path("F")).unwrap();
     assert_eq!(settings.get("ssl.key.password"), Ok(Some("hunter2")));
     assert_eq!(settings.location("ssl.key.password").line, Some(12));

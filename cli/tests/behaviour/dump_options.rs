@@ -29,7 +29,8 @@ fn each_option_prints_what_kafka_dump_log_prints() {
         let all = files(&place).join(",");
         for row in rows {
             let files = if row[2] == "*" { all.clone() } else { format!("{capture}/{}", row[2]) };
-            let ran = place.run(&[vec!["dump", "--files", &files], row[1].split_whitespace().collect()].concat());
+            let ran =
+                place.run(&[vec!["dump", "--files", &files], row[1].split_whitespace().collect()].concat());
             let ours = format!("{} {} {:08x}", ran.code, ran.out.len(), crc32c(ran.out.as_bytes()));
             if ours != row[3] {
                 different.push(format!("{}, but we have {ours}", row.join(" ")));
@@ -76,7 +77,12 @@ fn the_values_of_a_topic_are_text_and_those_of_a_copied_metadata_log_are_not() {
     let place = with_capture("topic");
     let ran = place.run(&["dump", "d/orders-1"]);
     assert!(ran.code == 0 && ran.out.contains(" payload: hi\n"), "{}{}", ran.out, ran.err);
-    assert!(place.run(&["dump", "--deep-iteration", "--files", "d/orders-1"]).err.contains("  6 is followed by 9\n"));
+    assert!(
+        place
+            .run(&["dump", "--deep-iteration", "--files", "d/orders-1"])
+            .err
+            .contains("  6 is followed by 9\n")
+    );
     place.write("backup-1/0.log", case_bytes("fx-log.hex"));
     assert!(place.run(&["dump", "backup-1"]).out.contains("payload: {"));
     place.write("backup-1/partition.metadata", "version: 0\ntopic_id: Jk01gj4RQRegVl2GLqYuTg");
@@ -86,23 +92,37 @@ fn the_values_of_a_topic_are_text_and_those_of_a_copied_metadata_log_are_not() {
 #[test]
 fn a_time_index_is_compared_with_its_segment() {
     let place = with_capture("topic");
-    let entries = [(9i64, 3i32), (8, 4)].map(|(time, offset)| [&time.to_be_bytes()[..], &offset.to_be_bytes()].concat());
+    let entries = [(9i64, 3i32), (8, 4)]
+        .map(|(time, offset)| [&time.to_be_bytes()[..], &offset.to_be_bytes()].concat());
     let index = "d/orders-1/00000000000000000000.timeindex";
     place.write(index, entries.concat());
     let err = place.refused(&["dump", "--verify-index-only", index]).err;
-    for text in ["9, log timestamp: 1700000000003", "8, Previously indexed timestamp: 9", "4, found log offset: 5"] {
+    for text in
+        ["9, log timestamp: 1700000000003", "8, Previously indexed timestamp: 9", "4, found log offset: 5"]
+    {
         assert!(err.contains(text), "{err}");
     }
     place.write("0.index", []);
-    assert_eq!(place.run(&["dump", "--verify-index-only", "0.index"]).code, 3, "there is no segment to compare with");
+    assert_eq!(
+        place.run(&["dump", "--verify-index-only", "0.index"]).code,
+        3,
+        "there is no segment to compare with"
+    );
 }
 
 #[test]
 fn a_decoder_of_other_topics_gets_one_sentence() {
-    let topics = ["offsets", "transaction-log", "remote-log-metadata", "share-group-state"].map(|name| format!("--{name}-decoder"));
-    for option in topics.iter().map(String::as_str).chain(["--key-decoder-class=a.B", "--value-decoder-class=a.B"]) {
+    let topics = ["offsets", "transaction-log", "remote-log-metadata", "share-group-state"]
+        .map(|name| format!("--{name}-decoder"));
+    for option in
+        topics.iter().map(String::as_str).chain(["--key-decoder-class=a.B", "--value-decoder-class=a.B"])
+    {
         let ran = Place::empty().run(&["dump", option, "--files", LOG]);
         assert_eq!((ran.code, ran.out.as_str(), ran.err.lines().count()), (2, "", 1));
-        assert!(ran.err.starts_with(option.trim_end_matches("=a.B")) && ran.err.contains("does not apply"), "{}", ran.err);
+        assert!(
+            ran.err.starts_with(option.trim_end_matches("=a.B")) && ran.err.contains("does not apply"),
+            "{}",
+            ran.err
+        );
     }
 }

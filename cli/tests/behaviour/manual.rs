@@ -27,7 +27,11 @@ fn every_shell_completes_the_visible_commands_and_their_options() {
     let commands = commands();
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let ran = Place::empty().run(&["completions", shell]);
-        assert!(ran.code == 0 && commands.iter().all(|command| ran.out.contains(command)), "{shell}: {}", ran.err);
+        assert!(
+            ran.code == 0 && commands.iter().all(|command| ran.out.contains(command)),
+            "{shell}: {}",
+            ran.err
+        );
         assert!(ran.out.contains("ignore-formatted") && !ran.out.contains("demo-child"), "{shell}");
     }
 }

@@ -18,7 +18,10 @@ fn assert_refused(place: &Place, args: &[&str], cause: &str) {
 fn a_refused_configuration_has_its_line_and_cause() {
     let with = |line: &str| STATIC.replace("node.id=1", line).into_bytes();
     for (bytes, cause) in [
-        (format!("\u{feff}{STATIC}").into_bytes(), "F, line 1: process.roles is not read: the file begins with a byte-order mark"),
+        (
+            format!("\u{feff}{STATIC}").into_bytes(),
+            "F, line 1: process.roles is not read: the file begins with a byte-order mark",
+        ),
         (utf16(STATIC), "F, line 1: process.roles is not read: the file is encoded in UTF-16"),
         (with("node.id=1\nnode.id=2"), "F, line 3: node.id has another value in line 2"),
         (with("node.id=\"1\""), "F, line 2: node.id has quotes"),
@@ -73,7 +76,8 @@ fn an_edited_meta_properties_has_its_line_and_cause() {
     ] {
         let place = Place::new(STATIC);
         place.write("d1/meta.properties", bytes);
-        for args in [&["info", "-c", "F"][..], &["check-start", "-c", "F"], &["format", "-c", "F", "-t", ID]] {
+        for args in [&["info", "-c", "F"][..], &["check-start", "-c", "F"], &["format", "-c", "F", "-t", ID]]
+        {
             assert_refused(&place, args, &format!("d1/meta.properties, {cause}"));
         }
     }
@@ -84,7 +88,9 @@ fn an_edited_quorum_state_is_not_called_lost() {
     let place = Place::new(STATIC);
     assert_eq!(place.format(&[]).code, 0);
     let state = r#"{"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#;
-    for (text, cause) in [(state.replace(',', ",\n  "), "on one line"), (format!("\u{feff}{state}"), "byte-order mark")] {
+    for (text, cause) in
+        [(state.replace(',', ",\n  "), "on one line"), (format!("\u{feff}{state}"), "byte-order mark")]
+    {
         place.write("d1/__cluster_metadata-0/quorum-state", text);
         assert_refused(&place, &["check-start", "-c", "F"], cause);
     }

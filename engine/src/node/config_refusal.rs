@@ -59,7 +59,9 @@ impl ConfigError {
             | ConfigError::Invalid { key, .. } => vec![or_synonym(key)],
             ConfigError::NoRoles => vec![ROLES],
             ConfigError::NoQuorum => vec![VOTERS, "controller.quorum.bootstrap.servers"],
-            ConfigError::NotAVoter { .. } | ConfigError::BrokerIsVoter { .. } => vec![or_synonym("node.id"), VOTERS, ROLES],
+            ConfigError::NotAVoter { .. } | ConfigError::BrokerIsVoter { .. } => {
+                vec![or_synonym("node.id"), VOTERS, ROLES]
+            }
             ConfigError::Listeners { listeners, .. } => {
                 let shows = |key| {
                     let forms = [settings.written().get(key), settings.get(key).ok().flatten()];
@@ -69,7 +71,9 @@ impl ConfigError {
                 vec![key.unwrap_or(LISTENERS), "listener.security.protocol.map", NAMES]
             }
             ConfigError::VoterEntry { .. } | ConfigError::VoterId { .. } => vec![VOTERS],
-            ConfigError::ControllerListenerUnknown | ConfigError::ForeignListener | ConfigError::BrokerHasControllerListener => {
+            ConfigError::ControllerListenerUnknown
+            | ConfigError::ForeignListener
+            | ConfigError::BrokerHasControllerListener => {
                 vec![LISTENERS, NAMES, ROLES]
             }
             ConfigError::NoBrokerListener => vec![LISTENERS, ADVERTISED, NAMES],

@@ -44,7 +44,9 @@ impl FileFault {
         // Without a slash at the end, which would follow the link.
         let path = path.components().as_path();
         let mut missing = path.ancestors().filter(|part| matches!(part.try_exists(), Ok(false)));
-        missing.find_map(|link| Some(FileFault::DanglingLink { target: link.read_link().ok()?, link: link.into() }))
+        missing.find_map(|link| {
+            Some(FileFault::DanglingLink { target: link.read_link().ok()?, link: link.into() })
+        })
     }
 
     pub(super) fn at(self, path: &Path) -> FileError {

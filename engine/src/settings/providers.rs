@@ -160,14 +160,20 @@ fn look_up(properties: &Properties, placeholder: &Placeholder<'_>) -> Result<Str
     let name = provider.ok_or(NoValue::Stays(Unresolved::NoProvider))?;
     if !declared(properties).any(|other| other == name) {
         let has_blank = declared(properties).any(|other| other.trim() == name);
-        return Err(NoValue::Stays(if has_blank { Unresolved::BlankInName } else { Unresolved::NotDeclared }));
+        return Err(NoValue::Stays(if has_blank {
+            Unresolved::BlankInName
+        } else {
+            Unresolved::NotDeclared
+        }));
     }
     match Provider::new(properties, name)? {
         Provider::Environment(_) if !path.is_empty() => Err(NoValue::Fails(ProviderFault::PathOfVariable)),
         Provider::Environment(allowed) if !allowed.is_match(key) => {
             Err(NoValue::Stays(Unresolved::VariableNotAllowed(key.to_owned())))
         }
-        Provider::Environment(_) => std::env::var(key).map_err(|_| NoValue::Stays(Unresolved::NoVariable(key.to_owned()))),
+        Provider::Environment(_) => {
+            std::env::var(key).map_err(|_| NoValue::Stays(Unresolved::NoVariable(key.to_owned())))
+        }
         Provider::File(allowed) => from_file(&allowed.check(path)?, key),
         Provider::Directory(allowed) => from_directory(&allowed.check(path)?, key),
     }
@@ -185,7 +191,9 @@ impl Provider {
         let class = get(CLASS).ok_or_else(|| NoValue::Stays(Unresolved::NoClass(name.to_owned())))?;
         let paths = || AllowedPaths::new(get(PATHS).unwrap_or_default());
         let provider = match class.strip_prefix(PACKAGE) {
-            Some("EnvVarConfigProvider") => whole_name(get(PATTERN).unwrap_or(".*")).map(Provider::Environment),
+            Some("EnvVarConfigProvider") => {
+                whole_name(get(PATTERN).unwrap_or(".*")).map(Provider::Environment)
+            }
             Some("FileConfigProvider") => paths().map(Provider::File),
             Some("DirectoryConfigProvider") => paths().map(Provider::Directory),
             _ if class.ends_with(char::is_whitespace) => Err(ProviderFault::BlankInClass(class.to_owned())),
@@ -209,7 +217,10 @@ impl AllowedPaths {
     fn new(list: &str) -> Result<AllowedPaths, ProviderFault> {
         let real = |text: &str| {
             let path = Path::new(text);
-            path.canonicalize().ok().filter(|_| path.is_absolute()).ok_or_else(|| ProviderFault::AllowedPath(text.to_owned()))
+            path.canonicalize()
+                .ok()
+                .filter(|_| path.is_absolute())
+                .ok_or_else(|| ProviderFault::AllowedPath(text.to_owned()))
         };
         let paths = list.trim_end_matches(',').split_terminator(',').map(real);
         Ok(AllowedPaths((!list.is_empty()).then(|| paths.collect()).transpose()?))
@@ -232,7 +243,8 @@ impl AllowedPaths {
 /// Unlike the configuration itself, this properties file is UTF-8.
 fn from_file(path: &Path, key: &str) -> Result<String, NoValue> {
     let text = read_text(path).map_err(unreadable)?;
-    let parse = |text| Properties::parse_text(text).map_err(|error| unreadable(FileFault::Syntax(error).at(path)));
+    let parse =
+        |text| Properties::parse_text(text).map_err(|error| unreadable(FileFault::Syntax(error).at(path)));
     if let Some(value) = parse(&text)?.get(key) {
         return Ok(value.to_owned());
     }

@@ -45,17 +45,25 @@ pub struct Remark {
 pub enum Mistake {
     #[error("is not read: {0}")]
     Encoding(ForeignEncoding),
-    #[error("is not read: the key in this line differs from it in case, punctuation, or an invisible character")]
+    #[error(
+        "is not read: the key in this line differs from it in case, punctuation, or an invisible character"
+    )]
     Misspelled,
-    #[error("is not read: it is a part of the value that begins in this line; look for a backslash at a line end, or a word before the key")]
+    #[error(
+        "is not read: it is a part of the value that begins in this line; look for a backslash at a line end, or a word before the key"
+    )]
     InOtherValue,
     #[error("has another value in line {earlier_line}; the last one counts")]
     Doubled { earlier_line: usize },
     #[error("keeps a placeholder as text, as in Kafka: {0}")]
     Unresolved(Unresolved),
-    #[error("has a blank or a line end at the end of its value; a backslash continues a line only as its last character")]
+    #[error(
+        "has a blank or a line end at the end of its value; a backslash continues a line only as its last character"
+    )]
     StrayBlank,
-    #[error("has an invisible character in its value, such as a line end, a no-break space, or a byte-order mark")]
+    #[error(
+        "has an invisible character in its value, such as a line end, a no-break space, or a byte-order mark"
+    )]
     Invisible,
     #[error("has UTF-8 characters, but Kafka reads the file as ISO 8859-1; write them as \\uXXXX")]
     Utf8,
@@ -69,7 +77,8 @@ pub enum Mistake {
 pub(super) fn in_value(written: &str, resolved: &str) -> impl Iterator<Item = Mistake> + use<> {
     let bytes: Option<Vec<u8>> = written.chars().map(|c| u8::try_from(c).ok()).collect();
     let utf8 = bytes.and_then(|bytes| String::from_utf8(bytes).ok()).filter(|text| !text.is_ascii());
-    let is_invisible = |c: char| c.is_control() || matches!(c, '\u{a0}' | '\u{200b}' | '\u{202f}' | '\u{feff}');
+    let is_invisible =
+        |c: char| c.is_control() || matches!(c, '\u{a0}' | '\u{200b}' | '\u{202f}' | '\u{feff}');
     // Kafka removes white space around the elements of a list.
     let has_invisible =
         utf8.as_deref().unwrap_or(resolved).split(',').any(|part| part.trim_ascii().contains(is_invisible));

@@ -36,8 +36,11 @@ impl Settings {
     pub fn read(path: impl AsRef<Path>) -> Result<Settings, FileError> {
         let path = path.as_ref();
         let bytes = read_file(path)?;
-        let mut settings =
-            Settings { path: Some(path.into()), encoding: ForeignEncoding::of(&bytes), ..Settings::default() };
+        let mut settings = Settings {
+            path: Some(path.into()),
+            encoding: ForeignEncoding::of(&bytes),
+            ..Settings::default()
+        };
         for found in properties::entries(&bytes) {
             let found = found.map_err(|error| FileFault::Syntax(error).at(path))?;
             let entry = settings.entries.entry(found.key.clone()).or_default();
@@ -70,7 +73,9 @@ impl Settings {
     /// # Errors
     /// The error of the first key that has one.
     pub fn resolve<'k>(&self, keys: impl IntoIterator<Item = &'k str>) -> Result<Properties, ProviderError> {
-        keys.into_iter().filter_map(|key| self.get(key).map(|value| Some((key, value?))).transpose()).collect()
+        keys.into_iter()
+            .filter_map(|key| self.get(key).map(|value| Some((key, value?))).transpose())
+            .collect()
     }
 
     /// Returns all keys and values as they are written, with their placeholders.
@@ -89,7 +94,8 @@ impl Settings {
         let (Some(entry), Some(written)) = (self.entries.get(key), self.written.get(key)) else {
             return self.hidden_by(key).map(|(other, mistake)| remark(other, mistake)).into_iter().collect();
         };
-        let mut mistakes = Vec::from_iter(entry.overridden_line.map(|earlier_line| Mistake::Doubled { earlier_line }));
+        let mut mistakes =
+            Vec::from_iter(entry.overridden_line.map(|earlier_line| Mistake::Doubled { earlier_line }));
         if let Ok(Some(resolved)) = self.resolved(key) {
             mistakes.extend(resolved.unresolved.iter().cloned().map(Mistake::Unresolved));
             mistakes.extend(remark::in_value(written, &resolved.value));
@@ -107,7 +113,12 @@ impl Settings {
 
     fn resolved(&self, key: &str) -> Result<Option<&Resolved>, ProviderError> {
         let Some(entry) = self.entries.get(key) else { return Ok(None) };
-        entry.resolved.get_or_init(|| providers::resolve(&self.written, key)).as_ref().map(Some).map_err(Clone::clone)
+        entry
+            .resolved
+            .get_or_init(|| providers::resolve(&self.written, key))
+            .as_ref()
+            .map(Some)
+            .map_err(Clone::clone)
     }
 
     /// Finds the entry that was meant to set a missing key.
