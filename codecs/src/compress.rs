@@ -16,7 +16,7 @@ use zstd_frames::zstd;
 /// Compression of the records of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Compression {
-    /// No compression. KRaft allows nothing else.
+    /// No compression. KRaft writes nothing else.
     None,
     /// RFC 1952.
     Gzip,

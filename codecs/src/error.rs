@@ -59,7 +59,7 @@ pub enum DecodeError {
     /// The batch has an unknown compression id.
     #[error("unknown compression id")]
     BadCompression,
-    /// The batch is compressed. KRaft does not allow this.
+    /// The batch is compressed. KRaft never writes such a batch.
     #[error("batch is compressed")]
     Compressed,
     /// The batch uses a codec that is not part of this build.

@@ -96,7 +96,8 @@ pub struct LogConfig {
     /// [`reserve`](crate::MetadataLog::reserve) waits.
     pub queue_bytes_max: usize,
     /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
-    /// is then refused instead of being misread. Switch it off for a log that has other records.
+    /// is then refused instead of being misread. New snapshots are checked, too: see
+    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
     pub check_records: bool,
 }
 

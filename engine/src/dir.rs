@@ -67,7 +67,8 @@ pub(crate) struct DirInner {
     log: Mutex<LogPlace>,
     next_log: AtomicU64,
     use_: Arc<Use>,
-    lock: Box<dyn HeldLock>,
+    /// `None` for a directory that was freed; see [`DirInUse::get`].
+    lock: Option<Box<dyn HeldLock>>,
     /// Last field, so that it is dropped after the lock.
     _freed: Freed,
 }
@@ -108,7 +109,7 @@ impl Use {
 }
 
 /// Held by handles only, never by lanes: when the last one is dropped, only lanes are left.
-pub(crate) struct Held {
+struct Held {
     use_: Arc<Use>,
 }
 
@@ -186,15 +187,24 @@ impl MetadataDir {
         lock: Box<dyn HeldLock>,
         id: DirId,
     ) -> MetadataDir {
+        let dir = MetadataDir::new(path, rt, backend, Some(lock));
+        let mut in_use = in_use().lock();
+        in_use.retain(|_, held| held.strong_count() > 0);
+        in_use.insert(id, Arc::downgrade(&dir.inner.use_));
+        dir
+    }
+
+    fn new(
+        path: &Path,
+        rt: Arc<dyn Rt>,
+        backend: BackendReport,
+        lock: Option<Box<dyn HeldLock>>,
+    ) -> MetadataDir {
         let use_ = Arc::new(Use {
             handles_gone: AtomicBool::new(false),
             freed: AtomicBool::new(false),
             waiting: Mutex::new(Vec::new()),
         });
-        let mut in_use = in_use().lock();
-        in_use.retain(|_, held| held.strong_count() > 0);
-        in_use.insert(id, Arc::downgrade(&use_));
-        drop(in_use);
         let held = Arc::new(Held { use_: Arc::clone(&use_) });
         let inner = Arc::new(DirInner {
             path: path.to_path_buf(),
@@ -229,8 +239,25 @@ impl MetadataDir {
     }
 
     /// What the handles of a log keep, so that another open is refused and does not wait.
-    pub(crate) fn hold(&self) -> Arc<Held> {
-        Arc::clone(&self.held)
+    pub(crate) fn hold(&self) -> DirInUse {
+        DirInUse { held: Arc::clone(&self.held), inner: Arc::downgrade(&self.inner), kept: OnceLock::new() }
+    }
+}
+
+/// The directory as the handles of a log have it: without its lock.
+pub(crate) struct DirInUse {
+    held: Arc<Held>,
+    inner: Weak<DirInner>,
+    kept: OnceLock<MetadataDir>,
+}
+
+impl DirInUse {
+    /// The directory, whose lock is kept from now on. If it is free already, one that has only these values.
+    pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
+        self.kept.get_or_init(|| match self.inner.upgrade() {
+            Some(inner) => MetadataDir { inner, held: Arc::clone(&self.held) },
+            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), None),
+        })
     }
 }
 
@@ -256,7 +283,7 @@ impl DirInner {
     /// Whether the lock still keeps others out. A Kafka that stops deletes the lock file, even if another process has
     /// locked it in the meantime.
     pub(crate) fn lock_is_intact(&self) -> bool {
-        self.lock.is_intact()
+        self.lock.as_ref().is_some_and(|lock| lock.is_intact())
     }
 
     /// Waits until the lanes of a dropped log have ended. Several opens may wait; the first one gets the directory,

@@ -1,7 +1,7 @@
 //! The handle of an open log: its offsets, epochs, and voters. The operations are in `log/` and `snapshot/`.
 
 use crate::control::ControlError;
-use crate::dir::{Held, MetadataDir};
+use crate::dir::{DirInUse, MetadataDir};
 use crate::epochs::{EpochEnd, Validity};
 use crate::error::Fenced;
 use crate::log::contents::{Contents, Ends};
@@ -25,7 +25,7 @@ pub struct MetadataLog {
 
 struct Handle {
     shared: Arc<Shared>,
-    _held: Arc<Held>,
+    dir: DirInUse,
 }
 
 impl Drop for Handle {
@@ -45,11 +45,15 @@ impl fmt::Debug for MetadataLog {
 
 impl MetadataLog {
     pub(crate) fn new(shared: Arc<Shared>, dir: &MetadataDir) -> MetadataLog {
-        MetadataLog { handle: Arc::new(Handle { shared, _held: dir.hold() }) }
+        MetadataLog { handle: Arc::new(Handle { shared, dir: dir.hold() }) }
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.handle.shared
+    }
+
+    pub(crate) fn dir_in_use(&self) -> &DirInUse {
+        &self.handle.dir
     }
 
     /// The metadata directory.

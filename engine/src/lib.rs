@@ -29,88 +29,16 @@
 //! permissions and file descriptors as the rest of the process. A thread with a sandbox of its own should use tickets.
 //! Futures are `Send` and run on any runtime: each open log has its own threads. A thread that may block appends fastest with
 //! [`MetadataLog::append_records_and_wait`].
+//! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has one. A function that takes
+//! a [`Disk`](io::Disk) makes the system calls of that disk in the task of its caller.
 //!
 //! # A leader
 //!
-//! Format a directory, open it, become leader, bootstrap the cluster, append, write a snapshot, restart:
+//! Format a directory, open it, become leader, bootstrap the cluster, append, write a snapshot, restart
+//! (`engine/examples/leader.rs`):
 //!
 //! ```
-//! use kraftlog::bootstrap::ReplayedState;
-//! use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
-//! use kraftlog::codecs::properties::Properties;
-//! use kraftlog::format::{FormatRequest, QuorumArgument, format_blocking};
-//! use kraftlog::node::{Node, NodeConfig};
-//! use kraftlog::{Epoch, NodeId, Replayed};
-//!
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let temporary = tempfile::tempdir()?;
-//! # let path = temporary.path().join("controller");
-//! // The content of server.properties.
-//! let properties: Properties = [
-//!     ("process.roles", "controller"),
-//!     ("node.id", "1"),
-//!     ("listeners", "CONTROLLER://localhost:9093"),
-//!     ("controller.listener.names", "CONTROLLER"),
-//!     ("controller.quorum.bootstrap.servers", "localhost:9093"),
-//!     ("log.dirs", path.to_str().ok_or("a path in UTF-8")?),
-//! ]
-//! .into_iter()
-//! .collect();
-//! let config = NodeConfig::from_properties(&properties)?;
-//!
-//! // The work of `kraftlog format --standalone`.
-//! let mut request = FormatRequest::new(config.clone(), "Jk01gj4RQRegVl2GLqYuTg");
-//! request.quorum = QuorumArgument::Standalone;
-//! format_blocking(&request)?;
-//!
-//! let node = Node::start_blocking(config)?;
-//! let (log, _) = node.open_log_blocking()?;
-//!
-//! // After the election, one call records the vote, begins the epoch, and appends the leader change.
-//! let voters = log.voters().ok_or("the zero checkpoint has the voters")?.voters;
-//! let me = voters.iter().find(|voter| voter.id == 1).ok_or("this node is a voter")?;
-//! let first = log.become_leader_blocking(Epoch(1), me, &[NodeId(1)])?.durable_blocking()?;
-//! // With a single voter, everything durable is committed. Otherwise your consensus code knows the high watermark.
-//! log.update_high_watermark(first.end());
-//! let activated = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1)?;
-//! log.update_high_watermark(activated.end_offset);
-//!
-//! // Appends that wait at the same time share one sync.
-//! let mut tickets = Vec::new();
-//! for name in ["orders", "payments"] {
-//!     let mut record = Vec::new();
-//!     MetadataRecord::Topic(TopicRecord { name, ..TopicRecord::default() }).encode(0, &mut record)?;
-//!     tickets.push(log.append_records(Epoch(1), [record])?);
-//! }
-//! for ticket in tickets {
-//!     log.update_high_watermark(ticket.durable_blocking()?.end());
-//! }
-//!
-//! // Replay the committed state. `CaughtUp` has the id for a snapshot of it.
-//! let (mut state, mut replay) = (Vec::new(), log.replay(None));
-//! let id = loop {
-//!     match replay.next_blocking()? {
-//!         Replayed::Batch(batch) => {
-//!             for record in batch.records()? {
-//!                 state.push(record?.payload().to_vec()); // your own state machine
-//!             }
-//!         }
-//!         Replayed::Snapshot { .. } | Replayed::Restart { .. } => state.clear(),
-//!         Replayed::CaughtUp(id) => break id,
-//!         _ => {}
-//!     }
-//! };
-//! let mut writer = log.create_snapshot_blocking(id)?;
-//! writer.append_blocking(&state)?;
-//! writer.freeze_blocking()?; // durable, and never changed again
-//! drop(replay);
-//! log.close_blocking()?;
-//!
-//! // After a restart, the state comes from the snapshot and the log after it.
-//! let (log, _) = node.open_log_blocking()?;
-//! assert!(matches!(log.replay(None).next_blocking()?, Replayed::Snapshot { id: newest, .. } if newest == id));
-//! # Ok(())
-//! # }
+#![doc = include_str!("../examples/leader.rs")]
 //! ```
 //!
 //! The order of the calls is checked: an append before `become_leader`, or an epoch that begins before its vote is recorded, returns
@@ -245,6 +173,8 @@ pub mod bootstrap;
 mod config;
 mod conflict;
 pub mod control;
+mod decompress;
+mod deprecated;
 mod dir;
 mod epochs;
 mod error;
@@ -260,6 +190,7 @@ mod log;
 mod log_properties;
 #[cfg(all(test, loom))]
 mod loom_models;
+mod marks;
 mod metrics;
 pub mod node;
 mod outcome;
@@ -280,6 +211,8 @@ mod vote;
 
 pub use config::{LogConfig, LogConfigError, Preallocation, Role};
 pub use conflict::ReplayConflict;
+#[allow(deprecated, reason = "for programs of earlier releases")]
+pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
 pub use dir::{DirError, MetadataDir};
 pub use epochs::{EpochEnd, Validity};
 pub use error::{ErrorKind, Fenced};
@@ -307,6 +240,11 @@ pub use state::StateFault;
 pub use ticket::Ticket;
 pub use types::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
 
+/// The crate of [`Bytes`], and of the buffers of [`io::File`].
+pub use bytes;
+/// Shared bytes, as reads return them.
+#[doc(no_inline)]
+pub use bytes::Bytes;
 /// Bytes and values of Kafka's files, for callers that encode and decode records.
 pub use kraftlog_codecs as codecs;
 /// Disks, back ends and the runtime of lanes.

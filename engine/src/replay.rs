@@ -14,6 +14,7 @@
 //! always ends. A replay keeps one snapshot stream or one piece of the log in memory.
 
 use crate::blocking::block_on;
+use crate::decompress::decompressed;
 use crate::error::{ErrorKind, Fenced};
 use crate::handle::MetadataLog;
 use crate::log::contents::Ends;
@@ -59,7 +60,8 @@ pub enum Replayed {
     /// acknowledged before the restart follow only after [`update_high_watermark`](MetadataLog::update_high_watermark).
     ///
     /// The state is now that of a snapshot with this id, which
-    /// [`create_snapshot`](MetadataLog::create_snapshot) accepts if there are new records since the last one.
+    /// [`create_snapshot`](MetadataLog::create_snapshot) accepts if there are new records since the last one,
+    /// and no metadata transaction is open.
     CaughtUp(SnapshotId),
     /// The current snapshot is damaged. Drop all state. The next steps start with an older snapshot, or with
     /// the first offset of the log.
@@ -78,18 +80,25 @@ pub enum Replayed {
 pub struct ReplayBatch {
     header: BatchHeader,
     bytes: Bytes,
+    /// The batch without its compression, if it has one.
+    decompressed: Result<Option<Bytes>, DecodeError>,
     snapshot: Option<SnapshotId>,
     /// Records below this offset were returned before.
     from: Offset,
 }
 
 impl ReplayBatch {
+    fn new(header: BatchHeader, bytes: Bytes, snapshot: Option<SnapshotId>, from: Offset) -> ReplayBatch {
+        let plain = Batch::parse(&bytes).and_then(|batch| decompressed(&batch));
+        ReplayBatch { header, bytes, decompressed: plain.map(|plain| plain.map(Bytes::from)), snapshot, from }
+    }
+
     /// The header of the batch.
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
 
-    /// The complete batch.
+    /// The complete batch, as it is stored.
     pub fn bytes(&self) -> &Bytes {
         &self.bytes
     }
@@ -100,13 +109,14 @@ impl ReplayBatch {
     }
 
     /// The records that were not returned before, borrowed. Offsets are log offsets, except in a snapshot,
-    /// where they start at 0.
+    /// where they start at 0. A compressed batch is read, too, if it has at most 8 MiB without its compression.
     ///
     /// # Errors
     /// [`DecodeError`] if the batch is not one that KRaft writes. Each record may be an error too.
     pub fn records(&self) -> Result<impl Iterator<Item = Result<Record<'_>, DecodeError>>, DecodeError> {
         let from = self.from.0;
-        let records = Batch::parse(&self.bytes)?.records()?;
+        let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
+        let records = Batch::parse(decompressed.as_ref().unwrap_or(&self.bytes))?.records()?;
         Ok(records.filter(move |record| !matches!(record, Ok(record) if record.offset < from)))
     }
 }
@@ -304,8 +314,7 @@ impl Replay {
                 Ok(Some(batch)) if batch.is_control() => {}
                 Ok(Some(batch)) => {
                     let (header, bytes) = (*batch.header(), batch.bytes().clone());
-                    let (snapshot, from) = (Some(id), Offset::ZERO);
-                    return Ok(Replayed::Batch(ReplayBatch { header, bytes, snapshot, from }));
+                    return Ok(Replayed::Batch(ReplayBatch::new(header, bytes, Some(id), Offset::ZERO)));
                 }
                 Ok(None) => {
                     self.next = Some(id.end_offset);
@@ -352,7 +361,7 @@ impl Replay {
         if header.is_control() || header.next_offset() <= next.0 {
             return Ok(None);
         }
-        Ok(Some(Replayed::Batch(ReplayBatch { header, bytes, snapshot: None, from: next })))
+        Ok(Some(Replayed::Batch(ReplayBatch::new(header, bytes, None, next))))
     }
 
     /// Reads committed batches from `next` on. If there are none, reports this once, then waits for a change.

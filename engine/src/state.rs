@@ -4,13 +4,14 @@
 //! *Evidence* is binding for open: the intent of a truncation in progress; the durable end, with offset,
 //! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
 //! end; the size of the largest group. *Hints* only save work, and are ignored if anything disagrees with
-//! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, and the
-//! offsets of control records.
+//! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
+//! offsets of control records, and the marks.
 //!
 //! The file is text. Its last line has the CRC-32C of all lines before it. It is replaced in one step and
 //! never removed, and Kafka ignores it. A damaged file counts as missing, and the open report says so.
 
 use crate::epochs::epoch_at;
+use crate::marks::Marks;
 use crate::types::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::epochs::EpochEntry;
@@ -74,6 +75,8 @@ pub(crate) struct State {
     pub(crate) control: Vec<Offset>,
     /// `control` is complete from this offset on, the end of the newest snapshot. `None` in the files of older builds.
     pub(crate) control_from: Option<Offset>,
+    /// Complete from `control_from` on. `None` in the files of older builds, and if there are too many.
+    pub(crate) marks: Option<Marks>,
 }
 
 impl State {
@@ -104,6 +107,9 @@ impl State {
         }
         for offset in &self.control {
             let _ = writeln!(text, "control {offset}");
+        }
+        if let Some(marks) = &self.marks {
+            let _ = writeln!(text, "marks{}", marks.encode());
         }
         let crc = crc32c(text.as_bytes());
         let _ = writeln!(text, "crc {crc:08x}");
@@ -141,6 +147,7 @@ impl State {
             epochs: Vec::new(),
             control: Vec::new(),
             control_from: None,
+            marks: None,
         };
         for line in lines {
             state.take(line).ok_or_else(|| StateFault::Line { line: line.chars().take(80).collect() })?;
@@ -182,6 +189,7 @@ impl State {
             }
             "control-from" => self.control_from = Some(offset(word()?)?),
             "control" => self.control.push(offset(word()?)?),
+            "marks" => self.marks = Marks::decode(words),
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
         }
@@ -267,6 +275,7 @@ mod tests {
             epochs: vec![EpochEntry { epoch: 1, start_offset: 0 }, EpochEntry { epoch: 3, start_offset: 50 }],
             control: vec![Offset(0), Offset(50)],
             control_from: Some(Offset(7)),
+            marks: Some(Marks::decode(["begin:8:10", "cluster-id:8:10", "abort:12:13"].into_iter()).unwrap()),
         }
     }
 

@@ -62,6 +62,8 @@ pub mod rt;
 pub mod sim;
 
 #[cfg(unix)]
+mod deprecated;
+#[cfg(unix)]
 mod executor;
 #[cfg(unix)]
 mod file_system;

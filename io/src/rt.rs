@@ -5,7 +5,7 @@
 //! seed, so that a seed repeats a run. Code that uses this crate takes time and random numbers only from
 //! here.
 
-use crate::disk::{BoxFuture, Disk};
+use crate::disk::{self, Disk};
 use crate::error::Result;
 use crate::lock::{DirId, DirLock, HeldLock, LockError};
 use std::future::Future;
@@ -14,6 +14,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+#[allow(deprecated, reason = "for programs of earlier releases")]
+pub use crate::deprecated::BoxFuture;
 pub use crate::executor::block_on;
 
 /// A future that stays on its thread.
@@ -65,7 +67,7 @@ pub trait Rt: Send + Sync {
     ///
     /// # Cancel safety
     /// Dropping the future removes the deadline.
-    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
+    fn sleep(&self, time: Duration) -> disk::BoxFuture<'static, ()>;
 
     /// Wall clock: time since the Unix epoch.
     fn now(&self) -> Duration;

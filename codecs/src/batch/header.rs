@@ -197,7 +197,7 @@ impl BatchHeader {
     }
 
     /// Checks the rules for the header of a KRaft batch: no compression, at least one record, and a last
-    /// offset that matches the record count. Kafka's KRaft reader does not check the last one.
+    /// offset that matches the record count. Kafka's KRaft reader checks only the second one.
     ///
     /// # Errors
     /// The first rule that the header breaks.

@@ -53,7 +53,7 @@ impl std::error::Error for FormatFailure {
 }
 
 impl FormatPlan {
-    /// Executes the plan. On return, every directory of the plan is formatted and durable.
+    /// Executes the plan. On return, every directory of the plan is formatted and durable. The future is `Send` if `watch` is.
     ///
     /// # Errors
     /// [`FormatFailure`], with the directories that are formatted. The same request formats the others.
@@ -64,10 +64,10 @@ impl FormatPlan {
         &self,
         disk: &dyn Disk,
         rt: &dyn Rt,
-        mut watch: impl FnMut(FormatEvent<'_>),
+        watch: impl FnMut(FormatEvent<'_>),
     ) -> Result<(), FormatFailure> {
         let (files, dirs) = (Vec::new(), Vec::new());
-        let mut writer = Writer { plan: self, disk, rt, watch: &mut watch, files, dirs };
+        let mut writer = Writer { plan: self, disk, rt, watch, files, dirs };
         let mut done = Vec::new();
         let Err(error) = writer.run(&mut done).await else { return Ok(()) };
         // The locks are released, so a new directory may be empty. This removes only empty ones.
@@ -79,18 +79,18 @@ impl FormatPlan {
 }
 
 /// One execution of a plan.
-struct Writer<'a> {
+struct Writer<'a, W> {
     plan: &'a FormatPlan,
     disk: &'a dyn Disk,
     rt: &'a dyn Rt,
-    watch: &'a mut dyn FnMut(FormatEvent<'_>),
+    watch: W,
     /// New files, in this order.
     files: Vec<PathBuf>,
     /// New directories, in this order.
     dirs: Vec<PathBuf>,
 }
 
-impl Writer<'_> {
+impl<W: FnMut(FormatEvent<'_>)> Writer<'_, W> {
     async fn run(&mut self, done: &mut Vec<PathBuf>) -> Result<(), FormatError> {
         let mut locks = Vec::new();
         for dir in self.plan.dirs() {

@@ -98,7 +98,7 @@ impl fmt::Debug for FormatPlan {
 impl FormatPlan {
     /// Reads the directories and makes the plan. `random` is for directory ids and salts.
     ///
-    /// Nothing is written.
+    /// Nothing is written. The future is not `Send`; that of [`make_send`](FormatPlan::make_send) is.
     ///
     /// # Errors
     /// [`FormatError`], for everything that can be refused before the first write.
@@ -107,11 +107,23 @@ impl FormatPlan {
         request: &FormatRequest,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<FormatPlan, FormatError> {
-        let options = Options::check(request, random)?;
+        FormatPlan::make_send(disk, request, random).await
+    }
+
+    /// As [`make`](FormatPlan::make). The future is `Send` if `random` is.
+    ///
+    /// # Errors
+    /// Those of [`make`](FormatPlan::make).
+    pub async fn make_send(
+        disk: &dyn Disk,
+        request: &FormatRequest,
+        mut random: impl FnMut() -> u64,
+    ) -> Result<FormatPlan, FormatError> {
+        let options = Options::check(request, &mut random)?;
         let config = &request.config;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
         let surveys = survey(disk, &ensemble).await?;
-        options.plan(request, &ensemble, &surveys, random)
+        options.plan(request, &ensemble, &surveys, &mut random)
     }
 
     /// Returns the cluster id.

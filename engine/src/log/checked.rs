@@ -4,6 +4,7 @@
 //! Append and open use the same checks, so that the log never acknowledges what the next open refuses.
 
 use crate::control::ControlChange;
+use crate::marks::Mark;
 use crate::outcome::append::AppendError;
 use crate::types::{Epoch, Offset};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
@@ -13,8 +14,16 @@ use kraftlog_codecs::metadata::{NotKnown, examine};
 #[derive(Debug, Clone)]
 pub(crate) struct BatchSummary {
     pub(crate) header: BatchHeader,
+    /// `None` for almost all batches.
+    pub(crate) effects: Option<Box<Effects>>,
+}
+
+/// What the log remembers of the records of a batch.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Effects {
     /// Voters and kraft.version, if the batch changes them.
-    pub(crate) control: Option<Box<ControlChange>>,
+    pub(crate) control: Option<ControlChange>,
+    pub(crate) marks: Vec<Mark>,
 }
 
 impl BatchSummary {
@@ -28,9 +37,13 @@ impl BatchSummary {
     ) -> Result<BatchSummary, AppendError> {
         let bad = |cause| AppendError::BadBatch { position, cause };
         batch.check_strict().map_err(bad)?;
+        let mut effects: Option<Box<Effects>> = None;
         if !batch.header().is_control() && reading != Reading::Nothing {
             for (index, record) in batch.records().map_err(bad)?.enumerate() {
                 let value = record.map_err(bad)?.value.unwrap_or_default();
+                if let Some(mark) = Mark::of_value(value) {
+                    effects.get_or_insert_default().marks.push(mark);
+                }
                 match examine(value) {
                     // Open leaves records that cannot be decoded to the reader of the log.
                     Ok(_) => {}
@@ -39,8 +52,10 @@ impl BatchSummary {
                 }
             }
         }
-        let control = ControlChange::read(batch)?.map(Box::new);
-        Ok(BatchSummary { header: *batch.header(), control })
+        if let Some(control) = ControlChange::read(batch)? {
+            effects.get_or_insert_default().control = Some(control);
+        }
+        Ok(BatchSummary { header: *batch.header(), effects })
     }
 
     pub(crate) fn base(&self) -> Offset {

@@ -14,6 +14,7 @@ use crate::epochs::{EpochCache, EpochEnd, Extent};
 use crate::fence::Fence;
 use crate::log::checked::BatchSummary;
 use crate::log::recent::RecentBatches;
+use crate::marks::Marks;
 use crate::segment::{Floor, Segment};
 use crate::snapshot::catalog::Catalog;
 use crate::state::{LastBatch, SegmentLen, State};
@@ -59,6 +60,7 @@ pub(crate) struct Recovered {
     pub(crate) last: Option<LastBatch>,
     pub(crate) epochs: EpochCache,
     pub(crate) control: ControlHistory,
+    pub(crate) marks: Marks,
     pub(crate) snapshots: Catalog,
 }
 
@@ -74,6 +76,9 @@ pub(crate) struct Contents {
     epoch_before: Epoch,
     durable_end: Offset,
     high_watermark: Offset,
+    /// The log was told a high watermark since it was opened.
+    #[cfg_attr(not(feature = "metrics"), allow(dead_code, reason = "only a gauge shows it"))]
+    pub(crate) is_high_watermark_told: bool,
     committed: Offset,
     /// Where the log will end, while a truncation runs. The high watermark stays below it.
     truncating_to: Option<Offset>,
@@ -85,6 +90,7 @@ pub(crate) struct Contents {
     last: Option<LastBatch>,
     epochs: EpochCache,
     control: ControlHistory,
+    marks: Marks,
     recent: RecentBatches,
     snapshots: Catalog,
     fence: Arc<Fence>,
@@ -124,7 +130,7 @@ pub(crate) struct NewEnd {
 impl Contents {
     /// The high watermark starts at the end of the newest snapshot, or at the log start.
     pub(crate) fn new(found: Recovered, recent_bytes_max: usize, fence: Arc<Fence>) -> Contents {
-        let Recovered { start, end, committed, segments, last, epochs, control, snapshots } = found;
+        let Recovered { start, end, committed, segments, last, epochs, control, marks, snapshots } = found;
         let snapshot_end = snapshots.latest().map_or(start, |id| id.end_offset);
         let at_start = snapshots.known().filter(|(id, _)| id.end_offset == start);
         let epoch_before = at_start.map(|(id, _)| id.epoch).max().unwrap_or(Epoch::ZERO);
@@ -134,6 +140,7 @@ impl Contents {
             epoch_before,
             durable_end: end,
             high_watermark: snapshot_end.clamp(start, end),
+            is_high_watermark_told: false,
             committed: committed.min(end),
             truncating_to: None,
             generation: 0,
@@ -142,6 +149,7 @@ impl Contents {
             last,
             epochs,
             control,
+            marks,
             recent: RecentBatches::new(recent_bytes_max),
             snapshots,
             fence,
@@ -176,7 +184,11 @@ impl Contents {
                 self.epochs.cut(self.end);
             }
             self.epochs.assign(batch.epoch(), batch.base());
-            self.control.push(batch.base(), batch.next(), batch.control.as_deref());
+            let control = batch.effects.as_ref().and_then(|effects| effects.control.as_ref());
+            self.control.push(batch.base(), batch.next(), control);
+            if let Some(effects) = &batch.effects {
+                self.marks.extend(&batch.header, effects.marks.iter().copied());
+            }
             self.end = batch.next();
         }
         self.recent.push(bytes, batches.map(|batch| &batch.header));
@@ -192,6 +204,7 @@ impl Contents {
 
     /// Raises the high watermark, at most to the log end. It never goes down.
     pub(crate) fn raise_high_watermark(&mut self, offset: Offset) {
+        self.is_high_watermark_told |= offset >= Offset::ZERO;
         let highest = self.truncating_to.unwrap_or(self.end);
         self.high_watermark = self.high_watermark.max(offset.min(highest));
         self.check_end();
@@ -257,6 +270,7 @@ impl Contents {
         self.last = to.last;
         self.epochs.cut(end);
         self.control.truncate_to(end);
+        self.marks.truncate_to(end);
         self.recent.clear();
         self.generation += 1;
         self.check();
@@ -277,6 +291,9 @@ impl Contents {
         }
         state.epochs.retain(|entry| entry.start_offset < to.offset.0);
         state.control.retain(|offset| *offset < to.offset);
+        if let Some(marks) = &mut state.marks {
+            marks.truncate_to(to.offset);
+        }
     }
 
     /// An epoch that was begun at the log end and has no batch is forgotten.
@@ -311,6 +328,7 @@ impl Contents {
         let first = self.segments[0].1.base;
         self.last = self.last.filter(|last| last.segment >= first);
         self.epochs.cut_before(start);
+        self.marks.remove_before(start);
         if self.recent.range().is_some_and(|(base, _)| base < start) {
             self.recent.clear();
         }
@@ -340,6 +358,7 @@ impl Contents {
         self.epoch_before = id.epoch;
         self.last = None;
         self.epochs = EpochCache::default();
+        self.marks = Marks::default();
         self.recent.clear();
         self.generation += 1;
         self.check();
@@ -395,6 +414,20 @@ impl Contents {
 
     pub(crate) fn control(&self) -> &ControlHistory {
         &self.control
+    }
+
+    pub(crate) fn marks(&self) -> &Marks {
+        &self.marks
+    }
+
+    /// The first offset that a replay reads from the log.
+    pub(crate) fn replay_start(&self) -> Offset {
+        self.snapshots.latest().map_or(self.start, |id| id.end_offset.max(self.start))
+    }
+
+    /// The highest offset up to `end` at which no metadata transaction is open.
+    pub(crate) fn outside_transaction(&self, end: Offset) -> Offset {
+        self.marks.outside_transaction(self.replay_start()..end)
     }
 
     pub(crate) fn recent(&self) -> &RecentBatches {
@@ -489,6 +522,7 @@ impl Contents {
             segments: segments.collect(),
             epochs: self.epochs.entries().to_vec(),
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),
+            marks: self.marks.to_store(),
             control_from: Some(self.control.complete_from().max(self.start)),
         }
     }

@@ -92,6 +92,7 @@ impl Plain {
 
 fn empty() -> (Contents, Plain) {
     let recovered = Recovered {
+        marks: Marks::default(),
         start: Offset(0),
         end: Offset(0),
         committed: Offset(0),

@@ -3,6 +3,7 @@
 use crate::blocking::block_on;
 use crate::config::{LogConfig, Role};
 use crate::control::ControlHistory;
+use crate::decompress::with_decompressed;
 use crate::dir::{LogLease, MetadataDir};
 use crate::epochs::EpochCache;
 use crate::fence::Fence;
@@ -150,6 +151,7 @@ async fn open(
         last: survey.gathered.last,
         epochs: EpochCache::new(applied.epochs),
         control: control_history(&config, &survey)?,
+        marks: survey.gathered.marks.clone(),
         snapshots: offered(&found.catalog, &survey),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
@@ -243,7 +245,7 @@ pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<Con
     }
     for (_, bytes) in &survey.gathered.control {
         if let Ok(batch) = Batch::parse(bytes) {
-            control.apply(&batch)?;
+            with_decompressed(&batch, |batch| control.apply(batch))?;
         }
     }
     control.known_up_to(survey.gathered.end);

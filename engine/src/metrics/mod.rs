@@ -12,13 +12,22 @@ use latency::{Latencies, LatencyHistogram};
 
 macro_rules! metrics {
     (
-        counters { $($(#[$doc:meta])* $field:ident, $name:literal;)* }
-        latencies { $($(#[$latency_doc:meta])* $latency:ident, $latency_name:literal;)* }
+        counters { $(#[doc = $text:literal] $(#[$doc:meta])* $field:ident, $name:literal;)* }
+        latencies { $(#[doc = $latency_text:literal] $latency:ident, $latency_name:literal;)* }
     ) => {
+        /// Descriptions for an exporter, in the order of [`Metrics::counters`] and [`Metrics::latencies`].
+        #[cfg(feature = "metrics")]
+        const COUNTER_TEXTS: &[&str] = &[$($text,)*];
+        #[cfg(feature = "metrics")]
+        const LATENCY_TEXTS: &[&str] = &[$($latency_text,)*];
+
         /// Counters and latencies of one open log. They start at zero at open and never go down.
         #[derive(Debug)]
         pub struct Metrics {
             backend: BackendReport,
+            /// The last value of each series that the recorder got. The lock of std keeps this type `RefUnwindSafe`.
+            #[cfg(feature = "metrics")]
+            published: std::sync::Mutex<std::collections::HashMap<(String, Vec<::metrics::Label>), u64>>,
             $(pub(crate) $field: AtomicU64,)*
             $(pub(crate) $latency: Latencies,)*
         }
@@ -27,18 +36,20 @@ macro_rules! metrics {
             pub(crate) fn new(backend: BackendReport) -> Metrics {
                 Metrics {
                     backend,
+                    #[cfg(feature = "metrics")]
+                    published: std::sync::Mutex::default(),
                     $($field: AtomicU64::new(0),)*
                     $($latency: Latencies::new(),)*
                 }
             }
 
-            $($(#[$doc])*
+            $(#[doc = $text] $(#[$doc])*
             pub fn $field(&self) -> u64 {
                 self.$field.load(Ordering::Relaxed)
             }
             )*
 
-            $($(#[$latency_doc])*
+            $(#[doc = $latency_text]
             pub fn $latency(&self) -> LatencyHistogram {
                 self.$latency.read()
             }
@@ -71,7 +82,8 @@ metrics! {
         segments_rolled, "kraftlog_segments_rolled_total";
         /// Segments removed, because a snapshot contains their records.
         segments_removed, "kraftlog_segments_removed_total";
-        /// Cleanings that failed. [`MetadataLog::cleaning_failure`](crate::MetadataLog::cleaning_failure) has the cause.
+        /// Cleanings that failed.
+        /// [`MetadataLog::cleaning_failure`](crate::MetadataLog::cleaning_failure) has the cause.
         cleanings_failed, "kraftlog_cleanings_failed_total";
         /// Reads answered from memory.
         reads_from_memory, "kraftlog_reads_from_memory_total";

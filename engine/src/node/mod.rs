@@ -79,6 +79,9 @@ pub struct StartOptions {
     /// The expected cluster id. Directories of another cluster are refused. A node that does not know its cluster stores this id
     /// and need not learn it.
     pub cluster_id: Option<String>,
+    /// Has no effect.
+    #[deprecated(note = "every node that may learn its cluster id starts without one")]
+    pub discover_cluster_id: bool,
 }
 
 /// The identity of a running node. It does not change.

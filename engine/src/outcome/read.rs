@@ -4,6 +4,7 @@ use crate::error::{ErrorKind, io_kind};
 use crate::lane::queue::QueueClosed;
 use crate::types::{Epoch, Offset};
 use bytes::Bytes;
+use kraftlog_codecs::batch::{Batches, Record};
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_io::IoError;
 use std::path::PathBuf;
@@ -22,6 +23,28 @@ pub struct Fetched {
 }
 
 impl Fetched {
+    /// The records of all batches from [`start`](Fetched::start) on, without the control records of the quorum. Iteration
+    /// allocates nothing. A batch or a record that is not as KRaft writes it is an error.
+    ///
+    /// ```
+    /// # fn print(log: &kraftlog::MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
+    /// use kraftlog::{Isolation, codecs::metadata::MetadataRecord};
+    ///
+    /// for record in log.read_blocking(log.start_offset(), Isolation::Committed, 1 << 20)?.records() {
+    ///     println!("{:?}", MetadataRecord::decode(record?.payload())?.record);
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn records(&self) -> impl Iterator<Item = Result<Record<'_>, DecodeError>> {
+        let batches = Batches::new(&self.bytes).map(|(_, batch)| batch);
+        batches.filter(|batch| !batch.is_ok_and(|batch| batch.header().is_control())).flat_map(|batch| {
+            let records = batch.and_then(|batch| batch.records());
+            let error = records.as_ref().err().copied();
+            records.into_iter().flatten().chain(error.map(Err))
+        })
+    }
+
     /// There is nothing to read at `offset` yet.
     pub(crate) fn nothing(offset: Offset) -> Fetched {
         Fetched { start: offset, next: offset, bytes: Bytes::new() }

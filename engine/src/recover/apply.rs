@@ -175,6 +175,7 @@ impl Apply<'_> {
             epochs: Vec::new(),
             control: Vec::new(),
             control_from: None,
+            marks: None,
         };
         snapshot::sync_copied(self.disk, self.part_dir, id).await?;
         let replaced = self.replace(STATE_FILE, intent.encode().as_bytes()).await;
@@ -187,6 +188,7 @@ impl Apply<'_> {
         survey.gathered.end = id.end_offset;
         survey.gathered.epochs.clear();
         survey.gathered.control.clear();
+        survey.gathered.marks.truncate_to(Offset::ZERO);
         survey.gathered.last = None;
         self.report.truncated_to = Some(id);
         let epochs = self.write_epochs(survey).await?;

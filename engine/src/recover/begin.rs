@@ -6,7 +6,9 @@
 
 use crate::config::LogConfig;
 use crate::control::changes_quorum;
+use crate::decompress::with_decompressed;
 use crate::files::for_all;
+use crate::marks::{Mark, Marks};
 use crate::recover::batch_reader::BatchReader;
 use crate::recover::found::FoundSegment;
 use crate::recover::index_files::IndexFiles;
@@ -70,11 +72,15 @@ pub(crate) async fn resume(
     // The batch is read again, and with it an epoch that begins there.
     gathered.epochs = state.epochs.iter().copied().filter(|entry| entry.start_offset < last.base.0).collect();
     let needed_from = snapshot_end.unwrap_or(segments[0].base);
-    let control = if state.control_from.is_some_and(|from| from <= needed_from) {
+    let control = if let Some(marks) = &state.marks
+        && state.control_from.is_some_and(|from| from <= needed_from)
+    {
+        gathered.marks = marks.clone();
+        gathered.marks.truncate_to(last.base);
         control_batches(disk, part_dir, segments, &state.control, last.base).await?
     } else {
-        // The hints leave out records that a snapshot contained, and that snapshot may be lost.
-        search_control_batches(disk, part_dir, segments, needed_from..last.base).await?
+        // The hints are missing, or leave out records that a snapshot contained, and that snapshot may be lost.
+        search_control_batches(disk, part_dir, segments, needed_from..last.base, &mut gathered.marks).await?
     };
     let Some(control) = control else { return Ok(None) };
     gathered.control = control;
@@ -204,12 +210,13 @@ async fn control_batches(
 }
 
 /// Reads all batches with these offsets, and returns those with voters or kraft.version; `None` if a batch is
-/// missing or damaged.
+/// missing or damaged. Adds their marks to `marks`.
 async fn search_control_batches(
     disk: &dyn Disk,
     part_dir: &Path,
     segments: &[FoundSegment],
     mut left: Range<Offset>,
+    marks: &mut Marks,
 ) -> Result<Option<Vec<(Offset, Bytes)>>, IoError> {
     let first = segments.partition_point(|segment| segment.base <= left.start).saturating_sub(1);
     let mut found = Vec::new();
@@ -227,9 +234,12 @@ async fn search_control_batches(
                 let bytes = batches.bytes(&header);
                 let batch = Batch::check(bytes).ok().filter(|_| header.base_offset == left.start.0);
                 let Some(batch) = batch else { return Ok(None) };
-                if changes_quorum(&batch) {
-                    found.push((left.start, Bytes::copy_from_slice(bytes)));
-                }
+                with_decompressed(&batch, |batch| {
+                    marks.extend(&header, Mark::of_batch(batch));
+                    if changes_quorum(batch) {
+                        found.push((left.start, Bytes::copy_from_slice(bytes)));
+                    }
+                });
                 left.start = Offset(header.next_offset());
             }
             batches.advance(&header);

@@ -3,6 +3,8 @@
 //! Work is linear in the bytes of the file. Memory is bounded by the largest batch in it. Nothing is written.
 
 use crate::control::changes_quorum;
+use crate::decompress::with_decompressed;
+use crate::marks::{Mark, Marks};
 use crate::recover::batch_reader::{BatchReader, Crcs};
 use crate::segment::Indexer;
 use crate::state::{LastBatch, State};
@@ -48,6 +50,7 @@ pub(crate) struct Gathered {
     pub(crate) epochs: Vec<EpochEntry>,
     /// Control batches with voters or kraft.version, by base offset.
     pub(crate) control: Vec<(Offset, Bytes)>,
+    pub(crate) marks: Marks,
     pub(crate) last: Option<LastBatch>,
     pub(crate) newer: Option<NewerRecord>,
     /// The last state of a migration from ZooKeeper, with its offset.
@@ -64,6 +67,7 @@ impl Gathered {
             last_epoch: Epoch::ZERO,
             epochs: Vec::new(),
             control: Vec::new(),
+            marks: Marks::default(),
             last: None,
             newer: None,
             migration: None,
@@ -226,18 +230,20 @@ fn take(
     if gathered.epochs.last().is_none_or(|last| last.epoch < epoch.0) {
         gathered.epochs.push(EpochEntry { epoch: epoch.0, start_offset: base.0 });
     }
-    if changes_quorum(&batch) {
-        gathered.control.push((base, Bytes::copy_from_slice(bytes)));
-    }
-    if expected.check_records && !header.is_control() {
-        check_records(&batch, gathered);
-    }
+    with_decompressed(&batch, |batch| {
+        if changes_quorum(batch) {
+            gathered.control.push((base, Bytes::copy_from_slice(bytes)));
+        }
+        if expected.check_records && !header.is_control() {
+            check_records(batch, gathered);
+        }
+    });
     gathered.end = Offset(header.next_offset());
     gathered.last_epoch = epoch;
     Ok(())
 }
 
-/// Notes records that only a newer build understands, and the state of a migration from ZooKeeper.
+/// Notes marks, records that only a newer build understands, and the state of a migration from ZooKeeper.
 ///
 /// Records that cannot be decoded are left to the reader of the log.
 fn check_records(batch: &Batch<'_>, gathered: &mut Gathered) {
@@ -245,6 +251,9 @@ fn check_records(batch: &Batch<'_>, gathered: &mut Gathered) {
     for record in records {
         let Ok(record) = record else { return };
         let offset = Offset(record.offset);
+        if let Some(mark) = Mark::of_value(record.payload()) {
+            gathered.marks.extend(batch.header(), [mark]);
+        }
         let Ok(framed) = MetadataRecord::decode(record.value.unwrap_or_default()) else { continue };
         let newer = match framed.record {
             MetadataRecord::Unknown(unknown) => {

@@ -117,7 +117,7 @@ impl FileCheck {
         if self.head.is_none() {
             let batch = bytes.get(..header.size()).unwrap_or(bytes);
             let batch = Batch::parse(batch).map_err(|cause| SnapshotFault::BadBatch { position, cause })?;
-            self.head = Some(SnapshotHead::from_batch(&batch, self.len)?);
+            self.head = Some(SnapshotHead::read(&batch, self.len)?);
         }
         self.pass(header, bytes);
         Ok(())

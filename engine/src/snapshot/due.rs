@@ -48,7 +48,8 @@ impl MetadataLog {
     /// call [`create_snapshot`](MetadataLog::create_snapshot) without asking.
     ///
     /// Write it from the state at [`Replayed::CaughtUp`](crate::Replayed::CaughtUp), which has the id for
-    /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written.
+    /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written, and while the committed records
+    /// end inside a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {
         let shared = self.shared();
         let (begun_end, at) = {
@@ -59,11 +60,11 @@ impl MetadataLog {
             (last.end, last.at)
         };
         let (committed, bytes) = shared.contents.with(|contents| {
-            let ends = contents.ends();
-            let newest = contents.snapshots().latest().map_or(ends.start, |id| id.end_offset);
-            let committed = ends.committed();
-            let from = begun_end.max(newest).max(ends.start);
-            (committed, (committed > from).then(|| contents.bytes_between(from, committed)))
+            let committed = contents.ends().committed();
+            let from = begun_end.max(contents.replay_start());
+            let can_end =
+                !shared.config.check_records || contents.outside_transaction(committed) == committed;
+            (committed, (can_end && committed > from).then(|| contents.bytes_between(from, committed)))
         });
         let age = shared.rt.monotonic().saturating_sub(at);
         let config = &shared.config;

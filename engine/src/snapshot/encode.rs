@@ -16,6 +16,7 @@ use kraftlog_codecs::batch::{
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotFooter, SnapshotHeader};
 use kraftlog_codecs::crc;
 use kraftlog_codecs::cursor::{Put, Sizer};
+use kraftlog_codecs::metadata::NotKnown;
 use kraftlog_codecs::varint;
 
 /// Bytes of a record in addition to its value, its lengths, and its offset: attributes, timestamp delta, null
@@ -39,6 +40,33 @@ pub enum EncodeRefusal {
     /// A record has no bytes. No reader would accept it.
     #[error("record {index} of the call is empty")]
     EmptyRecord {
+        /// Its index in the call, from 0.
+        index: usize,
+    },
+    /// A record is not a metadata record that this build can read.
+    #[error(
+        "record {index} of the call cannot be loaded from a snapshot; encode it with `MetadataRecord::encode`"
+    )]
+    BadRecord {
+        /// Its index in the call, from 0.
+        index: usize,
+        /// What is wrong with it.
+        #[source]
+        cause: NotKnown,
+    },
+    /// An AbortTransactionRecord. Without the marker, the aborted records would take effect.
+    #[error(
+        "record {index} of the call aborts a transaction; write the snapshot without the records and markers of that transaction"
+    )]
+    AbortedTransaction {
+        /// Its index in the call, from 0.
+        index: usize,
+    },
+    /// A BeginTransactionRecord inside a transaction, or an EndTransactionRecord outside of one.
+    #[error(
+        "record {index} of the call begins a transaction inside another one, or ends one that has not begun; pass both markers of a transaction or none"
+    )]
+    UnpairedMarker {
         /// Its index in the call, from 0.
         index: usize,
     },

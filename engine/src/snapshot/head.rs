@@ -27,7 +27,7 @@ impl SnapshotHead {
     /// # Errors
     /// [`SnapshotFault`]: a record is invalid, there is no SnapshotHeader, or only a newer build knows the
     /// kraft.version.
-    pub(super) fn from_batch(batch: &Batch<'_>, len: u64) -> Result<SnapshotHead, SnapshotFault> {
+    pub(crate) fn read(batch: &Batch<'_>, len: u64) -> Result<SnapshotHead, SnapshotFault> {
         let bad = |cause: DecodeError| SnapshotFault::BadBatch { position: 0, cause };
         let mut head = None;
         for record in batch.records().map_err(bad)? {

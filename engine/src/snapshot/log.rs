@@ -1,5 +1,6 @@
 //! The functions of [`MetadataLog`] for snapshots.
 
+use super::content::Content;
 use super::encode::Head;
 use super::fault::SnapshotError;
 use super::ops::ServeOp;
@@ -26,6 +27,9 @@ impl MetadataLog {
     /// such an id. The function waits until everything below the offset is durable here, so that a snapshot
     /// never contains more than the log.
     ///
+    /// With [`check_records`](crate::LogConfig::check_records), the offset must not be inside a metadata transaction. If the newest
+    /// snapshot was received or found at open, it is read to learn what [`freeze`](SnapshotWriter::freeze) must require.
+    ///
     /// It writes the header batch itself: the append time of the last batch covered, and kraft.version and
     /// voters at that offset. Several writers may work at the same time, also on the same id. What the first
     /// one publishes stays.
@@ -51,12 +55,18 @@ impl MetadataLog {
         }
         self.wait_durable(id.end_offset).await?;
         let last_contained_log_timestamp = self.check_end(id).await?;
+        let content = if shared.config.check_records {
+            self.check_outside_transaction(id)?;
+            Some(Content::new(self.essentials_at(id).await?))
+        } else {
+            None
+        };
         let head = self.head_of(id, last_contained_log_timestamp)?;
         let spawn = || bulk::spawn(shared);
         shared.snapshots.start_bulk(spawn).map_err(SnapshotWriteError::Io)?;
         // The lane checks the id again. Had a newer snapshot been published before `head_of`, the log might
         // have forgotten the voters.
-        SnapshotWriter::create(self.clone(), id, &head).await
+        SnapshotWriter::create(self.clone(), id, &head, content).await
     }
 
     /// As [`create_snapshot`](MetadataLog::create_snapshot), blocking this thread.

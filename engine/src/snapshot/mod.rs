@@ -2,6 +2,7 @@
 //!
 //! - `catalog`, `inspect`, `head`, `choose`, `clean_up`: what open finds in a directory and does with it;
 //! - `encode`, `write`, `publish`: from records to a published snapshot (the bulk lane owns the files);
+//! - `required`, `content`: where a new snapshot may end, and which records it may and must have;
 //! - `complete`: the rules for a complete file, which every reader and the writer use;
 //! - `batches`: the batches of a file, one after the other;
 //! - `file`, `read`: a snapshot as a plain file, and as a stream beside an open log; `fold`: a file on several threads;
@@ -21,10 +22,12 @@ mod channel;
 mod choose;
 mod clean_up;
 mod complete;
+mod content;
 mod due;
 mod encode;
 mod fault;
 mod file;
+mod file_async;
 mod fold;
 mod head;
 mod inspect;
@@ -34,11 +37,14 @@ mod publish;
 mod read;
 mod receive;
 mod receive_error;
+mod required;
 mod serve;
 mod store;
 mod write;
 mod write_error;
 
+#[allow(deprecated, reason = "for programs of earlier releases")]
+pub use crate::deprecated::list;
 pub use batches::SnapshotBatch;
 pub use catalog::{Catalog, checkpoint_path};
 pub use choose::{LogExtent, SnapshotPlan, SnapshotRefusal, Truncation, choose};
@@ -47,6 +53,7 @@ pub use complete::SnapshotSummary;
 pub use encode::{EncodeRefusal, Head, SnapshotEncoder};
 pub use fault::{SnapshotError, SnapshotFault};
 pub use file::{SnapshotFile, verify_file};
+pub use file_async::{fold_file_async, verify_file_async};
 pub use fold::fold_file;
 pub use head::{Inspected, SnapshotHead};
 pub use inspect::{inspect, inspect_all, verify};

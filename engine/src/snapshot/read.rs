@@ -77,7 +77,7 @@ impl SnapshotReader {
         };
         let head = Batch::parse(first.bytes())
             .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
-            .and_then(|batch| SnapshotHead::from_batch(&batch, len))
+            .and_then(|batch| SnapshotHead::read(&batch, len))
             .map_err(invalid)?;
         Ok(SnapshotReader { id, len, head, first: Some(first), stream, shared: Arc::downgrade(shared), rt })
     }

@@ -8,6 +8,7 @@ use crate::lane::queue::Queue;
 use crate::log::contents::Contents;
 use crate::log::delete::{FETCHED_OUTDATED_MAX, FETCHED_WITHIN};
 use crate::log::observed::Observed;
+use crate::marks::Essentials;
 use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::types::SnapshotId;
 use kraftlog_io::IoError;
@@ -26,6 +27,8 @@ pub(crate) struct Snapshots {
     serve_started: Mutex<bool>,
     next_writer: AtomicU64,
     begun: Begun,
+    /// The last snapshot that this log has written, and what it has.
+    essentials: Mutex<Option<(SnapshotId, Essentials)>>,
     /// Snapshots of which this process has checked every checksum.
     verified: Mutex<BTreeSet<SnapshotId>>,
     fetched: Mutex<BTreeMap<SnapshotId, FetchedAt>>,
@@ -48,6 +51,7 @@ impl Snapshots {
             serve_started: Mutex::new(false),
             next_writer: AtomicU64::new(0),
             begun: Begun::new(now),
+            essentials: Mutex::new(None),
             verified: Mutex::new(BTreeSet::new()),
             fetched: Mutex::new(BTreeMap::new()),
         }
@@ -84,6 +88,10 @@ impl Snapshots {
 
     pub(super) fn next_writer(&self) -> WriterId {
         WriterId(self.next_writer.fetch_add(1, Ordering::Relaxed))
+    }
+
+    pub(super) fn essentials(&self) -> &Mutex<Option<(SnapshotId, Essentials)>> {
+        &self.essentials
     }
 
     pub(super) fn begun(&self) -> &Begun {

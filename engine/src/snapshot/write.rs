@@ -6,6 +6,7 @@
 //! A writer that is dropped earlier removes its file.
 
 use super::complete::SnapshotSummary;
+use super::content::Content;
 use super::encode::{Head, SnapshotEncoder};
 use super::ops::{BulkOp, WriterId};
 use super::write_error::SnapshotWriteError;
@@ -38,6 +39,8 @@ pub struct SnapshotWriter {
     writer: WriterId,
     /// `None` after `freeze`.
     encoder: Option<SnapshotEncoder>,
+    /// `None` in a log with opaque records.
+    content: Option<Content>,
     /// The answer to the last write.
     written: Option<Receiver<Result<(), SnapshotWriteError>>>,
     failed: Option<SnapshotWriteError>,
@@ -49,6 +52,7 @@ impl SnapshotWriter {
         log: MetadataLog,
         id: SnapshotId,
         head: &Head,
+        content: Option<Content>,
     ) -> Result<SnapshotWriter, SnapshotWriteError> {
         let shared = log.shared();
         let writer = shared.snapshots.next_writer();
@@ -59,8 +63,15 @@ impl SnapshotWriter {
         shared.snapshots.bulk_queue().push(BulkOp::Create { writer, id, span, answer })?;
         shared.snapshots.begun().begin(id, shared.rt.monotonic());
         // From here on, dropping the writer removes the file, also if this future is dropped.
-        let mut new =
-            SnapshotWriter { log, id, writer, encoder: Some(encoder), written: Some(created), failed: None };
+        let mut new = SnapshotWriter {
+            log,
+            id,
+            writer,
+            encoder: Some(encoder),
+            content,
+            written: Some(created),
+            failed: None,
+        };
         new.wait().await?;
         new.send(header)?;
         Ok(new)
@@ -76,6 +87,10 @@ impl SnapshotWriter {
     /// All records of one call are in one batch. Pass about 1,000 records at once, as Kafka does. Nothing is
     /// durable on return.
     ///
+    /// Kafka cannot load transaction markers from a snapshot. With [`check_records`](crate::LogConfig::check_records), a Begin
+    /// marker and its End marker are left out, also in different calls. An Abort marker is refused: do not pass any record of an aborted
+    /// transaction. If the log has a metadata.version, records that an append would refuse are refused, too.
+    ///
     /// # Errors
     /// After [`SnapshotWriteError::Records`] none of the records was added, and the writer is still usable.
     /// After any other error the snapshot is lost, and all later calls return the same error.
@@ -84,6 +99,16 @@ impl SnapshotWriter {
     /// If the future is dropped before it resolves, none of the records was added.
     pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
         self.check_failed()?;
+        let Some(mut content) = self.content else { return self.encode(records).await };
+        match content.add(records)? {
+            Some(kept) => self.encode(&kept).await?,
+            None => self.encode(records).await?,
+        }
+        self.content = Some(content);
+        Ok(())
+    }
+
+    async fn encode<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
         if self.encoder().completes_batch(records) {
             self.wait().await?;
         }
@@ -111,6 +136,9 @@ impl SnapshotWriter {
     /// On return, the bytes and the name are durable, the file is read-only, and the log lists the snapshot.
     ///
     /// # Errors
+    /// With [`check_records`](crate::LogConfig::check_records): [`SnapshotWriteError::NoMetadataVersion`],
+    /// [`SnapshotWriteError::NoClusterId`], or [`SnapshotWriteError::UnfinishedTransaction`] if records are missing.
+    ///
     /// [`SnapshotWriteError::AlreadyKnown`] or [`SnapshotWriteError::Outdated`] if another writer has
     /// published the same snapshot or a newer one in the meantime. After any error except `Fenced`, this
     /// snapshot does not exist. After `Fenced`, the next open finds out whether it exists.
@@ -120,6 +148,9 @@ impl SnapshotWriter {
     /// later, the snapshot is still published.
     pub async fn freeze(mut self) -> Result<Frozen, SnapshotWriteError> {
         self.check_failed()?;
+        if let Some(content) = &self.content {
+            content.check_complete(self.id)?;
+        }
         self.wait().await?;
         let now = now_ms(&*self.log.shared().rt);
         let Some(encoder) = self.encoder.take() else { unreachable!("`freeze` consumes the writer") };
@@ -129,6 +160,8 @@ impl SnapshotWriter {
         self.log.shared().snapshots.bulk_queue().push(freeze)?;
         let frozen = frozen.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed));
         let SnapshotSummary { bytes, records, .. } = frozen?;
+        *self.log.shared().snapshots.essentials().lock() =
+            self.content.map(|content| (self.id, content.written));
         Ok(Frozen { id: self.id, bytes, records })
     }
 

@@ -106,7 +106,7 @@ pub enum SnapshotWriteError {
         /// What snapshots do not use: [`LogConfig::disk_free_bytes_min`](crate::LogConfig::disk_free_bytes_min).
         reserved: u64,
     },
-    /// A write failed. Only this snapshot is lost.
+    /// A write failed, or the read of the snapshot before it. Only this snapshot is lost.
     #[error(transparent)]
     Io(IoError),
     /// The file was not the same when it was read again.
@@ -124,6 +124,39 @@ pub enum SnapshotWriteError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
+    /// It ends inside a metadata transaction. A replay would find the end of the transaction without its begin.
+    #[error(
+        "snapshot {id} ends inside a metadata transaction; wait until its end is committed{}",
+        last_possible.map_or(String::new(), |last| format!(", or write the earlier state as snapshot {last}"))
+    )]
+    InsideTransaction {
+        /// The id asked for.
+        id: SnapshotId,
+        /// The highest id before the transaction; `None` if the newest snapshot ends there, or the log starts there.
+        last_possible: Option<SnapshotId>,
+    },
+    /// The writer got a BeginTransactionRecord without its EndTransactionRecord.
+    #[error(
+        "the records of snapshot {id} begin a transaction and do not end it; write it again without the records of that transaction"
+    )]
+    UnfinishedTransaction {
+        /// The id asked for.
+        id: SnapshotId,
+    },
+    /// The log has a metadata.version, but the snapshot has none.
+    #[error(
+        "snapshot {id} lacks the FeatureLevelRecord for metadata.version, so Kafka would take the cluster for a new one; write it again with the complete state"
+    )]
+    NoMetadataVersion {
+        /// The id asked for.
+        id: SnapshotId,
+    },
+    /// The log has a ClusterIdRecord, but the snapshot has none.
+    #[error("snapshot {id} lacks the ClusterIdRecord of the log; write it again with the complete state")]
+    NoClusterId {
+        /// The id asked for.
+        id: SnapshotId,
+    },
 }
 
 impl SnapshotWriteError {
@@ -134,10 +167,14 @@ impl SnapshotWriteError {
             | SnapshotWriteError::Outdated { .. }
             | SnapshotWriteError::BelowLogStart { .. }
             | SnapshotWriteError::AboveHighWatermark { .. }
+            | SnapshotWriteError::InsideTransaction { .. }
             | SnapshotWriteError::Conflict { .. } => ErrorKind::Refused,
             SnapshotWriteError::WrongEpoch { .. }
             | SnapshotWriteError::NotBatchAligned { .. }
             | SnapshotWriteError::Voters { .. }
+            | SnapshotWriteError::UnfinishedTransaction { .. }
+            | SnapshotWriteError::NoMetadataVersion { .. }
+            | SnapshotWriteError::NoClusterId { .. }
             | SnapshotWriteError::Records(_) => ErrorKind::Invalid,
             SnapshotWriteError::Read { cause, .. } => cause.kind(),
             SnapshotWriteError::NoSpace { .. } => ErrorKind::Retry,

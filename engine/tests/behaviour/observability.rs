@@ -34,12 +34,31 @@ fn listed(section: &str) -> BTreeMap<String, BTreeSet<String>> {
         .collect()
 }
 
-/// Keeps what is published. A gauge has the bits of a float.
+/// Keeps what is published. A gauge has the bits of a float, and a histogram its count. The second field has the described names.
 #[derive(Default)]
-struct Published(Mutex<BTreeMap<String, Arc<AtomicU64>>>);
+struct Published(Mutex<BTreeMap<String, Arc<AtomicU64>>>, Mutex<BTreeSet<String>>);
+
+struct Samples(Arc<AtomicU64>);
+
+impl metrics::HistogramFn for Samples {
+    fn record(&self, seconds: f64) {
+        assert!((1e-6..1.0).contains(&seconds), "{seconds} simulated seconds");
+        self.0.fetch_add(1, SeqCst);
+    }
+}
 
 impl Published {
+    fn describe(&self, name: &KeyName, unit: Option<Unit>, text: &str) {
+        assert!(text.ends_with('.'), "{text}");
+        assert!(
+            unit.is_none_or(|unit| name.as_str().ends_with(unit.as_str())),
+            "an exporter would rename {name:?}"
+        );
+        self.1.lock().unwrap().insert(name.as_str().to_owned());
+    }
+
     fn value(&self, key: &Key) -> Arc<AtomicU64> {
+        assert!(self.1.lock().unwrap().contains(key.name()), "{key} has no description");
         let labels: String =
             key.labels().map(|label| format!(" {}={}", label.key(), label.value())).collect();
         let mut values = self.0.lock().unwrap();
@@ -57,17 +76,23 @@ impl Published {
 }
 
 impl Recorder for Published {
-    fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
-    fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
-    fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
+    fn describe_counter(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
+        self.describe(&name, unit, &text);
+    }
+    fn describe_gauge(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
+        self.describe(&name, unit, &text);
+    }
+    fn describe_histogram(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
+        self.describe(&name, unit, &text);
+    }
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
         Counter::from_arc(self.value(key))
     }
     fn register_gauge(&self, key: &Key, _: &Metadata<'_>) -> Gauge {
         Gauge::from_arc(self.value(key))
     }
-    fn register_histogram(&self, _: &Key, _: &Metadata<'_>) -> Histogram {
-        Histogram::noop()
+    fn register_histogram(&self, key: &Key, _: &Metadata<'_>) -> Histogram {
+        Histogram::from_arc(Arc::new(Samples(self.value(key))))
     }
 }
 
@@ -115,6 +140,33 @@ fn every_metric_is_published_under_the_name_in_the_documentation() {
     assert_eq!(published.gauge("kafka_server_raft_metrics_high_watermark"), 5.0);
     let size = published.gauge("kafka_log_log_size topic=__cluster_metadata partition=0");
     assert_eq!(size, 2.0 * batch(0, 3, 5).len() as f64);
+}
+
+// After a second open, the counters stood still until they had passed their old values.
+#[test]
+fn published_values_continue_after_an_open_and_labels_keep_logs_apart() {
+    let (machine, published) = (machine(Latency::None), Published::default());
+    for (epoch, appends) in [(1, 20), (2, 5)] {
+        let log = machine.block_on(try_open(&machine, LogConfig::default())).unwrap().0;
+        crate::support::lead(&log, epoch, appends);
+        metrics::with_local_recorder(&published, || {
+            log.publish_metrics();
+            assert_eq!(published.gauge("kafka_server_raft_metrics_high_watermark"), -1.0);
+            log.update_high_watermark(Offset(3));
+            log.publish_metrics();
+            log.publish_metrics_with(&[("open", &epoch.to_string())]);
+        });
+        let late = Published::default();
+        metrics::with_local_recorder(&late, || log.publish_metrics());
+        assert_eq!(late.get("kraftlog_batches_appended_total"), appends as u64);
+        log.close_blocking().unwrap();
+    }
+    for name in ["batches_appended_total", "append_microseconds_bucket le=+Inf", "append_seconds"] {
+        let values =
+            ["", " open=1", " open=2"].map(|label| published.get(&format!("kraftlog_{name}{label}")));
+        assert_eq!(values, [25, 20, 5], "{name}");
+    }
+    assert_eq!(published.gauge("kafka_server_raftmetrics_high_watermark open=2"), 3.0);
 }
 
 /// Keeps all spans with the fields that were filled.

@@ -26,6 +26,13 @@ fn flip_a_bit_in_the_data_batch(place: &Place, path: &Path) {
     place.write(path, &bytes);
 }
 
+/// Writes the least that a snapshot of a real cluster must have: a metadata.version.
+fn write_least(log: &kraftlog::MetadataLog, id: SnapshotId) {
+    let mut writer = log.create_snapshot_blocking(id).unwrap();
+    writer.append_blocking(&[b"\x01\x0c\x00\x11metadata.version\x00\x21\x00"]).unwrap();
+    writer.freeze_blocking().unwrap();
+}
+
 on_every_backend! {
     fn a_frozen_snapshot_exists_after_a_restart_and_contains_what_was_appended(place: &Place) {
         let log = lived(place, 5);
@@ -203,7 +210,7 @@ on_every_backend! {
         let voters = log.voters_at(Offset(end.0 - 1)).unwrap().unwrap();
         assert!(voters.voters.len() > 1);
         let snapshot = SnapshotId { end_offset: end, epoch: log.last_epoch() };
-        log.create_snapshot_blocking(snapshot).unwrap().freeze_blocking().unwrap();
+        write_least(&log, snapshot);
         let reader = log.open_snapshot_blocking(snapshot).unwrap();
         assert_eq!((reader.head().kraft_version, reader.head().voters.as_ref()), (Some(1), Some(&voters)));
     }
@@ -397,7 +404,7 @@ on_every_backend! {
         assert_eq!((log.start_offset(), log.end_offset()), (Offset(0), Offset(7)));
         // Their epochs do not prevent a snapshot with a higher end offset.
         log.update_high_watermark(Offset(7));
-        log.create_snapshot_blocking(id(7, 2)).unwrap().freeze_blocking().unwrap();
+        write_least(&log, id(7, 2));
         if !cfg!(target_os = "linux") {
             return println!("not run: only Linux lists the open files in /proc");
         }

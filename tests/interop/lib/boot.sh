@@ -27,6 +27,21 @@ boot_standalone() { # one controller, dynamic quorum
     said="controller active, config written and read; $(activation standalone)"
 }
 
+boot_front_page() { # the directory that the leader example of the crate leaves
+    local dir=$work/boot-front-page c b
+    mkdir -p "$dir"
+    free_port && c=$port && free_port && b=$port || return 1
+    properties 1 broker,controller "PLAINTEXT://127.0.0.1:$b,CONTROLLER://127.0.0.1:$c" "bootstrap:127.0.0.1:$c" "$dir/data" >"$dir/server.properties"
+    where=$dir/example.out
+    "$interop_node" example "$dir/server.properties" >"$where" 2>&1 || { why="the example failed: $(tail -1 "$where")"; return 1; }
+    start_node front-page "$dir/server.properties"
+    wait_active front-page && wait_log front-page 'handleLoadSnapshot\(0*[1-9][0-9]*-0*1\)' || return 1
+    client "$dir/client.out" "127.0.0.1:$b" topic orders 0 topic payments 0 create interop 1 || return 1
+    no_faults front-page || return 1
+    kill_node front-page
+    said="Kafka loaded the snapshot of the example and has its topics; topic created by a client"
+}
+
 boot_static() { # kraft.version 0 and the oldest metadata.version on which 4.x starts; below 3.7 only brokers answer clients
     local dir=$work/boot-static c b
     mkdir -p "$dir"

@@ -10,10 +10,14 @@ use serde_json::{Value, json};
 use std::error::Error;
 use std::path::Path;
 
+pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Box<dyn Error>> {
+    Ok(NodeConfig::from_properties(&Properties::parse(&std::fs::read(path)?)?)?)
+}
+
 /// Starts a formatted node with this `server.properties`, leads the first epoch, and returns what a Kafka controller
 /// would log.
 pub(crate) fn activate(config: &Path) -> Result<Value, Box<dyn Error>> {
-    let config = NodeConfig::from_properties(&Properties::parse(&std::fs::read(config)?)?)?;
+    let config = read_config(config)?;
     let mut options = StartOptions::default();
     options.backend = BackendChoice::from_env_or(BackendChoice::Auto)?;
     let node = Node::start_with_blocking(config, options)?;

@@ -17,6 +17,10 @@ pub(crate) enum Command {
         /// The `server.properties` of the node.
         config: PathBuf,
     },
+    Example {
+        /// The `server.properties` of the node.
+        config: PathBuf,
+    },
     /// `log` copies the log of the leader.
     Follow {
         log: NodeDir,
@@ -73,7 +77,7 @@ pub(crate) struct JoinCommand {
 const USAGE: &str = "usage: interop-node open DIR | hold DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
-    join PROPERTIES CONTROLLER... | \
+    join PROPERTIES CONTROLLER... | example CONFIG | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
 impl Command {
@@ -86,6 +90,7 @@ impl Command {
             "hold" => Ok(Command::Hold { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
             "activate" => Ok(Command::Activate { config: dir }),
+            "example" => Ok(Command::Example { config: dir }),
             "write" => {
                 let (mut node, mut directory, mut topic) = (None, None, None);
                 let (mut wait, mut abort) = (false, false);

@@ -6,6 +6,7 @@
 //!   writes a snapshot, appends another topic, and closes the log. With `--wait` it prints `{"held":true}` before the
 //!   last append, and continues when standard input ends. With `--abort` it ends without a close, as if killed.
 //! - `activate CONFIG`: starts the only voter of a new, formatted cluster, which writes the bootstrap records.
+//! - `example CONFIG`: runs the leader of the crate's front page.
 //! - `follow DIR ID LEADER-DIR LEADER-ID`: copies the log of another node, and truncates what that node does not have.
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
@@ -20,6 +21,9 @@ mod fold;
 mod follow;
 mod join;
 mod judge;
+#[expect(dead_code, reason = "its `main` uses a temporary directory")]
+#[path = "../../../../engine/examples/leader.rs"]
+mod leader;
 mod summary;
 mod topic;
 mod write;
@@ -76,6 +80,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
             Ok(())
         }
         Command::Activate { config } => print(&activate::activate(config)?),
+        Command::Example { config } => leader::lead(activate::read_config(config)?),
         Command::Follow { log, leader } => {
             with_both(log, leader, |ours, theirs| follow::follow(ours, theirs, NodeId(leader.node)))
         }

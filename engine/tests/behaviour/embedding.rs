@@ -1,0 +1,105 @@
+//! What a program that embeds the crate needs beside the log: futures that it can spawn, and the records of a read.
+
+use crate::support::snapshots::{numbered, snapshot_file};
+use crate::support::{NO_OP, append_from_leader, batch, voters_batch};
+use kraftlog::bootstrap::Bootstrap;
+use kraftlog::codecs::batch::{Attributes, Batch, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
+use kraftlog::codecs::crc::crc32c;
+use kraftlog::codecs::error::DecodeError;
+use kraftlog::format::{FormatPlan, FormatRequest};
+use kraftlog::io::rt::block_on;
+use kraftlog::io::{BackendChoice, Disk, Rt};
+use kraftlog::node::{Ensemble, Node, StartFindings};
+use kraftlog::snapshot::{self, Catalog, SnapshotError, fold_file_async, verify_file_async};
+use kraftlog::{Bytes, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, Replayed, SnapshotId};
+use std::io::Write;
+use std::num::NonZeroUsize;
+
+/// What `tokio::spawn` asks of a future.
+fn send<F: Future + Send>(future: F) -> F {
+    future
+}
+
+#[expect(dead_code, reason = "the compiler is the test")]
+fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &FormatRequest, catalog: &Catalog) {
+    let (config, path) = (&request.config, request.config.metadata_dir());
+    drop(send(async {
+        let plan = FormatPlan::make_send(disk, request, || rt.random()).await.unwrap();
+        plan.execute(disk, rt, |_| {}).await.unwrap();
+        kraftlog::format::format(request).await.unwrap();
+    }));
+    drop(send(Ensemble::load(disk, &[], path)));
+    drop(send(StartFindings::read(disk, config)));
+    drop(send(kraftlog::node::check_log(disk, config)));
+    drop(send(snapshot::inspect_all(disk, path, catalog)));
+    drop(send(snapshot::set_aside(disk, path, SnapshotId::ZERO)));
+    drop(send(snapshot::remove_left_overs(disk, path, &[])));
+    drop(send(async {
+        Node::start(config.clone()).await.unwrap().open_log().await.unwrap();
+        let dir = MetadataDir::open(path, BackendChoice::Auto).await.unwrap();
+        Bootstrap::find(&dir).await.unwrap();
+        MetadataLog::open(dir, LogConfig::default()).await.unwrap();
+    }));
+}
+
+#[test]
+fn a_snapshot_file_is_read_without_blocking() {
+    let dir = tempfile::tempdir().unwrap();
+    let (path, file) = (dir.path().join("snapshot"), snapshot_file(SnapshotId::new(9, 1), None, 7));
+    std::fs::write(&path, &file).unwrap();
+    assert_eq!(block_on(send(verify_file_async(&path))).unwrap().records, 9);
+    let count =
+        fold_file_async(&path, NonZeroUsize::MIN, || 0, |sum, batch| *sum += batch.header().records_count);
+    assert_eq!(block_on(send(count)).unwrap(), [7]);
+    let panics = || block_on(fold_file_async(&path, NonZeroUsize::MIN, || (), |(), _| panic!("own")));
+    assert_eq!(std::panic::catch_unwind(panics).unwrap_err().downcast_ref(), Some(&"own"));
+    std::fs::write(&path, &file[..file.len() - 1]).unwrap();
+    assert!(matches!(block_on(verify_file_async(&path)), Err(SnapshotError::Invalid { .. })));
+}
+
+fn gzip(batch: &[u8]) -> Vec<u8> {
+    let batch = Batch::parse(batch).unwrap();
+    let mut encoder = flate2::write::GzEncoder::new(vec![0; HEADER_BYTES], flate2::Compression::fast());
+    encoder.write_all(batch.records_bytes()).unwrap();
+    let (mut bytes, mut header) = (encoder.finish().unwrap(), *batch.header());
+    header.attributes = Attributes(header.attributes.0 | 1);
+    header.batch_length = i32::try_from(bytes.len() - LENGTH_OVERHEAD).unwrap();
+    header.crc = crc32c(&[&header.encode()[CRC_FROM..], &bytes[HEADER_BYTES..]].concat());
+    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    bytes
+}
+
+on_every_backend! {
+    fn a_read_has_one_iterator_over_its_metadata_records(place: &Place) {
+        let (log, _) = place.open();
+        place.run(append_from_leader(&log, 1, [batch(0, 1, 2), voters_batch(2, 1, 7), batch(4, 1, 1)].concat()));
+        let mut read = log.read_blocking(Offset(0), Isolation::Uncommitted, 1 << 20).unwrap();
+        assert_eq!(read.records().map(|record| record.unwrap().offset).collect::<Vec<_>>(), [0, 1, 4]);
+        read.bytes = Bytes::copy_from_slice(&read.bytes[..read.bytes.len() - 1]);
+        assert_eq!(read.records().last(), Some(Err(DecodeError::Truncated)));
+    }
+
+    // Open accepted the log of another writer, and its replay failed.
+    fn compressed_batches_of_log_and_snapshot_are_replayed(place: &Place) {
+        let id = SnapshotId::new(1, 1);
+        let plain = snapshot_file(id, None, 1);
+        let batches = kraftlog::codecs::batch::Batches::new(&plain).map(|(_, batch)| batch.unwrap().bytes());
+        let [header, data, footer] = batches.collect::<Vec<_>>()[..] else { panic!("three batches") };
+        place.write(&snapshot::checkpoint_path(&place.part(), id), [header, &gzip(data), footer].concat());
+        place.put_segment(1, &[gzip(&voters_batch(1, 1, 7)), gzip(&batch(3, 1, 2))].concat());
+        // The second open has a state file.
+        for _ in 0..2 {
+            let (log, _) = place.open();
+            assert_eq!(log.voters().unwrap().voters[0].id, 7);
+            log.update_high_watermark(Offset(5));
+            let (mut replay, mut values) = (log.replay(None), Vec::new());
+            while replay.next_offset() != Some(Offset(5)) {
+                if let Replayed::Batch(batch) = replay.next_blocking().unwrap() {
+                    values.extend(batch.records().unwrap().map(|record| record.unwrap().payload().to_vec()));
+                }
+            }
+            assert_eq!(values, [numbered(0), NO_OP.to_vec(), NO_OP.to_vec()]);
+            log.close_blocking().unwrap();
+        }
+    }
+}
