@@ -3,7 +3,7 @@
 use crate::types::Offset;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
-use kraftlog_io::{BoxFuture, Disk, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
+use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
 use std::path::Path;
 
 /// Mode of new files, as in Kafka. Only snapshots have another one.
@@ -29,6 +29,24 @@ where
         }
     }
     results
+}
+
+/// Lists a directory as Kafka sees it: a link has the type and the length of its target. One that cannot be followed stays
+/// [`EntryKind::Other`].
+pub(crate) async fn list_through_links(disk: &dyn Disk, dir: &Path) -> Result<Vec<Entry>, IoError> {
+    let mut entries = disk.list(dir).await?;
+    for entry in entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other) {
+        if let Ok(Some(target)) = disk.stat(&dir.join(&entry.name)).await {
+            (entry.kind, entry.len) = (target.kind, target.len);
+        }
+    }
+    Ok(entries)
+}
+
+/// Why an entry with the name of a segment or snapshot cannot be used.
+pub(crate) fn not_a_file() -> std::io::Error {
+    let text = "it is not a regular file; if it is a link, check that its target exists and can be read";
+    std::io::Error::new(std::io::ErrorKind::InvalidInput, text)
 }
 
 /// Removes a file. It may be missing.

@@ -149,9 +149,16 @@ impl MetadataLog {
         self.position().epoch
     }
 
-    /// The last epoch and the end of the log, which a Fetch request contains. Appends that are still queued are not included.
+    /// The last epoch and the end of the log. Appends that are still queued are not included, but records whose sync runs or
+    /// has failed may be. For a Fetch request, use [`durable_position`](MetadataLog::durable_position).
     pub fn position(&self) -> EpochEnd {
         self.shared().contents.with(Contents::position)
+    }
+
+    /// The durable end and the last epoch before it, which a Fetch request contains: the leader counts everything below as stored
+    /// here. It equals [`position`](MetadataLog::position) when all appends are durable.
+    pub fn durable_position(&self) -> EpochEnd {
+        self.shared().contents.with(Contents::durable_position)
     }
 
     /// The leader epoch in which the record at `offset` was written. `None` if the log does not have it any more, or not

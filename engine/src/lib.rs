@@ -58,7 +58,7 @@
 //! async fn follow(log: &MetadataLog, from: Leader, leader: &MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
 //!     log.follow(from.epoch, from.node).await?;
 //!     loop {
-//!         let asked = log.position();
+//!         let asked = log.durable_position();
 //!         let answer = leader.answer_fetch(asked, 1 << 20).await?; // in a real node, a Fetch request
 //!         match log.apply_fetch(from, asked, answer).await? {
 //!             // The next request tells the leader that this node has the records, so they must be durable.
@@ -233,7 +233,7 @@ pub use outcome::delete::DeleteError;
 pub use outcome::epoch::EpochError;
 pub use outcome::read::{Fetched, ReadError};
 pub use outcome::truncate::TruncateError;
-pub use outcome::vote::QuorumWriteError;
+pub use outcome::vote::{QuorumWriteError, VoteOutcome};
 pub use quorum::QuorumStateFile;
 pub use replay::{Replay, ReplayBatch, ReplayError, Replayed};
 pub use state::StateFault;

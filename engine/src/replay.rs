@@ -337,7 +337,6 @@ impl Replay {
         self.damaged.push((damaged, fault.clone()));
         self.drop_state(State::Begin);
         let from = self.choose()?;
-        self.log.shared().snapshots.forget(damaged);
         Ok(Replayed::Restart { damaged, fault, from })
     }
 

@@ -77,9 +77,31 @@ pub(crate) struct State {
     pub(crate) control_from: Option<Offset>,
     /// Complete from `control_from` on. `None` in the files of older builds, and if there are too many.
     pub(crate) marks: Option<Marks>,
+    /// The first offset that could not be read because of damage.
+    pub(crate) damaged: Option<Offset>,
 }
 
 impl State {
+    /// A state that says nothing about the log.
+    pub(crate) fn blank() -> State {
+        State {
+            clean: false,
+            start: Offset::ZERO,
+            durable_end: Offset::ZERO,
+            last: None,
+            committed: Offset::ZERO,
+            checked_level: 0,
+            group_bytes_max: GROUP_BYTES_MAX_UNKNOWN,
+            intent: None,
+            segments: Vec::new(),
+            epochs: Vec::new(),
+            control: Vec::new(),
+            control_from: None,
+            marks: None,
+            damaged: None,
+        }
+    }
+
     /// The file's content.
     pub(crate) fn encode(&self) -> String {
         let mut text = format!("{FIRST_LINE}\nclean {}\ndurable {}\n", self.clean, self.durable_end);
@@ -111,6 +133,9 @@ impl State {
         if let Some(marks) = &self.marks {
             let _ = writeln!(text, "marks{}", marks.encode());
         }
+        if let Some(offset) = self.damaged {
+            let _ = writeln!(text, "damaged {offset}");
+        }
         let crc = crc32c(text.as_bytes());
         let _ = writeln!(text, "crc {crc:08x}");
         text
@@ -134,21 +159,7 @@ impl State {
         if first != FIRST_LINE {
             return Err(StateFault::Version { first: first.chars().take(40).collect() });
         }
-        let mut state = State {
-            clean: false,
-            start: Offset::ZERO,
-            durable_end: Offset::ZERO,
-            last: None,
-            committed: Offset::ZERO,
-            checked_level: 0,
-            group_bytes_max: GROUP_BYTES_MAX_UNKNOWN,
-            intent: None,
-            segments: Vec::new(),
-            epochs: Vec::new(),
-            control: Vec::new(),
-            control_from: None,
-            marks: None,
-        };
+        let mut state = State::blank();
         for line in lines {
             state.take(line).ok_or_else(|| StateFault::Line { line: line.chars().take(80).collect() })?;
         }
@@ -190,6 +201,7 @@ impl State {
             "control-from" => self.control_from = Some(offset(word()?)?),
             "control" => self.control.push(offset(word()?)?),
             "marks" => self.marks = Marks::decode(words),
+            "damaged" => self.damaged = Some(offset(word()?)?),
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
         }
@@ -276,6 +288,7 @@ mod tests {
             control: vec![Offset(0), Offset(50)],
             control_from: Some(Offset(7)),
             marks: Some(Marks::decode(["begin:8:10", "cluster-id:8:10", "abort:12:13"].into_iter()).unwrap()),
+            damaged: Some(Offset(9)),
         }
     }
 

@@ -3,10 +3,23 @@
 //! In one epoch a node votes for one candidate and follows one leader, also after a restart. So a state is refused that
 //! would forget the vote or the leader of its epoch.
 
-use crate::outcome::vote::QuorumWriteError;
+use crate::epochs::EpochEnd;
+use crate::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::types::{Epoch, NodeId};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
+
+/// What a caller wants to record for an epoch.
+pub(crate) enum VoteChange {
+    /// Exactly this state.
+    State(QuorumState),
+    /// Another node leads. As in Kafka, the vote of the same epoch stays.
+    Follow(NodeId),
+    /// This node leads. As in Kafka, the state of a leader has no vote.
+    Lead(NodeId),
+    /// A vote, if the candidate with this log may have it.
+    Request { candidate: Vote, position: EpochEnd },
+}
 
 /// The content of `quorum-state`.
 pub(crate) struct RecordedVote {
@@ -62,6 +75,40 @@ impl RecordedVote {
         self.state = Some(state);
     }
 
+    /// The state to write, if any, and the answer after that. Only a request can get another one than `Granted`. This log ends
+    /// at `own`.
+    pub(crate) fn decide(
+        &self,
+        epoch: Epoch,
+        change: &VoteChange,
+        own: EpochEnd,
+        version_data: VersionData,
+    ) -> (Option<QuorumState>, VoteOutcome) {
+        let stored = self.state.as_ref().filter(|state| state.leader_epoch == epoch.0);
+        let (leader, voted) = stored.map_or((None, None), |state| (state.leader_id, state.voted));
+        let state =
+            |leader_id, voted| Some(QuorumState { leader_id, leader_epoch: epoch.0, voted, version_data });
+        let (candidate, position) = match change {
+            VoteChange::State(given) => return (Some(given.clone()), VoteOutcome::Granted),
+            VoteChange::Follow(leader) => return (state(Some(leader.0), voted), VoteOutcome::Granted),
+            VoteChange::Lead(leader) => return (state(Some(leader.0), None), VoteOutcome::Granted),
+            VoteChange::Request { candidate, position } => (*candidate, position),
+        };
+        let current = self.state.as_ref().map_or(own.epoch, |state| own.epoch.max(Epoch(state.leader_epoch)));
+        match (leader, voted) {
+            _ if epoch < current => (None, VoteOutcome::OldEpoch(current)),
+            (Some(leader), _) => (None, VoteOutcome::LeaderKnown(NodeId(leader))),
+            (_, Some(old)) if old.id != candidate.id || is_other_directory(old, candidate) => {
+                (None, VoteOutcome::VotedAlready(NodeId(old.id)))
+            }
+            (_, Some(_)) => (None, VoteOutcome::Granted),
+            _ if (position.epoch, position.end_offset) < (own.epoch, own.end_offset) => {
+                (state(None, None).filter(|_| stored.is_none()), VoteOutcome::LogBehind(own))
+            }
+            _ => (state(None, Some(candidate)), VoteOutcome::Granted),
+        }
+    }
+
     /// Whether `given` may replace the recorded state.
     pub(crate) fn check(&self, given: &QuorumState) -> Result<(), QuorumWriteError> {
         let Some(stored) = &self.state else { return Ok(()) };
@@ -72,11 +119,8 @@ impl RecordedVote {
         if given.leader_epoch > epoch {
             return Ok(());
         }
-        // A directory id that is not known yet may be added.
-        let is_other = |old: Vote, new: Vote| {
-            let is_other_dir = old.directory_id != Uuid::ZERO && old.directory_id != new.directory_id;
-            old.id != new.id || has_directories(given) && is_other_dir
-        };
+        let is_other =
+            |old: Vote, new: Vote| old.id != new.id || has_directories(given) && is_other_directory(old, new);
         if let Some(leader) = stored.leader_id {
             let votes_anew = given.voted.is_some_and(|new| stored.voted.is_none_or(|old| is_other(old, new)));
             if given.leader_id != Some(leader) || votes_anew {
@@ -96,6 +140,11 @@ impl RecordedVote {
             _ => Ok(()),
         }
     }
+}
+
+/// A directory id that is not known yet may be added.
+fn is_other_directory(old: Vote, new: Vote) -> bool {
+    old.directory_id != Uuid::ZERO && old.directory_id != new.directory_id
 }
 
 /// A file of version 0 has no directory ids.

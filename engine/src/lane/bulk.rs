@@ -265,6 +265,7 @@ impl BulkLane {
 
     async fn publish(&self, prepared: &Prepared) -> Result<(), SnapshotWriteError> {
         let (shared, id) = (&self.shared, prepared.id());
+        self.check_fence()?;
         // It may have been reported after the writer began.
         if let Some(cause) = shared.conflict.get() {
             return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });

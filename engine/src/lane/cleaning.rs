@@ -191,6 +191,7 @@ impl CleaningLane {
     }
 
     async fn try_clean(&mut self, before: Option<SnapshotId>) -> Result<Offset, DeleteError> {
+        self.check_fence()?;
         if let Some(conflict) = self.shared.conflict.get() {
             return Err(DeleteError::Conflict(conflict.clone()));
         }
@@ -219,6 +220,9 @@ impl CleaningLane {
         let shared = &self.shared;
         let now = shared.rt.monotonic();
         let mut snapshots = shared.snapshots.all();
+        // If only this one could free space, the cleaning fails with its damage, so that the operator learns of it.
+        let damaged = shared.snapshots.damaged_newest();
+        snapshots.extend(damaged.map(|id| (id, 0)));
         snapshots.sort_by_key(|(id, _)| age(*id));
         let (start, committed, segments) = shared.contents.with(|contents| {
             let segments = contents.segments().map(|segment| (segment.base, segment.bytes));
@@ -240,7 +244,7 @@ impl CleaningLane {
             }
             // The log never starts at a snapshot of another history.
             let epoch = shared.contents.with(|contents| contents.epochs().at(next.end_offset - 1));
-            if epoch.is_none_or(|epoch| epoch == next.epoch) {
+            if epoch.is_none_or(|epoch| epoch == next.epoch) && (found.is_none() || damaged != Some(*next)) {
                 found = Some(*next);
             }
         }
@@ -265,7 +269,9 @@ impl CleaningLane {
     /// process has checked it before, only the length of the file is compared.
     async fn verify(&self, id: SnapshotId) -> Result<(), DeleteError> {
         let snapshots = &self.shared.snapshots;
-        let known = snapshots.len_of(id).ok_or(DeleteError::Unknown { id })?;
+        let Some(known) = snapshots.len_of(id) else {
+            return Err(snapshots.damage_of(id).map_or(DeleteError::Unknown { id }, DeleteError::Snapshot));
+        };
         let path = checkpoint_path(&self.shared.part_dir, id);
         let Some(entry) = self.disk.stat(&path).await.map_err(SnapshotError::Io)? else {
             return Err(snapshots.file_is_gone(id, &path).into());
@@ -296,6 +302,11 @@ impl CleaningLane {
         self.disk.sync_dir(&self.shared.part_dir).await
     }
 
+    /// After a failed sync, nobody knows whether the snapshot or an earlier removal is durable.
+    fn check_fence(&self) -> Result<(), DeleteError> {
+        self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone().into()))
+    }
+
     fn failed(&self, cause: IoError) -> DeleteError {
         if fences(&cause) { DeleteError::Fenced(self.shared.fence(cause)) } else { DeleteError::Io(cause) }
     }
@@ -322,7 +333,7 @@ impl CleaningLane {
         let removed = self.remove_left().await;
         // Their open files would keep the space.
         self.shared.close_removed_files();
-        removed.map_err(|cause| self.failed(cause))?;
+        removed?;
         let start = self.shared.contents.view().start;
         let span = tracing::Span::current();
         span.record("start", start.0).record("segments", segments).record("snapshots", snapshots);
@@ -330,17 +341,21 @@ impl CleaningLane {
         Ok(())
     }
 
-    async fn remove_left(&mut self) -> Result<(), IoError> {
+    async fn remove_left(&mut self) -> Result<(), DeleteError> {
         let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
         while let Some(base) = self.left.segments.first() {
-            remove_segment(disk, part_dir, *base).await?;
+            self.check_fence()?;
+            remove_segment(disk, part_dir, *base).await.map_err(|cause| self.failed(cause))?;
             self.left.segments.remove(0);
             Metrics::add(&self.shared.metrics.segments_removed, 1);
         }
         for id in &self.left.snapshots {
-            remove_if_exists(disk, &checkpoint_path(part_dir, *id)).await?;
+            self.check_fence()?;
+            remove_if_exists(disk, &checkpoint_path(part_dir, *id))
+                .await
+                .map_err(|cause| self.failed(cause))?;
         }
-        disk.sync_dir(part_dir).await?;
+        disk.sync_dir(part_dir).await.map_err(|cause| self.failed(cause))?;
         self.left.snapshots.clear();
         Ok(())
     }

@@ -12,7 +12,7 @@ use crate::log::active::ActiveSegment;
 use crate::log::contents::Contents;
 use crate::outcome::append::{AppendError, Appended};
 use crate::shared::Shared;
-use crate::types::Epoch;
+use crate::types::{Epoch, Offset};
 use crate::vote::RecordedVote;
 use kraftlog_io::Disk;
 use std::collections::VecDeque;
@@ -29,6 +29,10 @@ pub(crate) struct LogLane {
     /// Newest epoch in `leader-epoch-checkpoint`.
     pub(crate) epochs_on_disk: Option<Epoch>,
     pub(crate) state_file: StateFile,
+    /// Kafka's files, for as long as `kraftlog.state` is older than they are.
+    pub(crate) producer_snapshots: Vec<String>,
+    /// The first offset that could not be read because of damage.
+    pub(crate) damaged: Option<Offset>,
     /// Operations that were taken from the queue and are not done yet.
     pub(crate) pending: VecDeque<LogOp>,
     /// Number of appends in the last group.
@@ -170,6 +174,10 @@ impl LogLane {
             Some(LogOp::MoveStart(op)) => {
                 let moved = self.move_start(op.id).await;
                 op.answer.send(moved);
+            }
+            Some(LogOp::RecordDamage { offset, answer }) => {
+                self.record_damage(offset).await;
+                answer.send(());
             }
             Some(LogOp::Flush { answer }) => {
                 answer.send(self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone())));

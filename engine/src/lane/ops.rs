@@ -13,9 +13,10 @@ use crate::outcome::delete::DeleteError;
 use crate::outcome::epoch::EpochError;
 use crate::outcome::read::{Fetched, ReadError};
 use crate::outcome::truncate::TruncateError;
-use crate::outcome::vote::QuorumWriteError;
+use crate::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::snapshot::SnapshotReceiveError;
 use crate::types::{Epoch, Offset, SnapshotId};
+use crate::vote::VoteChange;
 use bytes::Bytes;
 use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
@@ -32,6 +33,11 @@ pub(crate) enum LogOp {
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
     MoveStart(MoveStartOp),
+    /// Tells the next open that a read of this offset has found damage.
+    RecordDamage {
+        offset: Offset,
+        answer: Sender<()>,
+    },
     /// Answers when everything queued before is done.
     Flush {
         answer: Sender<Result<(), Fenced>>,
@@ -123,12 +129,13 @@ pub(crate) enum TruncateTo {
 
 /// Replaces `quorum-state`.
 pub(crate) struct VoteOp {
-    pub(crate) state: QuorumState,
+    pub(crate) epoch: Epoch,
+    pub(crate) change: VoteChange,
     /// The leadership that the new state ends. It continues if this fails.
     pub(crate) led: Option<Leading>,
     /// [`Order::turn`] after the call.
     pub(crate) turn: u64,
-    pub(crate) answer: Sender<Result<(), QuorumWriteError>>,
+    pub(crate) answer: Sender<Result<VoteOutcome, QuorumWriteError>>,
 }
 
 /// Installs a snapshot, which may replace the log. Answers whether it has replaced it.

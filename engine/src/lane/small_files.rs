@@ -1,15 +1,16 @@
 //! The files that the log lane writes beside the log: `kraftlog.state`, `leader-epoch-checkpoint`, and the indexes.
 //!
 //! They follow the commits, after the tickets are resolved. `kraftlog.state` is replaced after 64 MiB or 30 seconds of
-//! appends, before a larger group than it allows, and at open and close.
+//! appends, before a larger group than it allows, when a read finds damage, and at open and close.
 
 use crate::error::fences;
-use crate::files::FILE_MODE;
+use crate::files::{FILE_MODE, remove_if_exists};
 use crate::lane::log_lane::{LogLane, StateFile};
 use crate::log::contents::Contents;
 use crate::metrics::Metrics;
 use crate::recover::keep::empty_cut_dir;
 use crate::state::{STATE_FILE, State};
+use crate::types::Offset;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::{epochs as epochs_file, names};
 use kraftlog_io::{IoError, IoErrorKind, atomic};
@@ -65,6 +66,14 @@ impl LogLane {
         let _ = self.write_state(false).await;
     }
 
+    /// Tells the next open that `offset` cannot be read. If this fails, each later replacement of the state file tells it.
+    pub(crate) async fn record_damage(&mut self, offset: Offset) {
+        if self.damaged.is_none() && self.shared.fenced().is_none() {
+            self.damaged = Some(offset);
+            self.renew_state().await;
+        }
+    }
+
     /// True if `leader-epoch-checkpoint` lacks an epoch.
     pub(crate) fn epochs_are_missing(&self, contents: &Contents) -> bool {
         contents.epochs().last() != self.epochs_on_disk
@@ -104,6 +113,7 @@ impl LogLane {
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
         self.shared.contents.with(|contents| {
             let mut state = contents.state(clean, checked_level, self.state_file.group_bytes_since);
+            state.damaged = self.damaged;
             change(contents, &mut state);
             state.encode()
         })
@@ -137,7 +147,7 @@ impl LogLane {
     }
 
     /// Replaces a small file in the partition directory. A failed sync fences the log.
-    pub(crate) async fn replace(&self, name: &str, text: &str) -> Result<(), IoError> {
+    pub(crate) async fn replace(&mut self, name: &str, text: &str) -> Result<(), IoError> {
         let path = self.shared.part_dir.join(name);
         let replaced = atomic::replace(&*self.disk, &path, text.as_bytes(), FILE_MODE).await;
         match &replaced {
@@ -147,6 +157,20 @@ impl LogLane {
                 tracing::warn!(%cause, path = %cause.path.display(), "a small file was not replaced")
             }
         }
-        replaced
+        replaced?;
+        if name == STATE_FILE && !self.producer_snapshots.is_empty() {
+            self.remove_producer_snapshots().await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        }
+        Ok(())
+    }
+
+    /// Open believes the state file only after this.
+    async fn remove_producer_snapshots(&mut self) -> Result<(), IoError> {
+        for name in &self.producer_snapshots {
+            remove_if_exists(&*self.disk, &self.shared.part_dir.join(name)).await?;
+        }
+        self.disk.sync_dir(&self.shared.part_dir).await?;
+        self.producer_snapshots.clear();
+        Ok(())
     }
 }

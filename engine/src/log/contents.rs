@@ -408,6 +408,17 @@ impl Contents {
         EpochEnd { epoch: self.last_epoch(), end_offset: self.end }
     }
 
+    /// As [`position`](Contents::position), without the records that are not durable.
+    pub(crate) fn durable_position(&self) -> EpochEnd {
+        let epoch = self.epoch_before(self.durable_end).filter(|_| self.durable_end < self.end);
+        EpochEnd { epoch: epoch.unwrap_or(self.last_epoch()), end_offset: self.durable_end }
+    }
+
+    /// The epoch that was begun at the log end and has no batch.
+    pub(crate) fn empty_epoch(&self) -> Option<Epoch> {
+        self.epochs.last().filter(|last| *last > self.last_written_epoch())
+    }
+
     pub(crate) fn epochs(&self) -> &EpochCache {
         &self.epochs
     }
@@ -524,6 +535,7 @@ impl Contents {
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),
             marks: self.marks.to_store(),
             control_from: Some(self.control.complete_from().max(self.start)),
+            damaged: None,
         }
     }
 

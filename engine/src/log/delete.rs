@@ -128,6 +128,8 @@ impl LogLane {
     async fn record_start(&mut self) {
         // Until it is replaced.
         self.epochs_on_disk = None;
+        // No append comes before the state file: if all its segments are removed, open takes that for the work of Kafka.
+        self.state_file.group_bytes_max = 0;
         if let Err(cause) = self.write_start().await
             && cause.kind() == IoErrorKind::NoSpace
             && self.free_space().await.is_ok()

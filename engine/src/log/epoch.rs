@@ -14,6 +14,7 @@ use crate::outcome::epoch::EpochError;
 use crate::outcome::vote::QuorumWriteError;
 use crate::ticket::Ticket;
 use crate::types::{Epoch, NodeId, Offset, Voter};
+use crate::vote::VoteChange;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::{epochs as epochs_file, names};
 
@@ -97,6 +98,8 @@ impl MetadataLog {
     ///
     /// `leader` is this node as it is now. `granting` are the voters that elected it, including itself.
     ///
+    /// As in Kafka, `quorum-state` then names the leader and no vote. Nobody gets a vote in an epoch whose leader is known.
+    ///
     /// # Errors
     /// [`LeadError`]. If only the append failed, [`append_leader_change`](MetadataLog::append_leader_change) repeats it.
     ///
@@ -117,8 +120,7 @@ impl MetadataLog {
             .contents
             .with(|contents| contents.control().epoch_start(leader).map(drop))
             .map_err(LeaderChangeError::from)?;
-        let state = self.state_of(epoch, given);
-        self.quorum_state().write(&state).await?;
+        self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
         self.initialize_leader_epoch(epoch).await?;
         Ok(self.append_leader_change(epoch, leader, granting)?)
     }

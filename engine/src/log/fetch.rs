@@ -6,8 +6,9 @@ use crate::error::ErrorKind;
 use crate::handle::MetadataLog;
 use crate::lane::ops::{Asked, TruncateTo};
 use crate::log::append::FollowerAppend;
+use crate::log::contents::Contents;
 use crate::log::read::Isolation;
-use crate::log::replace::check_received;
+use crate::log::replace::{Belongs, check_received};
 use crate::outcome::append::AppendError;
 use crate::outcome::read::ReadError;
 use crate::outcome::truncate::TruncateError;
@@ -28,7 +29,7 @@ pub enum FetchAnswer {
     },
     /// The logs differ: the leader's log has this end of an epoch.
     Diverging(EpochEnd),
-    /// The leader has removed the records: fetch this snapshot.
+    /// The leader has removed the records, or the follower has none: fetch this snapshot.
     Snapshot(SnapshotId),
 }
 
@@ -80,6 +81,7 @@ impl FetchError {
 impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
+    /// As in Kafka, a fetch at offset 0 gets the newest snapshot, unless that is the zero checkpoint.
     ///
     /// The answer has a high watermark only after a record of the newest epoch of this log is committed. Until then, an
     /// earlier leader may have told a higher one, and the answer has [`FetchAnswer::NO_HIGH_WATERMARK`].
@@ -88,7 +90,8 @@ impl MetadataLog {
     /// still leads the epoch of the request.
     ///
     /// # Errors
-    /// Those of [`read`](MetadataLog::read).
+    /// Those of [`read`](MetadataLog::read). [`ReadError::OutOfRange`] if the follower needs a snapshot and all are lost or
+    /// damaged: write a new one.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -96,7 +99,7 @@ impl MetadataLog {
         let contents = &self.shared().contents;
         loop {
             let generation = contents.with(|contents| contents.ends().generation);
-            match self.validate(asked.end_offset, asked.epoch) {
+            match contents.with(|contents| validate_fetch(contents, asked))? {
                 Validity::Valid => {}
                 Validity::Diverging(end) => return Ok(FetchAnswer::Diverging(end)),
                 Validity::Snapshot(id) => return Ok(FetchAnswer::Snapshot(id)),
@@ -137,7 +140,8 @@ impl MetadataLog {
     }
 
     /// Does what the leader's answer to a fetch asks for: appends records and raises the high watermark, truncates what
-    /// diverges, or begins to store a snapshot. `asked` is the [`position`](MetadataLog::position) in the request. If the log has changed since, an answer
+    /// diverges, or begins to store a snapshot. `asked` is the [`durable_position`](MetadataLog::durable_position) in the request.
+    /// If the log has changed since, an answer
     /// that would remove records is refused, so it does no harm to apply an answer late or twice.
     ///
     /// # Errors
@@ -181,8 +185,16 @@ impl MetadataLog {
                         let end = EpochEnd { epoch: id.epoch, end_offset: id.end_offset };
                         self.truncate(TruncateTo::EndOf(end), asked).await?;
                     }
-                    // Its file may be gone; `store_snapshot` looks.
-                    Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => {}
+                    // The file of a known one may be gone; `store_snapshot` looks.
+                    Ok(Belongs::InLog)
+                    | Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => {
+                        // A log without a node id need not call `follow`. It would ask with its empty epoch again.
+                        if id.end_offset > Offset::ZERO
+                            && self.shared().contents.with(Contents::empty_epoch).is_some()
+                        {
+                            self.truncate(TruncateTo::Offset(position.end_offset), asked).await?;
+                        }
+                    }
                     checked => drop(checked?),
                 }
                 Ok(FetchOutcome::Snapshot(self.store_snapshot(id, leader).await?))
@@ -214,5 +226,22 @@ impl MetadataLog {
             true => Ok(()),
             false => Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
         })
+    }
+}
+
+/// What a follower needs whose log ends at `asked`.
+fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, ReadError> {
+    let (extent, offset) = (contents.extent(), asked.end_offset);
+    match extent.latest_snapshot {
+        Some(id) if offset == Offset::ZERO && id.end_offset > Offset::ZERO => Ok(Validity::Snapshot(id)),
+        // The logs differ before the start of this one, so its records must not continue the other.
+        None if extent.start > Offset::ZERO && asked.epoch < extent.epoch_before => {
+            Err(ReadError::OutOfRange {
+                offset: offset.min(extent.start - 1),
+                start: extent.start,
+                end: extent.end,
+            })
+        }
+        _ => Ok(contents.epochs().validate(offset, asked.epoch, extent)),
     }
 }

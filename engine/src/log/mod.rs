@@ -7,6 +7,7 @@ pub(crate) mod checked;
 pub(crate) mod close;
 pub(crate) mod contents;
 pub(crate) mod delete;
+mod election;
 pub(crate) mod epoch;
 pub(crate) mod fetch;
 pub(crate) mod observed;

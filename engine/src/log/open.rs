@@ -378,6 +378,8 @@ fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found
         vote: RecordedVote::new(found.quorum.clone(), shared.config.node_id),
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         state_file: StateFile::default(),
+        producer_snapshots: found.producer_snapshots.clone(),
+        damaged: None,
         pending: VecDeque::new(),
         last_group: 0,
         other_writer_checked_at: None,

@@ -195,7 +195,7 @@ pub enum OpenError {
         /// Its version.
         version: i16,
     },
-    /// A migration from ZooKeeper has begun and is not finished.
+    /// A migration from ZooKeeper has begun and is not finished, in records that another program has written.
     #[error(
         "the record at offset {offset} says that a migration from ZooKeeper is in state {state} and not finished; finish it with the Kafka release that began it"
     )]

@@ -7,7 +7,7 @@
 use crate::blocking::block_on;
 use crate::handle::MetadataLog;
 use crate::lane::oneshot::oneshot;
-use crate::lane::ops::{ReadOp, Wanted};
+use crate::lane::ops::{LogOp, ReadOp, Wanted};
 use crate::log::recent::RecentBatch;
 use crate::metrics::Metrics;
 use crate::outcome::read::{Fetched, ReadError};
@@ -29,7 +29,8 @@ impl MetadataLog {
     ///
     /// # Errors
     /// [`ReadError::OutOfRange`] below the log start or above the log end. At the limit of the isolation the answer is
-    /// empty.
+    /// empty. After [`ReadError::CorruptBatch`] or [`ReadError::WrongEpoch`], the next open of an
+    /// [observer](crate::Role::Observer) truncates the log before the damage.
     ///
     /// # Cancel safety
     /// Dropping the future changes nothing.
@@ -65,6 +66,13 @@ impl MetadataLog {
         shared.read_queue.push(ReadOp { wanted, answer })?;
         let read = read.into_answer().await.unwrap_or(Err(ReadError::Closed));
         shared.metrics.read_latency.record(shared.rt.monotonic().saturating_sub(called));
+        if read.as_ref().is_err_and(ReadError::is_damage) {
+            // The caller may end the process as soon as it has the error.
+            let (answer, recorded) = oneshot();
+            if shared.log_queue.push(LogOp::RecordDamage { offset: from, answer }).is_ok() {
+                recorded.into_answer().await;
+            }
+        }
         read
     }
 

@@ -282,7 +282,7 @@ impl LogLane {
     }
 
     /// A log cannot start inside of a batch, as it would when the records before the snapshot's end are removed.
-    async fn check_end(&self, id: SnapshotId) -> Result<(), SnapshotReceiveError> {
+    async fn check_end(&mut self, id: SnapshotId) -> Result<(), SnapshotReceiveError> {
         if id.end_offset == self.shared.contents.view().start {
             return Ok(());
         }
@@ -323,6 +323,7 @@ impl LogLane {
         let removed = self.shared.contents.change(|contents| replace(contents, snapshot));
         self.shared.snapshots.verified(id);
         removed.snapshots.iter().for_each(|older| self.shared.snapshots.forgotten(*older));
+        self.shared.close_removed_files();
         drop(spare);
         let began = self.begin_segment(&removed.segments, id.end_offset).await;
         began.map_err(|cause| self.shared.fence(cause))?;

@@ -189,6 +189,7 @@ impl LogLane {
             return Err(self.not_truncated(cause));
         }
         let removed = self.shared.contents.change(|contents| contents.truncate(to));
+        self.shared.close_removed_files();
         drop(spare);
         match self.remove_after(to, &removed).await {
             Ok(()) => {
@@ -219,7 +220,15 @@ impl LogLane {
     }
 
     /// The end of the last batch that ends at or below `offset`.
-    pub(crate) async fn find_end(&self, mut offset: Offset) -> Result<NewEnd, ReadError> {
+    pub(crate) async fn find_end(&mut self, offset: Offset) -> Result<NewEnd, ReadError> {
+        let found = self.search_end(offset).await;
+        if found.as_ref().is_err_and(ReadError::is_damage) {
+            self.record_damage(offset - 1).await;
+        }
+        found
+    }
+
+    async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, ReadError> {
         loop {
             let Some(placed) = self.shared.contents.with(|contents| contents.place_before(offset)) else {
                 return Ok(NewEnd { offset, segment_bytes: 0, last: None });

@@ -80,7 +80,7 @@ async fn survey_dir(disk: &dyn Disk, path: PathBuf) -> Result<DirSurvey, IoError
         survey.unfinished_restore = stage.map(|entry| dir.join(&entry.name));
         let metadata = entries.iter().find_map(|entry| {
             let what = match Name::parse(&entry.name) {
-                Name::Segment(_) if entry.len > 0 => "a metadata log",
+                Name::Segment(_) if entry.len > 0 || entry.kind == EntryKind::Other => "a metadata log",
                 // An interrupted format leaves the zero checkpoint, so it does not count as data.
                 Name::Checkpoint { end_offset, epoch } if (end_offset, epoch) != (0, 0) => "a checkpoint",
                 Name::QuorumState => "a vote",

@@ -13,13 +13,14 @@ use crate::log::open_error::OpenError;
 use crate::log::open_report::TornTail;
 use crate::recover::derived_files::{IndexesWritten, SegmentKind};
 use crate::recover::full_disk::{BLOCK_BYTES, needs_space};
+use crate::recover::kafka_signs::KafkaSign;
 use crate::recover::keep::{self, End, Held};
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::{Survey, TruncateAt};
 use crate::segment::Segment;
 use crate::snapshot;
-use crate::state::{GROUP_BYTES_MAX_UNKNOWN, STATE_FILE, State};
+use crate::state::{STATE_FILE, State};
 use crate::types::{Offset, SnapshotId};
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::epochs::EpochEntry;
@@ -52,6 +53,11 @@ impl Apply<'_> {
             return self.truncate_fully(survey, id).await;
         }
         self.rewrite(survey).await?;
+        if let (Some(KafkaSign::PreallocatedIndex), Some(old)) = (self.found.kafka_sign, &self.found.state) {
+            // The next step removes the only sign that the state file is outdated.
+            let state = State { committed: old.committed, ..State::blank() };
+            self.replace_or_wait(STATE_FILE, state.encode().as_bytes()).await?;
+        }
         let mut segments = Vec::new();
         let mut known = std::mem::take(&mut survey.segments);
         let newest = known.pop();
@@ -162,21 +168,7 @@ impl Apply<'_> {
     /// Replaces the log by a snapshot: records the intent, removes the old segments, oldest first, and
     /// creates one at the end of the snapshot.
     async fn truncate_fully(&mut self, survey: &mut Survey, id: SnapshotId) -> Result<Applied, OpenError> {
-        let intent = State {
-            clean: false,
-            start: Offset::ZERO,
-            durable_end: Offset::ZERO,
-            last: None,
-            committed: Offset::ZERO,
-            checked_level: 0,
-            group_bytes_max: GROUP_BYTES_MAX_UNKNOWN,
-            intent: Some(id),
-            segments: Vec::new(),
-            epochs: Vec::new(),
-            control: Vec::new(),
-            control_from: None,
-            marks: None,
-        };
+        let intent = State { intent: Some(id), ..State::blank() };
         snapshot::sync_copied(self.disk, self.part_dir, id).await?;
         let replaced = self.replace(STATE_FILE, intent.encode().as_bytes()).await;
         replaced.map_err(needs_space(BLOCK_BYTES))?;

@@ -4,7 +4,7 @@
 //! The hints in the state file only save work. If anything in the directory disagrees with them, the complete
 //! log is read.
 
-use crate::config::LogConfig;
+use crate::config::{LogConfig, Role};
 use crate::control::changes_quorum;
 use crate::decompress::with_decompressed;
 use crate::files::for_all;
@@ -57,6 +57,10 @@ pub(crate) async fn resume(
     let Some(last) = state.last else { return Ok(None) };
     let was_checked = !config.check_records || state.checked_level == MetadataVersion::LATEST_TESTING.0;
     if !was_checked || state.intent.is_some() || !lengths_agree(state, segments) {
+        return Ok(None);
+    }
+    // A voter must not truncate the damage, and may be able to run with it.
+    if state.damaged.is_some() && config.role == Role::Observer {
         return Ok(None);
     }
     let recorded = &segments[..state.segments.len()];

@@ -3,14 +3,12 @@
 use crate::files::remove_if_exists;
 use crate::recover::partition_dir::Apply;
 use crate::snapshot::{self, SnapshotPlan};
-use crate::state::STATE_FILE;
 use crate::types::Offset;
 use kraftlog_codecs::names;
 use kraftlog_io::IoError;
 
 impl Apply<'_> {
-    /// Renames damaged snapshots, and removes old snapshots, index files of no segment in `segments`, and Kafka's producer
-    /// snapshots.
+    /// Renames damaged snapshots, and removes old snapshots and index files of no segment in `segments`.
     pub(crate) async fn clean_up(&mut self, plan: &SnapshotPlan, segments: &[Offset]) -> Result<(), IoError> {
         for (id, fault) in &plan.set_aside {
             let path = snapshot::set_aside(self.disk, self.part_dir, *id).await?;
@@ -19,15 +17,10 @@ impl Apply<'_> {
         let stale = plan.stale.iter().map(|id| names::checkpoint_name(id.end_offset.0, id.epoch.0));
         let orphans = self.found.indexes.iter().filter(|(base, _)| !segments.contains(base));
         let removed: Vec<String> = stale.chain(orphans.map(|(_, name)| name.clone())).collect();
-        // They say that Kafka has used the directory, for as long as the state file is older than that.
-        let producer_snapshots = match self.report.waits_for_space(STATE_FILE) {
-            true => &[],
-            false => self.found.producer_snapshots.as_slice(),
-        };
-        for name in removed.iter().chain(producer_snapshots) {
+        for name in &removed {
             remove_if_exists(self.disk, &self.part_dir.join(name)).await?;
         }
-        if !removed.is_empty() || !producer_snapshots.is_empty() {
+        if !removed.is_empty() {
             self.disk.sync_dir(self.part_dir).await?;
         }
         self.report.removed.extend(removed);

@@ -105,7 +105,7 @@ impl Apply<'_> {
         self.replace_or_wait(names::PARTITION_METADATA, text.as_bytes()).await
     }
 
-    async fn replace_or_wait(&mut self, name: &str, bytes: &[u8]) -> Result<(), IoError> {
+    pub(super) async fn replace_or_wait(&mut self, name: &str, bytes: &[u8]) -> Result<(), IoError> {
         let replaced = self.replace(name, bytes).await;
         let path: PathBuf = self.part_dir.join(name);
         self.report.note_if_disk_is_full(&path, bytes.len() as u64, replaced).map(drop)

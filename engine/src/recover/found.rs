@@ -1,7 +1,9 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
 use crate::config::LogConfig;
+use crate::files::{list_through_links, not_a_file};
 use crate::log::open_error::OpenError;
+use crate::recover::kafka_signs::{self, KafkaSign};
 use crate::snapshot::Catalog;
 use crate::state::{STATE_BYTES_MAX, STATE_FILE, State, StateFault};
 use crate::types::Offset;
@@ -44,6 +46,7 @@ pub(crate) struct FoundDir {
     pub(crate) partition_metadata_exists: bool,
     /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory.
     pub(crate) producer_snapshots: Vec<String>,
+    pub(super) kafka_sign: Option<KafkaSign>,
     /// Index files by name. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
     /// Temporary files, and files marked as deleted. Open removes them.
@@ -54,7 +57,7 @@ pub(crate) struct FoundDir {
 
 impl FoundDir {
     pub(crate) fn kafka_was_here(&self) -> bool {
-        !self.producer_snapshots.is_empty()
+        self.kafka_sign.is_some()
     }
 }
 
@@ -64,7 +67,7 @@ pub(crate) async fn look(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<FoundDir, OpenError> {
-    let entries = disk.list(part_dir).await?;
+    let entries = list_through_links(disk, part_dir).await?;
     let catalog = Catalog::from_listing(part_dir, &entries)?;
     let mut found = FoundDir {
         segments: Vec::new(),
@@ -76,17 +79,21 @@ pub(crate) async fn look(
         epochs_exist: false,
         partition_metadata_exists: false,
         producer_snapshots: Vec::new(),
+        kafka_sign: None,
         indexes: Vec::new(),
         temporary: Vec::new(),
         malformed: Vec::new(),
     };
-    for entry in entries {
+    for entry in entries.iter().cloned() {
         let is_file = entry.kind == EntryKind::File;
         match Name::parse(&entry.name) {
             Name::Segment(base) => {
                 let path = part_dir.join(&entry.name);
                 if !is_file {
-                    let cause = std::io::Error::from(std::io::ErrorKind::IsADirectory);
+                    let cause = match entry.kind {
+                        EntryKind::Dir => std::io::ErrorKind::IsADirectory.into(),
+                        _ => not_a_file(),
+                    };
                     return Err(IoError::new(Op::Open, path, cause).into());
                 }
                 found.segments.push(FoundSegment { base: Offset(base), path, len: entry.len });
@@ -111,6 +118,7 @@ pub(crate) async fn look(
     found.segments.sort_by_key(|segment| segment.base);
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
+    found.kafka_sign = kafka_signs::find(&entries, &found.catalog, found.state.as_ref());
     read_quorum(disk, part_dir, config, &mut found).await?;
     read_epochs(disk, part_dir, &mut found).await?;
     found.partition_metadata_exists = check_partition_metadata(disk, part_dir).await?;

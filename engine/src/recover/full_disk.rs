@@ -36,8 +36,10 @@ impl OpenReport {
             Err(cause) if cause.kind() == IoErrorKind::NoSpace && !crate::error::fences(&cause) => {
                 let missing =
                     self.no_space.get_or_insert_with(|| NoSpace { files: Vec::new(), bytes: 0, cause });
-                missing.files.push(path.to_path_buf());
-                missing.bytes += len.max(1).next_multiple_of(BLOCK_BYTES);
+                if !missing.files.iter().any(|noted| noted == path) {
+                    missing.files.push(path.to_path_buf());
+                    missing.bytes += len.max(1).next_multiple_of(BLOCK_BYTES);
+                }
                 Ok(false)
             }
             Err(cause) => Err(cause),

@@ -20,6 +20,9 @@
 //! | not closed | everything after the last durable batch is read, and written again with the same bytes |
 //! | state file that depends on a lost snapshot, or does not say on which | the log after the newest snapshot is also searched for voters and kraft.version |
 //! | no state file, or one from before Kafka used the directory | everything is read and written again |
+//! | state file that says that a read has found damage | an observer reads everything |
+//! | unfinished migration from ZooKeeper | `MigrationUnfinished`, unless this log has appended the record |
+//! | link to a regular file | used as that file |
 //! | index file missing, short, stale, or damaged | rebuilt |
 //! | epoch checkpoint that disagrees with the batches | rebuilt; an unknown version is refused |
 //! | quorum-state empty or damaged | refused; missing: reported |
@@ -40,6 +43,7 @@ pub(crate) mod following;
 pub(crate) mod found;
 mod full_disk;
 pub(crate) mod index_files;
+mod kafka_signs;
 pub(crate) mod keep;
 mod known_segment;
 pub(crate) mod partition_dir;

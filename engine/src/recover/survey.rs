@@ -95,6 +95,11 @@ pub(crate) async fn survey(
     let Pass { mut segments, deleted, gathered, known, batches, .. } = pass;
     let after_truncation = truncate_at.as_ref().map(|at| segments.split_off(at.segment + 1));
     refuse_newer(part_dir, &gathered)?;
+    // A follower that copies the history of a migrated cluster passes through the states of the migration.
+    let was_accepted = state.is_some_and(|state| state.checked_level > 0 || intent.is_some());
+    if !was_accepted {
+        refuse_migration(&gathered)?;
+    }
     if config.role == Role::Voter && intent.is_none() {
         let (path, position) =
             known.last().map_or((part_dir.to_path_buf(), 0), |last| (last.path.clone(), last.valid));
@@ -307,18 +312,22 @@ impl Pass<'_> {
     }
 }
 
-/// Refuses a log with records that only a newer build understands, or with an unfinished migration.
+/// Refuses a log with records that only a newer build understands.
 fn refuse_newer(part_dir: &Path, gathered: &Gathered) -> Result<(), OpenError> {
     let path = part_dir.to_path_buf();
     match gathered.newer {
         Some(NewerRecord::Level { offset, level }) => {
-            return Err(OpenError::UnsupportedMetadataVersion { path, offset, level });
+            Err(OpenError::UnsupportedMetadataVersion { path, offset, level })
         }
         Some(NewerRecord::Type { offset, api_key, version }) => {
-            return Err(OpenError::UnknownRecordType { path, offset, api_key, version });
+            Err(OpenError::UnknownRecordType { path, offset, api_key, version })
         }
-        None => {}
+        None => Ok(()),
     }
+}
+
+/// Refuses a log in which a migration from ZooKeeper is not finished.
+fn refuse_migration(gathered: &Gathered) -> Result<(), OpenError> {
     match gathered.migration {
         // None, and post-migration: there is nothing to finish.
         None | Some((_, 0 | 3)) => Ok(()),

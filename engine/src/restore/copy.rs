@@ -7,6 +7,7 @@ use super::epochs;
 use super::error::CopyError;
 use super::records::{self, Place};
 use crate::config::LogConfig;
+use crate::files::list_through_links;
 use crate::log::open::control_history;
 use crate::recover::found::{self, FoundDir};
 use crate::recover::survey::{Survey, survey};
@@ -269,7 +270,8 @@ async fn is_batch(file: &dyn File, position: u64, head: BytesMut) -> Result<bool
 /// Names and lengths of segments and snapshots.
 async fn content_files(disk: &dyn Disk, part_dir: &Path) -> Result<Vec<(String, u64)>, CopyError> {
     let is_content = |name: &str| matches!(Name::parse(name), Name::Segment(_) | Name::Checkpoint { .. });
-    let entries = disk.list(part_dir).await?.into_iter().filter(|entry| is_content(&entry.name));
+    let entries =
+        list_through_links(disk, part_dir).await?.into_iter().filter(|entry| is_content(&entry.name));
     let mut files: Vec<(String, u64)> = entries.map(|entry| (entry.name, entry.len)).collect();
     files.sort();
     Ok(files)

@@ -4,11 +4,11 @@
 //! names and sizes only: `inspect` looks at the contents, and `choose` decides which snapshot a log starts
 //! from.
 
+use crate::files::not_a_file;
 use crate::types::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_io::{Entry, EntryKind, IoError, Op};
 use std::collections::BTreeMap;
-use std::io;
 use std::path::{Path, PathBuf};
 
 /// The snapshots of one directory, ordered by epoch, then end offset, and the temporary files beside them.
@@ -33,8 +33,7 @@ impl Catalog {
             match Name::parse(&entry.name) {
                 Name::Checkpoint { end_offset, epoch } => {
                     if entry.kind != EntryKind::File {
-                        let cause = io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file");
-                        return Err(IoError::new(Op::Open, dir.join(&entry.name), cause));
+                        return Err(IoError::new(Op::Open, dir.join(&entry.name), not_a_file()));
                     }
                     catalog.known.insert(id(end_offset, epoch), entry.len);
                 }

@@ -12,6 +12,7 @@ use super::channel::{Dropped, Receiver, Sender, channel};
 use super::complete::SnapshotSummary;
 use super::fault::{SnapshotError, SnapshotFault};
 use super::head::SnapshotHead;
+use super::store::FileId;
 use crate::blocking::block_on;
 use crate::shared::Shared;
 use crate::types::SnapshotId;
@@ -30,9 +31,10 @@ enum Item {
 /// Reads one snapshot.
 ///
 /// A damaged batch in the middle is found only when the reader reaches it. The batches before it are not the
-/// complete state: drop what was built from them.
+/// complete state: drop what was built from them. The log does not list a damaged snapshot any more.
 pub struct SnapshotReader {
     id: SnapshotId,
+    file: FileId,
     len: u64,
     head: SnapshotHead,
     /// The header batch, until it is returned.
@@ -49,16 +51,15 @@ impl SnapshotReader {
         id: SnapshotId,
         len: u64,
     ) -> Result<SnapshotReader, SnapshotError> {
-        let opened = SnapshotReader::try_open(shared, id, len).await;
-        if opened.is_err() {
-            shared.snapshots.unverified(id);
-        }
-        opened
+        let file = shared.snapshots.file_of(id).ok_or(SnapshotError::Unknown { id })?;
+        let opened = SnapshotReader::try_open(shared, id, file, len).await;
+        opened.inspect_err(|error| shared.snapshots.read_failed(file, error))
     }
 
     async fn try_open(
         shared: &Arc<Shared>,
         id: SnapshotId,
+        file: FileId,
         len: u64,
     ) -> Result<SnapshotReader, SnapshotError> {
         let (rt, dir) = (Arc::clone(&shared.rt), &shared.part_dir);
@@ -79,7 +80,16 @@ impl SnapshotReader {
             .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
             .and_then(|batch| SnapshotHead::read(&batch, len))
             .map_err(invalid)?;
-        Ok(SnapshotReader { id, len, head, first: Some(first), stream, shared: Arc::downgrade(shared), rt })
+        Ok(SnapshotReader {
+            id,
+            file,
+            len,
+            head,
+            first: Some(first),
+            stream,
+            shared: Arc::downgrade(shared),
+            rt,
+        })
     }
 
     /// The id of the snapshot. It contains the state below `id().end_offset`.
@@ -121,11 +131,10 @@ impl SnapshotReader {
             return Ok(Some(batch));
         }
         let next = self.stream.next().await;
-        if next.is_err()
+        if let Err(error) = &next
             && let Some(shared) = self.shared.upgrade()
         {
-            // It cannot replace records before it was checked again.
-            shared.snapshots.unverified(self.id);
+            shared.snapshots.read_failed(self.file, error);
         }
         next
     }

@@ -111,15 +111,7 @@ impl MetadataLog {
             while !snapshots.is_verified(id) && reader.next_batch().await?.is_some() {}
             Ok::<_, SnapshotError>(())
         };
-        match read.await {
-            Err(SnapshotError::Unknown { .. }) => false,
-            Err(SnapshotError::Invalid { fault, .. }) => {
-                tracing::warn!(%id, %fault, "a damaged snapshot is fetched again");
-                snapshots.forget(id);
-                false
-            }
-            _ => true,
-        }
+        read.await.is_ok() || snapshots.len_of(id).is_some()
     }
 
     /// As [`store_snapshot`](MetadataLog::store_snapshot), blocking this thread.

@@ -9,6 +9,7 @@
 use super::catalog::checkpoint_path;
 use super::fault::SnapshotError;
 use super::ops::ServeOp;
+use super::store::FileId;
 use crate::lane::open_files::{OpenFiles, serve_all};
 use crate::shared::Shared;
 use crate::types::SnapshotId;
@@ -61,7 +62,7 @@ pub(super) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
         };
         serve_all(&mut ops, serve).await;
         // An open file would keep the space of a deleted snapshot.
-        files.retain(|id| shared.snapshots.len_of(*id).is_some());
+        files.retain(|file| shared.snapshots.is_listed(*file));
     }
 }
 
@@ -77,12 +78,14 @@ impl Drop for EndOfLane<'_> {
     }
 }
 
-async fn read(shared: &Shared, files: &OpenFiles<SnapshotId>, op: &ServeOp) -> Result<Bytes, SnapshotError> {
-    let file = files.get(op.id, || checkpoint_path(&shared.part_dir, op.id)).await?;
+async fn read(shared: &Shared, files: &OpenFiles<FileId>, op: &ServeOp) -> Result<Bytes, SnapshotError> {
+    let listed = shared.snapshots.file_of(op.id).ok_or(SnapshotError::Unknown { id: op.id })?;
+    let file = files.get(listed, || checkpoint_path(&shared.part_dir, op.id)).await?;
     let buf = file.read_at(op.position, op.len, BytesMut::with_capacity(op.len)).await?;
     if buf.is_empty() && op.len > 0 {
         // The file has become shorter. After an empty answer, a follower would ask for the same position
         // forever.
+        shared.snapshots.forget(listed);
         let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
         return Err(IoError::new(Op::Read, file.path(), cause).into());
     }

@@ -4,6 +4,7 @@
 use super::due::Begun;
 use super::fault::SnapshotError;
 use super::ops::{BulkOp, ServeOp, WriterId};
+use crate::error::ErrorKind;
 use crate::lane::queue::Queue;
 use crate::log::contents::Contents;
 use crate::log::delete::{FETCHED_OUTDATED_MAX, FETCHED_WITHIN};
@@ -32,6 +33,17 @@ pub(crate) struct Snapshots {
     /// Snapshots of which this process has checked every checksum.
     verified: Mutex<BTreeSet<SnapshotId>>,
     fetched: Mutex<BTreeMap<SnapshotId, FetchedAt>>,
+    /// How often the file of a snapshot was damaged or missing.
+    losses: Mutex<BTreeMap<SnapshotId, u64>>,
+    /// What readers have found in the snapshots that are not listed because of it.
+    damage: Mutex<BTreeMap<SnapshotId, SnapshotError>>,
+}
+
+/// The identity of a snapshot's file. A lost snapshot can be written or fetched again, and is another file then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct FileId {
+    id: SnapshotId,
+    losses_before: u64,
 }
 
 /// When followers fetched parts of a snapshot.
@@ -54,6 +66,8 @@ impl Snapshots {
             essentials: Mutex::new(None),
             verified: Mutex::new(BTreeSet::new()),
             fetched: Mutex::new(BTreeMap::new()),
+            losses: Mutex::new(BTreeMap::new()),
+            damage: Mutex::new(BTreeMap::new()),
         }
     }
 
@@ -103,9 +117,42 @@ impl Snapshots {
         self.verified.lock().insert(id);
     }
 
-    /// The snapshot could not be read. Its checksums must be checked again.
-    pub(super) fn unverified(&self, id: SnapshotId) {
-        self.verified.lock().remove(&id);
+    /// The file of a snapshot that the log lists. To be called before the file is opened.
+    pub(super) fn file_of(&self, id: SnapshotId) -> Option<FileId> {
+        self.contents.with(|contents| self.listed_file(contents, id))
+    }
+
+    fn listed_file(&self, contents: &Contents, id: SnapshotId) -> Option<FileId> {
+        contents.snapshots().len_of(id)?;
+        Some(FileId { id, losses_before: self.losses.lock().get(&id).copied().unwrap_or(0) })
+    }
+
+    pub(super) fn is_listed(&self, file: FileId) -> bool {
+        self.file_of(file.id) == Some(file)
+    }
+
+    /// A reader has failed. The snapshot cannot replace records before it was checked again, and nobody gets a damaged one.
+    pub(super) fn read_failed(&self, file: FileId, error: &SnapshotError) {
+        self.verified.lock().remove(&file.id);
+        // No follower gets the zero checkpoint, and without it a replay would begin without the bootstrap records.
+        if let SnapshotError::Invalid { path, fault } = error
+            && fault.kind() == ErrorKind::Corrupt
+            && file.id != SnapshotId::ZERO
+        {
+            tracing::warn!(path = %path.display(), %fault, "a damaged snapshot is not used any more");
+            self.forget(file);
+            self.damage.lock().insert(file.id, error.clone());
+        }
+    }
+
+    /// The newest snapshot, if it is damaged and has not been replaced.
+    pub(crate) fn damaged_newest(&self) -> Option<SnapshotId> {
+        self.highest_ever().filter(|id| self.len_of(*id).is_none() && self.damage_of(*id).is_some())
+    }
+
+    /// Why a snapshot is not listed, if a reader has found it damaged.
+    pub(crate) fn damage_of(&self, id: SnapshotId) -> Option<SnapshotError> {
+        self.damage.lock().get(&id).cloned()
     }
 
     pub(crate) fn is_verified(&self, id: SnapshotId) -> bool {
@@ -140,16 +187,24 @@ impl Snapshots {
         self.contents.change(|contents| contents.add_snapshot(id, len));
     }
 
-    /// Removes a snapshot that is damaged or has no file any more.
-    pub(crate) fn forget(&self, id: SnapshotId) {
-        self.contents.change(|contents| contents.remove_snapshot(id));
-        self.forgotten(id);
+    /// Removes a snapshot whose file is damaged or missing, unless it has a new file.
+    pub(super) fn forget(&self, file: FileId) {
+        self.contents.change(|contents| {
+            if self.listed_file(contents, file.id) == Some(file) {
+                contents.remove_snapshot(file.id);
+                self.losses.lock().insert(file.id, file.losses_before + 1);
+                self.forgotten(file.id);
+            }
+        });
+        self.nudge_serving();
     }
 
     /// Another program has removed the file of a snapshot, so the log does not list it any more.
     pub(crate) fn file_is_gone(&self, id: SnapshotId, path: &Path) -> SnapshotError {
         tracing::warn!(path = %path.display(), "the file of a snapshot does not exist any more");
-        self.forget(id);
+        if let Some(file) = self.file_of(id) {
+            self.forget(file);
+        }
         SnapshotError::Unknown { id }
     }
 
@@ -157,6 +212,7 @@ impl Snapshots {
     pub(crate) fn forgotten(&self, id: SnapshotId) {
         self.verified.lock().remove(&id);
         self.fetched.lock().remove(&id);
+        self.damage.lock().remove(&id);
     }
 
     pub(crate) fn len_of(&self, id: SnapshotId) -> Option<u64> {

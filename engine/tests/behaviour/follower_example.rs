@@ -14,7 +14,7 @@ use kraftlog::{FetchOutcome, Leader, MetadataLog};
 async fn follow(log: &MetadataLog, from: Leader, leader: &MetadataLog) -> Result<(), Box<dyn std::error::Error>> {
     log.follow(from.epoch, from.node).await?;
     loop {
-        let asked = log.position();
+        let asked = log.durable_position();
         let answer = leader.answer_fetch(asked, 1 << 20).await?; // in a real node, a Fetch request
         match log.apply_fetch(from, asked, answer).await? {
             // The next request tells the leader that this node has the records, so they must be durable.

@@ -314,3 +314,20 @@ fn no_epoch_below_that_of_a_vote_is_led() {
         assert_eq!(log.last_epoch(), Epoch(0), "a refusal changes nothing");
     });
 }
+
+/// The epoch begins after an append that waits. A truncation, which is refused later, makes that append fail.
+#[test]
+fn an_epoch_begins_at_the_log_end_if_a_truncation_has_failed_the_appends_before_it() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        append_from_leader(&log, 1, crate::support::voters_batch(0, 1, 1)).await;
+        let queued = log.append_as_follower(Epoch(1), batch(2, 1, 3)).unwrap().ticket().unwrap();
+        let (begun, truncated) =
+            both(log.initialize_leader_epoch(Epoch(2)), log.truncate_to(Offset(2))).await;
+        assert!(begun.is_ok() && truncated.is_err(), "{begun:?}, {truncated:?}");
+        assert!(matches!(queued.durable().await, Err(AppendError::Truncated)));
+        let change = log.append_leader_change(Epoch(2), &voters(1).voters[0], &[NodeId(1)]).unwrap();
+        assert_eq!(change.durable().await.unwrap().first, Offset(2));
+    });
+}

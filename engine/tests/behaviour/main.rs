@@ -8,16 +8,20 @@
 #[macro_use]
 mod support;
 
+mod after_kafka;
 mod append_and_wait;
 mod bootstrap_files;
 mod close;
 mod cluster_id_record;
 mod crash_findings;
+mod damage_found;
 mod dir_replaced;
 mod earlier_api;
+mod election;
 mod embedding;
 mod fence;
 mod fetch_answer;
+mod fetch_position;
 mod field_faults;
 mod follower_example;
 mod follower_faults;
@@ -27,6 +31,7 @@ mod format_size;
 mod in_flight;
 mod leadership;
 mod leadership_races;
+mod linked_files;
 mod lock_lost;
 mod log_again;
 mod log_append;
@@ -57,6 +62,7 @@ mod open_again;
 mod other_process;
 mod power_cut_in_sync;
 mod quorum;
+mod removed_files;
 mod replay;
 mod reported_faults;
 mod restore;

@@ -183,8 +183,13 @@ impl<'a> Node<'a> {
                     Ok(other) => return Err(format!("answer: {other:?}")),
                     Err(error) => Err(error),
                 };
+                let stored = reference.clone().receive_snapshot(snapshot);
+                // If the log has the records of the snapshot, an epoch without a batch ends.
+                if matches!(stored, Ok(false) | Err("AlreadyKnown" | "Outdated")) {
+                    reference.truncate_to(end)?;
+                }
                 // What diverges from the snapshot is truncated first.
-                if reference.clone().receive_snapshot(snapshot) == Err("Diverged")
+                if stored == Err("Diverged")
                     && let Err(refused) = reference.truncate_to_end_of((snapshot.epoch, snapshot.end))
                 {
                     return same(Err::<(), _>(refused), begun.map(drop));

@@ -42,3 +42,11 @@ pub(crate) fn checkpoint_names(place: &Place) -> Vec<String> {
     names.retain(|name| name.contains(".checkpoint"));
     names
 }
+
+/// Commits the records before `id`, and writes a snapshot in whose middle are records.
+pub(crate) async fn commit_and_snapshot(log: &MetadataLog, id: SnapshotId) {
+    log.update_high_watermark(id.end_offset);
+    let mut writer = log.create_snapshot(id).await.unwrap();
+    writer.append(&[super::NO_OP; 100]).await.unwrap();
+    writer.freeze().await.unwrap();
+}

@@ -1,0 +1,54 @@
+//! How open knows that Kafka has used the directory since `kraftlog.state` was written. Without I/O.
+//!
+//! Each sign is something that this log does not leave. A sign must last until the state file is replaced, and must be gone
+//! before the next append, because only the state file tells a torn group from corruption.
+
+use crate::snapshot::Catalog;
+use crate::state::{STATE_FILE, State};
+use kraftlog_codecs::index::INDEX_BYTES_MAX;
+use kraftlog_codecs::names::Name;
+use kraftlog_io::{Entry, EntryKind};
+
+/// Something that only Kafka leaves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KafkaSign {
+    /// Kafka writes one when it opens, rolls, or closes a log with records. It removes all when a snapshot replaces the log.
+    ProducerSnapshot,
+    /// A snapshot has replaced all recorded segments, and the state file has no such intent.
+    ReplacedLog,
+    /// The log has never had a record or a state file. So a snapshot beside it was fetched by Kafka.
+    NewLog,
+    /// An offset index has the length that a running Kafka gives it. No segment has that many entries.
+    PreallocatedIndex,
+}
+
+/// The first sign in a listing of the partition directory.
+pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) -> Option<KafkaSign> {
+    let (mut segments, mut has_preallocated_index) = (Vec::new(), false);
+    for entry in entries.iter().filter(|entry| entry.kind == EntryKind::File) {
+        match Name::parse(&entry.name) {
+            Name::ProducerSnapshot(_) => return Some(KafkaSign::ProducerSnapshot),
+            Name::OffsetIndex(_) => has_preallocated_index |= entry.len == INDEX_BYTES_MAX as u64,
+            Name::Segment(base) => segments.push((base, entry.len)),
+            _ => {}
+        }
+    }
+    segments.sort_unstable();
+    if state.is_some_and(|state| is_replaced(state, &segments, catalog)) {
+        return Some(KafkaSign::ReplacedLog);
+    }
+    if segments == [(0, 0)] && entries.iter().all(|entry| entry.name != STATE_FILE) {
+        return Some(KafkaSign::NewLog);
+    }
+    has_preallocated_index.then_some(KafkaSign::PreallocatedIndex)
+}
+
+/// `segments` has base offsets and lengths, in ascending order.
+fn is_replaced(state: &State, segments: &[(i64, u64)], catalog: &Catalog) -> bool {
+    let exists = |base| segments.binary_search_by_key(&base, |(base, _)| *base).is_ok();
+    // Kafka may have written a newer snapshot, and removed the fetched one.
+    let is_covered = |base| catalog.known().any(|(id, _)| id.end_offset.0 >= base);
+    state.intent.is_none_or(|id| catalog.len_of(id).is_none())
+        && !state.segments.iter().any(|recorded| exists(recorded.base.0))
+        && segments.first().is_some_and(|(base, _)| *base > 0 && is_covered(*base))
+}
