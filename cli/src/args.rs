@@ -33,12 +33,12 @@ pub(crate) struct Cli {
     #[arg(long, global = true, value_enum, default_value_t = OutputFormat::Human, value_name = "FORMAT")]
     pub(crate) output: OutputFormat,
     #[arg(skip)]
-    suspect_arguments: Vec<String>,
+    arguments: Arguments,
 }
 
 impl Cli {
     /// The mistakes in typed files that may be the reason why the command failed.
-    pub(crate) fn suspects(&self) -> Vec<String> {
+    pub(crate) fn suspects(&self, refused_value: Option<&str>) -> Vec<String> {
         let (config, dirs): (_, &[PathBuf]) = match &self.command {
             Command::Info(args) => (args.config.as_deref(), args.dir.as_slice()),
             Command::Format(args) => (Some(&*args.config), &[]),
@@ -46,7 +46,9 @@ impl Cli {
             Command::Restore(args) => (Some(&*args.config), &args.from),
             _ => (None, &[]),
         };
-        [self.suspect_arguments.clone(), crate::input::suspects(config, dirs)].concat()
+        let line =
+            refused_value.and_then(|value| self.arguments.line_with(value)).map(|line| format!("in {line}"));
+        [Vec::from_iter(line), self.arguments.suspects(), crate::input::suspects(config, dirs)].concat()
     }
 }
 
@@ -229,7 +231,7 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
     })?;
     let mut command = Cli::command().infer_long_args(of_kafka);
     let parsed = command.try_get_matches_from_mut(&args.values).and_then(|m| Cli::from_arg_matches(&m));
-    parsed.map(|cli| Cli { suspect_arguments: args.suspects(), ..cli }).map_err(|error| {
+    let cli = parsed.map_err(|error| {
         if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
             let _ = error.print();
             return Exit::SOUND;
@@ -255,7 +257,8 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
         };
         args.suspects().iter().for_each(say);
         status
-    })
+    })?;
+    Ok(Cli { arguments: args, ..cli })
 }
 
 /// The first argument that is neither an option nor the value of one.

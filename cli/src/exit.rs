@@ -44,12 +44,14 @@ pub(crate) struct Failure {
     pub(crate) exit: Exit,
     /// Short name for programs, printed with `--output json`.
     pub(crate) name: &'static str,
+    /// The value of the option that was refused, to find its line in an argument file. It is never printed.
+    pub(crate) value: Option<String>,
 }
 
 impl Failure {
     /// A failure without details.
     pub(crate) fn new(exit: Exit, name: &'static str, sentence: impl fmt::Display) -> Failure {
-        Failure { sentence: sentence.to_string(), details: Vec::new(), exit, name }
+        Failure { sentence: sentence.to_string(), details: Vec::new(), exit, name, value: None }
     }
 
     /// A failure whose sentence contains the error and its causes.

@@ -30,12 +30,13 @@ fn main() -> ExitCode {
     match run {
         Ok(exit) => {
             if exit != Exit::SOUND {
-                cli.suspects().iter().for_each(|line| output::say(format_args!("note: {line}")));
+                cli.suspects(None).iter().for_each(|line| output::say(format_args!("note: {line}")));
             }
             exit.into()
         }
         Err(failure) => {
-            let failure = failure.with(cli.suspects());
+            let suspects = cli.suspects(failure.value.as_deref());
+            let failure = failure.with(suspects);
             report(&failure, out.is_json());
             failure.exit.into()
         }

@@ -9,6 +9,7 @@ use std::ffi::OsString;
 const SUSPECTS_MAX: usize = 10;
 
 /// The arguments of the process.
+#[derive(Default)]
 pub(super) struct Arguments {
     pub(super) values: Vec<OsString>,
     /// For each value: its position on the command line, and its line if it is from a file.
@@ -40,6 +41,16 @@ impl Arguments {
     pub(super) fn line(&self, index: usize) -> Option<String> {
         let (position, line) = self.origins[index];
         Some(format!("{}, line {}", file_of(&self.typed[position])?, line?))
+    }
+
+    /// The line with this value of an option, which may follow the option in the same line.
+    pub(super) fn line_with(&self, value: &str) -> Option<String> {
+        let has_value = |arg: &str| {
+            arg == value
+                || (arg.starts_with('-')
+                    && [arg.get(2..), arg.split_once('=').map(|(_, rest)| rest)].contains(&Some(value)))
+        };
+        self.line(self.values.iter().rposition(|arg| arg.to_str().is_some_and(has_value))?)
     }
 
     /// Where the user finds the value at this index.

@@ -26,7 +26,7 @@ pub(crate) fn run(args: &FormatArgs, out: &mut Output) -> Result<Exit, Failure> 
                 // A closed pipe must not hide the refusal.
                 let _ = print_skipped(skipped, out).and_then(|()| out.flush());
             }
-            return Err(refused(&error));
+            return Err(Failure { value: refused_value(&error, args).cloned(), ..refused(&error) });
         }
     };
     // If printing fails (for example, the pipe is closed), formatting continues, because a node that is not or
@@ -122,6 +122,16 @@ fn refused(error: &FormatError) -> Failure {
         _ => chain(error),
     };
     Failure::new(Exit::FINDINGS, error.name(), text).with(error.details())
+}
+
+fn refused_value<'a>(error: &FormatError, args: &'a FormatArgs) -> Option<&'a String> {
+    match error {
+        FormatError::Scram(error) => args.add_scram.get(error.argument - 1),
+        FormatError::InvalidClusterId { .. } => Some(&args.cluster_id),
+        FormatError::UnknownReleaseVersion { .. } => args.release_version.as_ref(),
+        FormatError::InitialControllers(_) => args.initial_controllers.as_ref(),
+        _ => None,
+    }
 }
 
 /// The failure of a write. Reports which directories are formatted.

@@ -91,6 +91,12 @@ fn an_invalid_value_from_a_provider_is_not_printed() {
 }
 
 #[test]
+fn an_empty_variable_is_named_as_the_cause() {
+    let ran = run(&with_providers(STATIC, "node.id=${env:DATA}"), "", &["info"]);
+    assert!(ran.code == 1 && ran.err.contains("F, line 11: node.id gets an empty value"), "{}", ran.err);
+}
+
+#[test]
 fn the_providers_of_other_keys_do_not_stop_a_format() {
     let more =
         "config.providers.env.class=com.example.Vault\nbroker.rack=${env:a}\nssl.key.password=${file:none:a}";

@@ -8,7 +8,7 @@ const LOG: &str = "d/__cluster_metadata-0/00000000000000000000.log";
 
 fn with_capture(name: &str) -> Place {
     let place = Place::empty();
-    place.unpack(&format!("dump-log-4.4.0/{name}"), "d");
+    place.unpack(name, "d");
     place
 }
 
@@ -42,7 +42,7 @@ fn each_option_prints_what_kafka_dump_log_prints() {
 
 #[test]
 fn a_path_alone_is_the_form_of_kafkas_manual() {
-    let place = with_capture("stopped-3.9.1");
+    let place = with_capture("lived-3.9.1/n1-stopped");
     let list = format!("{},", LOG.replace('/', "//"));
     for more in [&[][..], &["--skip-record-metadata"]] {
         let kafka = place.run(&[&["dump", "--cluster-metadata-decoder", "--files", &list], more].concat());
@@ -53,7 +53,7 @@ fn a_path_alone_is_the_form_of_kafkas_manual() {
 
 #[test]
 fn a_file_of_another_kind_is_not_called_damaged() {
-    let place = with_capture("stopped-3.9.1");
+    let place = with_capture("lived-3.9.1/n1-stopped");
     place.write("d/notes.txt", "not a batch");
     place.write("d/kraftlog.state", [1; 80]);
     std::fs::create_dir(place.path("d/kraftlog.cut")).unwrap();
@@ -74,7 +74,7 @@ fn a_file_of_another_kind_is_not_called_damaged() {
 
 #[test]
 fn the_values_of_a_topic_are_text_and_those_of_a_copied_metadata_log_are_not() {
-    let place = with_capture("topic");
+    let place = with_capture("dump-log-4.4.0/topic");
     let ran = place.run(&["dump", "d/orders-1"]);
     assert!(ran.code == 0 && ran.out.contains(" payload: hi\n"), "{}{}", ran.out, ran.err);
     assert!(
@@ -91,7 +91,7 @@ fn the_values_of_a_topic_are_text_and_those_of_a_copied_metadata_log_are_not() {
 
 #[test]
 fn a_time_index_is_compared_with_its_segment() {
-    let place = with_capture("topic");
+    let place = with_capture("dump-log-4.4.0/topic");
     let entries = [(9i64, 3i32), (8, 4)]
         .map(|(time, offset)| [&time.to_be_bytes()[..], &offset.to_be_bytes()].concat());
     let index = "d/orders-1/00000000000000000000.timeindex";

@@ -120,6 +120,8 @@ fn a_refused_argument_file_has_its_line_and_cause() {
         (with("-tID\n--release-version='4.0'"), "a, line 5: the quotes"),
         (with("-tID\nhunter2"), "unrecognized arguments: a, line 5 (not shown"),
         (b"-t\n\xfc".to_vec(), "a: line 2 is not valid UTF-8"),
+        (with("-tID\n-S\nSCRAM-SHA-256=[password=hunter2]"), "in a, line 6"),
+        (with("-tID\n--release-version=9.9"), "in a, line 5"),
         (utf16(USER), "a: the file is encoded in UTF-16"),
     ] {
         let place = Place::new(STATIC);

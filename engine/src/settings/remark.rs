@@ -71,6 +71,8 @@ pub enum Mistake {
     Quotes,
     #[error("has a comment after its value, which is a part of the value; put it on a line of its own")]
     Comment,
+    #[error("gets an empty value from its config provider")]
+    EmptyResult,
 }
 
 /// The mistakes in a value, before and after its placeholders were replaced.
@@ -84,6 +86,7 @@ pub(super) fn in_value(written: &str, resolved: &str) -> impl Iterator<Item = Mi
         utf8.as_deref().unwrap_or(resolved).split(',').any(|part| part.trim_ascii().contains(is_invisible));
     let found = [
         (resolved.trim_ascii_end() != resolved, Mistake::StrayBlank),
+        (resolved.trim_ascii().is_empty() && resolved != written, Mistake::EmptyResult),
         (has_invisible, Mistake::Invisible),
         (utf8.is_some() && !has_invisible, Mistake::Utf8),
         (resolved.starts_with(['"', '\'']), Mistake::Quotes),
