@@ -380,7 +380,7 @@ mod tests {
     fn damage_is_named() {
         for (text, shown) in [
             ("", "the file is empty"),
-            ("\n{}", "not a JSON object"),
+            ("\n{}", "the JSON does not end in line 1, and Kafka reads only that line"),
             ("[]", "not a JSON object"),
             (r#"{"leaderId":-1,"leaderEpoch":2,"votedId":-1}"#, "no member data_version"),
             (r#"{"leaderEpoch":2,"votedId":-1,"data_version":1}"#, "no member leaderId"),
