@@ -1,26 +1,27 @@
-//! `restore`: makes this controller the only voter of a copy of the metadata log.
+//! `restore`: brings back a lost quorum from a copy of the metadata log.
 //!
 //! Without `--yes` it prints the plan and writes nothing. The engine decides and writes; `crate::restore` has the texts.
 
 use super::{host_name, read_config};
-use crate::exit::{Exit, Failure, chain, io_cause, next_step};
-use crate::log_report::{LogReport, address};
+use crate::exit::{Exit, Failure};
+use crate::log_report::LogReport;
 use crate::output::{Output, say};
 use crate::restore::copies::{Copies, KnownCopy};
+use crate::restore::failure::failure;
+use crate::restore::join::newer_own_log;
 use crate::restore::owner::Owner;
 use crate::restore::progress::Watch;
 use crate::restore::report::{Report, print_copies, print_steps};
 use crate::restore::shell::{absolute, program, quote, quote_absolute};
-use crate::restore::steps::{Situation, steps};
+use crate::restore::situation::{Situation, own_address};
+use crate::restore::steps::{steps, steps_after_join};
 use clap::Args;
-use clap::builder::ValueParser;
-use kraftlog::ErrorKind;
+use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use kraftlog::node::NodeConfig;
 use kraftlog::restore::{
-    LogCopy, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
+    LogCopy, QuorumKind, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
     is_interrupted, old_files,
 };
-use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_io::{BackendReport, Disk, Rt, rt};
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -41,12 +42,23 @@ pub(crate) struct RestoreArgs {
     /// The cluster id, if no copy has a meta.properties.
     #[arg(long, value_name = "ID")]
     pub(crate) cluster_id: Option<String>,
+    /// The kind of the restored quorum. Without this option it is dynamic, unless the log shows a Kafka before 3.9.
+    #[arg(long, value_name = "KIND", value_parser = quorum_kind())]
+    pub(crate) quorum: Option<QuorumKind>,
+    /// For the other controllers of a static quorum: take the log of the restored controller from --from, unchanged.
+    #[arg(long, requires = "from", conflicts_with_all = ["older_copy", "quorum"])]
+    pub(crate) join: bool,
     /// Restore. Without this option, the plan is printed and nothing is changed.
     #[arg(long)]
     pub(crate) yes: bool,
     /// Delete the old files that a restore has kept. The node may be running.
-    #[arg(long, conflicts_with_all = ["from", "older_copy", "cluster_id", "yes"])]
+    #[arg(long, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes"])]
     pub(crate) discard_old: bool,
+}
+
+fn quorum_kind() -> impl TypedValueParser<Value = QuorumKind> {
+    PossibleValuesParser::new([QuorumKind::Dynamic, QuorumKind::Static].map(QuorumKind::name))
+        .map(|name| if name == QuorumKind::Static.name() { QuorumKind::Static } else { QuorumKind::Dynamic })
 }
 
 /// The machine on which the command runs.
@@ -84,10 +96,13 @@ fn restore(
     let plan = match made {
         Ok(plan) => plan,
         Err(RestoreError::NotNeeded { node_id, dir }) => {
-            let sentence = format!(
-                "Nothing to restore: node {node_id} is already the only controller of the newest log, in {}.",
-                dir.display()
-            );
+            let is_static = request.own_copy().is_some_and(|own| own.kraft_version == 0);
+            let state = if is_static {
+                "already has the restored log"
+            } else {
+                "is already the only controller of the newest log"
+            };
+            let sentence = format!("Nothing to restore: node {node_id} {state}, in {}.", dir.display());
             return steps_left(machine, &request.config, args, &copies, &sentence, out);
         }
         Err(error) => {
@@ -95,12 +110,17 @@ fn restore(
             return Err(refusal(&error, args, out.is_json()));
         }
     };
+    if args.join {
+        return join(machine, &request, &plan, args, out);
+    }
+    let is_static = plan.quorum() == QuorumKind::Static;
     let config_path = absolute(&args.config);
     let about = Situation {
         config: &request.config,
         config_path: &config_path,
         cluster_id: plan.cluster_id(),
-        address: plan.voter().endpoints.first().map(address).unwrap_or_default(),
+        address: own_address(&request.config, plan.voter().endpoints.first().filter(|_| !is_static)),
+        is_static,
         copy: plan.chosen(),
         end: plan.chosen().end,
         epoch: plan.chosen().last_epoch,
@@ -127,14 +147,7 @@ fn execute(machine: &Machine, report: &Report<'_>, out: &mut Output) -> Result<E
     // A closed pipe does not stop the restore; it is reported at the end.
     let _ = report.print_choice(true, out);
     let _ = out.flush();
-    let plan = report.plan;
-    let mut watch = Watch::new(plan.metadata_dir());
-    let done =
-        rt::block_on(plan.execute(&*machine.disk, &machine.rt, machine.backend.clone(), &mut |event| {
-            watch.event(&event);
-        }));
-    watch.finish();
-    done.map_err(|error| failure(&error))?;
+    write(machine, report.plan)?;
     print_restored(report, out).map_err(|failure| {
         failure.with([
             "the restore is complete; run the command again to see the steps that are left".to_owned()
@@ -142,10 +155,47 @@ fn execute(machine: &Machine, report: &Report<'_>, out: &mut Output) -> Result<E
     })
 }
 
+fn write(machine: &Machine, plan: &RestorePlan) -> Result<(), Failure> {
+    let mut watch = Watch::new(plan.metadata_dir());
+    let done =
+        rt::block_on(plan.execute(&*machine.disk, &machine.rt, machine.backend.clone(), &mut |event| {
+            watch.event(&event);
+        }));
+    watch.finish();
+    done.map_err(|error| failure(&error))
+}
+
+/// Gives this controller the restored log of its static quorum, if the operator wants that.
+fn join(
+    machine: &Machine,
+    request: &RestoreRequest,
+    plan: &RestorePlan,
+    args: &RestoreArgs,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    if let Some(warning) = newer_own_log(request, plan) {
+        say(format_args!("warning: {warning}"));
+    }
+    let (id, dir) = (plan.voter().id, plan.metadata_dir().display());
+    let log = format!("the restored log of cluster {}, epoch {}, in {dir}", plan.cluster_id(), plan.epoch());
+    if args.yes {
+        write(machine, plan)?;
+        let sentence = format!("Node {id} has {log}.");
+        return steps_left(machine, &request.config, args, &Copies::default(), &sentence, out);
+    }
+    let command = command(args, out.is_json(), &["--yes".to_owned()]);
+    out.line(format_args!("Nothing was changed. This command gives node {id} {log}:"))?;
+    out.line(&command)?;
+    out.object(&json!({ "restored": false, "command": command }))?;
+    Ok(Exit::SOUND)
+}
+
 fn print_restored(report: &Report<'_>, out: &mut Output) -> Result<Exit, Failure> {
     let plan = report.plan;
+    let others = report.about.joining_voters();
+    let state = if others.is_empty() { "is the only controller" } else { "has the restored log" };
     out.line(format_args!(
-        "Restored: node {} is the only controller of cluster {}, in {}. These steps are left:",
+        "Restored: node {} {state} of cluster {}, in {}. These steps are left:",
         plan.voter().id,
         plan.cluster_id(),
         plan.metadata_dir().display()
@@ -209,6 +259,8 @@ fn find(
     request.advertised_host = known_host(&request);
     request.elsewhere = elsewhere.iter().map(KnownCopy::to_position).collect();
     request.older_copy = older;
+    request.quorum = args.quorum;
+    request.join = args.join;
     request.cluster_id = args.cluster_id.clone();
     let copies = Copies::new(&request, elsewhere);
     Ok((request, copies))
@@ -287,7 +339,8 @@ fn steps_left(
         config,
         config_path: &config_path,
         cluster_id: copy.identity.as_ref().and_then(|props| props.cluster_id.as_deref()).unwrap_or_default(),
-        address: endpoint.map(address).unwrap_or_default(),
+        address: own_address(config, endpoint),
+        is_static: copy.kraft_version == 0,
         copy: &copy,
         end: restore.map_or(copy.end, |restore| restore.copy_end),
         epoch: restore.map_or(copy.last_epoch, |restore| restore.copy_epoch),
@@ -296,7 +349,7 @@ fn steps_left(
         belongs_to_root: Owner::new_files_belong_to_root(dir),
         command: command(args, out.is_json(), &["--yes".to_owned()]),
     };
-    let steps = steps(&about);
+    let steps = if args.join { steps_after_join(&about) } else { steps(&about) };
     out.line(format_args!("{sentence} These steps are left:"))?;
     out.line("")?;
     print_steps(&steps, true, out)?;
@@ -332,6 +385,12 @@ fn command(args: &RestoreArgs, is_json: bool, more: &[String]) -> String {
     if let Some(id) = &args.cluster_id {
         words.extend(["--cluster-id".to_owned(), quote(id)]);
     }
+    if let Some(kind) = args.quorum {
+        words.push(format!("--quorum {}", kind.name()));
+    }
+    if args.join {
+        words.push("--join".to_owned());
+    }
     if is_json {
         words.push("--output json".to_owned());
     }
@@ -347,7 +406,7 @@ fn refusal(error: &RestoreError, args: &RestoreArgs, is_json: bool) -> Failure {
         RestoreError::Incomplete { dir, .. } => Some(dir.as_path()),
         _ => None,
     };
-    let use_older = older.map(|dir| {
+    let use_older = older.filter(|_| !args.join).map(|dir| {
         let option = ["--older-copy".to_owned(), quote_absolute(dir)];
         let what = match error {
             RestoreError::UnusableCopy { .. } => "the newest good copy on this machine is",
@@ -357,44 +416,4 @@ fn refusal(error: &RestoreError, args: &RestoreArgs, is_json: bool) -> Failure {
         [format!("{what} {}:", dir.display()), command(args, is_json, &option)]
     });
     failure(error).with(use_older.into_iter().flatten())
-}
-
-/// The exit status follows from what the operator can do.
-fn failure(error: &RestoreError) -> Failure {
-    let (exit, name) = match error {
-        RestoreError::NoCopy | RestoreError::NoClusterId { .. } | RestoreError::NoOlderCopy { .. } => {
-            (Exit::USAGE, "UsageError")
-        }
-        error if error.kind() == ErrorKind::Locked => (Exit::LOCKED, "Locked"),
-        error if io_cause(error).is_some() => (Exit::IO, "IoError"),
-        _ => (Exit::REFUSED, "Refused"),
-    };
-    Failure::new(exit, name, chain(error)).with(advice(error).map(str::to_owned)).with(next_step(error))
-}
-
-const LOG_MAY_BE_NEWER: &str = "this log may be newer than the copies: copy its files to another place, and name that place with --from, too";
-
-/// The options that help.
-fn advice(error: &RestoreError) -> Option<&'static str> {
-    match error {
-        RestoreError::NoCopy => Some("name the log directory of a broker with --from"),
-        RestoreError::NoClusterId { .. } => Some(
-            "copy the meta.properties beside __cluster_metadata-0, too, or take the id from that of any broker and add --cluster-id",
-        ),
-        RestoreError::NewerElsewhere { .. } => {
-            Some("copy its log directory to this machine, and name it with --from")
-        }
-        RestoreError::MisplacedLog { .. } => Some(
-            "this log may be newer than the copies: move it into a new directory, copy the meta.properties that was beside it there, too, and name that directory with --from; if it has neither a .log nor a .checkpoint file, remove it",
-        ),
-        // Without a meta.properties beside it, the log is not compared with the other copies.
-        RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
-        RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
-        RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
-        RestoreError::TwoEnds { .. } => Some(
-            "check with kafka-metadata-quorum.sh describe --status that no controller leads; then copy the log again, and run `kraftlog info` there again",
-        ),
-        RestoreError::Interrupted { .. } => Some("run `kraftlog restore` with --yes to finish it"),
-        _ => None,
-    }
 }

@@ -1,7 +1,9 @@
 //! The plan of a restore and its result, as text and as JSON.
 
 use super::copies::{Copies, KnownCopy};
-use super::steps::{Situation, Step, nodes};
+use super::outlook::{self, COSTS_OF_AGE};
+use super::situation::Situation;
+use super::step::{Step, nodes};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::time::time_and_age;
@@ -36,10 +38,21 @@ impl Report<'_> {
             || !self.copies.bad.is_empty();
         let why = if is_wanted { "as --older-copy says" } else { "the newest one" };
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
+        print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;
         out.line("What may be lost:")?;
         print_list(&self.lost(), out)?;
         out.line("")?;
+        if let Some(time) = chosen.newest_record_ms
+            && self.is_old()
+        {
+            out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
+            out.line(
+                "If the controllers were lost at that time, this costs nothing. If they worked longer:",
+            )?;
+            print_list(&COSTS_OF_AGE.map(str::to_owned), out)?;
+            out.line("")?;
+        }
         let warnings = self.warnings();
         if !is_final && !warnings.is_empty() {
             out.line("Before you continue:")?;
@@ -47,6 +60,18 @@ impl Report<'_> {
             out.line("")?;
         }
         Ok(())
+    }
+
+    /// The time since the newest record of the chosen copy.
+    fn age_ms(&self) -> Option<i64> {
+        self.plan.chosen().newest_record_ms.map(|time| self.now_ms.saturating_sub(time))
+    }
+
+    /// True if the cluster may have changed much since the copy was made.
+    fn is_old(&self) -> bool {
+        // If the clocks differ, the age is not known.
+        let is_recent = self.age_ms().is_some_and(|age| (0..RECENT_MS).contains(&age));
+        !is_recent || self.plan.missing().is_some() || self.newer_elsewhere().is_some()
     }
 
     /// What the cluster forgets.
@@ -110,7 +135,7 @@ impl Report<'_> {
                 all / 2 + 1
             ));
         }
-        if chosen.newest_record_ms.is_some_and(|time| self.now_ms - time < RECENT_MS) {
+        if self.age_ms().is_some_and(|age| age < RECENT_MS) {
             warnings.push(
                 "The newest record is less than a minute old. If a controller still leads the cluster, stop here: with a restored one, there are two leaders. Check with kafka-metadata-quorum.sh describe --status."
                     .to_owned(),
@@ -174,6 +199,9 @@ impl Report<'_> {
             "unusableCopies": self.copies.bad,
             "chosen": plan.chosen().path.display().to_string(),
             "missing": missing,
+            "quorum": plan.quorum().name(),
+            "ageMs": self.age_ms(),
+            "costsOfAge": if self.is_old() { &COSTS_OF_AGE[..] } else { &[] },
             "lost": self.lost(),
             "warnings": self.warnings(),
             "clusterId": plan.cluster_id(),

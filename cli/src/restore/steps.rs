@@ -4,13 +4,12 @@
 //! both outputs can be compared.
 
 use super::copies::KnownCopy;
+use super::join::SET_CONFIG;
 use super::shell::{program, quote, quote_path};
-use crate::log_report::address;
-use kraftlog::node::NodeConfig;
-use kraftlog::restore::LogCopy;
-use kraftlog::{Epoch, NodeId, Offset};
+use super::situation::Situation;
+use super::step::{Step, nodes, step};
+use kraftlog::NodeId;
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
-use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -20,54 +19,26 @@ const JOINS_BY_ITSELF: i16 = 28;
 /// Stands for the log directory of a broker whose path is not known.
 const ANY_LOG_DIR: &str = "LOG_DIR";
 
-/// One step.
-#[derive(Debug, Clone, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Step {
-    pub(crate) number: usize,
-    /// True for the restore, and for the steps before it.
-    pub(crate) is_done_after_restore: bool,
-    pub(crate) title: String,
-    /// Whole sentences.
-    pub(crate) text: Vec<String>,
-    pub(crate) commands: Vec<String>,
-}
-
-/// What the steps depend on.
-#[derive(Debug)]
-pub(crate) struct Situation<'a> {
-    pub(crate) config: &'a NodeConfig,
-    /// The server.properties of this node.
-    pub(crate) config_path: &'a Path,
-    pub(crate) cluster_id: &'a str,
-    /// Where other nodes reach this controller, as `host:port`.
-    pub(crate) address: String,
-    /// The restored copy, or what it has become.
-    pub(crate) copy: &'a LogCopy,
-    /// Where the copy ended before it was restored.
-    pub(crate) end: Offset,
-    /// The epoch of its last record then.
-    pub(crate) epoch: Epoch,
-    /// All known copies that do not follow the restored controller yet.
-    pub(crate) copies: &'a [KnownCopy],
-    /// True if the old files of this node are kept.
-    pub(crate) has_old_files: bool,
-    /// True if new files belong to root, because the directories do.
-    pub(crate) belongs_to_root: bool,
-    /// The command that restores.
-    pub(crate) command: String,
+/// The steps that are left for a controller that has joined a static quorum.
+pub(crate) fn steps_after_join(about: &Situation<'_>) -> Vec<Step> {
+    let mut start = about.start();
+    start.text.insert(0, "First give the restored log to the other controllers. Afterwards, continue with the plan of the restore.".to_owned());
+    let steps = [start].into_iter().chain(about.discard_old_files());
+    steps.zip(1..).map(|(step, number)| Step { number, ..step }).collect()
 }
 
 /// All steps, in order.
 pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
     let before = [about.stop_controllers(), about.stop_brokers(), Some(about.restore())];
     let after = [
-        Some(about.configure()),
+        (!about.is_static).then(|| about.configure()),
+        about.save_restored_log(),
+        about.give_restored_log(),
         Some(about.start()),
         about.empty_brokers(),
         Some(about.start_brokers()),
         Some(about.save_stray_partitions()),
-        Some(about.add_controllers()),
+        (!about.is_static).then(|| about.add_controllers()),
         Some(about.check()),
         about.discard_old_files(),
     ];
@@ -79,31 +50,7 @@ pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
         .collect()
 }
 
-fn step(title: String, text: &[&str], commands: Vec<String>) -> Step {
-    let text = text.iter().filter(|line| !line.is_empty()).map(|line| (*line).to_owned()).collect();
-    Step { number: 0, is_done_after_restore: false, title, text, commands }
-}
-
 impl Situation<'_> {
-    /// The other controllers of the old quorum, with their addresses if these are known.
-    pub(crate) fn old_controllers(&self) -> BTreeMap<i32, Option<String>> {
-        let mut all: BTreeMap<i32, Option<String>> = BTreeMap::new();
-        for copy in self.copies.iter().filter(|copy| copy.report.role.is_controller()) {
-            all.extend(copy.report.node_id.map(|id| (id, None)));
-        }
-        for (NodeId(id), endpoints) in &self.copy.controllers {
-            all.insert(*id, endpoints.first().map(address));
-        }
-        for voter in self.copy.voters.iter().flat_map(|set| &set.voters) {
-            all.insert(voter.id, voter.endpoints.first().map(address));
-        }
-        for voter in self.config.static_voters() {
-            all.insert(voter.id.0, Some(format!("{}:{}", voter.host, voter.port)));
-        }
-        all.remove(&self.config.node_id().0);
-        all
-    }
-
     /// Brokers with records that the chosen copy does not have, each with its newest copy.
     fn longer_brokers(&self) -> BTreeMap<i32, &KnownCopy> {
         let is_longer = |copy: &&KnownCopy| {
@@ -140,6 +87,11 @@ impl Situation<'_> {
             &[
                 "Skip those whose disk is gone. With its old files, an old controller can become a second leader.",
                 "On a machine with nodes of several clusters, --node-id stops every node that has this id.",
+                if self.is_static {
+                    "Before Kafka 3.7, the script does not know --node-id, and stops every node of its machine."
+                } else {
+                    ""
+                },
                 if old.keys().any(is_broker) {
                     "One that is also a broker would need 5 minutes to stop, so it is killed. Its data survive that."
                 } else {
@@ -176,44 +128,24 @@ impl Situation<'_> {
         )
     }
 
-    fn configure(&self) -> Step {
-        let mut servers = vec![self.address.clone()];
-        for address in self.old_controllers().into_values().flatten() {
-            if !servers.contains(&address) {
-                servers.push(address);
-            }
-        }
-        let line = format!("controller.quorum.bootstrap.servers={}", servers.join(","));
-        let file = quote_path(self.config_path);
-        if !self.config.static_voters().is_empty() {
-            return step(
-                "Change the configuration of every node, also of the brokers.".to_owned(),
-                &[
-                    "The restored quorum is dynamic: controller.quorum.bootstrap.servers replaces controller.quorum.voters.",
-                    "On other machines, the path of the file may differ.",
-                ],
-                vec![format!(
-                    "sed -i {} {file}",
-                    quote(&format!("s/^controller\\.quorum\\.voters=.*/{line}/"))
-                )],
-            );
-        }
-        let is_listed = self.config.bootstrap_servers().contains(&self.address);
-        step(
-            format!("Check the configuration of every node: {} must be a bootstrap server.", self.address),
-            &[
-                if is_listed { "On this node it is." } else { "On this node it is not: change the line." },
-                "Brokers find the controller without a restart only at an address that they know.",
-                "If controller.quorum.voters is there, delete it.",
-            ],
-            vec![format!("grep ^controller.quorum {file}   # expected: {line}")],
-        )
-    }
-
     fn start(&self) -> Step {
         let id = self.config.node_id();
+        let others = self.joining_voters();
+        let (title, mut commands) = if others.is_empty() {
+            (
+                format!("Start node {id}. After some seconds, LeaderId must be {id}."),
+                vec![format!("kafka-server-start.sh -daemon {}", quote_path(self.config_path))],
+            )
+        } else {
+            let all = nodes("controller", others.iter().chain([&id.0]).collect::<BTreeSet<_>>());
+            (
+                format!("Start {all}, in any order. When more than half of them run, one must lead."),
+                vec![SET_CONFIG.to_owned(), r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned()],
+            )
+        };
+        commands.push(format!("{} describe --status", self.quorum_tool()));
         step(
-            format!("Start node {id}. After some seconds, LeaderId must be {id}."),
+            title,
             &[
                 &if self.belongs_to_root {
                     format!(
@@ -224,16 +156,14 @@ impl Situation<'_> {
                     String::new()
                 },
                 "If the controller listener needs a password or TLS, add --command-config FILE here and below.",
+                if self.tools_need_broker() {
+                    "At this metadata.version, the tool must ask a broker. If none runs, continue with the next step."
+                } else {
+                    ""
+                },
             ],
-            vec![
-                format!("kafka-server-start.sh -daemon {}", quote_path(self.config_path)),
-                format!("{} describe --status", self.quorum_tool()),
-            ],
+            commands,
         )
-    }
-
-    fn quorum_tool(&self) -> String {
-        format!("kafka-metadata-quorum.sh --bootstrap-controller {}", quote(&self.address))
     }
 
     fn empty_brokers(&self) -> Option<Step> {
@@ -267,7 +197,7 @@ impl Situation<'_> {
                 .to_owned(),
             &[
                 "Running brokers follow by themselves. If one is not in the list after a minute, restart it.",
-                if self.config.static_voters().is_empty() {
+                if self.is_static || self.config.static_voters().is_empty() {
                     ""
                 } else {
                     "Then restart the running brokers, too, one after the other: they have the old configuration."
@@ -324,8 +254,8 @@ impl Situation<'_> {
         commands.push(r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned());
         if !joins {
             commands.push(format!(
-                r#"kafka-metadata-quorum.sh --command-config "$CONFIG" --bootstrap-controller {} add-controller"#,
-                quote(&self.address)
+                r#"kafka-metadata-quorum.sh --command-config "$CONFIG" {} add-controller"#,
+                self.quorum_option()
             ));
         }
         commands.push(format!("{} describe --replication", self.quorum_tool()));
@@ -349,9 +279,7 @@ impl Situation<'_> {
     }
 
     fn check(&self) -> Step {
-        let broker = self.copy.brokers.values().find_map(|listeners| listeners.first());
-        let broker = broker.map_or("BROKER:9092".to_owned(), address);
-        let servers = format!("--bootstrap-server {}", quote(&broker));
+        let servers = self.broker_option();
         step(
             "Check that the cluster works: your topics are there, and a new record arrives.".to_owned(),
             &["If clients need a password or TLS, add the options for it."],
@@ -404,15 +332,4 @@ fn log_dir(path: &str) -> PathBuf {
     let path = Path::new(path);
     let dir = if path.ends_with(METADATA_PARTITION_DIR) { path.parent() } else { None };
     dir.unwrap_or(path).to_path_buf()
-}
-
-/// `broker 3`, or `brokers 3, 4, and 5`.
-pub(crate) fn nodes<'a>(kind: &str, ids: impl IntoIterator<Item = &'a i32>) -> String {
-    let ids: Vec<String> = ids.into_iter().map(i32::to_string).collect();
-    match ids.as_slice() {
-        [id] => format!("{kind} {id}"),
-        [first, second] => format!("{kind}s {first} and {second}"),
-        [more @ .., last] => format!("{kind}s {}, and {last}", more.join(", ")),
-        [] => format!("no {kind}"),
-    }
 }

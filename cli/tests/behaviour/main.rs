@@ -21,6 +21,7 @@ mod info;
 mod kafka_storage_texts;
 mod manual;
 mod restore;
+mod restore_plans;
 mod restore_refusals;
 mod typed_files;
 mod without_uring;

@@ -23,18 +23,18 @@ pub(crate) fn survivor() -> Place {
     place
 }
 
-fn restore(place: &Place, more: &[&str]) -> Ran {
+pub(crate) fn restore(place: &Place, more: &[&str]) -> Ran {
     let ran = place.run(&[&["restore", "-c", "F"], more].concat());
     assert_eq!(ran.code, 0, "{more:?}: {}{}", ran.out, ran.err);
     ran
 }
 
-fn json(place: &Place, more: &[&str]) -> Value {
+pub(crate) fn json(place: &Place, more: &[&str]) -> Value {
     serde_json::from_str(&restore(place, &[&["--output", "json"], more].concat()).out).unwrap()
 }
 
 /// The part `metadataLog` of `info --output json`.
-fn log_of(place: &Place, dir: &str) -> Value {
+pub(crate) fn log_of(place: &Place, dir: &str) -> Value {
     let ran = place.run(&["info", dir, "--output", "json"]);
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     serde_json::from_str::<Value>(&ran.out).unwrap()["metadataLog"].clone()
@@ -331,7 +331,7 @@ fn a_second_restore_changes_nothing_and_repeats_the_steps_that_are_left() {
 }
 
 /// The numbers and titles of all steps that are left.
-fn titles(text: &str) -> Vec<&str> {
+pub(crate) fn titles(text: &str) -> Vec<&str> {
     let is_title = |line: &&str| line.starts_with(|c: char| c.is_ascii_digit()) && line.contains(". ");
     text.lines().filter(is_title).collect()
 }

@@ -5,55 +5,25 @@
 
 use super::epochs;
 use super::error::CopyError;
-use super::records::{self, Place};
+use super::evidence::survey_copy;
+use super::facts::{CopyRole, Facts};
+use super::records;
 use crate::config::LogConfig;
 use crate::files::list_through_links;
 use crate::log::open::control_history;
-use crate::recover::found::{self, FoundDir};
-use crate::recover::survey::{Survey, survey};
+use crate::recover::found;
+use crate::recover::survey::Survey;
 use crate::snapshot::checkpoint_path;
 use crate::types::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::epochs::EpochEntry;
-use kraftlog_codecs::features::METADATA_VERSION;
 use kraftlog_codecs::meta_properties::MetaProperties;
-use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::names::{self, Name};
-use kraftlog_codecs::quorum::{QuorumState, VersionData};
+use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::{DirLock, Disk, EntryKind, File, IoError, LockHolder, OpenHow, disk::read_file};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-
-/// What the owner of a copy does in the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CopyRole {
-    /// A controller, which may have been a voter.
-    Controller,
-    /// A broker.
-    Broker,
-    /// Both in one process.
-    Combined,
-    /// The copy does not say whose it is.
-    Unknown,
-}
-
-impl CopyRole {
-    /// True if the owner can vote.
-    pub fn is_controller(self) -> bool {
-        matches!(self, CopyRole::Controller | CopyRole::Combined)
-    }
-
-    /// The name in reports: `controller`, `broker`, `combined`, or `unknown`.
-    pub fn name(self) -> &'static str {
-        match self {
-            CopyRole::Controller => "controller",
-            CopyRole::Broker => "broker",
-            CopyRole::Combined => "combined",
-            CopyRole::Unknown => "unknown",
-        }
-    }
-}
 
 /// A torn write at the end of a copy. It is not copied.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,6 +87,10 @@ pub struct LogCopy {
     pub torn: Option<TornEnd>,
     /// Other files say that the log reached this offset. What is missing was lost by the disk, or on the way of the copy.
     pub lost_end: Option<Offset>,
+    /// The nodes whose registration does not offer a dynamic quorum, as that of a Kafka before 3.9.
+    pub static_only_nodes: BTreeSet<NodeId>,
+    /// True if a restore of a static quorum wrote the last record: no controller has led this log since.
+    pub(super) ends_with_static_restore: bool,
     /// The leader epochs that the log and the snapshot have.
     pub(super) epochs: Vec<EpochEntry>,
     /// False if it is certain that no process has locked the directory.
@@ -170,10 +144,7 @@ impl LogCopy {
         let config = LogConfig::default();
         let before = content_files(disk, &part_dir).await?;
         let mut found = found::look(disk, &part_dir, &config).await?;
-        let lost_end = known_end(&found);
-        // Its hints are for the node itself, which trusts its own disk.
-        found.state = None;
-        let survey = survey(disk, &part_dir, &config, &found).await?;
+        let (survey, lost_end) = survey_copy(disk, &part_dir, &config, &mut found).await?;
         let control = control_history(&config, &survey)?;
         let files = files(&part_dir, &survey);
         if files.segments.iter().all(|segment| segment.len == 0) && files.snapshot.is_none() {
@@ -185,10 +156,13 @@ impl LogCopy {
         let newest = snapshot_end.filter(|_| replaced).unwrap_or(log_end);
         let log_epochs = if replaced { &[][..] } else { &survey.gathered.epochs };
         let node_id = identity.as_ref().and_then(|props| props.node_id).map(NodeId);
-        let mut facts = Facts { node_id, ..Facts::default() };
+        let mut facts = Facts::new(node_id);
         records::for_each(disk, &files, &mut |place, record| facts.add(place, record)).await?;
         let voters = control.last_voters().map(|(_, voters)| voters.clone());
         let role = facts.role(voters.as_ref(), found.quorum.as_ref());
+        // The time in the snapshot of format is not that of a record.
+        let snapshot = files.snapshot.as_ref().filter(|snapshot| snapshot.id.end_offset > Offset::ZERO);
+        let snapshot_ms = snapshot.map(|snapshot| snapshot.last_contained_log_timestamp);
         let holder = DirLock::probe(&home);
         Ok(LogCopy {
             path: path.to_path_buf(),
@@ -200,7 +174,10 @@ impl LogCopy {
             start: survey.plan.start,
             end: newest.end_offset,
             last_epoch: newest.epoch,
-            newest_record_ms: facts.newest_ms,
+            newest_record_ms: facts.newest_ms.or(snapshot_ms),
+            static_only_nodes: facts.static_only_nodes(),
+            ends_with_static_restore: control.last_kraft_version() == 0
+                && facts.restore_end == Some(newest.end_offset),
             vote: found.quorum,
             voters,
             kraft_version: control.last_kraft_version(),
@@ -277,19 +254,6 @@ async fn content_files(disk: &dyn Disk, part_dir: &Path) -> Result<Vec<(String, 
     Ok(files)
 }
 
-/// The highest offset that the files beside the log know. Each of them is written when the log has reached it, and removed
-/// when the log is truncated.
-fn known_end(found: &FoundDir) -> Option<Offset> {
-    let producers = found.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
-        Name::ProducerSnapshot(end) => Some(Offset(end)),
-        _ => None,
-    });
-    let indexes = found.indexes.iter().map(|(base, _)| *base);
-    let epochs = found.epochs.iter().flatten().map(|epoch| Offset(epoch.start_offset));
-    let state = found.state.iter().map(|state| state.durable_end);
-    producers.chain(indexes).chain(epochs).chain(state).max()
-}
-
 /// The newest epoch in the vote file of a directory whose log cannot be used, or zero.
 pub(super) async fn voted_epoch(disk: &dyn Disk, path: &Path) -> Result<Epoch, IoError> {
     let mut newest = Epoch::ZERO;
@@ -349,78 +313,4 @@ fn files(part_dir: &Path, survey: &Survey) -> CopyFiles {
         segments.drain(..covered.unwrap_or(0));
     }
     CopyFiles { part_dir: part_dir.to_path_buf(), snapshot, segments }
-}
-
-/// What the records say.
-#[derive(Debug, Default)]
-struct Facts {
-    node_id: Option<NodeId>,
-    is_broker: bool,
-    is_controller: bool,
-    newest_ms: Option<i64>,
-    metadata_version: Option<i16>,
-    brokers: BTreeMap<NodeId, Vec<Endpoint>>,
-    controllers: BTreeMap<NodeId, Vec<Endpoint>>,
-    next_producer_id: i64,
-    open_transaction: Option<Offset>,
-}
-
-impl Facts {
-    fn add(&mut self, place: Place, record: MetadataRecord<'_>) {
-        if place.offset.is_some() {
-            self.newest_ms = self.newest_ms.max(Some(place.time_ms));
-        }
-        let own = |id: i32| self.node_id == Some(NodeId(id));
-        match record {
-            MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
-                self.metadata_version = Some(feature.feature_level);
-            }
-            MetadataRecord::ProducerIds(ids) => {
-                self.next_producer_id = self.next_producer_id.max(ids.next_producer_id);
-            }
-            MetadataRecord::RegisterBroker(broker) => {
-                self.is_broker |= own(broker.broker_id);
-                let listeners = broker.end_points.iter();
-                let listeners = listeners.map(|one| endpoint(one.name, one.host, one.port));
-                self.brokers.insert(NodeId(broker.broker_id), listeners.collect());
-            }
-            MetadataRecord::UnregisterBroker(broker) => {
-                self.brokers.remove(&NodeId(broker.broker_id));
-            }
-            MetadataRecord::RegisterController(controller) => {
-                self.is_controller |= own(controller.controller_id);
-                let listeners = controller.end_points.iter();
-                let listeners = listeners.map(|one| endpoint(one.name, one.host, one.port));
-                self.controllers.insert(NodeId(controller.controller_id), listeners.collect());
-            }
-            MetadataRecord::UnregisterController(controller) => {
-                self.controllers.remove(&NodeId(controller.controller_id));
-            }
-            MetadataRecord::BeginTransaction(_) => self.open_transaction = place.offset.map(Offset),
-            MetadataRecord::EndTransaction(_) | MetadataRecord::AbortTransaction(_) => {
-                self.open_transaction = None;
-            }
-            _ => {}
-        }
-    }
-
-    fn role(&self, voters: Option<&VoterSet>, vote: Option<&QuorumState>) -> CopyRole {
-        let Some(node_id) = self.node_id else { return CopyRole::Unknown };
-        let in_set = voters.is_some_and(|set| set.voters.iter().any(|voter| voter.id == node_id.0));
-        // A static quorum is only in the vote file.
-        let is_static = matches!(
-            vote.map(|vote| &vote.version_data),
-            Some(VersionData::V0 { current_voters, .. }) if current_voters.contains(&node_id.0)
-        );
-        match (self.is_controller || in_set || is_static, self.is_broker) {
-            (true, true) => CopyRole::Combined,
-            (true, false) => CopyRole::Controller,
-            (false, true) => CopyRole::Broker,
-            (false, false) => CopyRole::Unknown,
-        }
-    }
-}
-
-fn endpoint(name: &str, host: &str, port: u16) -> Endpoint {
-    Endpoint { name: name.to_owned(), host: host.to_owned(), port, ..Endpoint::default() }
 }

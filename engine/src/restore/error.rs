@@ -14,6 +14,7 @@ use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
 use kraftlog_io::{IoError, LockError, LockHolder};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// Why a directory cannot be used as a copy of the metadata log.
@@ -109,7 +110,7 @@ pub enum RestoreError {
         from.display(), to.display()
     )]
     InTheWay { from: PathBuf, to: PathBuf },
-    #[error("node {node_id} is already the only voter of the newest log, in {}; start it, nothing must be restored", dir.display())]
+    #[error("node {node_id} is already the only voter of the newest log, in {}, or has the restored log of its static quorum there; start it, nothing must be restored", dir.display())]
     NotNeeded { node_id: NodeId, dir: PathBuf },
     #[error("there is no copy of the metadata log")]
     NoCopy,
@@ -178,6 +179,36 @@ pub enum RestoreError {
     Dir(#[from] DirError),
     #[error(transparent)]
     Io(#[from] IoError),
+    #[error("the quorum in {} is dynamic, and cannot become static again; restore a dynamic quorum, for Kafka 3.9 or later", dir.display())]
+    AlreadyDynamic { dir: PathBuf },
+    #[error(
+        "the log in {} is for a static quorum, but the configuration has no controller.quorum.voters; take this line from a broker. A dynamic quorum needs Kafka 3.9 or later on every node",
+        dir.display()
+    )]
+    NoStaticVoters { dir: PathBuf },
+    #[error(
+        "controller.quorum.voters has the ids {}, but quorum-state of {} has {}; a static quorum keeps its voters, so take this line from a broker. Other voters need a dynamic quorum, and Kafka 3.9 or later on every node",
+        ids(configured), dir.display(), ids(recorded)
+    )]
+    OtherVoters { dir: PathBuf, recorded: BTreeSet<NodeId>, configured: BTreeSet<NodeId> },
+    #[error("a controller joins with exactly one copy: the log of the restored controller")]
+    NotOneCopy,
+    #[error(
+        "the log in {} does not end with the restore of a static quorum; use a complete copy of the restored controller, from before its start",
+        dir.display()
+    )]
+    NotRestored { dir: PathBuf },
+    #[error("the log in {} is already restored; the other controllers of a static quorum must get it unchanged", dir.display())]
+    AlreadyRestored { dir: PathBuf },
+    #[error(
+        "{} knows epoch {known}, which is after epoch {restored} of the restored log; if this node has followed the restored quorum, start it. If it was restored separately and never started, move its __cluster_metadata-0 away and try again",
+        dir.display()
+    )]
+    LaterEpoch { dir: PathBuf, known: Epoch, restored: Epoch },
+}
+
+fn ids(nodes: &BTreeSet<NodeId>) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
 }
 
 impl RestoreError {

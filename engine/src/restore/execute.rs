@@ -1,11 +1,13 @@
-//! Writes the new log beside the files of the node: a copy of the chosen log, and after it what makes this node the only
-//! voter. Until it is complete and durable, nothing else is changed.
+//! Writes the new log beside the files of the node: a copy of the chosen log, and after it the records of a new
+//! epoch. Until it is complete and durable, nothing else is changed.
 
 use super::RestoreEvent;
 use super::copy::{CopyFiles, LogCopy};
 use super::error::RestoreError;
+use super::facts::NO_BROKER;
 use super::install::{RestoreDirs, install, is_interrupted};
 use super::plan::RestorePlan;
+use super::quorum::QuorumKind;
 use crate::config::LogConfig;
 use crate::dir::MetadataDir;
 use crate::files::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
@@ -33,6 +35,8 @@ const LEADER_SILENCE_MIN: Duration = Duration::from_millis(1500);
 impl RestorePlan {
     /// Restores. On return, the directory is complete and durable, and Kafka can start on it.
     ///
+    /// The future is not `Send`; that of [`execute_send`](RestorePlan::execute_send) is.
+    ///
     /// # Errors
     /// [`RestoreError`]. If [`is_interrupted`](super::is_interrupted) is true then, [`finish_interrupted`](super::finish_interrupted)
     /// continues. Otherwise the files of the node are unchanged.
@@ -46,6 +50,20 @@ impl RestorePlan {
         rt: &Arc<dyn Rt>,
         backend: BackendReport,
         on_event: &mut dyn FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        self.execute_send(disk, rt, backend, on_event).await
+    }
+
+    /// As [`execute`](RestorePlan::execute). The future is `Send` if `on_event` is.
+    ///
+    /// # Errors
+    /// Those of [`execute`](RestorePlan::execute).
+    pub async fn execute_send(
+        &self,
+        disk: &dyn Disk,
+        rt: &Arc<dyn Rt>,
+        backend: BackendReport,
+        mut on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
         let dirs = RestoreDirs::new(self.metadata_dir());
         let created = topmost_missing(disk, &dirs.part).await?.unwrap_or_else(|| dirs.stage.clone());
@@ -64,12 +82,12 @@ impl RestorePlan {
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
         create_dir_all_durably(disk, &staged).await?;
         on_event(RestoreEvent::Created(&created));
-        if let Err(error) = self.stage(disk, rt, backend, &dirs, on_event).await {
+        if let Err(error) = self.stage(disk, rt, backend, &dirs, &mut on_event).await {
             // Frees the space. What is left is removed by the next restore.
             let _ = remove_stage(disk, &dirs).await;
             return Err(error);
         }
-        install(disk, &**rt, &self.config, on_event).await
+        install(disk, &**rt, &self.config, &mut on_event).await
     }
 
     async fn stage(
@@ -78,7 +96,7 @@ impl RestorePlan {
         rt: &Arc<dyn Rt>,
         backend: BackendReport,
         dirs: &RestoreDirs,
-        on_event: &mut dyn FnMut(RestoreEvent<'_>),
+        on_event: &mut impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
         copy_files(disk, &self.chosen, &staged, on_event).await?;
@@ -100,13 +118,33 @@ impl RestorePlan {
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
-    /// Makes this node the only voter, in a new epoch.
+    /// Writes the records and the vote file of the new epoch.
     async fn append(&self, log: &MetadataLog) -> Result<(), RestoreError> {
         if log.end_offset() != self.chosen.end {
             return Err(RestoreError::CopyDiffers { found: log.end_offset(), expected: self.chosen.end });
         }
+        if !self.is_join {
+            log.initialize_leader_epoch(self.epoch).await?;
+            if self.quorum == QuorumKind::Dynamic {
+                self.append_voter(log).await?;
+            }
+            self.append_producer_id(log).await?;
+        }
+        let version_data = match self.quorum {
+            QuorumKind::Dynamic => VersionData::V1,
+            QuorumKind::Static => VersionData::V0 {
+                cluster_id: String::new(),
+                applied_offset: 0,
+                current_voters: self.config.static_voters().iter().map(|voter| voter.id.0).collect(),
+            },
+        };
+        let vote = QuorumState { leader_id: None, leader_epoch: self.epoch.0, voted: None, version_data };
+        Ok(log.quorum_state().write(&vote).await?)
+    }
+
+    /// Makes this node the only voter.
+    async fn append_voter(&self, log: &MetadataLog) -> Result<(), RestoreError> {
         let epoch = self.epoch;
-        log.initialize_leader_epoch(epoch).await?;
         let voters = VoterSet { voters: vec![self.voter.clone()], ..VoterSet::default() };
         let mut batch = Vec::new();
         let options = BatchOptions::control(0, epoch.0, now_ms(&**log.rt()));
@@ -116,6 +154,11 @@ impl RestorePlan {
         builder.append_control(&ControlRecord::Voters(voters))?;
         builder.finish();
         log.append_as_leader(epoch, batch)?.durable().await?;
+        Ok(())
+    }
+
+    /// Appends the next producer id, outside of any transaction. It is the last record of a restore.
+    async fn append_producer_id(&self, log: &MetadataLog) -> Result<(), RestoreError> {
         let mut records = Vec::new();
         if self.chosen.open_transaction.is_some() {
             let reason = Some("the controllers were lost");
@@ -125,7 +168,7 @@ impl RestorePlan {
             }));
         }
         records.push(MetadataRecord::ProducerIds(ProducerIdsRecord {
-            broker_id: -1,
+            broker_id: NO_BROKER,
             broker_epoch: -1,
             next_producer_id: self.next_producer_id,
             ..Default::default()
@@ -136,14 +179,8 @@ impl RestorePlan {
             record.encode(0, &mut bytes).map_err(batch::AppendError::from)?;
             encoded.push(bytes);
         }
-        log.append_records(epoch, encoded)?.durable().await?;
-        let vote = QuorumState {
-            leader_id: None,
-            leader_epoch: epoch.0,
-            voted: None,
-            version_data: VersionData::V1,
-        };
-        Ok(log.quorum_state().write(&vote).await?)
+        log.append_records(self.epoch, encoded)?.durable().await?;
+        Ok(())
     }
 }
 
@@ -172,7 +209,7 @@ async fn copy_files(
     disk: &dyn Disk,
     copy: &LogCopy,
     to: &Path,
-    on_event: &mut dyn FnMut(RestoreEvent<'_>),
+    on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
     let CopyFiles { snapshot, segments, .. } = &copy.files;
     let total = copy.bytes();
@@ -207,7 +244,7 @@ async fn copy_file(
     len: u64,
     to: &Path,
     mode: u32,
-    progress: &mut dyn FnMut(u64),
+    progress: &mut impl FnMut(u64),
 ) -> Result<(), IoError> {
     let source = disk.open(from, OpenHow::Read).await?;
     let file = disk.open(to, OpenHow::CreateNew { mode: FILE_MODE }).await?;

@@ -102,6 +102,8 @@ fn crosses_mounts(error: &IoError) -> bool {
 
 /// Finishes an interrupted restore of the metadata directory. Returns false if there is none.
 ///
+/// The future is not `Send`; that of [`finish_interrupted_send`] is.
+///
 /// # Errors
 /// [`RestoreError::Locked`], or errors of the disk. Call it again when the cause is removed.
 pub async fn finish_interrupted(
@@ -110,12 +112,25 @@ pub async fn finish_interrupted(
     config: &NodeConfig,
     on_event: &mut dyn FnMut(RestoreEvent<'_>),
 ) -> Result<bool, RestoreError> {
+    finish_interrupted_send(disk, rt, config, on_event).await
+}
+
+/// As [`finish_interrupted`]. The future is `Send` if `on_event` is.
+///
+/// # Errors
+/// Those of [`finish_interrupted`].
+pub async fn finish_interrupted_send(
+    disk: &dyn Disk,
+    rt: &dyn Rt,
+    config: &NodeConfig,
+    mut on_event: impl FnMut(RestoreEvent<'_>),
+) -> Result<bool, RestoreError> {
     let dir = config.metadata_dir();
     if !is_interrupted(disk, dir).await? {
         return Ok(false);
     }
     let _lock = rt.lock_dir(dir)?;
-    install(disk, rt, config, on_event).await?;
+    install(disk, rt, config, &mut on_event).await?;
     Ok(true)
 }
 
@@ -124,7 +139,7 @@ pub(super) async fn install(
     disk: &dyn Disk,
     rt: &dyn Rt,
     config: &NodeConfig,
-    on_event: &mut dyn FnMut(RestoreEvent<'_>),
+    on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
     let dirs = RestoreDirs::new(config.metadata_dir());
     match move_all(disk, rt, config, &dirs, on_event).await {
@@ -140,7 +155,7 @@ async fn move_all(
     rt: &dyn Rt,
     config: &NodeConfig,
     dirs: &RestoreDirs,
-    on_event: &mut dyn FnMut(RestoreEvent<'_>),
+    on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
     let moving_old = dirs.part.join(RESTORE_MOVES_OLD);
     let moving_new = dirs.part.join(RESTORE_MOVES_NEW);
@@ -197,7 +212,7 @@ async fn identify_other_dirs(
     rt: &dyn Rt,
     config: &NodeConfig,
     identity: &Path,
-    on_event: &mut dyn FnMut(RestoreEvent<'_>),
+    on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
     let bytes = read_file(disk, identity, 1 << 20).await?.unwrap_or_default();
     let mut props = MetaProperties::parse(&bytes)

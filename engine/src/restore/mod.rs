@@ -1,10 +1,13 @@
 //! Brings back a controller quorum that has lost its majority.
 //!
 //! Every broker and every controller has a copy of the metadata log. The newest copy is taken, one controller becomes its
-//! only voter, and it leads as soon as it starts. Others then join it with Kafka's own tools.
+//! only voter, and it leads as soon as it starts. Others then join it with Kafka's own tools. Before Kafka 3.9 the voters cannot
+//! change: there, every controller gets the same restored log ([`QuorumKind`]).
 //!
-//! - `copy`, `records`: what a copy contains ([`LogCopy`]); all of its bytes are checked;
+//! - `copy`, `records`, `facts`, `evidence`: what a copy contains ([`LogCopy`]); all of its bytes are checked;
 //! - `difference`: what an older copy lacks ([`Missing`]); `epochs`: from where on two copies differ;
+//! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
+//! - `quorum`: dynamic or static voters; `join`: the other controllers of a static quorum;
 //! - `plan`: which copy is used, and everything that can be refused ([`RestorePlan::make`]); nothing is written;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
@@ -44,19 +47,28 @@ mod copy;
 mod difference;
 mod epochs;
 mod error;
+mod evidence;
 mod execute;
+mod facts;
 mod install;
+mod join;
 mod old_files;
 mod plan;
+mod quorum;
 mod records;
+mod request;
+mod target;
 
-pub use copy::{CopiedSnapshot, CopyRole, LogCopy, TornEnd};
+pub use copy::{CopiedSnapshot, LogCopy, TornEnd};
 pub use difference::Missing;
 pub use epochs::LastRestore;
 pub use error::{CopyError, RestoreError};
-pub use install::{finish_interrupted, is_incomplete, is_interrupted};
+pub use facts::CopyRole;
+pub use install::{finish_interrupted, finish_interrupted_send, is_incomplete, is_interrupted};
 pub use old_files::{discard_old_files, old_files};
-pub use plan::{CopyPosition, FoundCopy, RestorePlan, RestoreRequest};
+pub use plan::RestorePlan;
+pub use quorum::QuorumKind;
+pub use request::{CopyPosition, FoundCopy, RestoreRequest};
 
 use std::path::Path;
 

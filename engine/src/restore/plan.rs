@@ -1,17 +1,18 @@
 //! Which copy is restored, and as what. Everything that can be refused is refused here, before the first write.
 
-use super::copy::{LogCopy, voted_epoch};
+use super::copy::LogCopy;
 use super::difference::{Missing, difference};
-use super::error::{CopyError, RestoreError};
-use super::install::{self, RestoreDirs};
-use crate::node::{DirState, Ensemble, NodeConfig, ProcessRole, misplaced_log};
-use crate::recover::found::RESTORE_STAGE_DIR;
-use crate::types::{Endpoint, Epoch, NodeId, Offset, Voter};
+use super::error::RestoreError;
+use super::quorum::{self, QuorumKind};
+use super::request::{CopyPosition, RestoreRequest};
+use super::target::{check_other_dirs, has_partitions, target};
+use super::{install, join};
+use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
+use crate::types::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::{DirLock, Disk, EntryKind};
-use std::path::{Path, PathBuf};
+use kraftlog_io::{DirLock, Disk};
+use std::path::Path;
 
 /// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
 /// reach the epoch of the restored quorum.
@@ -25,104 +26,6 @@ const EPOCH_MAX: i32 = i32::MAX - EPOCH_DISTANCE;
 /// duplicates and drop them.
 const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
 
-/// A directory that may be a copy, and what was found there.
-#[derive(Debug, Clone)]
-pub struct FoundCopy {
-    /// The directory.
-    pub path: PathBuf,
-    /// Its content, or why it cannot be used.
-    pub copy: Result<LogCopy, CopyError>,
-}
-
-/// Where a copy on another machine ends. It is only compared.
-#[derive(Debug, Clone)]
-pub struct CopyPosition {
-    /// How messages name it.
-    pub name: String,
-    /// Its cluster.
-    pub cluster_id: Option<String>,
-    /// The id of its directory.
-    pub directory_id: Option<Uuid>,
-    /// Epoch of its last record.
-    pub last_epoch: Epoch,
-    /// The offset after its last record.
-    pub end: Offset,
-    /// The newest epoch that its owner knows.
-    pub known_epoch: Epoch,
-}
-
-/// What to restore. [`RestoreRequest::find`] makes one.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct RestoreRequest {
-    /// The configuration of the controller that becomes the first voter.
-    pub config: NodeConfig,
-    /// The copies, see [`RestoreRequest::find`].
-    pub copies: Vec<FoundCopy>,
-    /// Copies on other machines.
-    pub elsewhere: Vec<CopyPosition>,
-    /// The newest epoch in the vote files beside logs that cannot be used.
-    pub voted_epoch: Epoch,
-    /// Use this copy, although a newer one is known, or although it has lost its end.
-    pub older_copy: Option<PathBuf>,
-    /// The cluster id, if no copy has one.
-    pub cluster_id: Option<String>,
-    /// The name of this machine. Listeners without a host name get it if `advertised_host` is `None`.
-    pub machine_name: String,
-    /// The host name under which other nodes know this controller.
-    pub advertised_host: Option<String>,
-}
-
-impl RestoreRequest {
-    /// Reads the copies in `from`. If the metadata directory of the node has a log, it is one of them.
-    ///
-    /// # Errors
-    /// Those of the disk for the metadata directory. What is wrong with a copy is in its [`FoundCopy`].
-    pub async fn find(
-        disk: &dyn Disk,
-        config: NodeConfig,
-        from: &[PathBuf],
-        machine_name: String,
-    ) -> Result<RestoreRequest, RestoreError> {
-        let mut copies = Vec::new();
-        let own = config.metadata_dir();
-        let mut voted = voted_epoch(disk, own).await?;
-        if !from.iter().any(|path| path == own)
-            && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
-        {
-            match LogCopy::read(disk, own).await {
-                Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
-                copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
-            }
-        }
-        for path in from {
-            if path.starts_with(RestoreDirs::new(own).stage) {
-                return Err(RestoreError::Unfinished { dir: path.clone() });
-            }
-            copies.push(FoundCopy { path: path.clone(), copy: LogCopy::read(disk, path).await });
-            voted = voted.max(voted_epoch(disk, path).await?);
-        }
-        Ok(RestoreRequest {
-            config,
-            copies,
-            elsewhere: Vec::new(),
-            voted_epoch: voted,
-            older_copy: None,
-            cluster_id: None,
-            machine_name,
-            advertised_host: None,
-        })
-    }
-
-    /// The copies that can be used, newest first.
-    fn usable(&self) -> Vec<&LogCopy> {
-        let mut usable: Vec<&LogCopy> =
-            self.copies.iter().filter_map(|found| found.copy.as_ref().ok()).collect();
-        usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end)));
-        usable
-    }
-}
-
 /// A restore that can be done.
 #[derive(Debug, Clone)]
 pub struct RestorePlan {
@@ -132,6 +35,8 @@ pub struct RestorePlan {
     pub(super) epoch: Epoch,
     pub(super) voter: Voter,
     pub(super) next_producer_id: i64,
+    pub(super) quorum: QuorumKind,
+    pub(super) is_join: bool,
     missing: Option<Missing>,
     is_in_place: bool,
     is_host_guessed: bool,
@@ -140,6 +45,8 @@ pub struct RestorePlan {
 impl RestorePlan {
     /// Decides. `random` is for the new directory id. Nothing is written.
     ///
+    /// The future is not `Send`; that of [`make_send`](RestorePlan::make_send) is.
+    ///
     /// # Errors
     /// [`RestoreError`], for everything that can be refused before the first write.
     pub async fn make(
@@ -147,18 +54,35 @@ impl RestorePlan {
         request: &RestoreRequest,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_send(disk, request, random).await
+    }
+
+    /// As [`make`](RestorePlan::make). The future is `Send` if `random` is.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_send(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        mut random: impl FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
         let config = &request.config;
         if !config.has_role(ProcessRole::Controller) {
             return Err(RestoreError::NotAController { node_id: config.node_id() });
         }
         refuse_running(request)?;
         let own = target(disk, config).await?;
-        let chosen = choose(request)?;
+        let chosen = if request.join { join::restored_log(request)? } else { choose(request)? };
+        let wanted = if request.join { Some(QuorumKind::Static) } else { request.quorum };
+        let quorum = quorum::kind(config, chosen, wanted)?;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
         // Before it is found that nothing must be restored: Kafka does not start beside such a log.
         if let Some(found) = misplaced_log(disk, &ensemble).await {
             let metadata_dir = config.metadata_dir().to_path_buf();
             return Err(RestoreError::MisplacedLog { found, metadata_dir });
+        }
+        if quorum == QuorumKind::Static {
+            join::refuse_repetition(disk, request, chosen).await?;
         }
         if let Some(own) = &own {
             refuse_only_voter(request, chosen, own)?;
@@ -175,12 +99,17 @@ impl RestorePlan {
             }
             _ => None,
         };
-        let known_ids = request.usable().iter().map(|copy| copy.next_producer_id).max();
-        let epoch = new_epoch(request, random).ok_or(RestoreError::NoEpochLeft)?;
+        let (epoch, next_producer_id) = if request.join {
+            (chosen.last_epoch, chosen.next_producer_id)
+        } else {
+            let known_ids = request.usable().iter().map(|copy| copy.next_producer_id).max();
+            let epoch = new_epoch(request, &mut random).ok_or(RestoreError::NoEpochLeft)?;
+            (epoch, known_ids.unwrap_or(0).saturating_add(PRODUCER_ID_DISTANCE))
+        };
         let directory_id = match own.as_ref().and_then(|props| props.directory_id) {
             // Partitions are assigned to this id.
             Some(id) if has_partitions(disk, config.metadata_dir()).await? => id,
-            _ => Uuid::random(random),
+            _ => Uuid::random(&mut random),
         };
         let (voter, is_host_guessed) = voter(request, directory_id)?;
         Ok(RestorePlan {
@@ -194,7 +123,9 @@ impl RestorePlan {
             },
             epoch,
             voter,
-            next_producer_id: known_ids.unwrap_or(0).saturating_add(PRODUCER_ID_DISTANCE),
+            next_producer_id,
+            quorum,
+            is_join: request.join,
             missing,
             is_in_place: own.is_some(),
             is_host_guessed,
@@ -211,7 +142,12 @@ impl RestorePlan {
         self.identity.cluster_id.as_deref().unwrap_or_default()
     }
 
-    /// The node that becomes the only voter.
+    /// The kind of the restored quorum.
+    pub fn quorum(&self) -> QuorumKind {
+        self.quorum
+    }
+
+    /// The node that is restored. In a dynamic quorum, it becomes the only voter.
     pub fn voter(&self) -> &Voter {
         &self.voter
     }
@@ -286,64 +222,6 @@ fn refuse_only_voter(
     );
     if chosen.path == dir && is_only_voter {
         return Err(RestoreError::NotNeeded { node_id, dir: dir.to_path_buf() });
-    }
-    Ok(())
-}
-
-/// The identity in the metadata directory, if it belongs to this node. Any other directory must be empty.
-async fn target(disk: &dyn Disk, config: &NodeConfig) -> Result<Option<MetaProperties>, RestoreError> {
-    let dir = config.metadata_dir();
-    if install::is_interrupted(disk, dir).await? {
-        return Err(RestoreError::Interrupted { dir: dir.to_path_buf() });
-    }
-    let ensemble = Ensemble::load(disk, std::slice::from_ref(&dir.to_path_buf()), dir).await;
-    ensemble.verify(None, Some(config.node_id()))?;
-    match ensemble.dirs().first().map(|found| &found.state) {
-        Some(DirState::Props(props)) => Ok(Some(props.clone())),
-        Some(DirState::Error(cause)) => Err(RestoreError::LogDir(cause.clone())),
-        Some(DirState::Blank | DirState::Interrupted(_)) => {
-            // First, because a mount point is content, too.
-            install::refuse_other_mount(disk, dir).await?;
-            refuse_content(disk, dir).await.map(|()| None)
-        }
-        Some(DirState::Missing) | None => Ok(None),
-    }
-}
-
-/// Refuses a directory without an identity that has anything except what an interrupted restore or the system left.
-async fn refuse_content(disk: &dyn Disk, dir: &Path) -> Result<(), RestoreError> {
-    for entry in disk.list(dir).await? {
-        let path = dir.join(&entry.name);
-        let is_left_over = entry.name == names::LOCK || entry.name == "lost+found";
-        let only_staged = entry.name == names::METADATA_PARTITION_DIR
-            && entry.kind == EntryKind::Dir
-            && disk.list(&path).await?.iter().all(|inside| inside.name == RESTORE_STAGE_DIR);
-        if !is_left_over && !only_staged {
-            return Err(RestoreError::NotEmpty { dir: dir.to_path_buf(), found: entry.name });
-        }
-    }
-    Ok(())
-}
-
-/// The other log directories belong to this node. If it has lost all of them, they are empty and get its identity. One that is empty
-/// beside others that are not may be a disk that is not mounted.
-async fn check_other_dirs(
-    disk: &dyn Disk,
-    config: &NodeConfig,
-    ensemble: &Ensemble,
-    id: &str,
-) -> Result<(), RestoreError> {
-    ensemble.verify(Some(id), Some(config.node_id()))?;
-    let has_identity = ensemble.formatted().next().is_some();
-    for dir in ensemble.dirs().iter().filter(|dir| dir.path != config.metadata_dir()) {
-        match &dir.state {
-            DirState::Blank | DirState::Missing if has_identity => {
-                return Err(RestoreError::DiskMissing { dir: dir.path.clone() });
-            }
-            DirState::Blank | DirState::Interrupted(_) => refuse_content(disk, &dir.path).await?,
-            DirState::Error(cause) => return Err(RestoreError::LogDir(cause.clone())),
-            DirState::Props(_) | DirState::Missing => {}
-        }
     }
     Ok(())
 }
@@ -462,14 +340,4 @@ fn voter(request: &RestoreRequest, directory_id: Uuid) -> Result<(Voter, bool), 
     let voter =
         Voter { id, directory_id, endpoints, kraft_version_min: 0, kraft_version_max: 1, ..Voter::default() };
     Ok((voter, is_host_guessed))
-}
-
-/// True if a broker of this node has partitions in the directory.
-async fn has_partitions(disk: &dyn Disk, dir: &Path) -> Result<bool, RestoreError> {
-    let entries = disk.list(dir).await?;
-    Ok(entries.iter().any(|entry| {
-        entry.kind == EntryKind::Dir
-            && entry.name != names::METADATA_PARTITION_DIR
-            && PartitionDir::parse(&entry.name).is_some()
-    }))
 }

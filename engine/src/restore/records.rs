@@ -27,7 +27,7 @@ pub(super) struct Place {
 pub(super) async fn for_each(
     disk: &dyn Disk,
     files: &CopyFiles,
-    visit: &mut dyn FnMut(Place, MetadataRecord<'_>),
+    visit: &mut (dyn FnMut(Place, MetadataRecord<'_>) + Send),
 ) -> Result<(), CopyError> {
     let mut covered = 0;
     if let Some(snapshot) = &files.snapshot {
@@ -46,7 +46,7 @@ async fn read(
     path: &Path,
     len: u64,
     log_from: Option<i64>,
-    visit: &mut dyn FnMut(Place, MetadataRecord<'_>),
+    visit: &mut (dyn FnMut(Place, MetadataRecord<'_>) + Send),
 ) -> Result<(), CopyError> {
     let file = disk.open(path, OpenHow::Read).await?;
     let mut batches = BatchReader::new(&*file, len, 0, CHUNK_BYTES);

@@ -1,13 +1,13 @@
 //! A controller becomes the only voter of a copy of the metadata log. The copies are those of real Kafkas.
 
 use crate::support::sim_node::{DIR, disks_during, in_lane, part};
-use crate::support::{chain, fixtures};
+use crate::support::{Client, chain, fixtures};
 use flate2::read::GzDecoder;
 use kraftlog::codecs::properties::Properties;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::restore::{
-    CopyPosition, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
-    is_interrupted, old_files,
+    CopyPosition, LogCopy, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
+    finish_interrupted_send, is_interrupted, old_files,
 };
 use kraftlog::{Epoch, ErrorKind, Offset};
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
@@ -61,6 +61,11 @@ pub(crate) fn machine(survivor: bool) -> Machine {
         put(&disk, OLD_CONTROLLER, Path::new(DIR));
     }
     Machine::with_disk(disk, Latency::None, 1)
+}
+
+/// The disk of the machine, as the engine uses it.
+pub(crate) fn disk_of(machine: &Machine) -> Arc<dyn Disk> {
+    machine.block_on(in_lane(machine, std::future::ready))
 }
 
 async fn plan(
@@ -359,4 +364,23 @@ fn the_loss_begins_where_the_logs_differ_and_not_where_the_older_copy_ends() {
     assert_eq!((plan.chosen().end, plan.chosen().last_epoch), (Offset(438), Epoch(9)));
     let missing = plan.missing().unwrap();
     assert_eq!((missing.from, missing.epoch), (Offset(430), Epoch(10)));
+}
+
+/// `tokio::spawn` did not accept these futures.
+#[test]
+fn a_whole_restore_is_a_task_that_can_move_between_threads() {
+    let machine = machine(true);
+    let (rt, backend) = (machine.rt(), machine.backend());
+    let disk = disk_of(&machine);
+    let task: Client = Box::pin(async move {
+        let dir = Path::new(DIR);
+        assert!(!finish_interrupted_send(&*disk, &*rt, &config(), |_| {}).await.unwrap());
+        let request = RestoreRequest::find(&*disk, config(), &["/copy".into()], "here".into()).await.unwrap();
+        let plan = RestorePlan::make_send(&*disk, &request, || rt.random()).await.unwrap();
+        plan.execute_send(&*disk, &rt, backend, |_| {}).await.unwrap();
+        assert_eq!(LogCopy::read(&*disk, dir).await.unwrap().last_epoch, plan.epoch());
+        assert_eq!(discard_old_files(&*disk, dir).await.unwrap().len(), 1);
+    });
+    machine.block_on(task);
+    machine.block_on(check(&machine));
 }

@@ -8,8 +8,10 @@ case $version in
     4.3.1) line=4.3 ;;
     4.2.1) line=4.2 ;;
     4.0.2) line=4.0 ;;
-    *) sed -n '2,/^[^#]/s/^# //p' "$0" >&2; exit 2 ;;
+    3.9.1 | 3.7.2) line=${has_cases_for_3:+3} ;;
+    *) line= ;;
 esac
+[ -n "$line" ] || { sed -n '2,/^[^#]/s/^# //p' "$0" >&2; exit 2; }
 passed=0 failed=0 skipped=0 work=
 # shellcheck source=kafka.sh
 . "$here/lib/kafka.sh"

@@ -28,7 +28,9 @@ fetch_kafka() { # sets classpath; fetches the jars once for each release and pom
                 sed -f "$here/compat/$line.sed" "$f" >"$f.new" && mv "$f.new" "$f"
             done
         fi
-        javac -nowarn -Xlint:none -encoding UTF-8 -cp "$jars/*" -d "$tmp/classes" "$tmp"/src/*.java >&2 ||
+        local sources=("$tmp"/src/*.java)
+        [ "$line" != 3 ] || sources=(-sourcepath "$tmp/src" "$tmp/src/Driver.java")
+        javac -nowarn -Xlint:none -encoding UTF-8 -cp "$jars/*" -d "$tmp/classes" "${sources[@]}" >&2 ||
             { rm -rf "$tmp"; echo "cannot compile the driver for Kafka $version" >&2; return 1; }
         publish "$tmp" "$driver"
     fi
@@ -175,7 +177,9 @@ wait_started() { # NAME
 }
 
 wait_active() { # NAME
-    wait_log "$1" 'QuorumController id=[0-9]+\] Activated periodic tasks' && wait_started "$1"
+    local active='Activated periodic tasks'
+    [ "$line" != 3 ] || active='Becoming the active controller'
+    wait_log "$1" "QuorumController id=[0-9]+\\] $active" && wait_started "$1"
 }
 
 last_error() { # LOG: the last lines that name a cause

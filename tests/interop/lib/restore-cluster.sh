@@ -8,9 +8,9 @@ states=()        # names of the topics and users that it has, see `change_cluste
 restores=0       # how many restores it had
 restored_id=     # the node of the last one
 
-start_cluster() { # NAME CONTROLLERS dynamic|static|combined: controllers 1 to CONTROLLERS share the process `old`; node 9 is the broker, with
+start_cluster() { # NAME CONTROLLERS dynamic|static|combined [--FORMAT-OPTION...]: controllers 1 to CONTROLLERS share the process `old`; node 9 is the broker, with
     # the process `broker`. In a combined cluster, node 1 is the broker, too.
-    local id initial= static= arguments=() configs=()
+    local id initial= static= arguments=("${@:4}") configs=()
     cluster=$work/$1 endpoints=() states=() restores=0 broker=9
     [ "$3" != combined ] || broker=1
     mkdir -p "$cluster"
@@ -26,7 +26,7 @@ start_cluster() { # NAME CONTROLLERS dynamic|static|combined: controllers 1 to C
         configure "$static"
     else
         configure "$(bootstrap_servers)"
-        arguments=(--initial-controllers "$initial")
+        arguments+=(--initial-controllers "$initial")
     fi
     for id in "${!endpoints[@]}"; do configs+=("$cluster/$id.properties"); done
     format_nodes "${!endpoints[@]}" ${arguments[@]+"${arguments[@]}"} || return 1
@@ -53,7 +53,7 @@ configure() { # VOTERS: writes the configuration of every node
     more+=(metadata.log.max.record.bytes.between.snapshots=6000)
     local small=(internal.metadata.log.segment.bytes=10000)
     # kraftlog refuses these values, which are below Kafka's documented minimum. It does not read the configuration of the broker.
-    [ "$line" != 4.0 ] || small=(metadata.log.segment.min.bytes=10000 metadata.log.segment.bytes=10000)
+    [[ $line != 4.0 && $line != 3 ]] || small=(metadata.log.segment.min.bytes=10000 metadata.log.segment.bytes=10000)
     for id in "${!endpoints[@]}" "$broker"; do
         roles= listeners=
         [ "$id" != "$broker" ] || roles=broker listeners=PLAINTEXT://127.0.0.1:$broker_port
@@ -69,11 +69,23 @@ format_nodes() { # ID... [--OPTION...]: formats the nodes with Kafka's own tool,
     for id in "${ids[@]}"; do
         (IFS=$'\t'; set -- "$cluster/$id.format" format -c "$cluster/$id.properties" -t "$cluster_id" "$@"; echo "$*")
     done >"$script"
-    driver storage "$script" 2>"$script.err"
+    storage_tool "$script" 2>"$script.err"
     for id in "${ids[@]}"; do
         where=$cluster/$id.format
         grep -q '^exit 0$' "$where" || { why="kafka-storage failed: $(tail -2 "$where" | tr '\n' ' ')"; return 1; }
     done
+}
+
+storage_tool() { # SCRIPT: as `driver storage`, which does not compile with Kafka 3.x
+    [ "$line" = 3 ] || { driver storage "$1"; return; }
+    local words
+    while IFS=$'\t' read -ra words; do
+        { kafka_tool kafka.tools.StorageTool "${words[@]:1}"; echo "exit $?"; } >"${words[0]}" 2>&1 </dev/null
+    done <"$1"
+}
+
+kafka_tool() { # CLASS ARGUMENT...
+    java "${jvm[@]}" "-Dlog4j2.configurationFile=$work/tool.log4j.properties" -cp "$classpath" "$@"
 }
 
 start_broker() {
@@ -87,7 +99,7 @@ lose() { # ID...: the directories of these controllers are gone
     for id in "$@"; do rm -rf "${cluster:?}/$id"; done
 }
 
-restore_node() { # ID ARGUMENT...: prints the plan, which must change nothing, and follows it until the brokers run; sets epoch
+restore_log() { # ID ARGUMENT...: prints the plan, which must change nothing, and follows it until the node has its new log
     local code before
     restored_id=$1 restores=$((restores + 1))
     plan=$cluster/restore-$restores.plan followed=$cluster/restore-$restores.out where=$plan
@@ -96,7 +108,11 @@ restore_node() { # ID ARGUMENT...: prints the plan, which must change nothing, a
     code=$?
     [ $code -eq 0 ] || { why="restore without --yes ended with status $code: $(tail -3 "$plan" | tr '\n' ' ')"; return 1; }
     [ "$before" = "$(listing "$cluster/$1")" ] || { why="restore without --yes changed the directory"; return 1; }
-    follow optional '. Stop ' "$1" && follow '. Restore node ' "$1" && follow '. (Check|Change) the configuration' "${!endpoints[@]}" "$broker" &&
+    follow optional '. Stop ' "$1" && follow '. Restore node ' "$1"
+}
+
+restore_node() { # ID ARGUMENT...: follows the plan for a dynamic quorum until the brokers run; sets epoch
+    restore_log "$@" && follow '. (Check|Change) the configuration' "${!endpoints[@]}" "$broker" &&
         follow '. Start node' "$1" && follow optional '. Empty ' "$1" || return 1
     [ -n "${node_pid[broker]:-}" ] || start_broker || return 1
     follow '. Start the brokers' "$1" || return 1

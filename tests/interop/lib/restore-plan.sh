@@ -19,7 +19,7 @@ follow() { # TITLE [ID]...: runs the commands of one step, each of them for all 
             # The plan has the paths of the restored node.
             command_of=${command//"$cluster/$restored_id"/"$cluster/$id"}
             # The operator sets these variables for each new controller.
-            [[ $command_of != ID=* ]] || continue
+            [[ $command_of != ID=* && $command_of != CONFIG=* ]] || continue
             # shellcheck disable=SC2034 # used by the commands
             local ID=$id CONFIG=$cluster/$id.properties LOG_DIR=$cluster/$id
             echo "$ $command_of" >>"$followed"
@@ -42,6 +42,10 @@ kafka-server-stop.sh() { # --node-id=ID
 kafka-server-start.sh() { # -daemon PROPERTIES
     local id
     id=$(basename "$2" .properties)
+    if grep -q '^Quorum: static' "$plan"; then
+        start_node "voter-$id" "$2"
+        return
+    fi
     if [ "$id" = "$restored_id" ]; then
         start_node restored "$2"
         wait_active restored
@@ -57,13 +61,17 @@ kafka-server-start.sh() { # -daemon PROPERTIES
 kafka-storage.sh() { # ARGUMENT...
     local out=$cluster/joining.format
     (IFS=$'\t'; echo "$out"$'\t'"$*") >"$out.script"
-    driver storage "$out.script"
+    storage_tool "$out.script"
     cat "$out"
     grep -q '^exit 0$' "$out"
 }
 
 kafka-metadata-quorum.sh() { # ARGUMENT...
-    # One case is enough for the commands that change nothing.
-    [[ $case_name == all-lost || $* != *describe* ]] || return 0
-    java "${jvm[@]}" "-Dlog4j2.configurationFile=$work/tool.log4j.properties" -cp "$classpath" org.apache.kafka.tools.MetadataQuorumCommand "$@"
+    # One case for each kind of plan is enough for the commands that change nothing.
+    [[ $case_name =~ all-lost|stays-static|empty-voter || $* != *describe* ]] || return 0
+    local end=$((SECONDS + step_seconds_max))
+    until kafka_tool org.apache.kafka.tools.MetadataQuorumCommand "$@"; do
+        # Static voters may still start, or elect their leader.
+        [[ $* == *--status && $SECONDS -lt $end ]] || return 1
+    done
 }

@@ -1,0 +1,59 @@
+//! The exit status and the advice for each error of a restore.
+
+use crate::exit::{Exit, Failure, chain, io_cause, next_step};
+use kraftlog::ErrorKind;
+use kraftlog::restore::RestoreError;
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
+
+/// The exit status follows from what the operator can do.
+pub(crate) fn failure(error: &RestoreError) -> Failure {
+    let (exit, name) = match error {
+        RestoreError::NoCopy
+        | RestoreError::NotOneCopy
+        | RestoreError::NoClusterId { .. }
+        | RestoreError::NoOlderCopy { .. } => (Exit::USAGE, "UsageError"),
+        error if error.kind() == ErrorKind::Locked => (Exit::LOCKED, "Locked"),
+        error if io_cause(error).is_some() => (Exit::IO, "IoError"),
+        _ => (Exit::REFUSED, "Refused"),
+    };
+    Failure::new(exit, name, chain(error)).with(advice(error).map(str::to_owned)).with(next_step(error))
+}
+
+const LOG_MAY_BE_NEWER: &str = "this log may be newer than the copies: copy its files to another place, and name that place with --from, too";
+
+/// The options that help.
+fn advice(error: &RestoreError) -> Option<&'static str> {
+    match error {
+        RestoreError::NoCopy => Some("name the log directory of a broker with --from"),
+        RestoreError::NoClusterId { .. } => Some(
+            "copy the meta.properties beside __cluster_metadata-0, too, or take the id from that of any broker and add --cluster-id",
+        ),
+        RestoreError::NewerElsewhere { .. } => {
+            Some("copy its log directory to this machine, and name it with --from")
+        }
+        RestoreError::MisplacedLog { .. } => Some(
+            "this log may be newer than the copies: move it into a new directory, copy the meta.properties that was beside it there, too, and name that directory with --from; if it has neither a .log nor a .checkpoint file, remove it",
+        ),
+        // Without a meta.properties beside it, the log is not compared with the other copies.
+        RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
+        RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
+        RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
+        RestoreError::TwoEnds { .. } => Some(
+            "check with kafka-metadata-quorum.sh describe --status that no controller leads; then copy the log again, and run `kraftlog info` there again",
+        ),
+        RestoreError::Interrupted { .. } => Some("run `kraftlog restore` with --yes to finish it"),
+        RestoreError::NoStaticVoters { .. } => {
+            Some("if every node will run Kafka 3.9 or later, add --quorum dynamic")
+        }
+        RestoreError::OtherVoters { .. } => Some(
+            "if the voters were changed after this copy was made, delete quorum-state in the copy; if every node will run Kafka 3.9 or later, you can add --quorum dynamic",
+        ),
+        RestoreError::NotOneCopy => {
+            Some("name the folder with the restored log with --from, and nothing else")
+        }
+        RestoreError::AlreadyRestored { .. } => Some(
+            "add --join; if the restored quorum is lost, too, and no newer copy exists, name this one with --older-copy instead",
+        ),
+        _ => None,
+    }
+}

@@ -1,0 +1,56 @@
+//! The steps that bring the restored log to the other controllers of a static quorum.
+
+use super::shell::{program, quote_absolute};
+use super::situation::Situation;
+use super::step::{Step, nodes, step};
+use kraftlog::restore::{RestorePlan, RestoreRequest};
+use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+
+/// The first command of a step that is done on several machines.
+pub(super) const SET_CONFIG: &str = "CONFIG=/PATH/OF/ITS/server.properties";
+/// The folder that the operator copies to the other machines.
+const FOLDER: &str = "restored-log";
+
+impl Situation<'_> {
+    pub(super) fn save_restored_log(&self) -> Option<Step> {
+        let [identity, log] = [META_PROPERTIES, METADATA_PARTITION_DIR]
+            .map(|name| quote_absolute(&self.config.metadata_dir().join(name)));
+        (!self.joining_voters().is_empty()).then(|| {
+            step(
+                "Save the restored log, before any controller starts.".to_owned(),
+                &[
+                    "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, delete it first, on all machines.",
+                    "It contains the secrets of the cluster: delete it when all controllers run.",
+                ],
+                vec![format!("mkdir -m 700 {FOLDER} && cp -rpL {identity} {log} {FOLDER}/")],
+            )
+        })
+    }
+
+    pub(super) fn give_restored_log(&self) -> Option<Step> {
+        let others = self.joining_voters();
+        (!others.is_empty()).then(|| {
+            step(
+                format!("Give the restored log to {}.", nodes("controller", &others)),
+                &[
+                    &format!("Copy the folder {FOLDER} and this program to each machine, for example with scp -rp, and run the commands there."),
+                    "Each controller keeps its node.id and its address. If a machine is not ready, do this later, before its controller starts.",
+                    "Do not format a controller, and do not let a start script format it: empty controllers can elect each other, and then the cluster has no topics.",
+                    "Do not restore there without --join: a second restored log can replace the first one, with all changes since.",
+                ],
+                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join --yes"#, program())],
+            )
+        })
+    }
+}
+
+/// A warning if the joining node has records that the restored log lacks.
+pub(crate) fn newer_own_log(request: &RestoreRequest, plan: &RestorePlan) -> Option<String> {
+    let (own, restore) = (request.own_copy()?, plan.chosen().last_restore()?);
+    ((own.last_epoch, own.end) > (restore.copy_epoch, restore.copy_end)).then(|| {
+        format!(
+            "The old log of this node is newer than the copy that was restored: it ends at offset {} in epoch {}, and that copy at offset {} in epoch {}. Its files are kept, but the cluster does not get these changes.",
+            own.end, own.last_epoch, restore.copy_end, restore.copy_epoch
+        )
+    })
+}

@@ -1,0 +1,99 @@
+//! What the steps of a plan depend on: the restored node, its cluster, and the copies.
+
+use super::copies::KnownCopy;
+use super::shell::quote;
+use crate::log_report::address;
+use kraftlog::node::{NodeConfig, StaticVoter};
+use kraftlog::restore::LogCopy;
+use kraftlog::{Endpoint, Epoch, NodeId, Offset};
+use kraftlog_codecs::features::MetadataVersion;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// What the steps depend on.
+#[derive(Debug)]
+pub(crate) struct Situation<'a> {
+    pub(crate) config: &'a NodeConfig,
+    /// The server.properties of this node.
+    pub(crate) config_path: &'a Path,
+    pub(crate) cluster_id: &'a str,
+    /// Where other nodes reach this controller, as `host:port`.
+    pub(crate) address: String,
+    /// The restored copy, or what it has become.
+    pub(crate) copy: &'a LogCopy,
+    /// Where the copy ended before it was restored.
+    pub(crate) end: Offset,
+    /// The epoch of its last record then.
+    pub(crate) epoch: Epoch,
+    /// All known copies that do not follow the restored controller yet.
+    pub(crate) copies: &'a [KnownCopy],
+    /// True if the old files of this node are kept.
+    pub(crate) has_old_files: bool,
+    /// True if new files belong to root, because the directories do.
+    pub(crate) belongs_to_root: bool,
+    /// True if the restored quorum keeps the voters of `controller.quorum.voters`.
+    pub(crate) is_static: bool,
+    /// The command that restores.
+    pub(crate) command: String,
+}
+
+impl Situation<'_> {
+    /// The other controllers of the old quorum, with their addresses if these are known.
+    pub(crate) fn old_controllers(&self) -> BTreeMap<i32, Option<String>> {
+        let mut all: BTreeMap<i32, Option<String>> = BTreeMap::new();
+        for copy in self.copies.iter().filter(|copy| copy.report.role.is_controller()) {
+            all.extend(copy.report.node_id.map(|id| (id, None)));
+        }
+        for (NodeId(id), endpoints) in &self.copy.controllers {
+            all.insert(*id, endpoints.first().map(address));
+        }
+        for voter in self.copy.voters.iter().flat_map(|set| &set.voters) {
+            all.insert(voter.id, voter.endpoints.first().map(address));
+        }
+        for voter in self.config.static_voters() {
+            all.insert(voter.id.0, Some(static_address(voter)));
+        }
+        all.remove(&self.config.node_id().0);
+        all
+    }
+
+    /// The other voters of a restored static quorum, which need the restored log, too.
+    pub(crate) fn joining_voters(&self) -> Vec<i32> {
+        let ids = self.config.static_voters().iter().map(|voter| voter.id.0);
+        ids.filter(|id| self.is_static && *id != self.config.node_id().0).collect()
+    }
+
+    /// Kafka's tools can ask a controller only since the metadata.version with which controllers register.
+    pub(super) fn tools_need_broker(&self) -> bool {
+        self.copy.metadata_version.is_some_and(|level| !MetadataVersion(level).has_controller_registration())
+    }
+
+    /// The option with which a tool reaches a broker.
+    pub(super) fn broker_option(&self) -> String {
+        let broker = self.copy.brokers.values().find_map(|listeners| listeners.first());
+        format!("--bootstrap-server {}", quote(&broker.map_or("BROKER:9092".to_owned(), address)))
+    }
+
+    /// The option with which a tool reaches the quorum.
+    pub(super) fn quorum_option(&self) -> String {
+        if self.tools_need_broker() {
+            self.broker_option()
+        } else {
+            format!("--bootstrap-controller {}", quote(&self.address))
+        }
+    }
+
+    pub(super) fn quorum_tool(&self) -> String {
+        format!("kafka-metadata-quorum.sh {}", self.quorum_option())
+    }
+}
+
+/// Where other nodes reach this controller: at its endpoint in the log, or else at that in `controller.quorum.voters`.
+pub(crate) fn own_address(config: &NodeConfig, in_log: Option<&Endpoint>) -> String {
+    let configured = config.static_voters().iter().find(|voter| voter.id == config.node_id());
+    in_log.map(address).or(configured.map(static_address)).unwrap_or_default()
+}
+
+fn static_address(voter: &StaticVoter) -> String {
+    address(&Endpoint { host: voter.host.clone(), port: voter.port, ..Endpoint::default() })
+}

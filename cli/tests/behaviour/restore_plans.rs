@@ -1,0 +1,152 @@
+//! The plan of `kraftlog restore` fits the release of the cluster, its configuration file, and the age of the copy.
+
+use super::restore::{json, log_of, restore, survivor, titles};
+use super::support::{DYNAMIC, Place, STATIC};
+use kraftlog_codecs::properties::Properties;
+use serde_json::Value;
+
+const OLD: &str = "lived-3.7.2/n1-stopped";
+const VOTERS: &str = "controller.quorum.voters=1@ctrl-1.example:9093\n";
+
+fn step<'a>(plan: &'a Value, title: &str) -> &'a Value {
+    let mut steps = plan["steps"].as_array().unwrap().iter();
+    steps
+        .find(|step| step["title"].as_str().unwrap().starts_with(title))
+        .unwrap_or_else(|| panic!("no step {title}: {plan}"))
+}
+
+/// Runs the commands of a step; the configuration of the other node is `G`. Returns their output.
+fn follow(place: &Place, step: &Value) -> String {
+    let commands: Vec<&str> =
+        step["commands"].as_array().unwrap().iter().map(|one| one.as_str().unwrap()).collect();
+    let ran = place.shell(&commands.join("\n").replace("/PATH/OF/ITS/server.properties", "G"));
+    assert_eq!(ran.code, 0, "{commands:?}: {}", ran.err);
+    ran.out + &ran.err
+}
+
+/// Kafka 3.7.2 started neither with the old configuration nor with that of the plan, which said nothing about releases.
+#[test]
+fn a_cluster_before_3_9_keeps_its_static_quorum_and_its_configuration() {
+    let place = Place::new(STATIC);
+    place.unpack(OLD, "d1");
+    let done = restore(&place, &["--yes"]).out;
+    assert!(done.contains("Quorum: static") && done.contains("older release on node 1"), "{done}");
+    for text in ["bootstrap.servers", "kafka-storage.sh", "--join"] {
+        assert!(!done.contains(text), "{text}: {done}");
+    }
+    assert_eq!(log_of(&place, "d1")["kraftVersion"], 0);
+}
+
+#[test]
+fn a_cluster_that_is_upgraded_gets_a_dynamic_quorum_on_request() {
+    let place = Place::new(DYNAMIC);
+    place.unpack(OLD, "d1");
+    let before = place.tree();
+    let refused = place.run(&["restore", "-c", "F", "--yes"]);
+    assert!(
+        refused.code == 5 && refused.err.contains("--quorum dynamic") && place.tree() == before,
+        "{}",
+        refused.err
+    );
+    let done = follow(&place, step(&json(&place, &["--quorum", "dynamic"]), "Restore node 1"));
+    assert!(done.contains(r#""quorum":"dynamic""#), "{done}");
+    assert_eq!(log_of(&place, "d1")["kraftVersion"], 1);
+}
+
+#[test]
+fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
+    let config = STATIC.replace(VOTERS, "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093\n");
+    let place = Place::new(&config);
+    place.write("G", config.replace("node.id=1", "node.id=2").replace("=d1", "=d2"));
+    place.unpack(OLD, "copy");
+    // The copy is older than the log that controller 2 still has.
+    for name in ["quorum-state", "00000000000000000036.snapshot"] {
+        std::fs::remove_file(place.path("copy/__cluster_metadata-0").join(name)).unwrap();
+    }
+    let segment = |dir: &str| format!("{dir}/__cluster_metadata-0/00000000000000000000.log");
+    place.write(&segment("copy"), &place.read(&segment("copy"))[..2570]);
+    place.unpack(OLD, "d2");
+    place.write(
+        "d2/meta.properties",
+        String::from_utf8(place.read("d2/meta.properties")).unwrap().replace("node.id=1", "node.id=2"),
+    );
+
+    let plan = json(&place, &["--from", "copy"]);
+    assert_eq!((&plan["quorum"], &plan["address"]), (&"static".into(), &"a:9093".into()));
+    let first = restore(&place, &["--from", "copy", "--yes"]).out;
+    assert_eq!(titles(&restore(&place, &["--from", "copy", "--yes"]).out), titles(&first));
+    let steps = [
+        "Save the restored log",
+        "Give the restored log to controllers 2 and 3",
+        "Start controllers 1, 2, and 3",
+    ]
+    .map(|title| step(&plan, title));
+    assert!(steps.is_sorted_by_key(|step| step["number"].as_u64()));
+    follow(&place, steps[0]);
+
+    let before = place.tree();
+    let forgotten = place.run(&["restore", "-c", "G", "--from", "restored-log", "--yes"]);
+    assert!(forgotten.code == 5 && forgotten.err.contains("add --join"), "{}", forgotten.err);
+    let shown = place.run(&["restore", "-c", "G", "--from", "restored-log", "--join"]).out;
+    assert!(shown.ends_with("--join --yes\n") && place.tree() == before, "{shown}");
+    let joined = follow(&place, steps[1]);
+    assert!(
+        joined.contains("The old log of this node is newer") && joined.contains("--discard-old"),
+        "{joined}"
+    );
+    assert!(place.read(&segment("d1")) == place.read(&segment("d2")));
+    assert_eq!(place.meta("d2", "node.id").as_deref(), Some("2"));
+    assert!(follow(&place, steps[1]).starts_with("Nothing to restore: node 2 already has the restored log"));
+}
+
+fn plan_with(voters: &str) -> (Place, Value) {
+    let place = Place::new(&STATIC.replace(VOTERS, voters));
+    place.unpack("lived-3.9.1/n1-stopped", "d1");
+    let plan = json(&place, &[]);
+    (place, step(&plan, "Change the configuration").clone())
+}
+
+/// With blanks around `=`, the command changed nothing and said nothing.
+#[test]
+fn the_command_replaces_the_voters_in_each_common_spelling() {
+    for voters in [
+        "controller.quorum.voters = 1@a:1\n",
+        " \tcontroller.quorum.voters:1@a:1\r\n",
+        "controller.quorum.voters 1@a:1\n",
+        "controller.quorum.voters=\\\n  1@\\\r\n  a:1\n",
+        "controller.quorum.voters=7@b:1\n#controller.quorum.voters=\\\ncontroller.quorum.voters=1@a:1\n",
+        "controller.quorum.voters=1@a:1\ncontroller.quorum.bootstrap.servers=old:1\n",
+    ] {
+        let (place, step) = plan_with(voters);
+        for _ in 0..2 {
+            assert!(follow(&place, &step).contains("servers=ctrl-1.example:9093"), "{voters}");
+            assert_eq!(
+                Properties::parse(&place.read("F")),
+                Properties::parse(DYNAMIC.as_bytes()),
+                "{voters}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_step_names_the_line_if_the_command_would_be_wrong() {
+    for voters in [
+        "controller\\.quorum.voters=1@a:1\n",
+        "controller.quorum.voters=1@a:1\rbroker.rack=a\n",
+        "controller.quorum.voters=1@a:1\nnote=\\\n controller.quorum.voters is old\n",
+    ] {
+        let (_, step) = plan_with(voters);
+        assert!(step["commands"][0].is_null() && step["text"].to_string().contains("(line 5 of "), "{step}");
+    }
+}
+
+#[test]
+fn the_plan_has_the_age_of_the_copy_and_what_it_costs() {
+    let place = survivor();
+    let text = restore(&place, &["--from", "broker"]).out;
+    assert!(text.contains("The metadata goes back to ") && text.contains("an old password"), "{text}");
+    let [newer, older] = [&["--from", "broker"][..], &[]].map(|more| json(&place, more));
+    assert!(newer["ageMs"].as_i64().unwrap() < older["ageMs"].as_i64().unwrap());
+    assert!(older["costsOfAge"].to_string().contains("acknowledged records can be lost"), "{older}");
+}

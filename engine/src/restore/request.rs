@@ -1,0 +1,121 @@
+//! What the caller wants to restore, and the copies that it has.
+
+use super::copy::{LogCopy, voted_epoch};
+use super::error::{CopyError, RestoreError};
+use super::install::RestoreDirs;
+use super::quorum::QuorumKind;
+use crate::node::NodeConfig;
+use crate::types::{Epoch, Offset};
+use kraftlog_codecs::names;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::Disk;
+use std::path::PathBuf;
+
+/// A directory that may be a copy, and what was found there.
+#[derive(Debug, Clone)]
+pub struct FoundCopy {
+    /// The directory.
+    pub path: PathBuf,
+    /// Its content, or why it cannot be used.
+    pub copy: Result<LogCopy, CopyError>,
+}
+
+/// Where a copy on another machine ends. It is only compared.
+#[derive(Debug, Clone)]
+pub struct CopyPosition {
+    /// How messages name it.
+    pub name: String,
+    /// Its cluster.
+    pub cluster_id: Option<String>,
+    /// The id of its directory.
+    pub directory_id: Option<Uuid>,
+    /// Epoch of its last record.
+    pub last_epoch: Epoch,
+    /// The offset after its last record.
+    pub end: Offset,
+    /// The newest epoch that its owner knows.
+    pub known_epoch: Epoch,
+}
+
+/// What to restore. [`RestoreRequest::find`] makes one.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct RestoreRequest {
+    /// The configuration of the controller that becomes the first voter.
+    pub config: NodeConfig,
+    /// The copies, see [`RestoreRequest::find`].
+    pub copies: Vec<FoundCopy>,
+    /// Copies on other machines.
+    pub elsewhere: Vec<CopyPosition>,
+    /// The newest epoch in the vote files beside logs that cannot be used.
+    pub voted_epoch: Epoch,
+    /// Use this copy, although a newer one is known, or although it has lost its end.
+    pub older_copy: Option<PathBuf>,
+    /// The cluster id, if no copy has one.
+    pub cluster_id: Option<String>,
+    /// The name of this machine. Listeners without a host name get it if `advertised_host` is `None`.
+    pub machine_name: String,
+    /// The host name under which other nodes know this controller.
+    pub advertised_host: Option<String>,
+    /// The kind of the restored quorum. With `None`, it is dynamic if the log shows that all nodes can read that.
+    pub quorum: Option<QuorumKind>,
+    /// Another controller of this static quorum was restored, and the copy is its log. This node gets the same log, unchanged.
+    pub join: bool,
+}
+
+impl RestoreRequest {
+    /// Reads the copies in `from`. If the metadata directory of the node has a log, it is one of them.
+    ///
+    /// # Errors
+    /// Those of the disk for the metadata directory. What is wrong with a copy is in its [`FoundCopy`].
+    pub async fn find(
+        disk: &dyn Disk,
+        config: NodeConfig,
+        from: &[PathBuf],
+        machine_name: String,
+    ) -> Result<RestoreRequest, RestoreError> {
+        let mut copies = Vec::new();
+        let own = config.metadata_dir();
+        let mut voted = voted_epoch(disk, own).await?;
+        if !from.iter().any(|path| path == own)
+            && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
+        {
+            match LogCopy::read(disk, own).await {
+                Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
+                copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
+            }
+        }
+        for path in from {
+            if path.starts_with(RestoreDirs::new(own).stage) {
+                return Err(RestoreError::Unfinished { dir: path.clone() });
+            }
+            copies.push(FoundCopy { path: path.clone(), copy: LogCopy::read(disk, path).await });
+            voted = voted.max(voted_epoch(disk, path).await?);
+        }
+        Ok(RestoreRequest {
+            config,
+            copies,
+            elsewhere: Vec::new(),
+            voted_epoch: voted,
+            older_copy: None,
+            cluster_id: None,
+            machine_name,
+            advertised_host: None,
+            quorum: None,
+            join: false,
+        })
+    }
+
+    /// The log in the metadata directory of the node, if it can be used.
+    pub fn own_copy(&self) -> Option<&LogCopy> {
+        self.usable().into_iter().find(|copy| copy.path == self.config.metadata_dir())
+    }
+
+    /// The copies that can be used, newest first.
+    pub(super) fn usable(&self) -> Vec<&LogCopy> {
+        let mut usable: Vec<&LogCopy> =
+            self.copies.iter().filter_map(|found| found.copy.as_ref().ok()).collect();
+        usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end)));
+        usable
+    }
+}
