@@ -95,12 +95,13 @@ fn a_torn_group_is_truncated_after_a_start_on_a_full_disk() {
     let (log, report) = machine.block_on(try_open(&machine, LogConfig::default())).unwrap();
     assert!(report.no_space.is_some(), "{report}");
     machine.disk().set_capacity(None);
+    machine.block_on(follow(&log, 1, 20..21));
     let (copies, copied) = channel();
     machine.disk().on_sync_end(move |disk, _| copies.send(disk.fork(1)).unwrap());
-    machine.block_on(append_from_leader(&log, 1, batches(20..60, 1)));
+    machine.block_on(append_from_leader(&log, 1, batches(21..60, 1)));
     machine.disk().clear_hook();
     for disk in copied.try_iter() {
-        assert!((0..10).all(|seed| end_after_power_cut(&disk, seed) >= Offset(20)));
+        assert!((0..40).all(|seed| end_after_power_cut(&disk, seed) >= Offset(21)));
     }
 }
 

@@ -1,5 +1,6 @@
 //! Work that the engine keeps in flight together. The simulated disk shows how many steps begin at the same moment.
 
+use crate::support::follower::follow;
 use crate::support::sim_node::{both, machine, try_open};
 use crate::support::{NO_OP, append, batch, broker_config};
 use kraftlog::node::{LearnedClusterId, Node, StartOptions};
@@ -124,5 +125,28 @@ fn reads_in_flight_during_a_truncation_return_their_batch_or_nothing() {
         for (from, read) in (0..).zip(read_all().await) {
             assert_eq!(read.unwrap().bytes, batch(from, if from < 10 { 1 } else { 2 }, 1));
         }
+    });
+}
+
+/// One read follows the other, so one of them waits for the disk when the log end moves.
+#[test]
+fn a_read_that_a_truncation_overtakes_does_not_return_the_removed_batch() {
+    let machine = machine(Latency::Between(1, 3000));
+    machine.block_on(async {
+        let log = open(&machine).await;
+        follow(&log, 1, 0..3).await;
+        let read_until_refused = async {
+            loop {
+                match log.read(Offset(2), Isolation::Uncommitted, 1).await {
+                    Ok(read) => assert_eq!(read.next, log.end_offset()),
+                    Err(error) => break error,
+                }
+            }
+        };
+        let (error, ()) = both(read_until_refused, async {
+            log.truncate_to(Offset(1)).await.unwrap();
+        })
+        .await;
+        assert!(matches!(error, ReadError::OutOfRange { .. }), "{error}");
     });
 }
