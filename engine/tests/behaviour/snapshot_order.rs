@@ -2,7 +2,7 @@
 //! when several writers finish.
 
 use crate::support::snapshots::*;
-use crate::support::traced::{Trace, TracedRt};
+use crate::support::traced::{Trace, traced_rt};
 use crate::support::{Place, fixtures};
 use kraftlog::snapshot::{SnapshotWriteError, SnapshotWriter};
 use kraftlog::{AppendError, Epoch, ErrorKind, MetadataLog, NodeId, Offset, Replayed, SnapshotId};
@@ -15,7 +15,7 @@ const NAME: &str = "00000000000000000004-0000000001.checkpoint";
 fn traced(place: &Place) -> (MetadataLog, Arc<Trace>) {
     let trace = Arc::new(Trace::default());
     let mut traced = place.at(place.path().to_path_buf());
-    traced.rt = Arc::new(TracedRt { inner: Arc::clone(&place.rt), trace: Arc::clone(&trace) });
+    traced.rt = traced_rt(Arc::clone(&place.rt), Arc::clone(&trace));
     let (log, _) = traced.open();
     log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
     log.append_records(Epoch(1), [numbered(0), numbered(1), numbered(2), numbered(3)])

@@ -5,7 +5,7 @@
 //! product code has none. Mistakes of another kind are patches of the source: see `tests/mistakes/`.
 
 use super::report::{Tally, Violation};
-use super::wrong_disk::{WrongRt, names};
+use super::wrong_disk::{names, wrong_rt};
 use kraftlog_io::sim::Machine;
 use kraftlog_io::{IoErrorKind, Op, Rt};
 use std::cell::Cell;
@@ -138,7 +138,7 @@ pub fn inject(mistake: Option<&'static Mistake>) {
 pub(super) fn rt(machine: &Machine) -> Arc<dyn Rt> {
     match INJECTED.get() {
         None => machine.rt(),
-        Some(mistake) => Arc::new(WrongRt { inner: machine.rt(), mistake }),
+        Some(mistake) => wrong_rt(machine.rt(), mistake),
     }
 }
 

@@ -27,6 +27,8 @@ mod node;
 pub mod program;
 pub mod random;
 mod report;
+#[path = "../../../engine/tests/behaviour/support/wrapped.rs"]
+mod wrapped;
 mod wrong_disk;
 
 pub use report::{Tally, Violation};

@@ -3,128 +3,26 @@
 //! A node on a disk that answers a sync without doing it cannot be told from a node that forgot the sync.
 //! So the product code stays free of mistakes, and the explorations see the same consequences.
 //!
-//! [`WrongRt`] gives each lane a [`WrongDisk`]. What a [`Mistake`] concerns is one [`Step`]; everything else goes
-//! to the inner disk unchanged.
+//! Each lane gets a [`WrongDisk`]. What a [`Mistake`] concerns is one [`Step`]; everything else goes to the inner
+//! disk unchanged.
 
 use super::mistakes::{Covers, Mistake, Wrong};
+use super::wrapped::{Appended, Layer, Step, Written, with_layer, wrap_lanes};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::disk::parent;
-use kraftlog_io::rt::LaneFn;
-use kraftlog_io::{
-    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, IoError, LockError, Op,
-    OpenHow, Rt,
-};
+use kraftlog_io::error::Result;
+use kraftlog_io::{Allocate, AppendSyncError, Disk, File, Op, OpenHow, Rt};
 use parking_lot::Mutex;
-use std::ops::Range;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
 
-type Result<T> = std::result::Result<T, IoError>;
-
-/// A runtime whose lanes get a [`WrongDisk`].
-pub(super) struct WrongRt {
-    pub(super) inner: Arc<dyn Rt>,
-    pub(super) mistake: &'static Mistake,
-}
-
-impl Rt for WrongRt {
-    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        let mistake = self.mistake;
-        let lane: LaneFn = Box::new(move |inner| {
-            let steps = Steps { inner, mistake, unsynced: Mutex::default(), late: Mutex::default() };
-            lane(Arc::new(WrongDisk { steps: Arc::new(steps) }))
-        });
-        self.inner.spawn_lane(name, dir, lane)
-    }
-
-    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
-        self.inner.sleep(time)
-    }
-
-    fn now(&self) -> Duration {
-        self.inner.now()
-    }
-
-    fn monotonic(&self) -> Duration {
-        self.inner.monotonic()
-    }
-
-    fn random(&self) -> u64 {
-        self.inner.random()
-    }
-
-    fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {
-        self.inner.block_on(future);
-    }
-
-    fn dir_id(&self, dir: &Path) -> Result<DirId> {
-        self.inner.dir_id(dir)
-    }
-
-    fn lock_dir(&self, dir: &Path) -> std::result::Result<Box<dyn HeldLock>, LockError> {
-        self.inner.lock_dir(dir)
-    }
-}
-
-/// A step that changes the disk, as a value: it can be done now, later, twice, or never.
-enum Step {
-    Write(Arc<dyn File>, u64, Vec<Bytes>),
-    /// Zeros at this position, and their number.
-    Zeros(Arc<dyn File>, u64, u64),
-    SetLen(Arc<dyn File>, u64),
-    Sync(Arc<dyn File>),
-    CreateDir(PathBuf),
-    Rename(PathBuf, PathBuf),
-    Remove(PathBuf),
-    SyncDir(PathBuf),
-}
-
-impl Step {
-    fn op(&self) -> Op {
-        match self {
-            Step::Write(..) => Op::Write,
-            Step::Zeros(..) => Op::Allocate,
-            Step::SetLen(..) => Op::SetLen,
-            Step::Sync(_) => Op::Sync,
-            Step::CreateDir(_) => Op::CreateDir,
-            Step::Rename(..) => Op::Rename,
-            Step::Remove(_) => Op::Remove,
-            Step::SyncDir(_) => Op::SyncDir,
-        }
-    }
-
-    /// What the step is about; for a rename, the old name.
-    fn path(&self) -> &Path {
-        match self {
-            Step::Write(file, ..) | Step::Zeros(file, ..) | Step::SetLen(file, _) | Step::Sync(file) => {
-                file.path()
-            }
-            Step::CreateDir(path) | Step::Rename(path, _) | Step::Remove(path) | Step::SyncDir(path) => path,
-        }
-    }
-
-    async fn take(&self, disk: &dyn Disk) -> Result<()> {
-        match self {
-            Step::Write(file, position, bufs) => file.write_at(*position, bufs.clone()).await,
-            Step::Zeros(file, position, len) => file.allocate(Allocate::Zeros, *position, *len).await,
-            Step::SetLen(file, len) => file.set_len(*len).await,
-            Step::Sync(file) => file.sync_all().await,
-            Step::CreateDir(path) => disk.create_dir(path).await,
-            Step::Rename(from, to) => disk.rename(from, to).await,
-            Step::Remove(path) => disk.remove(path).await,
-            Step::SyncDir(dir) => disk.sync_dir(dir).await,
-        }
-    }
-
-    /// Whether a write would write what the file already contains.
-    async fn changes_nothing(&self) -> bool {
-        let Step::Write(file, position, bufs) = self else { return false };
-        let new: Vec<u8> = bufs.iter().flatten().copied().collect();
-        let old = file.read_at(*position, new.len(), BytesMut::new()).await;
-        old.is_ok_and(|old| *old == *new)
-    }
+/// A runtime whose lanes make this mistake.
+pub(super) fn wrong_rt(inner: Arc<dyn Rt>, mistake: &'static Mistake) -> Arc<dyn Rt> {
+    wrap_lanes(inner, move |_, lane| {
+        let (unsynced, late, written) = Default::default();
+        with_layer(lane, Arc::new(WrongDisk { mistake, unsynced, late, written }))
+    })
 }
 
 /// A change that the next sync of its file or directory makes durable.
@@ -135,31 +33,94 @@ struct Change {
 }
 
 /// The steps of one lane, and the mistake in them.
-struct Steps {
-    inner: Arc<dyn Disk>,
+struct WrongDisk {
     mistake: &'static Mistake,
     unsynced: Mutex<Vec<Change>>,
     /// Steps that were answered and not done, each with the operation that it waits for.
     late: Mutex<Vec<(Op, Step)>>,
+    /// What was written to each file since it was opened, from position 0; only for [`Wrong::ReadFromMemory`].
+    written: Mutex<BTreeMap<PathBuf, Vec<u8>>>,
 }
 
-impl Steps {
-    /// Takes a step, wrongly if the mistake concerns it.
-    async fn take(&self, step: Step) -> Result<()> {
-        let op = step.op();
+impl Layer for WrongDisk {
+    async fn open(&self, disk: &dyn Disk, path: &Path, how: OpenHow) -> Result<Arc<dyn File>> {
+        let file = disk.open(path, how).await?;
+        if matches!(how, OpenHow::CreateNew { .. } | OpenHow::CreateOrTruncate { .. }) {
+            self.changed(Op::Create, path.to_path_buf(), false);
+        }
+        self.written.lock().remove(path);
+        Ok(file)
+    }
+
+    async fn read_at(
+        &self,
+        file: &dyn File,
+        position: u64,
+        len: usize,
+        mut buf: BytesMut,
+    ) -> Result<BytesMut> {
+        if let Some(written) = self.written.lock().get(file.path()) {
+            let rest = written.get(usize::try_from(position).unwrap_or(usize::MAX)..).unwrap_or_default();
+            buf.extend_from_slice(&rest[..len.min(rest.len())]);
+            return Ok(buf);
+        }
+        file.read_at(position, len, buf).await
+    }
+
+    async fn take(&self, disk: &dyn Disk, step: Step) -> Result<()> {
+        let step = match step {
+            // No mistake concerns these.
+            Step::WriteOut(..)
+            | Step::SetMode(..)
+            | Step::RemoveDir(_)
+            | Step::Allocate(_, Allocate::Extend | Allocate::KeepSize, ..) => return step.take(disk).await,
+            Step::SyncData(file) => Step::SyncAll(file),
+            step => step,
+        };
+        self.remember(&step);
         let covered = self.covered(&step);
-        let path = step.path().to_path_buf();
-        let done = match self.mistake.concerns(op, &path) && self.is_covered(&covered) {
-            true => self.take_wrongly(step).await,
-            false => step.take(&*self.inner).await,
+        let (op, path) = step.subject();
+        let path = path.to_path_buf();
+        let done = if self.mistake.concerns(op, &path) && self.is_covered(&covered) {
+            self.take_wrongly(disk, step).await
+        } else {
+            step.take(disk).await
         };
         self.changed(op, path, done.is_err());
-        self.catch_up(op).await;
+        self.catch_up(disk, op).await;
         done
     }
 
-    async fn take_wrongly(&self, step: Step) -> Result<()> {
-        let disk = &*self.inner;
+    async fn append_and_sync(
+        &self,
+        disk: &dyn Disk,
+        file: &Arc<dyn File>,
+        position: u64,
+        bufs: &[Bytes],
+        written: Written<'_>,
+    ) -> Appended {
+        let write = Step::Write(Arc::clone(file), position, bufs.to_vec());
+        self.take(disk, write).await.map_err(AppendSyncError::Write)?;
+        if let Some(written) = written {
+            written();
+        }
+        self.take(disk, Step::SyncAll(Arc::clone(file))).await.map_err(AppendSyncError::Sync)
+    }
+}
+
+impl WrongDisk {
+    fn remember(&self, step: &Step) {
+        if let (Step::Write(file, position, bufs), Wrong::ReadFromMemory) = (step, &self.mistake.wrong)
+            && self.mistake.concerns(Op::Read, file.path())
+        {
+            let mut files = self.written.lock();
+            let written = files.entry(file.path().to_path_buf()).or_default();
+            written.truncate(usize::try_from(*position).unwrap_or(usize::MAX));
+            written.extend(bufs.iter().flatten());
+        }
+    }
+
+    async fn take_wrongly(&self, disk: &dyn Disk, step: Step) -> Result<()> {
         match self.mistake.wrong {
             Wrong::Skipped => Ok(()),
             Wrong::DoneAfter(op) => {
@@ -175,27 +136,27 @@ impl Steps {
                 done => done,
             },
             Wrong::BeginsEarlier(bytes) => match step {
-                Step::Zeros(file, position, len) => {
+                Step::Allocate(file, Allocate::Zeros, position, len) => {
                     let earlier = bytes.min(position);
                     file.allocate(Allocate::Zeros, position - earlier, len + earlier).await
                 }
                 step => step.take(disk).await,
             },
-            Wrong::SkippedIfSame if step.changes_nothing().await => Ok(()),
+            Wrong::SkippedIfSame if changes_nothing(&step).await => Ok(()),
             Wrong::SkippedIfSame | Wrong::ReadFromMemory => step.take(disk).await,
         }
     }
 
     /// Does the late steps that waited for this operation. Nobody learns of their errors.
-    async fn catch_up(&self, op: Op) {
+    async fn catch_up(&self, disk: &dyn Disk, op: Op) {
         let late = std::mem::take(&mut *self.late.lock());
         let (now, later) = late.into_iter().partition(|(awaited, _)| *awaited == op);
         *self.late.lock() = later;
         let now: Vec<(Op, Step)> = now;
         for (_, step) in now {
-            let _ = step.take(&*self.inner).await;
+            let _ = step.take(disk).await;
             if let Step::Rename(_, to) = &step {
-                let _ = self.inner.sync_dir(&parent(to)).await;
+                let _ = disk.sync_dir(&parent(to)).await;
             }
         }
     }
@@ -204,7 +165,7 @@ impl Steps {
     fn covered(&self, step: &Step) -> Vec<Change> {
         let mut unsynced = self.unsynced.lock();
         match step {
-            Step::Sync(file) => unsynced.extract_if(.., |change| change.path == file.path()).collect(),
+            Step::SyncAll(file) => unsynced.extract_if(.., |change| change.path == file.path()).collect(),
             Step::SyncDir(dir) => {
                 let is_name = |op| matches!(op, Op::Create | Op::CreateDir | Op::Rename | Op::Remove);
                 unsynced.extract_if(.., |one| is_name(one.op) && parent(&one.path) == *dir).collect()
@@ -236,153 +197,10 @@ pub(super) fn names(path: &Path, text: &str) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().contains(text))
 }
 
-struct WrongDisk {
-    steps: Arc<Steps>,
-}
-
-impl Disk for WrongDisk {
-    fn backend(&self) -> &'static str {
-        self.steps.inner.backend()
-    }
-
-    fn open<'a>(&'a self, path: &'a Path, how: OpenHow) -> BoxFuture<'a, Result<Arc<dyn File>>> {
-        Box::pin(async move {
-            let inner = self.steps.inner.open(path, how).await?;
-            if matches!(how, OpenHow::CreateNew { .. } | OpenHow::CreateOrTruncate { .. }) {
-                self.steps.changed(Op::Create, path.to_path_buf(), false);
-            }
-            let file = WrongFile { inner, steps: Arc::clone(&self.steps), written: Mutex::default() };
-            Ok(Arc::new(file) as Arc<dyn File>)
-        })
-    }
-
-    fn list<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Vec<Entry>>> {
-        self.steps.inner.list(dir)
-    }
-
-    fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
-        self.steps.inner.stat(path)
-    }
-
-    fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {
-        self.steps.inner.free_bytes(path)
-    }
-
-    fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::CreateDir(path.to_path_buf())))
-    }
-
-    fn rename<'a>(&'a self, from: &'a Path, to: &'a Path) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::Rename(from.to_path_buf(), to.to_path_buf())))
-    }
-
-    fn remove<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::Remove(path.to_path_buf())))
-    }
-
-    fn remove_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
-        self.steps.inner.remove_dir(path)
-    }
-
-    fn keep_dir<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<()>> {
-        self.steps.inner.keep_dir(dir)
-    }
-
-    fn sync_dir<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::SyncDir(dir.to_path_buf())))
-    }
-}
-
-struct WrongFile {
-    inner: Arc<dyn File>,
-    steps: Arc<Steps>,
-    /// What was written through this handle, from position 0; only for [`Wrong::ReadFromMemory`].
-    written: Mutex<Vec<u8>>,
-}
-
-impl WrongFile {
-    fn reads_from_memory(&self) -> bool {
-        let mistake = self.steps.mistake;
-        matches!(mistake.wrong, Wrong::ReadFromMemory) && mistake.concerns(Op::Read, self.path())
-    }
-
-    fn remember(&self, position: u64, bufs: &[Bytes]) {
-        let mut written = self.written.lock();
-        written.truncate(usize::try_from(position).unwrap_or(usize::MAX));
-        bufs.iter().for_each(|buf| written.extend_from_slice(buf));
-    }
-}
-
-impl File for WrongFile {
-    fn path(&self) -> &Path {
-        self.inner.path()
-    }
-
-    fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
-        self.inner.len()
-    }
-
-    fn read_at<'a>(
-        &'a self,
-        position: u64,
-        len: usize,
-        mut buf: BytesMut,
-    ) -> BoxFuture<'a, Result<BytesMut>> {
-        if !self.reads_from_memory() || self.written.lock().is_empty() {
-            return self.inner.read_at(position, len, buf);
-        }
-        let written = self.written.lock();
-        let rest = written.get(usize::try_from(position).unwrap_or(usize::MAX)..).unwrap_or_default();
-        buf.extend_from_slice(&rest[..len.min(rest.len())]);
-        Box::pin(async move { Ok(buf) })
-    }
-
-    fn write_at<'a>(&'a self, position: u64, bufs: Vec<Bytes>) -> BoxFuture<'a, Result<()>> {
-        if self.reads_from_memory() {
-            self.remember(position, &bufs);
-        }
-        Box::pin(self.steps.take(Step::Write(Arc::clone(&self.inner), position, bufs)))
-    }
-
-    fn append_and_sync<'a>(
-        &'a self,
-        position: u64,
-        bufs: &'a [Bytes],
-        written: Option<Box<dyn FnOnce() + Send + 'a>>,
-    ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>> {
-        Box::pin(async move {
-            self.write_at(position, bufs.to_vec()).await.map_err(AppendSyncError::Write)?;
-            if let Some(written) = written {
-                written();
-            }
-            self.sync_data().await.map_err(AppendSyncError::Sync)
-        })
-    }
-
-    fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
-        self.inner.write_out(range)
-    }
-
-    fn sync_data<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
-        self.sync_all()
-    }
-
-    fn sync_all<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::Sync(Arc::clone(&self.inner))))
-    }
-
-    fn allocate<'a>(&'a self, how: Allocate, position: u64, len: u64) -> BoxFuture<'a, Result<()>> {
-        match how {
-            Allocate::Zeros => Box::pin(self.steps.take(Step::Zeros(Arc::clone(&self.inner), position, len))),
-            Allocate::Extend | Allocate::KeepSize => self.inner.allocate(how, position, len),
-        }
-    }
-
-    fn set_len<'a>(&'a self, len: u64) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.steps.take(Step::SetLen(Arc::clone(&self.inner), len)))
-    }
-
-    fn set_mode<'a>(&'a self, mode: u32) -> BoxFuture<'a, Result<()>> {
-        self.inner.set_mode(mode)
-    }
+/// Whether a write would write what the file already contains.
+async fn changes_nothing(step: &Step) -> bool {
+    let Step::Write(file, position, bufs) = step else { return false };
+    let new: Vec<u8> = bufs.iter().flatten().copied().collect();
+    let old = file.read_at(*position, new.len(), BytesMut::new()).await;
+    old.is_ok_and(|old| *old == *new)
 }

@@ -9,6 +9,7 @@ mod place;
 pub(crate) mod sim_node;
 pub(crate) mod snapshots;
 pub(crate) mod traced;
+mod wrapped;
 
 pub(crate) use batches::{
     NO_OP, append, append_from_leader, batch, batch_at, big_batch, case, lead, voters, voters_batch,

@@ -1,0 +1,253 @@
+//! The wrapped runtime and the wrapped disk of all tests. The crash exploration (`tests/src/crash`) includes this file too.
+//!
+//! A test implements [`Layer`] for the calls that it records or changes. All other calls go to the inner disk.
+
+use bytes::{Bytes, BytesMut};
+use kraftlog_io::error::Result;
+use kraftlog_io::{
+    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, LaneFn, LockError, Op, OpenHow,
+    Rt,
+};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What an append calls between its write and its sync.
+pub(crate) type Written<'a> = Option<Box<dyn FnOnce() + Send + 'a>>;
+/// The result of an append.
+pub(crate) type Appended = std::result::Result<(), AppendSyncError>;
+
+/// What a test puts between a lane and its disk. Each method gets the inner disk or file.
+pub(crate) trait Layer: Send + Sync + 'static {
+    fn open(
+        &self,
+        disk: &dyn Disk,
+        path: &Path,
+        how: OpenHow,
+    ) -> impl Future<Output = Result<Arc<dyn File>>> + Send;
+
+    fn read_at(
+        &self,
+        file: &dyn File,
+        position: u64,
+        len: usize,
+        buf: BytesMut,
+    ) -> impl Future<Output = Result<BytesMut>> + Send;
+
+    fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send;
+
+    fn append_and_sync(
+        &self,
+        _disk: &dyn Disk,
+        file: &Arc<dyn File>,
+        position: u64,
+        bufs: &[Bytes],
+        written: Written<'_>,
+    ) -> impl Future<Output = Appended> + Send {
+        async move { file.append_and_sync(position, bufs, written).await }
+    }
+}
+
+/// A call that changes the disk, as a value: it can be done now, later, twice, or never.
+pub(crate) enum Step {
+    Write(Arc<dyn File>, u64, Vec<Bytes>),
+    /// With position and length.
+    Allocate(Arc<dyn File>, Allocate, u64, u64),
+    SetLen(Arc<dyn File>, u64),
+    SetMode(Arc<dyn File>, u32),
+    WriteOut(Arc<dyn File>, Range<u64>),
+    SyncData(Arc<dyn File>),
+    SyncAll(Arc<dyn File>),
+    CreateDir(PathBuf),
+    Rename(PathBuf, PathBuf),
+    Remove(PathBuf),
+    RemoveDir(PathBuf),
+    SyncDir(PathBuf),
+}
+
+impl Step {
+    /// The operation and the path that an error of this step names; for a rename, the old name.
+    pub(crate) fn subject(&self) -> (Op, &Path) {
+        match self {
+            Step::Write(file, ..) => (Op::Write, file.path()),
+            Step::Allocate(file, ..) => (Op::Allocate, file.path()),
+            Step::SetLen(file, _) => (Op::SetLen, file.path()),
+            Step::SetMode(file, _) => (Op::SetMode, file.path()),
+            Step::WriteOut(file, _) | Step::SyncData(file) | Step::SyncAll(file) => (Op::Sync, file.path()),
+            Step::CreateDir(path) => (Op::CreateDir, path),
+            Step::Rename(path, _) => (Op::Rename, path),
+            Step::Remove(path) | Step::RemoveDir(path) => (Op::Remove, path),
+            Step::SyncDir(path) => (Op::SyncDir, path),
+        }
+    }
+
+    pub(crate) async fn take(&self, disk: &dyn Disk) -> Result<()> {
+        match self {
+            Step::Write(file, position, bufs) => file.write_at(*position, bufs.clone()).await,
+            Step::Allocate(file, how, position, len) => file.allocate(*how, *position, *len).await,
+            Step::SetLen(file, len) => file.set_len(*len).await,
+            Step::SetMode(file, mode) => file.set_mode(*mode).await,
+            Step::WriteOut(file, range) => file.write_out(range.clone()).await,
+            Step::SyncData(file) => file.sync_data().await,
+            Step::SyncAll(file) => file.sync_all().await,
+            Step::CreateDir(path) => disk.create_dir(path).await,
+            Step::Rename(from, to) => disk.rename(from, to).await,
+            Step::Remove(path) => disk.remove(path).await,
+            Step::RemoveDir(path) => disk.remove_dir(path).await,
+            Step::SyncDir(dir) => disk.sync_dir(dir).await,
+        }
+    }
+}
+
+/// A runtime that gives each lane, with its name, to `wrap` and starts the result.
+pub(crate) fn wrap_lanes(
+    inner: Arc<dyn Rt>,
+    wrap: impl Fn(&str, LaneFn) -> LaneFn + Send + Sync + 'static,
+) -> Arc<dyn Rt> {
+    Arc::new(WrappedRt { inner, wrap })
+}
+
+/// The lane, with a layer above its disk.
+pub(crate) fn with_layer(lane: LaneFn, layer: Arc<impl Layer>) -> LaneFn {
+    Box::new(move |inner| lane(Arc::new(WrappedDisk { inner, layer })))
+}
+
+struct WrappedRt<W> {
+    inner: Arc<dyn Rt>,
+    wrap: W,
+}
+
+impl<W: Fn(&str, LaneFn) -> LaneFn + Send + Sync> Rt for WrappedRt<W> {
+    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        self.inner.spawn_lane(name, dir, (self.wrap)(name, lane))
+    }
+    fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        self.inner.spawn_shared_lane(name, dir, (self.wrap)(name, lane))
+    }
+    fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
+        self.inner.spawn_busy_lane(name, dir, (self.wrap)(name, lane))
+    }
+    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
+        self.inner.sleep(time)
+    }
+    fn now(&self) -> Duration {
+        self.inner.now()
+    }
+    fn monotonic(&self) -> Duration {
+        self.inner.monotonic()
+    }
+    fn random(&self) -> u64 {
+        self.inner.random()
+    }
+    fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {
+        self.inner.block_on(future);
+    }
+    fn dir_id(&self, dir: &Path) -> Result<DirId> {
+        self.inner.dir_id(dir)
+    }
+    fn lock_dir(&self, dir: &Path) -> std::result::Result<Box<dyn HeldLock>, LockError> {
+        self.inner.lock_dir(dir)
+    }
+}
+
+struct WrappedDisk<L> {
+    inner: Arc<dyn Disk>,
+    layer: Arc<L>,
+}
+
+impl<L: Layer> WrappedDisk<L> {
+    fn take(&self, step: Step) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.layer.take(&*self.inner, step))
+    }
+}
+
+impl<L: Layer> Disk for WrappedDisk<L> {
+    fn backend(&self) -> &'static str {
+        self.inner.backend()
+    }
+    fn open<'a>(&'a self, path: &'a Path, how: OpenHow) -> BoxFuture<'a, Result<Arc<dyn File>>> {
+        Box::pin(async move {
+            let inner = self.layer.open(&*self.inner, path, how).await?;
+            let disk = WrappedDisk { inner: Arc::clone(&self.inner), layer: Arc::clone(&self.layer) };
+            Ok(Arc::new(WrappedFile { inner, disk }) as Arc<dyn File>)
+        })
+    }
+    fn list<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Vec<Entry>>> {
+        self.inner.list(dir)
+    }
+    fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
+        self.inner.stat(path)
+    }
+    fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {
+        self.inner.free_bytes(path)
+    }
+    fn keep_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.inner.keep_dir(path)
+    }
+    fn rename<'a>(&'a self, from: &'a Path, to: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.take(Step::Rename(from.into(), to.into()))
+    }
+    fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.take(Step::CreateDir(path.into()))
+    }
+    fn remove<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.take(Step::Remove(path.into()))
+    }
+    fn remove_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.take(Step::RemoveDir(path.into()))
+    }
+    fn sync_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {
+        self.take(Step::SyncDir(path.into()))
+    }
+}
+
+struct WrappedFile<L> {
+    inner: Arc<dyn File>,
+    disk: WrappedDisk<L>,
+}
+
+impl<L: Layer> File for WrappedFile<L> {
+    fn path(&self) -> &Path {
+        self.inner.path()
+    }
+    fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
+        self.inner.len()
+    }
+    fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {
+        self.inner.next_data(position)
+    }
+    fn read_at<'a>(&'a self, position: u64, len: usize, buf: BytesMut) -> BoxFuture<'a, Result<BytesMut>> {
+        Box::pin(self.disk.layer.read_at(&*self.inner, position, len, buf))
+    }
+    fn append_and_sync<'a>(
+        &'a self,
+        position: u64,
+        bufs: &'a [Bytes],
+        written: Written<'a>,
+    ) -> BoxFuture<'a, Appended> {
+        Box::pin(self.disk.layer.append_and_sync(&*self.disk.inner, &self.inner, position, bufs, written))
+    }
+    fn write_at<'a>(&'a self, position: u64, bufs: Vec<Bytes>) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::Write(Arc::clone(&self.inner), position, bufs))
+    }
+    fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::WriteOut(Arc::clone(&self.inner), range))
+    }
+    fn sync_data<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::SyncData(Arc::clone(&self.inner)))
+    }
+    fn sync_all<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::SyncAll(Arc::clone(&self.inner)))
+    }
+    fn allocate<'a>(&'a self, how: Allocate, position: u64, len: u64) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::Allocate(Arc::clone(&self.inner), how, position, len))
+    }
+    fn set_len<'a>(&'a self, len: u64) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::SetLen(Arc::clone(&self.inner), len))
+    }
+    fn set_mode<'a>(&'a self, mode: u32) -> BoxFuture<'a, Result<()>> {
+        self.disk.take(Step::SetMode(Arc::clone(&self.inner), mode))
+    }
+}
