@@ -1,10 +1,10 @@
 //! The part of the crash exploration that `cargo test` runs: every operation alone, every step of it failed in
-//! every way, every story of an identity, and a few random histories. The binary `crash` also explores pairs,
-//! triples, and injected mistakes.
+//! every way, every story of an identity, and a few random histories of one log and of three. The binary `crash`
+//! also explores pairs, triples, and injected mistakes.
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
-use kraftlog_tests::crash::{Tally, Violation, faults, random};
+use kraftlog_tests::crash::{Tally, Violation, faults, quorum, random};
 
 fn expect_none(what: &str, tally: &Tally, violation: Option<Violation>) {
     println!("{what}: {tally}");
@@ -52,4 +52,22 @@ fn random_histories_keep_what_was_acknowledged() {
     let mut tally = Tally::default();
     let violation = (0..20).find_map(|history| random::history(seed, history, &mut tally));
     expect_none("random histories", &tally, violation);
+}
+
+#[test]
+fn three_logs_with_delayed_tasks_keep_the_invariants_of_raft() {
+    let mut tally = Tally::default();
+    let violation = (0..12).find_map(|history| quorum::history(1, history, &mut tally));
+    expect_none("three logs", &tally, violation);
+    for event in [
+        "commit",
+        "truncation",
+        "cleaning",
+        "restart",
+        "snapshot received",
+        "snapshot removed",
+        "snapshot changed",
+    ] {
+        assert!(tally.events.contains_key(event), "no history has the event `{event}`: {:?}", tally.events);
+    }
 }

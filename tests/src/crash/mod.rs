@@ -5,16 +5,17 @@
 //!   every sync. All possible results are tried, or a sample if there are too many.
 //! - [`random`]: long histories with many clients, which crash, crash again during recovery, and continue from
 //!   what was found.
+//! - [`quorum`]: histories of three logs with delayed tasks, checked by the invariants of Raft.
 //! - [`faults`]: every step of every operation fails in every way, then the process or the machine ends.
 //! - [`program`]: histories written as bytes, for a fuzzer.
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
 //! - [`mistakes`]: the same with an injected mistake, to prove that the tests find it.
 //!
-//! Every exploration runs with operations that take no time and with operations that take time (`LATENCIES`).
+//! Every exploration of one node runs with operations that take no time and with operations that take time (`LATENCIES`).
 //! Only the second kind has power cuts and other work during a sync.
 //!
 //! To add an operation: add an `Action` in `node.rs`, execute it in `Node::act`, record what it promises in
-//! `Expect`, and compare that with what is found in `check::look`. All explorations then include it.
+//! `Expect`, and compare that with what is found in `check::look`. All explorations of one node then include it.
 
 mod check;
 pub mod exhaustive;
@@ -25,6 +26,7 @@ pub mod mistakes;
 mod moment;
 mod node;
 pub mod program;
+pub mod quorum;
 pub mod random;
 mod report;
 #[path = "../../../engine/tests/behaviour/support/wrapped.rs"]

@@ -2,7 +2,7 @@
 
 use super::expect::Expect;
 use kraftlog_io::sim::SimDisk;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::io;
 use std::path::Path;
@@ -65,6 +65,8 @@ pub struct Tally {
     pub moments: u64,
     /// Runs of a node.
     pub runs: u64,
+    /// How often each event happened in the histories of three logs.
+    pub events: BTreeMap<&'static str, u64>,
     /// The disks that were checked, each as a fingerprint and a hash of what was expected.
     pub(crate) seen: HashSet<(u64, u64)>,
 }
@@ -85,6 +87,9 @@ impl Tally {
         self.images += other.images;
         self.moments += other.moments;
         self.runs += other.runs;
+        for (name, count) in other.events {
+            *self.events.entry(name).or_default() += count;
+        }
         self.seen.extend(other.seen);
     }
 }

@@ -5,11 +5,13 @@
 //! crash --exhaustive                                    triples as well, however long they take
 //! crash --part K/N [--threads N]                        only the triples, and of these every Nth, from number K on
 //! crash --quick                                         single operations, failed steps, and identities
+//! crash --quorums N [--seed N] [--threads N]            this many histories of three logs
 //! crash --mistakes [--threads N]                        checks that every injected mistake is found
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
+//! crash --seed N --quorum N                             one history of three logs
 //! ... --trace                                           prints every step of it
 //! ```
 //!
@@ -20,7 +22,7 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::mistakes::{self, MISTAKES, Mistake, NO_MISTAKE};
-use kraftlog_tests::crash::{Tally, Violation, faults, identity, quick, random};
+use kraftlog_tests::crash::{Tally, Violation, faults, identity, quick, quorum, random};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -39,6 +41,8 @@ struct Args {
     faults: bool,
     scenario: Option<Scenario>,
     history: Option<u64>,
+    quorum: Option<u64>,
+    quorums: Option<u64>,
     identity: Option<usize>,
     save: PathBuf,
 }
@@ -48,7 +52,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --history N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -70,6 +74,15 @@ fn main() -> ExitCode {
         identity::explore(story, &mut tally)
     } else if let Some(history) = args.history {
         random::history(args.seed, history, &mut tally)
+    } else if let Some(history) = args.quorum {
+        quorum::history(args.seed, history, &mut tally)
+    } else if let Some(count) = args.quorums {
+        on_threads(&args, &mut tally, &|| false, |at, tally| {
+            if at % 500 == 499 {
+                eprintln!("history {} of {count}", at + 1);
+            }
+            (at < count).then(|| quorum::history(args.seed, at, tally))
+        })
     } else if let Some((first, step)) = args.part {
         let part: Vec<Scenario> = Scenario::all(3).into_iter().skip(first - 1).step_by(step).collect();
         let (tried, found) = exhaustive::explore_all(&part, Bounds::default(), args.threads, &|| false);
@@ -81,6 +94,9 @@ fn main() -> ExitCode {
         explore(&args, &mut tally)
     };
     println!("{tally}");
+    if !tally.events.is_empty() {
+        println!("events of three logs: {:?}", tally.events);
+    }
     match violation {
         None => {
             println!("no violation");
@@ -145,7 +161,10 @@ fn explore(args: &Args, tally: &mut Tally) -> Option<Violation> {
         let end = (begun + asked).max(now() + asked / 10);
         let late = || now() >= end;
         violation = on_threads(args, tally, &late, |at, tally| {
-            // One random triple for every seven histories.
+            // Of every eight, two are histories of three logs, and one is a random triple.
+            if at % 4 == 2 {
+                return Some(quorum::history(args.seed, at, tally));
+            }
             if at % 8 == 7 {
                 let mut rng = fastrand::Rng::with_seed(args.seed.wrapping_add(at));
                 let scenario = &triples[rng.usize(..triples.len())];
@@ -242,6 +261,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         faults: false,
         scenario: None,
         history: None,
+        quorum: None,
+        quorums: None,
         identity: None,
         save: PathBuf::from("target/crash-violation"),
     };
@@ -258,6 +279,8 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 args.identity = Some(known.ok_or(format!("there are {} stories", identity::STORIES.len()))?);
             }
             "--history" => args.history = Some(number(value()?)?),
+            "--quorum" => args.quorum = Some(number(value()?)?),
+            "--quorums" => args.quorums = Some(number(value()?)?),
             "--scenario" => {
                 let name = value()?;
                 args.scenario = Some(Scenario::named(&name).ok_or(format!("there is no scenario {name}"))?);
