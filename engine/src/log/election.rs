@@ -10,7 +10,8 @@ use kraftlog_codecs::quorum::Vote;
 
 impl MetadataLog {
     /// Decides on a Vote request by Kafka's rules, and records the result in `quorum-state`. `position` is the last epoch and the
-    /// end of the candidate's log. A node that becomes candidate votes for itself with this call, too.
+    /// end of the candidate's log. A node that becomes candidate votes for itself with this call, too. It must take the
+    /// [`position`](MetadataLog::position) for its requests after that: a truncation that began earlier can make its log shorter.
     ///
     /// The logs are compared and the vote is written in one step, after the appends that were queued before. A newer epoch is
     /// recorded also if the vote is refused, and ends the older ones as [`QuorumStateFile::write`](crate::QuorumStateFile::write)
