@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 pub const PART_DIR: &str = "__cluster_metadata-0";
 
 const EXPECTED: &str = ".expected.jsonl.gz";
+const IMAGE: &str = ".image.jsonl.gz";
 
 /// Where the fixtures are.
 pub fn root() -> PathBuf {
@@ -62,9 +63,16 @@ pub struct ExpectedBatch {
 /// If the fixtures cannot be listed.
 pub fn captures() -> Vec<Capture> {
     let mut found = Vec::new();
-    collect(&root(), &mut found);
+    collect(&root(), EXPECTED, &mut found);
     found.sort_by(|a, b| a.name.cmp(&b.name));
     assert!(found.len() >= 60, "only {} captures under {}", found.len(), root().display());
+    found
+}
+
+/// Every capture that has an [image](Capture::image).
+pub fn captures_with_image() -> Vec<Capture> {
+    let mut found = Vec::new();
+    collect(&root(), IMAGE, &mut found);
     found
 }
 
@@ -73,17 +81,17 @@ pub fn capture(name: &str) -> Capture {
     Capture { name: name.to_owned(), path: root().join(name) }
 }
 
-fn collect(dir: &Path, found: &mut Vec<Capture>) {
+fn collect(dir: &Path, suffix: &str, found: &mut Vec<Capture>) {
     let entries = fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
     for entry in entries {
         let path = entry.unwrap_or_else(|error| panic!("{}: {error}", dir.display())).path();
         let text = path.to_string_lossy().into_owned();
-        if let Some(stem) = text.strip_suffix(EXPECTED) {
+        if let Some(stem) = text.strip_suffix(suffix) {
             let path = PathBuf::from(stem);
             let name = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned();
             found.push(Capture { name, path });
         } else if path.is_dir() {
-            collect(&path, found);
+            collect(&path, suffix, found);
         }
     }
 }
@@ -130,16 +138,17 @@ impl Capture {
     /// # Panics
     /// If there is no expectation or it is no such JSON.
     pub fn expected(&self) -> Vec<ExpectedFile> {
-        let path = self.beside(EXPECTED);
-        let file = File::open(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        let mut files: Vec<ExpectedFile> = Vec::new();
-        for line in BufReader::new(GzDecoder::new(file)).lines() {
-            let line = line.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-            let line: Value =
-                serde_json::from_str(&line).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-            take_line(&mut files, line);
-        }
+        let mut files = Vec::new();
+        json_lines(self.beside(EXPECTED)).for_each(|line| take_line(&mut files, line));
         files
+    }
+
+    /// The snapshot records of Kafka's metadata image after it has replayed the directory.
+    ///
+    /// # Panics
+    /// If they were not stored.
+    pub fn image(&self) -> impl Iterator<Item = Value> {
+        json_lines(self.beside(IMAGE))
     }
 
     /// What Kafka's log class and loader say of the directory, if that was asked.
@@ -151,6 +160,14 @@ impl Capture {
         let text = fs::read_to_string(&path).ok()?;
         Some(serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display())))
     }
+}
+
+fn json_lines(path: PathBuf) -> impl Iterator<Item = Value> {
+    let file = File::open(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    BufReader::new(GzDecoder::new(file)).lines().map(move |line| {
+        let line = line.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        serde_json::from_str(&line).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    })
 }
 
 fn take_line(files: &mut Vec<ExpectedFile>, line: Value) {

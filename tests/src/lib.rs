@@ -2,4 +2,5 @@
 
 pub mod crash;
 pub mod fixtures;
+pub mod image;
 pub mod without_uring;

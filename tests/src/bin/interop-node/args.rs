@@ -12,6 +12,9 @@ pub(crate) enum Command {
     Hold {
         dir: PathBuf,
     },
+    Histories {
+        dir: PathBuf,
+    },
     Write(WriteCommand),
     Activate {
         /// The `server.properties` of the node.
@@ -74,7 +77,7 @@ pub(crate) struct JoinCommand {
     pub(crate) controllers: Vec<String>,
 }
 
-const USAGE: &str = "usage: interop-node open DIR | hold DIR | \
+const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
     join PROPERTIES CONTROLLER... | example CONFIG | \
@@ -88,6 +91,7 @@ impl Command {
         match command.as_str() {
             "open" => Ok(Command::Open { dir }),
             "hold" => Ok(Command::Hold { dir }),
+            "histories" => Ok(Command::Histories { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
             "activate" => Ok(Command::Activate { config: dir }),
             "example" => Ok(Command::Example { config: dir }),

@@ -9,6 +9,7 @@
 //! - `example CONFIG`: runs the leader of the crate's front page.
 //! - `follow DIR ID LEADER-DIR LEADER-ID`: copies the log of another node, and truncates what that node does not have.
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
+//! - `histories DIR`: writes random histories into DIR, and prints the digests of their images.
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
 //! - `judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...`: runs random operations through
 //!   kraftlog and through Kafka's log class, which the command KAFKA drives, and compares them.
@@ -19,6 +20,7 @@ mod activate;
 mod args;
 mod fold;
 mod follow;
+mod histories;
 mod join;
 mod judge;
 #[expect(dead_code, reason = "its `main` uses a temporary directory")]
@@ -87,6 +89,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
         Command::Diverge { log, voter } => with_both(log, voter, |ours, theirs| {
             follow::diverge((ours, NodeId(log.node)), (theirs, NodeId(voter.node)))
         }),
+        Command::Histories { dir } => Ok(histories::write(dir)?),
         Command::Join(command) => print(&join::join(command)?),
         Command::Judge(command) => print(&judge::judge(command)?),
     }

@@ -1,0 +1,16 @@
+# Sourced by ../run: Kafka's metadata image as the judge of random histories.
+
+image_histories() {
+    local dir=$work/histories stored=$root/tests/fixtures/image-4.4.0/digests.txt
+    mkdir -p "$dir"
+    where=$dir.err
+    why="kraftlog cannot replay the histories"
+    "$interop_node" histories "$dir" >"$dir.ours" 2>"$where" || return 1
+    why="Kafka cannot replay the histories"
+    driver images "$dir" >"$dir.kafka" 2>"$where" || return 1
+    why="the images differ"
+    diff "$dir.kafka" "$dir.ours" >>"$where" || return 1
+    why="the stored digests are old; copy $dir.kafka to $stored"
+    cmp "$dir.kafka" "$stored" >>"$where" 2>&1 || return 1
+    said="$(wc -l <"$stored") histories have the snapshot records, losses, and conflicts of Kafka's image"
+}

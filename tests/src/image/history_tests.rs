@@ -1,0 +1,97 @@
+//! Random histories: Kafka's stored results, and properties. `KRAFTLOG_IMAGE_SEED` is the first seed of the properties.
+
+use super::digest::{self, SEEDS};
+use super::history::History;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::{ClusterIdRecord, RECORD_TYPES};
+use kraftlog_image::{Change, Difference, Image, Replayer, SnapshotLoader};
+use std::collections::BTreeSet;
+
+fn histories() -> impl Iterator<Item = (u64, History)> {
+    let first = std::env::var("KRAFTLOG_IMAGE_SEED").map_or(SEEDS.end, |seed| seed.parse().unwrap());
+    (first..first + 50).map(|seed| (seed, History::new(seed)))
+}
+
+fn loses_nothing(image: &Image) -> bool {
+    image.losses(image.metadata_version().unwrap()).is_empty()
+}
+
+#[test]
+fn histories_with_every_record_type_and_version_have_the_snapshot_records_of_kafka() {
+    let kafka = Vec::from_iter(include_str!("../../fixtures/image-4.4.0/digests.txt").lines());
+    let mut seen = BTreeSet::new();
+    for seed in SEEDS {
+        let history = History::new(seed);
+        assert_eq!(digest::line(seed, &history), kafka[seed as usize]);
+        for record in history.batches.iter().flat_map(|bytes| Batch::check(bytes).unwrap().records().unwrap())
+        {
+            let value = record.unwrap().payload();
+            seen.insert((i16::from(value[1]), i16::from(value[2])));
+        }
+    }
+    let of_kafka = RECORD_TYPES.iter().filter(|(api_key, ..)| *api_key != ClusterIdRecord::API_KEY);
+    let all = of_kafka.flat_map(|(api_key, _, highest)| (0..=*highest).map(|version| (*api_key, version)));
+    assert_eq!(seen, all.collect());
+}
+
+#[test]
+fn a_snapshot_loads_to_an_equal_image_and_the_log_continues_from_it() {
+    for (seed, history) in histories() {
+        let images = history.images();
+        for image in images.iter().step_by(3) {
+            let mut loader = SnapshotLoader::new(image.provenance().end_offset, 1);
+            image.snapshot_records().unwrap().for_each(|record| loader.apply_record(&record).unwrap());
+            let mut replayer = Replayer::new(loader.finish().unwrap());
+            assert_eq!(replayer.image() == image, loses_nothing(image), "seed {seed}");
+            if loses_nothing(image) {
+                history
+                    .batches
+                    .iter()
+                    .for_each(|bytes| replayer.apply_batch(&Batch::check(bytes).unwrap()).unwrap());
+                assert_eq!(Some(replayer.image()), images.last(), "seed {seed}");
+            }
+        }
+    }
+}
+
+#[test]
+fn there_is_one_difference_for_each_snapshot_record_that_differs() {
+    // The first image of a history is compared with the last one of another history.
+    let images =
+        histories().flat_map(|(seed, history)| history.images().into_iter().map(move |image| (seed, image)));
+    let images = Vec::from_iter(images.filter(|(_, image)| loses_nothing(image)));
+    assert!(images.len() > 1000, "{}", images.len());
+    for ((_, before), (seed, after)) in images.iter().zip(&images[1..]) {
+        let [old, new] = [before, after].map(|image| BTreeSet::from_iter(image.snapshot_records().unwrap()));
+        let changes = Vec::from_iter(before.differences(after).map(sides));
+        assert_eq!(
+            changes.iter().flat_map(|change| change.before).count(),
+            (&old - &new).len(),
+            "seed {seed}"
+        );
+        assert_eq!(
+            changes.iter().flat_map(|change| change.after).count(),
+            (&new - &old).len(),
+            "seed {seed}"
+        );
+        assert_eq!(before == after, changes.is_empty(), "seed {seed}");
+    }
+}
+
+fn sides(difference: Difference<'_>) -> Change<()> {
+    match difference {
+        Difference::MetadataVersion(change) => change.map(drop),
+        Difference::Feature(_, change) => change.map(drop),
+        Difference::Broker(_, change) => change.map(drop),
+        Difference::Controller(_, change) => change.map(drop),
+        Difference::Topic(_, change) => change.map(drop),
+        Difference::Partition(.., change) => change.map(drop),
+        Difference::Config(.., change) => change.map(drop),
+        Difference::Quota(.., change) => change.map(drop),
+        Difference::NextProducerId(change) => change.map(drop),
+        Difference::Acl(_, change) => change.map(drop),
+        Difference::ScramCredential(_, change) => change.map(drop),
+        Difference::DelegationToken(_, change) => change.map(drop),
+        other => panic!("no history has {other:?}"),
+    }
+}

@@ -1,0 +1,9 @@
+//! Compares the metadata image with Kafka's: for random histories, and for the directories of real Kafkas.
+
+mod dice;
+pub mod digest;
+#[cfg(test)]
+mod fixtures_tests;
+pub mod history;
+#[cfg(test)]
+mod history_tests;
