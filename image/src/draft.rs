@@ -9,7 +9,7 @@ use crate::incomplete::{Incomplete, Missing};
 use crate::nodes::{Broker, Controller};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
-use crate::topics::PartitionEditor;
+use crate::topic_editor::TopicEditor;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use std::fmt;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub(crate) struct Draft {
     state: State,
-    partitions: PartitionEditor,
+    editor: TopicEditor,
     /// An aborted transaction does not undo this: the unknown record may have ended it.
     pub(crate) incomplete: Option<Incomplete>,
 }
@@ -34,30 +34,32 @@ pub(crate) enum Marker {
 impl Draft {
     /// Continues with another state.
     pub(crate) fn reset(&mut self, state: &State) {
-        self.partitions.discard();
+        self.editor.discard();
         self.state = state.clone();
     }
 
     /// The state after all records so far.
     pub(crate) fn freeze(&mut self) -> Arc<State> {
-        self.partitions.close(&mut self.state.topics);
+        self.editor.flush(&mut self.state.topics);
         Arc::new(self.state.clone())
     }
 
     /// Applies an encoded record. A marker is returned to the caller.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
-        let framed = MetadataRecord::decode(value).map_err(|cause| ReplayError::new(offset, cause))?;
-        let applied = match framed.record {
+        // The record is only borrowed: to move it takes longer than to decode it.
+        let decoded = MetadataRecord::decode(value);
+        let framed = decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?;
+        let applied = match &framed.record {
             // Most records of a snapshot.
             MetadataRecord::Partition(record) if record.unknown_tags.is_empty() => {
-                self.partitions.set(&mut self.state.topics, &record).map(|()| None)
+                self.editor.set(&mut self.state.topics, record).map(|()| None)
             }
             record => {
-                if let Some(missing) = Missing::of(&record) {
+                if let Some(missing) = Missing::of(record) {
                     self.lacks(offset, missing);
                 }
-                self.apply_record(offset, &record)
+                self.apply_record(offset, record)
             }
         };
         applied.or_else(|conflict| self.conflict(offset, conflict).map(|()| None))
@@ -76,7 +78,7 @@ impl Draft {
     #[inline(never)]
     fn apply_record(&mut self, offset: i64, record: &MetadataRecord<'_>) -> Result<Option<Marker>, Conflict> {
         use MetadataRecord as R;
-        let Draft { state, partitions, .. } = self;
+        let Draft { state, editor, .. } = self;
         match record {
             R::BeginTransaction(_) => return Ok(Some(Marker::Begin)),
             R::EndTransaction(_) => return Ok(Some(Marker::End)),
@@ -95,18 +97,14 @@ impl Draft {
                 state.controllers.insert(record.controller_id, Controller::of(record))
             }
             R::UnregisterController(record) => state.controllers.set(record.controller_id, None),
-            R::Topic(record) => {
-                partitions.close(&mut state.topics);
-                state.topics.create(record.topic_id, record.name)?;
-            }
+            R::Topic(record) => editor.create(&mut state.topics, record.topic_id, record.name)?,
             R::RemoveTopic(record) => {
-                partitions.close(&mut state.topics);
-                let topic = state.topics.remove(record.topic_id)?;
+                let topic = editor.remove(&mut state.topics, record.topic_id)?;
                 state.configs.remove(&ConfigResource::topic(topic.name()));
             }
-            R::Partition(record) => partitions.set(&mut state.topics, record)?,
-            R::PartitionChange(record) => partitions.change(&mut state.topics, record)?,
-            R::ClearElr(record) => partitions.clear_elr(&mut state.topics, record.topic_name)?,
+            R::Partition(record) => editor.set(&mut state.topics, record)?,
+            R::PartitionChange(record) => editor.change(&mut state.topics, record)?,
+            R::ClearElr(record) => editor.clear_elr(&mut state.topics, record.topic_name)?,
             R::Config(record) => state.configs.set_inner(
                 ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },
                 record.name.into(),

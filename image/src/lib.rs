@@ -10,6 +10,7 @@ mod incomplete;
 mod load;
 mod loss;
 mod map;
+mod new_topics;
 mod nodes;
 mod page;
 mod partition;
@@ -17,6 +18,7 @@ mod records;
 mod replay;
 mod security;
 mod settings;
+mod topic_editor;
 mod topics;
 mod write;
 

@@ -76,7 +76,7 @@ impl SnapshotLoader {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn apply(&mut self, value: &[u8]) -> Result<(), ReplayError> {
         if self.draft.apply(self.next, value)?.is_some() {
             return Err(ReplayError::new(self.next, Conflict::TransactionInSnapshot));

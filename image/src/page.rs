@@ -32,7 +32,7 @@ impl Page {
         self.used.count_ones() as usize
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn get(&self, slot: i32) -> Option<&[u8]> {
         (self.used & bit(slot) != 0).then(|| {
             let (ends, index) = (self.ends(), (self.used & (bit(slot) - 1)).count_ones() as usize);
@@ -60,22 +60,22 @@ impl PageEditor {
     }
 
     /// Replaces the entry of a slot with what `write` appends. It gets the present entry. An error changes nothing.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn set<E>(
         &mut self,
         slot: i32,
         write: impl FnOnce(Option<&[u8]>, &mut Vec<u8>) -> Result<(), E>,
     ) -> Result<(), E> {
         let entry = &mut self.entries[slot as usize];
-        if self.edited & bit(slot) == 0 {
-            entry.clear();
-            write(self.base.get(slot), entry)?;
-            self.edited |= bit(slot);
-        } else {
-            self.spare.clear();
-            write(Some(entry), &mut self.spare)?;
+        let is_edited = self.edited & bit(slot) != 0;
+        let (present, out) =
+            if is_edited { (Some(&entry[..]), &mut self.spare) } else { (self.base.get(slot), &mut *entry) };
+        out.clear();
+        write(present, out)?;
+        if is_edited {
             std::mem::swap(entry, &mut self.spare);
         }
+        self.edited |= bit(slot);
         Ok(())
     }
 

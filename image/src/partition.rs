@@ -47,7 +47,7 @@ pub struct Partition<'a> {
 }
 
 impl<'a> Partition<'a> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn of(record: &PartitionRecord<'a>) -> Partition<'a> {
         Partition {
             id: record.partition_id,
@@ -102,7 +102,7 @@ impl<'a> Partition<'a> {
     }
 
     /// Checks the partition and appends its packed form. An empty list of directories stands for migrating ones.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pack(&self, out: &mut Vec<u8>) -> Result<(), Conflict> {
         if self.id < 0 {
             return Err(Conflict::BadField { field: "partitionId", value: self.id });
@@ -127,12 +127,12 @@ impl<'a> Partition<'a> {
         Partition::read(id, &mut Reader::new(packed)).expect("`pack` wrote these bytes")
     }
 
-    #[inline]
+    #[inline(always)]
     fn rare_lists(&self) -> [Array<'a, i32>; 4] {
         [self.removing_replicas, self.adding_replicas, self.eligible_leader_replicas, self.last_known_elr]
     }
 
-    #[inline]
+    #[inline(always)]
     fn write(&self, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         out.put([self.leader, self.leader_epoch, self.partition_epoch].map(i32::to_be_bytes).as_flattened());
         self.replicas.write(out)?;

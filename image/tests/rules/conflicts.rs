@@ -53,8 +53,11 @@ fn a_conflict_has_a_type_and_an_offset_and_nothing_of_its_batch_is_applied() {
 
 #[test]
 fn a_snapshot_with_a_conflict_has_no_image() {
+    let exists = Conflict::TopicExists { name: "t1".into(), id: id(1) };
     let cases = [
         (partition(9, 0), Conflict::UnknownTopic(id(9))),
+        (record!(TopicRecord, name: "t1", topic_id: id(9)), exists.clone()),
+        (record!(TopicRecord, name: "t9", topic_id: id(1)), exists),
         (record!(BeginTransactionRecord), Conflict::TransactionInSnapshot),
     ];
     for (record, conflict) in cases {

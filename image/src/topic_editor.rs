@@ -1,0 +1,136 @@
+//! Applies records to topics and partitions.
+//!
+//! The page of the last record and new topics stay in the editor. `flush` must come before any other use of the topics.
+
+use crate::error::Conflict;
+use crate::new_topics::NewTopics;
+use crate::page::{Page, PageEditor, SLOTS};
+use crate::partition::Partition;
+use crate::topics::{Pages, Topic, Topics};
+use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord};
+use kraftlog_codecs::uuid::Uuid;
+use std::sync::Arc;
+
+#[derive(Clone, Default)]
+pub(crate) struct TopicEditor {
+    /// The id of the topic and the number of the page.
+    open: Option<(Uuid, i32)>,
+    page: PageEditor,
+    new: NewTopics,
+}
+
+impl TopicEditor {
+    pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
+        self.close_page(topics);
+        if self.new.may_have(id, name) {
+            self.new.move_to(topics);
+        }
+        if let Some(topic) = topics.by_id(id).or_else(|| topics.by_name(name)) {
+            return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id });
+        }
+        self.new.push(id, name);
+        Ok(())
+    }
+
+    pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Arc<Topic>, Conflict> {
+        self.flush(topics);
+        let topic = topics.by_id.remove(&id).ok_or(Conflict::UnknownTopic(id))?;
+        let id_of_name = topics.ids.remove(topic.name());
+        assert_eq!(id_of_name, Some(id));
+        topics.partition_count -= topic.partition_count();
+        Ok(topic)
+    }
+
+    #[inline(always)]
+    pub(crate) fn set(&mut self, topics: &mut Topics, record: &PartitionRecord<'_>) -> Result<(), Conflict> {
+        let slot = self.seek(topics, record.topic_id, record.partition_id)?;
+        self.page.set(
+            slot,
+            #[inline(always)]
+            |_, out| Partition::of(record).pack(out),
+        )
+    }
+
+    pub(crate) fn change(
+        &mut self,
+        topics: &mut Topics,
+        record: &PartitionChangeRecord<'_>,
+    ) -> Result<(), Conflict> {
+        let PartitionChangeRecord { topic_id, partition_id, .. } = *record;
+        let slot = self.seek(topics, topic_id, partition_id)?;
+        self.page.set(slot, |packed, out| {
+            let packed = packed.ok_or(Conflict::UnknownPartition { topic_id, partition_id })?;
+            Partition::unpack(partition_id, packed).changed(record).pack(out)
+        })
+    }
+
+    /// Removes the eligible leader replicas of one topic, or of all if the name is empty. For a partition that has any, this
+    /// counts as a change.
+    pub(crate) fn clear_elr(&mut self, topics: &mut Topics, name: &str) -> Result<(), Conflict> {
+        self.flush(topics);
+        let before = topics.clone();
+        let mut clear = |topic: &Topic| {
+            topic.partitions().filter(Partition::has_elr).try_for_each(|partition| {
+                let record = PartitionChangeRecord {
+                    topic_id: topic.id,
+                    partition_id: partition.id,
+                    eligible_leader_replicas: Some(Array::empty()),
+                    last_known_elr: Some(Array::empty()),
+                    ..Default::default()
+                };
+                self.change(topics, &record)
+            })
+        };
+        if name.is_empty() {
+            before.iter().try_for_each(clear)
+        } else {
+            clear(before.by_name(name).ok_or_else(|| Conflict::UnknownTopicName(name.into()))?)
+        }
+    }
+
+    /// Puts all changes into the topics.
+    pub(crate) fn flush(&mut self, topics: &mut Topics) {
+        self.close_page(topics);
+        self.new.move_to(topics);
+    }
+
+    /// Forgets the changes that are not in the topics yet.
+    pub(crate) fn discard(&mut self) {
+        (self.open, self.new) = (None, NewTopics::default());
+    }
+
+    /// Opens the page of a partition, and returns its slot.
+    #[inline(always)]
+    fn seek(&mut self, topics: &mut Topics, topic_id: Uuid, partition_id: i32) -> Result<i32, Conflict> {
+        let number = partition_id.div_euclid(SLOTS);
+        if self.open != Some((topic_id, number)) {
+            self.open_page(topics, topic_id, number)?;
+        }
+        Ok(partition_id.rem_euclid(SLOTS))
+    }
+
+    fn open_page(&mut self, topics: &mut Topics, topic_id: Uuid, number: i32) -> Result<(), Conflict> {
+        self.close_page(topics);
+        let pages = self.pages(topics, topic_id).ok_or(Conflict::UnknownTopic(topic_id))?;
+        let page = pages.get(number).cloned().unwrap_or_default();
+        self.page.begin(page);
+        self.open = Some((topic_id, number));
+        Ok(())
+    }
+
+    fn close_page(&mut self, topics: &mut Topics) {
+        let Some((id, number)) = self.open.take() else { return };
+        let Some(page) = self.page.finish() else { return };
+        let pages = self.pages(topics, id).expect("the topic of an open page exists");
+        let added = page.len() - pages.get(number).map_or(0, Page::len);
+        pages.set(number, page);
+        topics.partition_count += added;
+    }
+
+    fn pages<'a>(&'a mut self, topics: &'a mut Topics, id: Uuid) -> Option<&'a mut Pages> {
+        if self.new.last(id).is_none() {
+            self.new.move_to(topics);
+        }
+        self.new.last(id).or_else(|| topics.by_id.get_mut(&id).map(|topic| &mut topic.pages))
+    }
+}
