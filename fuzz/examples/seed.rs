@@ -10,6 +10,7 @@ use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_fuzz::crash::program;
 use kraftlog_fuzz::dir::{Choices, Dir};
 use kraftlog_tests::fixtures::{self, PART_DIR};
+use kraftlog_tests::image::history::History;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -47,6 +48,21 @@ impl Seeds {
         }
         self.add("batches", &bytes[..cut]);
         self.add("dump", &bytes[..cut]);
+    }
+
+    /// Adds the first records of a history, each after its length.
+    fn history(&mut self, history: &History) {
+        let mut bytes = Vec::new();
+        for batch in history.batches.iter().flat_map(|batch| Batch::check(batch)) {
+            for record in batch.records().into_iter().flatten().flatten() {
+                if let Ok(length) = u8::try_from(record.payload().len()) {
+                    bytes.push(length);
+                    bytes.extend(record.payload());
+                }
+            }
+        }
+        bytes.truncate(SEED_BYTES_MAX);
+        self.add("image", &bytes);
     }
 
     fn batch(&mut self, batch: &Batch<'_>, records: &mut BTreeSet<(u32, i16)>) {
@@ -222,6 +238,7 @@ fn our_own(seeds: &mut Seeds) {
     let cluster_id = ClusterIdRecord { cluster_id: "Jk01gj4RQRegVl2GLqYuTg", ..ClusterIdRecord::default() };
     MetadataRecord::ClusterId(cluster_id).encode(0, &mut record).expect("a short id");
     seeds.add("metadata_record", &record);
+    (0..8).for_each(|seed| seeds.history(&History::new(seed)));
 
     let machine = Machine::new(1);
     let node = Path::new("/node");
@@ -232,7 +249,8 @@ fn our_own(seeds: &mut Seeds) {
         for epoch in [1, 2] {
             log.initialize_leader_epoch(Epoch(epoch)).await.expect("a new epoch");
             for _ in 0..5 {
-                let ticket = log.append_records(Epoch(epoch), [[1_u8, 20, 0, 0]]).expect("the queue is empty");
+                let ticket =
+                    log.append_records(Epoch(epoch), [[1_u8, 20, 0, 0]]).expect("the queue is empty");
                 ticket.durable().await.expect("the disk has no faults");
             }
         }

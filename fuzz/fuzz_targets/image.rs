@@ -1,0 +1,48 @@
+//! The metadata image. The input is records, each after one byte with its length.
+#![no_main]
+
+use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
+use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_image::{Difference, Image, Replayer, SnapshotLoader};
+use libfuzzer_sys::fuzz_target;
+
+fuzz_target!(|bytes: &[u8]| {
+    let (mut replayer, mut loader) = (Replayer::default(), SnapshotLoader::new(1, 1));
+    let (mut rest, mut log) = (bytes, Vec::new());
+    let mut accepted = BatchBuilder::new(&mut log, BatchOptions::data(0, 1, 0));
+    while let Some((length, after)) = rest.split_first()
+        && let Some((record, after)) = after.split_at_checked(usize::from(*length))
+    {
+        rest = after;
+        let _ = loader.apply_record(record);
+        let before = replayer.image().clone();
+        match replayer.apply_record(replayer.next_offset(), record) {
+            Ok(()) => accepted.append(None, record).expect("inputs are smaller than a batch"),
+            Err(_) => assert_eq!(*replayer.image(), before),
+        }
+        assert_eq!(before.differences(replayer.image()).count() == 0, before == *replayer.image());
+    }
+    if let Ok(loaded) = loader.finish() {
+        assert_eq!(loaded, *replayer.image());
+    }
+    if !accepted.is_empty() {
+        accepted.finish();
+        let mut at_once = Replayer::default();
+        at_once.apply_batch(&Batch::check(&log).expect("a batch")).expect("each record was accepted alone");
+        assert_eq!(at_once.image(), replayer.image());
+    }
+    for level in [7, 17, 33, MetadataVersion::WITH_CLUSTER_ID.0] {
+        write_and_load(replayer.image(), MetadataVersion(level));
+    }
+});
+
+fn write_and_load(image: &Image, version: MetadataVersion) {
+    let Ok(records) = image.snapshot_records_for(version) else { return };
+    assert_eq!(image.incomplete(), None);
+    let mut loader = SnapshotLoader::new(1, 1);
+    records.for_each(|record| loader.apply_record(&record).expect("what was written can be loaded"));
+    let loaded = loader.finish().expect("no record was refused");
+    let is_equal =
+        image.differences(&loaded).all(|difference| matches!(difference, Difference::MetadataVersion(_)));
+    assert_eq!(is_equal, image.losses(version).is_empty());
+}
