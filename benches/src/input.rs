@@ -85,7 +85,8 @@ impl Records {
         }
     }
 
-    fn add(&mut self, version: i16, record: MetadataRecord<'_>) {
+    /// Adds a record that can be encoded at this version.
+    pub fn add(&mut self, version: i16, record: MetadataRecord<'_>) {
         if let Err(error) = record.encode(version, &mut self.bytes) {
             unreachable!("a record of the input cannot be encoded: {error}");
         }

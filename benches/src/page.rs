@@ -4,9 +4,10 @@ use crate::place::must;
 use std::path::Path;
 
 /// The sections with their titles. `ratios` writes the page again, and keeps them.
-pub const KEPT: [(&str, &[&str]); 3] = [
+pub const KEPT: [(&str, &[&str]); 4] = [
     ("When the log grows", &["growth logs", "growth checkpoints", "growth listings"]),
     ("Other logs", &["compare"]),
+    ("The metadata image", &["image"]),
     ("File systems", &["file systems"]),
 ];
 

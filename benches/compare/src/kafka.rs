@@ -1,6 +1,7 @@
 //! Kafka's own classes, which run in a process of their own and get each burst as a line on their standard input.
 
 use crate::logs::OURS;
+use crate::peer::Peer;
 use crate::rows::{BURST, alternate, burst, new_dir};
 use crate::table::{Table, Unit};
 use kraftlog_benches::clock::{self, Spent};
@@ -9,15 +10,13 @@ use kraftlog_benches::place::must;
 use kraftlog_benches::subject::{self, Subject};
 use kraftlog_io::BackendChoice;
 use std::ffi::OsStr;
-use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// Time in which the JVM compiles the code that is used most. It does not count.
 const WARM_UP: Duration = Duration::from_secs(4);
 
-struct Kafka(Child);
+struct Kafka(Peer);
 
 /// Adds the rows for a Kafka release. Returns false if it does not run here; the script has then printed the reason.
 pub(crate) fn compare(table: &mut Table, base: &Path, version: &str) -> bool {
@@ -55,10 +54,7 @@ pub(crate) fn compare(table: &mut Table, base: &Path, version: &str) -> bool {
 impl Kafka {
     /// Starts the process and waits until it is warm. `None` if it ends before.
     fn start(version: &str, arguments: &[&OsStr]) -> Option<Kafka> {
-        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka/run");
-        let mut command = Command::new(&program);
-        command.arg(version).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut kafka = Kafka(must(command.spawn(), &program));
+        let mut kafka = Kafka(Peer::start(version, arguments));
         kafka.work(WARM_UP).map(|_| kafka)
     }
 
@@ -71,19 +67,7 @@ impl Kafka {
 
     /// Returns the number of operations, or `None` if the process has ended.
     fn work(&mut self, duration: Duration) -> Option<usize> {
-        writeln!(self.0.stdin.as_mut()?, "{}", duration.as_millis()).ok()?;
-        let mut answer = String::new();
-        // The process writes one line and waits, so the reader never holds more than the answer.
-        BufReader::new(self.0.stdout.as_mut()?).read_line(&mut answer).ok()?;
-        answer.trim().parse().ok()
-    }
-}
-
-impl Drop for Kafka {
-    fn drop(&mut self) {
-        // It may work on a burst whose answer nobody reads.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        self.0.ask(&duration.as_millis().to_string())?.parse().ok()
     }
 }
 

@@ -11,6 +11,7 @@
 
 mod kafka;
 mod logs;
+mod peer;
 mod rows;
 mod table;
 
