@@ -75,7 +75,7 @@ impl Seeds {
                 is_new |= records.insert((kind, i16::from(value.get(1).copied().unwrap_or(0))));
                 self.add("control_record", &[key, value].concat());
             } else if let Ok(framed) = MetadataRecord::decode(value)
-                && records.insert((framed.record.api_key(), framed.version))
+                && records.insert((framed.record.api_key().unsigned_abs().into(), framed.version))
             {
                 is_new = true;
                 self.add("metadata_record", value);

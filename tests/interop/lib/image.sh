@@ -1,4 +1,5 @@
 # Sourced by ../run: Kafka's metadata image as the judge of random histories.
+# shellcheck shell=bash disable=SC2034,SC2154 # cases.sh sets and reads these variables.
 
 image_histories() {
     local dir=$work/histories stored=$root/tests/fixtures/image-4.4.0/digests.txt
