@@ -152,6 +152,15 @@ pub(crate) struct CheckStartArgs {
     /// The cluster id that the node is expected to have.
     #[arg(long, short = 't', value_name = "ID")]
     pub(crate) cluster_id: Option<String>,
+    /// The program that will start. Without this option, a problem of either one counts.
+    #[arg(long = "for", value_name = "SERVER")]
+    pub(crate) server: Option<ServerArg>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ServerArg {
+    Kafka,
+    Kraftlog,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -148,8 +148,7 @@ impl MetadataDir {
     /// # Cancel safety
     /// Dropping the future frees the lock.
     pub async fn open(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
-        // Also if a link in the path or the working directory changes later, the log stays in this directory.
-        let real = path.canonicalize().map_err(|cause| LockError::Io(IoError::new(Op::Lock, path, cause)))?;
+        let real = real_path(path)?;
         let path = real.as_path();
         check_path(path)?;
         let acquire = || DirLock::acquire(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
@@ -322,6 +321,11 @@ impl Drop for LogLease {
         *self.dir.log.lock() = LogPlace::Free;
         self.dir.use_.wake();
     }
+}
+
+/// With this path, the log stays in its directory also if a link or the working directory changes later.
+pub(crate) fn real_path(path: &Path) -> Result<PathBuf, DirError> {
+    Ok(path.canonicalize().map_err(|cause| LockError::Io(IoError::new(Op::Lock, path, cause)))?)
 }
 
 /// In the directory of the log, an open would create another log.

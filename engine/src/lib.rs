@@ -170,6 +170,7 @@ struct Readme;
 
 mod blocking;
 pub mod bootstrap;
+pub mod check;
 mod config;
 mod conflict;
 pub mod control;

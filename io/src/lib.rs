@@ -43,6 +43,7 @@
 compile_error!("kraftlog runs on Linux, macOS, and FreeBSD; on Windows, build it in WSL 2");
 
 #[cfg(unix)]
+pub mod access;
 pub mod atomic;
 #[cfg(unix)]
 pub mod buf;

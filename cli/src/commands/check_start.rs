@@ -1,105 +1,123 @@
 //! `check-start`: prints what a start of the node would find and do in each log directory, and whether it would succeed.
 //!
-//! The decisions are those of `kraftlog::node`, and the metadata log is read as an open reads it. Nothing is written, not even
-//! a lock file.
+//! The decisions are those of `kraftlog::check`. Nothing is written, not even a lock file.
 
 use super::info::describe;
 use super::{machine_for, read_config};
-use crate::args::CheckStartArgs;
+use crate::args::{CheckStartArgs, ServerArg};
 use crate::exit::{Exit, Failure, chain};
-use crate::output::Output;
+use crate::output::{Output, say};
+use indicatif::{ProgressBar, ProgressStyle};
 use kraftlog::NodeId;
-use kraftlog::node::{
-    DirState, LogDir, LogDirError, NodeConfig, OfflineDir, PlannedFile, StartError, StartFindings, StartPlan,
-    StartWarning, check_log,
-};
-use kraftlog_io::{DirLock, IoError, LockError, Op, PortableDisk, Rt, rt};
-use rustix::fs::Access;
+use kraftlog::check::{Cause, Effect, Finding, Server, StartCheck};
+use kraftlog::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, StartRole};
+use kraftlog_io::{PortableDisk, rt};
 use serde_json::{Value, json};
-use std::error::Error;
 use std::path::Path;
+use std::time::Duration;
 
-/// A reason for which the start would fail.
-struct Problem {
-    name: &'static str,
-    text: String,
-    details: Vec<String>,
-}
-
-/// What a start would do. `plan` is missing if it would be refused.
-struct Check {
-    found: StartFindings,
-    plan: Option<StartPlan>,
-    /// With the directories whose lock file could not be created.
-    offline: Vec<OfflineDir>,
-    problems: Vec<Problem>,
+struct Report {
+    check: StartCheck,
+    /// `None` means both.
+    server: Option<ServerArg>,
 }
 
 pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failure> {
     let config = read_config(&args.config)?;
-    let check = Check::make(&config, args.cluster_id.as_deref())?;
-    check.print(config.node_id(), out)?;
-    out.object(&check.object(config.node_id()))?;
-    Ok(if check.problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
+    let (machine, _) = machine_for(&config, Exit::FINDINGS)?;
+    let bar = ProgressBar::new_spinner();
+    if let Ok(style) = ProgressStyle::with_template("{spinner} {bytes} checked, {elapsed}") {
+        bar.set_style(style);
+    }
+    bar.enable_steady_tick(Duration::from_millis(200));
+    let (disk, cluster_id) = (PortableDisk::new(), args.cluster_id.as_deref());
+    let check =
+        rt::block_on(StartCheck::read(&*disk, &*machine, &config, cluster_id, &|bytes| bar.inc(bytes)));
+    bar.finish_and_clear();
+    let check = check.map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
+    let report = Report { check, server: args.server };
+    report.print(config.node_id(), out)?;
+    out.object(&report.object(config.node_id()))?;
+    if !out.is_json() {
+        out.flush()?;
+        say(format_args!("note: not checked: {}", report.not_checked().join("; ")));
+    }
+    Ok(if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
-impl Check {
-    fn make(config: &NodeConfig, cluster_id: Option<&str>) -> Result<Check, Failure> {
-        let (machine, _) = machine_for(config, Exit::FINDINGS)?;
-        let disk = PortableDisk::new();
-        let found = rt::block_on(StartFindings::read(&*disk, config))
-            .map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
-        let in_use = in_use(found.ensemble().dirs());
-        let (mut offline, mut problems) = (Vec::new(), Vec::new());
-        let plan = match found.plan(cluster_id, &mut || machine.random()) {
-            Ok(plan) => {
-                offline.extend_from_slice(plan.offline());
-                // A running node changes its log while it is read.
-                if in_use.is_empty() {
-                    check_permissions(config, &plan, &mut offline, &mut problems);
-                    let log = rt::block_on(check_log(&*disk, config));
-                    problems.extend(log.err().map(|error| Problem::new("LogNotOpened", &error)));
-                }
-                Some(plan)
-            }
-            Err(error) => {
-                problems.push(refusal(&error));
-                None
-            }
-        };
-        problems.extend(in_use);
-        Ok(Check { found, plan, offline, problems })
-    }
-
+impl Report {
     fn cluster_id(&self) -> Option<&str> {
-        self.plan.as_ref().and_then(StartPlan::cluster_id)
+        self.check.plan.as_ref().and_then(StartPlan::cluster_id)
     }
 
-    fn warnings(&self) -> &[StartWarning] {
-        self.plan.as_ref().map_or(&[], StartPlan::warnings)
+    fn effect(&self, finding: &Finding) -> Effect {
+        let (kafka, kraftlog) = (finding.effect(Server::Kafka), finding.effect(Server::Kraftlog));
+        match (self.server, &finding.cause) {
+            (Some(ServerArg::Kafka), _) => kafka,
+            (Some(ServerArg::Kraftlog), _) => kraftlog,
+            // This is how a kraftlog node begins. Without a cluster id, the first line says it.
+            (None, Cause::NotFormattedForKafka { .. }) => {
+                self.cluster_id().map_or(Effect::None, |_| Effect::Warning)
+            }
+            (None, _) => kafka.max(kraftlog),
+        }
+    }
+
+    fn warnings(&self) -> impl Iterator<Item = &Finding> {
+        self.check.findings.iter().filter(|finding| self.effect(finding) == Effect::Warning)
+    }
+
+    fn problems(&self) -> impl Iterator<Item = &Finding> {
+        self.check.findings.iter().filter(|finding| self.effect(finding) > Effect::Warning)
+    }
+
+    fn not_checked(&self) -> Vec<String> {
+        self.check.not_checked.iter().map(ToString::to_string).collect()
+    }
+
+    fn role(&self) -> String {
+        match self.check.found.role() {
+            StartRole::ObserverController if self.check.is_voter => "voting controller".to_owned(),
+            role => role.to_string(),
+        }
+    }
+
+    fn verdict(&self) -> String {
+        let Some(worst) = self.problems().map(|finding| self.effect(finding)).max() else {
+            return match self.cluster_id() {
+                Some("") => "would start in a cluster with an empty id".to_owned(),
+                Some(id) => format!("would start in cluster {id}"),
+                None => "would start if it uses kraftlog, and learn its cluster id from its controllers. Apache Kafka must be \
+                         formatted first".to_owned(),
+            };
+        };
+        let safely = if worst == Effect::Stops { "" } else { " safely" };
+        let is_only_kafka = self.check.verdict(Server::Kraftlog) <= Effect::Warning;
+        let with = if is_only_kafka { " with Apache Kafka. A node that uses kraftlog can start" } else { "" };
+        format!("would not start{safely}{with}")
     }
 
     fn print(&self, node_id: NodeId, out: &mut Output) -> Result<(), Failure> {
-        let would = match self.cluster_id() {
-            _ if !self.problems.is_empty() => "would not start".to_owned(),
-            Some(id) => format!("would start in cluster {id}"),
-            None => {
-                "would start if it uses kraftlog, and learn its cluster id from its controllers. Apache Kafka must be formatted \
-                 first"
-                    .to_owned()
-            }
-        };
-        out.line(format_args!("Node {node_id} ({}) {would}.\n\nLog directories:", self.found.role()))?;
-        for dir in self.found.ensemble().dirs() {
+        out.line(format_args!("Node {node_id} ({}) {}.\n\nLog directories:", self.role(), self.verdict()))?;
+        for dir in self.check.found.ensemble().dirs() {
             out.line(format_args!("  {}: {}", dir.path.display(), self.describe(dir)))?;
         }
         for warning in self.warnings() {
-            out.line(format_args!("\nWarning: {warning}"))?;
+            out.line(format_args!("\nWarning: {}", chain(&warning.cause)))?;
         }
-        for problem in &self.problems {
-            out.line(format_args!("\nProblem: {}", problem.text))?;
-            for line in &problem.details {
+        for problem in self.problems() {
+            out.line(format_args!("\nProblem: {}", chain(&problem.cause)))?;
+            for line in problem.cause.details() {
                 out.line(format_args!("  {line}"))?;
+            }
+            let [kafka, kraftlog] =
+                [Server::Kafka, Server::Kraftlog].map(|server| match problem.effect(server) {
+                    Effect::Stops => "stops",
+                    Effect::Unsafe => "may fail or lose data",
+                    _ => "continues",
+                });
+            if kafka != kraftlog {
+                out.line(format_args!("  Apache Kafka {kafka}; a kraftlog node {kraftlog}"))?;
             }
         }
         Ok(())
@@ -117,6 +135,9 @@ impl Check {
             Action::Keep if dir.props().is_some_and(|props| props.cluster_id.is_none()) => {
                 format!("{found}, which has no cluster id yet")
             }
+            Action::Keep if dir.props().is_some_and(|props| props.cluster_id.as_deref() == Some("")) => {
+                format!("{found}, whose cluster id is empty")
+            }
             Action::Keep => format!("{found}, which is complete"),
             Action::Write(file) => format!("{found}; {}", change(file)),
             Action::LeaveOut(_) if matches!(dir.state, DirState::Error(_)) => {
@@ -133,23 +154,25 @@ impl Check {
             object["action"] = json!(self.action(&dir.path).name());
             object
         };
-        let warning = |warning: &StartWarning| json!({ "name": warning.name(), "text": warning.to_string() });
         json!({
-            "wouldStart": self.problems.is_empty(),
+            "wouldStart": self.problems().next().is_none(),
             "nodeId": node_id.0,
-            "role": self.found.role().to_string(),
+            "role": self.role(),
             "clusterId": self.cluster_id(),
-            "directories": self.found.ensemble().dirs().iter().map(dir_object).collect::<Vec<_>>(),
-            "warnings": self.warnings().iter().map(warning).collect::<Vec<_>>(),
-            "problems": self.problems.iter().map(Problem::object).collect::<Vec<_>>(),
+            "directories": self.check.found.ensemble().dirs().iter().map(dir_object).collect::<Vec<_>>(),
+            "warnings": self.warnings().map(finding_object).collect::<Vec<_>>(),
+            "problems": self.problems().map(finding_object).collect::<Vec<_>>(),
+            "kafka": self.check.verdict(Server::Kafka).name(),
+            "kraftlog": self.check.verdict(Server::Kraftlog).name(),
+            "notChecked": self.not_checked(),
         })
     }
 
     fn action(&self, dir: &Path) -> Action<'_> {
-        if let Some(offline) = self.offline.iter().find(|offline| offline.path == dir) {
+        if let Some(offline) = self.check.offline.iter().find(|offline| offline.path == dir) {
             return Action::LeaveOut(offline);
         }
-        let files = self.plan.as_ref().map_or(&[][..], StartPlan::files);
+        let files = self.check.plan.as_ref().map_or(&[][..], StartPlan::files);
         match files.iter().find(|file| file.dir == dir) {
             Some(file) if file.needs_write() => Action::Write(file),
             Some(_) => Action::Keep,
@@ -178,54 +201,14 @@ impl Action<'_> {
     }
 }
 
-impl Problem {
-    fn new(name: &'static str, error: &dyn Error) -> Problem {
-        Problem { name, text: chain(error), details: Vec::new() }
-    }
-
-    fn object(&self) -> Value {
-        json!({ "name": self.name, "text": self.text, "details": self.details })
-    }
-}
-
-fn refusal(error: &StartError) -> Problem {
-    let details = match error {
-        StartError::Identity(error) => error.details(),
-        _ => Vec::new(),
-    };
-    Problem { details, ..Problem::new(error.name(), error) }
-}
-
-/// Another node or tool that uses a directory.
-fn in_use(dirs: &[LogDir]) -> Vec<Problem> {
-    let holder = |dir: &LogDir| {
-        let holder = DirLock::probe(&dir.path).ok()??;
-        let (path, this_process) = (dir.path.clone(), holder.this_process);
-        let error = LockError::Locked { path, holder_pid: holder.pid, this_process };
-        Some(Problem::new("DirectoryLocked", &error))
-    };
-    dirs.iter().filter_map(holder).collect()
-}
-
-/// A start writes at least a lock file into each directory. A data directory in which that is not possible is offline, unless
-/// it is new.
-fn check_permissions(
-    config: &NodeConfig,
-    plan: &StartPlan,
-    offline: &mut Vec<OfflineDir>,
-    problems: &mut Vec<Problem>,
-) {
-    for file in plan.files() {
-        let existing = file.dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
-        let Err(error) = rustix::fs::access(existing, Access::WRITE_OK | Access::EXEC_OK) else { continue };
-        let error = IoError::new(Op::Lock, existing, error);
-        if file.found.is_some() && file.dir != config.metadata_dir() {
-            let cause = LogDirError::Io { error };
-            offline.push(OfflineDir { path: file.dir.clone(), cause });
-        } else {
-            problems.push(Problem::new("PermissionDenied", &error));
-        }
-    }
+fn finding_object(finding: &Finding) -> Value {
+    json!({
+        "name": finding.cause.name(),
+        "text": chain(&finding.cause),
+        "details": finding.cause.details(),
+        "kafka": finding.effect(Server::Kafka).name(),
+        "kraftlog": finding.effect(Server::Kraftlog).name(),
+    })
 }
 
 fn change(file: &PlannedFile) -> String {

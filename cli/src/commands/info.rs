@@ -11,6 +11,7 @@ use crate::exit::{Exit, Failure, chain};
 use crate::log_report::LogReport;
 use crate::output::{Output, say};
 use kraftlog::NodeId;
+use kraftlog::check::{Effect, Finding, Server, damaged_snapshots, odd_cluster_id};
 use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
 use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, old_files};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -66,6 +67,13 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         );
     }
     problems.extend(log.problem.clone());
+    for finding in log.findings.iter().chain(&odd_cluster_id(&ensemble)) {
+        if finding.effect(Server::Kafka) > Effect::Warning {
+            problems.push(chain(&finding.cause));
+        } else {
+            say(format_args!("warning: {}", chain(&finding.cause)));
+        }
+    }
     if first.is_some_and(|props| props.cluster_id.is_none() && props.version == MetaVersion::V2) {
         say("note: cluster id not yet known; the node gets it from the cluster");
     }
@@ -131,6 +139,8 @@ struct LogSection {
     /// `None` if there is no log, or if it cannot be read.
     report: Option<LogReport>,
     problem: Option<String>,
+    /// Damaged snapshots, which the report leaves out.
+    findings: Vec<Finding>,
     /// Directories with old files that a restore has kept.
     old_files: Vec<String>,
     is_interrupted: bool,
@@ -152,7 +162,16 @@ impl LogSection {
             return found;
         }
         match LogCopy::read(disk, dir).await {
-            Ok(copy) => found.report = Some(LogReport::of(&copy, &host_name())),
+            Ok(copy) => {
+                found.report = Some(LogReport::of(&copy, &host_name()));
+                let inside = dir.join(METADATA_PARTITION_DIR);
+                match damaged_snapshots(disk, if inside.is_dir() { &inside } else { dir }).await {
+                    Ok(findings) => found.findings = findings,
+                    Err(error) => {
+                        found.problem = Some(format!("The snapshots cannot be checked: {}", chain(&error)))
+                    }
+                }
+            }
             Err(CopyError::NoLog { .. } | CopyError::Empty { .. })
                 if is_incomplete(disk, dir).await.unwrap_or(false) =>
             {

@@ -23,7 +23,7 @@ fn a_new_broker_would_start_with_a_warning() {
     let root = place.root.path().canonicalize().unwrap();
     let root = root.display();
     assert_eq!(
-        (ran.code, ran.out, ran.err.as_str()),
+        (ran.code, ran.out),
         (
             0,
             format!(
@@ -34,10 +34,10 @@ fn a_new_broker_would_start_with_a_warning() {
                  d2: does not exist; the start would write a meta.properties, with a new directory.id\n\n\
                  Warning: no log directory of node 5 has a meta.properties ({root}/d1, {root}/d2): this is its first start, or a \
                  disk is lost or not mounted\n"
-            ),
-            ""
+            )
         )
     );
+    assert!(ran.err.starts_with("note: not checked: ports"), "{}", ran.err);
     let ran = check_start(&place, &["--cluster-id", ID]);
     assert!(ran.out.starts_with(&format!("Node 5 (broker) would start in cluster {ID}.\n")), "{}", ran.out);
     assert!(ran.out.contains(&format!("with a new directory.id and cluster.id {ID}\n")), "{}", ran.out);
@@ -69,7 +69,9 @@ fn json_output_says_what_is_done_in_each_directory() {
         format!("version=1\ncluster.id={ID}\nnode.id=5\ndirectory.id={DIR_B}\n"),
     );
     let ran = check_start(&place, &["--output", "json"]);
-    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    let mut report: Value = serde_json::from_str(&ran.out).unwrap();
+    assert_eq!(report["notChecked"].take()[0], "ports, host names, and other nodes");
+    assert_eq!(report["warnings"].take()[0]["name"], "NotFormattedForKafka");
     assert_eq!(
         report,
         json!({
@@ -93,7 +95,10 @@ fn json_output_says_what_is_done_in_each_directory() {
                     "action": "keep",
                 },
             ],
-            "warnings": [],
+            "warnings": null,
+            "notChecked": null,
+            "kafka": "stops",
+            "kraftlog": "starts",
             "problems": [],
         })
     );

@@ -10,6 +10,7 @@ mod system_calls;
 
 mod bench;
 mod check_start;
+mod check_start_table;
 mod config_providers;
 mod demo;
 mod dump_damage;

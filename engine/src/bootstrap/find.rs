@@ -198,7 +198,7 @@ impl Bootstrap {
         block_on(&**dir.rt(), Bootstrap::find(dir))
     }
 
-    async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {
+    pub(crate) async fn read(disk: &dyn Disk, metadata_dir: &Path) -> Result<Bootstrap, BootstrapError> {
         let zero_path = metadata_dir.join(names::METADATA_PARTITION_DIR).join(names::checkpoint_name(0, 0));
         let legacy_path = metadata_dir.join(names::BOOTSTRAP_CHECKPOINT);
         let zero = match read_file(disk, &zero_path, FILE_BYTES_MAX).await? {
@@ -214,14 +214,22 @@ impl Bootstrap {
             }
             return Ok(found);
         }
-        let Some(bytes) = read_file(disk, &legacy_path, FILE_BYTES_MAX).await? else {
+        let Some(mut found) = Bootstrap::read_legacy(disk, metadata_dir).await? else {
             return Ok(Bootstrap::default_records());
         };
-        let mut found = legacy_records(&bytes)
-            .and_then(|records| Bootstrap::of(BootstrapSource::Legacy(legacy_path.clone()), records))
-            .map_err(|fault| BootstrapError::Invalid { path: legacy_path.clone(), fault })?;
         found.warn(BootstrapWarning::LegacyUsed { path: legacy_path });
         Ok(found)
+    }
+
+    pub(crate) async fn read_legacy(
+        disk: &dyn Disk,
+        metadata_dir: &Path,
+    ) -> Result<Option<Bootstrap>, BootstrapError> {
+        let path = metadata_dir.join(names::BOOTSTRAP_CHECKPOINT);
+        let Some(bytes) = read_file(disk, &path, FILE_BYTES_MAX).await? else { return Ok(None) };
+        let found = legacy_records(&bytes)
+            .and_then(|records| Bootstrap::of(BootstrapSource::Legacy(path.clone()), records));
+        found.map(Some).map_err(|fault| BootstrapError::Invalid { path, fault })
     }
 
     fn warn(&mut self, warning: BootstrapWarning) {

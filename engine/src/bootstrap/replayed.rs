@@ -171,7 +171,7 @@ impl ReplayedState {
     }
 
     /// Applies one record. [`check`](ReplayedState::check) must follow at the end of the step.
-    pub(super) fn apply_record(
+    pub(crate) fn apply_record(
         &mut self,
         at: Offset,
         record: &MetadataRecord<'_>,
@@ -211,7 +211,7 @@ impl ReplayedState {
     }
 
     /// Checks the rules at the end of a step. The records of an open transaction are checked after its end.
-    pub(super) fn check(&self, at: Offset) -> Result<(), HistoryError> {
+    pub(crate) fn check(&self, at: Offset) -> Result<(), HistoryError> {
         let Levels { version, cluster_id_at } = self.committed;
         match version {
             Some(version) if version.has_cluster_id_record() && cluster_id_at.is_none() => {

@@ -254,7 +254,7 @@ pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<Con
 
 /// Refuses another static voter set than the one in `quorum-state`. The old and the new set may have no common majority, and
 /// could elect two leaders.
-fn check_static_voters(
+pub(crate) fn check_static_voters(
     config: &LogConfig,
     part_dir: &Path,
     found: &FoundDir,

@@ -54,10 +54,11 @@ pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::FORMAT_MARKER;
 pub(crate) use findings::misplaced_log;
+pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 
 use crate::config::LogConfig;
-use crate::dir::MetadataDir;
+use crate::dir::{DirError, MetadataDir, real_path};
 use crate::handle::MetadataLog;
 use crate::log::open_error::OpenError;
 use crate::log::open_report::OpenReport;
@@ -150,9 +151,12 @@ impl Node {
     /// # Cancel safety
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
-        let (rt, _) = ThreadRt::from_env_or_portable(config.metadata_dir(), options.backend)
+        // The start may have to create the directory.
+        let existing = config.metadata_dir().ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
+        let (rt, backend) = BackendChoice::from_env_or(options.backend)
+            .and_then(|choice| ThreadRt::open(existing, choice))
             .map_err(|error| StartError::Dir(error.into()))?;
-        Node::start_in(config, options, rt, None).await
+        Node::start_in(config, options, rt, backend, real_path).await
     }
 
     /// Like [`start_with`](Node::start_with), but with the caller's runtime, for example a simulated one. The
@@ -169,7 +173,7 @@ impl Node {
         rt: Arc<dyn Rt>,
         backend: BackendReport,
     ) -> Result<Node, StartError> {
-        Node::start_in(config, options, rt, Some(backend)).await
+        Node::start_in(config, options, rt, backend, |dir| Ok(dir.to_path_buf())).await
     }
 
     /// Like [`start`](Node::start), but blocks this thread.
@@ -188,20 +192,19 @@ impl Node {
         kraftlog_io::rt::block_on(Node::start_with(config, options))
     }
 
-    /// `backend` describes `rt` if the log uses `rt` too.
+    /// `resolve` returns the path under which the log uses the metadata directory.
     async fn start_in(
         config: NodeConfig,
         options: StartOptions,
         rt: Arc<dyn Rt>,
-        backend: Option<BackendReport>,
+        backend: BackendReport,
+        resolve: fn(&Path) -> Result<PathBuf, DirError>,
     ) -> Result<Node, StartError> {
         let start = Starting { config, cluster_id: options.cluster_id, rt };
         let plan = start.look().await?;
         let Starting { config, rt, .. } = &start;
-        let metadata_dir = match backend {
-            Some(backend) => MetadataDir::with_rt(config.metadata_dir(), Arc::clone(rt), backend).await?,
-            None => MetadataDir::open(config.metadata_dir(), options.backend).await?,
-        };
+        let metadata_dir =
+            MetadataDir::with_rt(&resolve(config.metadata_dir())?, Arc::clone(rt), backend).await?;
         let mut offline = plan.offline().to_vec();
         let data_locks = start.lock_data_dirs(&plan, &mut offline)?;
         let locks = Arc::new(DirLocks::new(&metadata_dir, data_locks));

@@ -56,6 +56,23 @@ pub(crate) struct FoundDir {
 }
 
 impl FoundDir {
+    /// The highest offset that the files beside the log know. Each of them is written when the log has reached it, and removed
+    /// when the log is truncated.
+    pub(crate) fn known_end(&self) -> Option<Offset> {
+        let producers = self.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
+            Name::ProducerSnapshot(end) => Some(Offset(end)),
+            _ => None,
+        });
+        let indexes = self.indexes.iter().map(|(base, _)| *base);
+        let epochs = self.epochs.iter().flatten().map(|epoch| Offset(epoch.start_offset));
+        // Kafka may have truncated what was not committed.
+        let state = self
+            .state
+            .iter()
+            .map(|state| if self.kafka_was_here() { state.committed } else { state.durable_end });
+        producers.chain(indexes).chain(epochs).chain(state).max()
+    }
+
     pub(crate) fn kafka_was_here(&self) -> bool {
         self.kafka_sign.is_some()
     }

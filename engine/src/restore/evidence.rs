@@ -8,7 +8,6 @@ use crate::log::open_error::OpenError;
 use crate::recover::found::FoundDir;
 use crate::recover::survey::{Survey, survey};
 use crate::types::Offset;
-use kraftlog_codecs::names::Name;
 use kraftlog_io::Disk;
 use std::path::Path;
 
@@ -22,7 +21,7 @@ pub(super) async fn survey_copy(
     found: &mut FoundDir,
 ) -> Result<(Survey, Option<Offset>), OpenError> {
     assert!(config.check_records, "recovery would skip batches");
-    let known = known_end(found);
+    let known = found.known_end();
     let Some(state) = &mut found.state else {
         return Ok((survey(disk, part_dir, config, found).await?, known));
     };
@@ -41,21 +40,4 @@ pub(super) async fn survey_copy(
             }
         }
     }
-}
-
-/// The highest offset that the files beside the log know. Each of them is written when the log has reached it, and removed
-/// when the log is truncated.
-fn known_end(found: &FoundDir) -> Option<Offset> {
-    let producers = found.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
-        Name::ProducerSnapshot(end) => Some(Offset(end)),
-        _ => None,
-    });
-    let indexes = found.indexes.iter().map(|(base, _)| *base);
-    let epochs = found.epochs.iter().flatten().map(|epoch| Offset(epoch.start_offset));
-    // Kafka may have truncated what was not committed.
-    let state = found
-        .state
-        .iter()
-        .map(|state| if found.kafka_was_here() { state.committed } else { state.durable_end });
-    producers.chain(indexes).chain(epochs).chain(state).max()
 }

@@ -78,3 +78,4 @@ mod snapshot_of_kafka;
 mod snapshot_order;
 mod snapshot_receive;
 mod snapshot_received_content;
+mod start_check;

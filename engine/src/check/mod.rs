@@ -1,0 +1,36 @@
+//! What would happen if a node started now, as Apache Kafka 4.4 or with this crate. Nothing is written or locked.
+//!
+//! [`StartCheck::read`] returns [`Finding`]s. Each has a typed [`Cause`], and an [`Effect`] for each [`Server`].
+//! The rules of this crate are those of [`Node::start`](crate::node::Node::start) and of recovery; the files of this module
+//! add those of Kafka. `docs/check-start.md` lists them.
+//!
+//! ```no_run
+//! use kraftlog::check::{Effect, Server, StartCheck};
+//! # async fn check(config: &kraftlog::node::NodeConfig, rt: &kraftlog::io::ThreadRt) -> Result<(), kraftlog::io::IoError> {
+//! let check = StartCheck::read(&*rt.disk(), rt, config, None, &|_bytes| {}).await?;
+//! for finding in check.findings.iter().filter(|finding| finding.effect(Server::Kafka) > Effect::Warning) {
+//!     println!("{}", finding.cause);
+//! }
+//! # Ok(())
+//! # }
+//! ```
+
+mod access;
+mod bootstrap;
+mod cause;
+mod content;
+mod finding;
+mod identity;
+mod log;
+mod partition_files;
+mod quorum;
+mod settings;
+mod snapshots;
+mod start;
+mod topics;
+
+pub use cause::{Cause, RecordFault};
+pub use finding::{Effect, Finding, NotChecked, Server};
+pub use identity::odd_cluster_id;
+pub use snapshots::damaged_snapshots;
+pub use start::StartCheck;

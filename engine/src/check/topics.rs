@@ -1,0 +1,155 @@
+//! What a Kafka broker does with the content of `log.dirs`. Names and small files are read, but no segments.
+
+use super::cause::Cause;
+use super::finding::{Effect, Finding};
+use super::log::LogFacts;
+use super::{access, partition_files};
+use crate::node::{NodeConfig, OfflineDir, ProcessRole};
+use crate::recover::found::small_file;
+use kraftlog_codecs::epochs;
+use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
+use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::{Disk, EntryKind, IoError};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// A file of offsets has one line for each partition.
+const FILE_BYTES_MAX: usize = 64 << 20;
+const OFFSET_FILES: [&str; 4] = [
+    "recovery-point-offset-checkpoint",
+    "log-start-offset-checkpoint",
+    "replication-offset-checkpoint",
+    "cleaner-offset-checkpoint",
+];
+const OTHER_DIRS: [&str; 2] = [names::METADATA_PARTITION_DIR, "remote-log-index-cache"];
+
+struct Walk<'a> {
+    disk: &'a dyn Disk,
+    findings: &'a mut Vec<Finding>,
+    /// Path and topic id of the partitions in use, by name.
+    partitions: BTreeMap<String, (PathBuf, Option<Uuid>)>,
+}
+
+pub(super) async fn check(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    offline: &[OfflineDir],
+    log: Option<&LogFacts>,
+    findings: &mut Vec<Finding>,
+) {
+    let mut walk = Walk { disk, findings, partitions: BTreeMap::new() };
+    let is_used =
+        |dir: &&PathBuf| config.log_dirs().contains(dir) && offline.iter().all(|other| other.path != **dir);
+    let mut is_complete = offline.is_empty();
+    for dir in config.all_dirs().iter().filter(is_used) {
+        if let Err(error) = walk.log_dir(dir).await {
+            walk.findings.push(Finding::kafka(Effect::Unsafe, error));
+            is_complete = false;
+        }
+    }
+    if let Some(log) = log {
+        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(log));
+        findings.extend(lost.into_iter().chain(missing.filter(|_| is_complete)));
+    }
+}
+
+impl Walk<'_> {
+    async fn log_dir(&mut self, dir: &Path) -> Result<(), IoError> {
+        if self.disk.stat(dir).await?.is_none() {
+            return Ok(());
+        }
+        for entry in self.disk.list(dir).await? {
+            let (name, path) = (entry.name.as_str(), dir.join(&entry.name));
+            // Kafka follows links.
+            let is_dir =
+                matches!(self.disk.stat(&path).await, Ok(Some(target)) if target.kind == EntryKind::Dir);
+            if OFFSET_FILES.contains(&name) {
+                if let Some(line) = invalid_offsets_line(&self.read(&path).await?.unwrap_or_default()) {
+                    self.findings.push(Finding::kafka(Effect::Unsafe, Cause::OffsetsDamaged { path, line }));
+                }
+            } else if is_dir && !OTHER_DIRS.contains(&name) {
+                match PartitionDir::parse(name) {
+                    Some(partition) => self.partition(path, partition).await?,
+                    None => {
+                        self.findings.push(Finding::kafka(Effect::Stops, Cause::ForeignDirectory { path }))
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A file that Kafka cannot read takes its log directory offline. The broker stops if that was its last one, or the one
+    /// with the metadata.
+    async fn partition(&mut self, dir: PathBuf, name: PartitionDir<'_>) -> Result<(), IoError> {
+        let entries = self.disk.list(&dir).await?;
+        partition_files::check_names(&dir, &entries, self.findings);
+        let denied = access::check_partition(&dir, &entries, self.findings);
+        self.findings.extend(denied.map(|cause| Finding::kafka(Effect::Unsafe, cause)));
+        if let Err(fault) =
+            epochs::parse(&self.read(&dir.join(names::LEADER_EPOCH_CHECKPOINT)).await?.unwrap_or_default())
+        {
+            self.findings.push(partition_files::damaged_epochs(&dir, fault, Effect::Unsafe));
+        }
+        let path = dir.join(names::PARTITION_METADATA);
+        let file = self.read(&path).await?;
+        let topic_id = file.as_ref().and_then(|bytes| Some(PartitionMetadata::parse(bytes).ok()?.topic_id));
+        let is_live = name.state == PartitionDirState::Live;
+        // Kafka writes the file before the first record, and a partition without records has nothing to lose.
+        let has_records =
+            entries.iter().any(|entry| matches!(Name::parse(&entry.name), Name::Segment(_)) && entry.len > 0);
+        if topic_id.is_none() && (file.is_some() || (is_live && has_records)) {
+            self.findings.push(Finding::kafka(Effect::Unsafe, Cause::TopicIdLost { path }));
+        }
+        if is_live
+            && let Some((first, first_id)) = self.partitions.insert(name.to_string(), (dir.clone(), topic_id))
+            && first_id == topic_id
+        {
+            self.findings
+                .push(Finding::kafka(Effect::Stops, Cause::DuplicatePartition { first, second: dir }));
+        }
+        Ok(())
+    }
+
+    async fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, IoError> {
+        small_file(self.disk, path, FILE_BYTES_MAX).await
+    }
+
+    /// A broker compares its partitions with the metadata of the leader, which is this log only if the node can lead.
+    fn lost_topics(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
+        let is_new = log.content.state.metadata_version().is_none();
+        let is_lost = |id: &Option<Uuid>| id.map_or(is_new, |id| !log.content.topics.contains_key(&id));
+        let mut lost = self.partitions.values().filter(|(_, id)| is_lost(id));
+        let cause = Cause::TopicsLost { first: lost.next()?.0.clone(), count: 1 + lost.count() };
+        let effect = if log.is_only_voter(config.node_id()) { Effect::Unsafe } else { Effect::Warning };
+        config.has_role(ProcessRole::Controller).then(|| Finding::both(effect, cause))
+    }
+
+    /// Only a warning: a node that stopped just after the creation of a topic has not created its directories yet.
+    fn missing_partitions(&self, log: &LogFacts) -> Option<Finding> {
+        let topics = log.content.topics.values();
+        let all =
+            topics.flat_map(|topic| topic.only_here.iter().map(|number| format!("{}-{number}", topic.name)));
+        let missing = all.filter(|name| !self.partitions.contains_key(name));
+        let cause = Cause::PartitionsMissing { first: missing.clone().min()?, count: missing.count() };
+        Some(Finding::kafka(Effect::Warning, cause))
+    }
+}
+
+/// The lines are: the version 0, the number of entries, and `topic partition offset` for each. The file may end before the number.
+fn invalid_offsets_line(bytes: &[u8]) -> Option<usize> {
+    let text = String::from_utf8_lossy(bytes);
+    let mut lines = text.lines();
+    if lines.next()?.parse() != Ok(0) {
+        return Some(1);
+    }
+    if lines.next()?.parse() != Ok(lines.clone().count()) {
+        return Some(2);
+    }
+    let is_entry = |line: &str| match line.split_ascii_whitespace().take(4).collect::<Vec<_>>()[..] {
+        [_, partition, offset] => partition.parse::<i32>().is_ok() && offset.parse::<i64>().is_ok(),
+        _ => false,
+    };
+    lines.position(|line| !is_entry(line)).map(|index| index + 3)
+}
