@@ -33,7 +33,7 @@ pub fn each(work: impl FnOnce() -> usize) -> Spent {
     Spent { wall: wall.div_f64(operations), cpu: cpu.div_f64(operations) }
 }
 
-/// In this time, the log writes its zeros ahead (`PAUSE` in `engine/src/lane/ahead.rs` is shorter), so that the other side does not
+/// In this time, the log writes its zeros ahead (`PAUSE` in `engine/src/lane/log_lane/zeros.rs` is shorter), so that the other side does not
 /// pay for it.
 pub const REST_AFTER_BURST: Duration = Duration::from_millis(40);
 

@@ -2,16 +2,22 @@
 #![allow(deprecated, reason = "this file defines them")]
 #![allow(non_upper_case_globals, reason = "constants stand for renamed variants")]
 
-use crate::bootstrap::{FileFault, HistoryError};
+use crate::bootstrap::FileFault;
+use crate::files::dir::MetadataDir;
 use crate::format::{EntryPart, Layout};
+use crate::log::handle::MetadataLog;
+use crate::metrics::Metrics;
 use crate::node::Ensemble;
 use crate::scram::ScramProblem;
-use crate::snapshot::{Catalog, SnapshotFault, SnapshotHead};
-use crate::{ErrorKind, MetadataDir, MetadataLog, Metrics, Offset, TornTail, ValidAfter, WaitError};
+use crate::values::error::ErrorKind;
+use crate::values::ids::Offset;
+use crate::values::outcome::close::WaitError;
+use crate::values::outcome::open_error::ValidAfter;
+use crate::values::outcome::open_report::TornTail;
+use crate::values::snapshot::fault::SnapshotFault;
+use crate::values::snapshot::head::SnapshotHead;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::{Disk, IoError};
-use std::path::Path;
 
 /// What open removed from the end of the log.
 #[deprecated(note = "use `TornTail`")]
@@ -24,10 +30,6 @@ pub type ValidBehind = ValidAfter;
 /// Why a flush failed.
 #[deprecated(note = "use `WaitError`")]
 pub type FlushError = WaitError;
-
-/// Transaction markers in a wrong order.
-#[deprecated(note = "use `HistoryError`")]
-pub type TransactionOrderError = HistoryError;
 
 /// A high watermark outside of the log. No function returns it.
 #[deprecated(note = "`update_high_watermark` cannot fail; compare its result with the argument")]
@@ -92,15 +94,6 @@ impl SnapshotHead {
     pub fn from_batch(batch: &Batch<'_>) -> Result<SnapshotHead, SnapshotFault> {
         SnapshotHead::read(batch, batch.bytes().len() as u64)
     }
-}
-
-/// Lists the snapshots of a partition directory.
-///
-/// # Errors
-/// Those of [`Catalog::from_listing`] and of the disk.
-#[deprecated(note = "use `MetadataLog::snapshots`, or `Catalog::from_listing`")]
-pub async fn list(disk: &dyn Disk, dir: &Path) -> Result<Catalog, IoError> {
-    Catalog::from_listing(dir, &disk.list(dir).await?)
 }
 
 impl EntryPart {

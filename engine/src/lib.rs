@@ -168,78 +168,56 @@
 #[doc = include_str!("../../README.md")]
 struct Readme;
 
-mod blocking;
 pub mod bootstrap;
 pub mod check;
-mod config;
-mod conflict;
+mod contents;
 pub mod control;
-mod decompress;
 mod deprecated;
-mod dir;
-mod epochs;
-mod error;
-mod fence;
 mod files;
 pub mod format;
 #[cfg(fuzzing)]
 #[doc(hidden)]
 pub mod fuzzing;
-mod handle;
 mod lane;
 mod log;
-mod log_properties;
 #[cfg(all(test, loom))]
 mod loom_models;
-mod marks;
 mod metrics;
 pub mod node;
-mod outcome;
-mod quorum;
 mod recover;
-mod replay;
 pub mod restore;
 pub mod scram;
-mod segment;
 pub mod settings;
-mod shared;
 pub mod snapshot;
-mod state;
 mod sync;
-mod ticket;
-mod types;
-mod vote;
+mod values;
 
-pub use config::{LogConfig, LogConfigError, Preallocation, Role};
-pub use conflict::ReplayConflict;
+pub use contents::log::Ends;
+pub use contents::observed::Watch;
 #[allow(deprecated, reason = "for programs of earlier releases")]
 pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
-pub use dir::{DirError, MetadataDir};
-pub use epochs::{EpochEnd, Validity};
-pub use error::{ErrorKind, Fenced};
-pub use handle::MetadataLog;
-pub use lane::cleaning::CleaningFailure;
+pub use files::dir::{DirError, MetadataDir};
 pub use log::append::{FollowerAppend, Permit};
-pub use log::contents::Ends;
-pub use log::epoch::{LeadError, LeaderChangeError};
 pub use log::fetch::{FetchAnswer, FetchError, FetchOutcome};
-pub use log::observed::Watch;
-pub use log::open_error::{Evidence, OpenError, ValidAfter};
-pub use log::open_report::{NoSpace, OpenReport, Scanned, TornTail};
-pub use log::read::Isolation;
+pub use log::handle::MetadataLog;
+pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
+pub use log::ticket::Ticket;
+pub use log::vote::QuorumStateFile;
 pub use metrics::{Metrics, latency::LatencyHistogram};
-pub use outcome::append::{AppendError, Appended};
-pub use outcome::close::{CloseError, CloseReport, WaitError};
-pub use outcome::delete::DeleteError;
-pub use outcome::epoch::EpochError;
-pub use outcome::read::{Fetched, ReadError};
-pub use outcome::truncate::TruncateError;
-pub use outcome::vote::{QuorumWriteError, VoteOutcome};
-pub use quorum::QuorumStateFile;
-pub use replay::{Replay, ReplayBatch, ReplayError, Replayed};
-pub use state::StateFault;
-pub use ticket::Ticket;
-pub use types::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
+pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
+pub use values::conflict::ReplayConflict;
+pub use values::error::{ErrorKind, Fenced};
+pub use values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
+pub use values::outcome::append::{AppendError, Appended};
+pub use values::outcome::close::{CloseError, CloseReport, WaitError};
+pub use values::outcome::delete::{CleaningFailure, DeleteError};
+pub use values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
+pub use values::outcome::open_error::{Evidence, OpenError, ValidAfter};
+pub use values::outcome::open_report::{NoSpace, OpenReport, Scanned, StateFault, TornTail};
+pub use values::outcome::read::{Fetched, Isolation, ReadError};
+pub use values::outcome::truncate::TruncateError;
+pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};
+pub use values::position::{EpochEnd, Validity};
 
 /// The crate of [`Bytes`], and of the buffers of [`io::File`].
 pub use bytes;

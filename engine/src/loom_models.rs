@@ -9,14 +9,15 @@
 //! no known fault needs more. A lost wake-up shows as loom's `deadlock`: a future is polled again only after it was woken.
 //! The registry of locked directories has its own model in `kraftlog-io`.
 
-use crate::fence::Fence;
-use crate::lane::budget::Budget;
-use crate::lane::oneshot::oneshot;
-use crate::lane::queue::{Queue, QueueClosed, Woken};
-use crate::log::contents::Ends;
-use crate::log::observed::{Observed, View};
+use crate::contents::log::Ends;
+use crate::contents::observed::{Observed, View};
+use crate::sync::budget::Budget;
+use crate::sync::fence::Fence;
+use crate::sync::oneshot::oneshot;
+use crate::sync::queue::{Queue, Woken};
 use crate::sync::{AtomicBool, Ordering};
-use crate::types::Offset;
+use crate::values::error::QueueClosed;
+use crate::values::ids::Offset;
 use kraftlog_io::{IoError, Op};
 use loom::future::block_on;
 use loom::thread;

@@ -1,5 +1,8 @@
 //! Which crate may depend on which, read from `cargo metadata`; and whether the documents follow the files.
 
+#[path = "dependencies/layers.rs"]
+mod layers;
+
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;

@@ -8,14 +8,13 @@ use super::cluster_id::{ClusterIdError, same_cluster};
 use super::find::{Bootstrap, BootstrapError, feature_level};
 use super::replayed::ReplayedState;
 use super::writes::{BootstrapTooLarge, bootstrap_writes, value};
-use crate::blocking::block_on;
-use crate::error::ErrorKind;
-use crate::handle::MetadataLog;
-use crate::lane::ops::Order;
-use crate::log::read::Isolation;
-use crate::outcome::append::AppendError;
-use crate::outcome::read::ReadError;
-use crate::types::{Epoch, Offset};
+use crate::lane::shared::order::Order;
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::append::AppendError;
+use crate::values::outcome::read::{Isolation, ReadError};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{AbortTransactionRecord, ConfigRecord};
@@ -140,7 +139,7 @@ pub fn activate(
         // Kafka puts this record into the batch of the Begin record. So does this code, if the batch has
         // enough space.
         match writes.first_mut() {
-            Some(first) if first.len() < super::WRITE_RECORDS_MAX && is_small(first) => {
+            Some(first) if first.len() < super::writes::WRITE_RECORDS_MAX && is_small(first) => {
                 first.insert(0, abort_record());
             }
             _ => writes.insert(0, vec![abort_record()]),

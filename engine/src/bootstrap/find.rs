@@ -12,10 +12,10 @@
 
 use super::cluster_id::{ClusterIdError, cluster_id_record, same_cluster};
 use super::writes::value;
-use crate::blocking::block_on;
-use crate::dir::MetadataDir;
-use crate::error::{ErrorKind, io_kind};
-use crate::lane::once::on_lane;
+use crate::files::dir::MetadataDir;
+use crate::sync::blocking::block_on;
+use crate::sync::on_lane::on_lane;
+use crate::values::error::{ErrorKind, io_kind};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::control::{ControlKey, ControlType};
 use kraftlog_codecs::error::DecodeError;

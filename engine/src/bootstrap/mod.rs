@@ -20,12 +20,12 @@ pub(crate) use activate::records_of_leader;
 pub(crate) use find::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
 pub(crate) use kafka_split::{arrange_for_kafka, check_kafka_limits};
 
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use crate::deprecated::TransactionOrderError;
 pub use activate::{ActivateError, Activated, Activation, ActivationError, activate};
 pub use cluster_id::ClusterIdError;
 pub use find::{Bootstrap, BootstrapError, BootstrapSource, BootstrapWarning, FileFault};
 pub use kafka_split::KafkaLimit;
+#[allow(deprecated, reason = "for programs of earlier releases")]
+pub use replayed::TransactionOrderError;
 pub use replayed::{HistoryError, ReplayedState};
 pub use upgrade::{UpgradeError, metadata_version_upgrade};
 pub use writes::{BootstrapTooLarge, WRITE_RECORDS_MAX, bootstrap_writes};

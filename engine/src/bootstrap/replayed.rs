@@ -8,8 +8,8 @@
 //! - The cluster id is in the records exactly if the metadata.version supports the ClusterIdRecord.
 //! - All ClusterIdRecords have the same value, also those of discarded transactions. An observer may know it already.
 
-use crate::replay::Replayed;
-use crate::types::{Offset, SnapshotId};
+use crate::log::replay::Replayed;
+use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_codecs::batch::Record;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
@@ -262,3 +262,7 @@ impl ReplayedState {
         self.open.map_or(self.committed, |(_, levels)| levels).version
     }
 }
+
+/// Transaction markers in a wrong order.
+#[deprecated(note = "use `HistoryError`")]
+pub type TransactionOrderError = HistoryError;

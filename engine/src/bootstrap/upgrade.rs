@@ -87,7 +87,7 @@ pub fn metadata_version_upgrade(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::Offset;
+    use crate::values::ids::Offset;
     use kraftlog_codecs::metadata::MetadataRecord;
 
     const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";

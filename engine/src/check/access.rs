@@ -2,8 +2,8 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
+use crate::contents::state::STATE_FILE;
 use crate::node::{Ensemble, LogDir, LogDirError, NodeConfig, OfflineDir, StartPlan};
-use crate::state::STATE_FILE;
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_io::access::{Need, is_root};
 use kraftlog_io::{DirLock, Disk, Entry, IoError, LockError, Op};

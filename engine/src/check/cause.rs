@@ -1,11 +1,11 @@
 //! Everything that a check can find, with its message.
 
 use crate::bootstrap::{BootstrapError, HistoryError, KafkaLimit};
-use crate::log::open_error::OpenError;
 use crate::node::{LogDirError, NodeConfig, StartError, StartWarning};
 use crate::settings::{Location, ProviderError};
-use crate::snapshot::SnapshotFault;
-use crate::types::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{IoError, LockError};

@@ -4,7 +4,7 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use crate::node::{Ensemble, NodeConfig, ProcessRole};
-use crate::types::Offset;
+use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 

@@ -2,12 +2,14 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
-use crate::config::LogConfig;
-use crate::log::open_error::OpenError;
+use crate::contents::catalog::checkpoint_path;
+use crate::files::snapshot::inspect::inspect_all;
 use crate::recover::found;
 use crate::recover::survey::{Survey, survey};
-use crate::snapshot::{SnapshotFault, checkpoint_path, inspect_all};
-use crate::types::{Offset, SnapshotId};
+use crate::values::config::LogConfig;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::Disk;
 use std::path::Path;
 

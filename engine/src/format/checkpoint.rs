@@ -5,7 +5,7 @@
 //! batches of at most 8 MiB as the bootstrap records need, and the footer. Kafka writes only one data batch, and reads
 //! any number. The first batch of the legacy `bootstrap.checkpoint` contains only the header, whose time is 0.
 
-use super::FormatError;
+use super::error::FormatError;
 use crate::scram::ScramCredential;
 use kraftlog_codecs::batch::{AppendError, BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotFooter, SnapshotHeader, Voters};

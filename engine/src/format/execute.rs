@@ -7,9 +7,10 @@
 //! a `meta.properties`, so two formats at the same time cannot both succeed.
 
 use super::checkpoint::{CheckpointTimes, legacy_checkpoint, zero_checkpoint};
+use super::error::FormatError;
 use super::plan::{DirKind, FormatPlan, PlannedDir};
-use super::{FormatError, Layout};
-use crate::files::{FILE_MODE, now_ms, remove_if_exists};
+use super::request::Layout;
+use crate::files::steps::{FILE_MODE, now_ms, remove_if_exists};
 use crate::node::FORMAT_MARKER;
 use bytes::Bytes;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};

@@ -1,6 +1,7 @@
 //! The feature levels of a new cluster, from `--release-version` and `--feature`.
 
-use super::{FormatError, FormatRequest};
+use super::error::FormatError;
+use super::request::FormatRequest;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use std::collections::BTreeMap;
 

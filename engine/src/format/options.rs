@@ -3,9 +3,11 @@
 //! The checks have Kafka's order, so the first error is the same. Nothing is read or written here.
 
 use super::checkpoint::{CheckpointTimes, bootstrap_records, zero_checkpoint};
+use super::error::FormatError;
 use super::levels::{Levels, ReleaseVersion};
+use super::request::{FormatRequest, QuorumArgument};
 use super::voters::{InitialController, parse_initial_controllers};
-use super::{FormatError, FormatRequest, FormatWarning, QuorumArgument};
+use super::warning::FormatWarning;
 use crate::bootstrap::{self, bootstrap_writes, records_of_leader};
 use crate::node::{NodeConfig, ProcessRole, cluster_id_fault};
 use crate::scram::{ScramCredential, parse_scram_arguments};

@@ -3,12 +3,14 @@
 //! The checks have Kafka's order: first the options, then the directories. [`FormatPlan::make`] only reads,
 //! so `--dry-run` can show the plan.
 
+use super::error::FormatError;
 use super::options::Options;
+use super::request::{FormatRequest, Layout, QuorumArgument};
 use super::voters::{InitialController, kafka_order};
-use super::{FormatError, FormatRequest, FormatWarning, Layout, QuorumArgument};
+use super::warning::FormatWarning;
 use crate::node::{DirState, DirSurvey, Ensemble, LogDir, LogDirError, NodeConfig, ProcessRole, survey};
 use crate::scram::ScramCredential;
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use kraftlog_codecs::control::{Endpoint, Voter, Voters};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::meta_properties::{MetaPropertiesError, MetaVersion};

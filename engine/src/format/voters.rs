@@ -6,7 +6,7 @@
 //! them: port 0, an empty host, an IPv6 address without brackets, a reserved directory id, and the same
 //! directory id for two nodes.
 
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 

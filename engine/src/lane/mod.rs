@@ -1,24 +1,19 @@
-//! Lanes: futures that own files and serve a queue, each on a thread of its own. While the log lane sleeps, a client may borrow its
-//! state and commit an append.
+//! Lanes: futures that own files and serve a queue, each on a thread of its own. They decide the order of writes and syncs.
 //!
-//! The **log lane** makes all ordered changes of the directory, the **bulk lane** writes snapshots, the **read lane** reads
-//! batches that are not in memory, and the **cleaning lane** removes old records and snapshots. Callers queue an operation
-//! ([`ops`], [`queue`]) and get the answer through [`oneshot`].
+//! - `log_lane` makes all ordered changes of the directory.
+//! - `bulk_lane` writes snapshots, at the speed that `pace` allows.
+//! - `read_lane` reads batches that are not in memory, and `serving_lane` parts of snapshots for followers.
+//! - `cleaning_lane` removes old records and snapshots.
+//! - `snapshot_reader` has one lane for each reader.
+//!
+//! They lock what is in `shared`: a queue first, then the contents. No lock is held during I/O.
 
-pub(crate) mod ahead;
-pub(crate) mod budget;
-pub(crate) mod bulk;
-pub(crate) mod cleaning;
-pub(crate) mod commit;
+pub(crate) mod bulk_lane;
+pub(crate) mod cleaning_lane;
 pub(crate) mod log_lane;
-pub(crate) mod once;
-pub(crate) mod oneshot;
-pub(crate) mod open_files;
-pub(crate) mod ops;
 pub(crate) mod pace;
-pub(crate) mod queue;
-mod read_ahead;
+pub(crate) mod read_ahead;
 pub(crate) mod read_lane;
-pub(crate) mod running;
-pub(crate) mod small_files;
-pub(crate) mod walk;
+pub(crate) mod serving_lane;
+pub(crate) mod shared;
+pub(crate) mod snapshot_reader;

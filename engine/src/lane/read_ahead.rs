@@ -3,9 +3,8 @@
 //!
 //! There is at most one such answer. It is used only in the generation in which it was asked for, so it never has removed records.
 
-use crate::lane::ops::Wanted;
-use crate::outcome::read::Fetched;
-use crate::types::Offset;
+use crate::values::ids::Offset;
+use crate::values::outcome::read::{Fetched, Wanted};
 use std::cell::Cell;
 use std::ops::RangeInclusive;
 

@@ -4,14 +4,14 @@
 //! if records were removed in the meantime, the bytes may belong to two histories, and it reads again. A few segment files
 //! stay open; a file belongs to a segment's identity, not to its name.
 
-use crate::lane::open_files::{OpenFiles, serve_all};
-use crate::lane::ops::{ReadOp, Wanted};
+use crate::contents::log::{Placed, SegmentId};
+use crate::files::open_files::{OpenFiles, serve_all};
+use crate::files::segment_walk::Walk;
 use crate::lane::read_ahead::ReadAhead;
-use crate::lane::walk::Walk;
-use crate::log::contents::{Placed, SegmentId};
+use crate::lane::shared::ops::ReadOp;
+use crate::lane::shared::state::Shared;
 use crate::metrics::Metrics;
-use crate::outcome::read::{Fetched, ReadError};
-use crate::shared::Shared;
+use crate::values::outcome::read::{Fetched, ReadError, Wanted};
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoErrorKind};
 use std::collections::VecDeque;

@@ -4,19 +4,20 @@
 //! order of calls is the order in the log. Base offset and leader epoch are not covered by the CRC and are patched in
 //! place. Nothing is durable before the ticket says so.
 
-use crate::blocking::block_on;
-use crate::config::SEGMENT_BYTES_MAX;
-use crate::files;
-use crate::handle::MetadataLog;
-use crate::lane::budget::Share;
-use crate::lane::log_lane::BorrowedLane;
-use crate::lane::oneshot::{Receiver, oneshot};
-use crate::lane::ops::{AnswerTo, AppendOp, LogOp, Order};
-use crate::log::checked::{BatchSummary, Reading, Summaries};
-use crate::log::epoch::LeaderChangeError;
-use crate::outcome::append::{AppendError, Appended};
-use crate::ticket::Ticket;
-use crate::types::{Epoch, Offset};
+use crate::contents::checked::{BatchSummary, Reading, Summaries};
+use crate::files::steps::now_ms;
+use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
+use crate::lane::shared::order::Order;
+use crate::lane::shared::state::BorrowedLane;
+use crate::log::handle::MetadataLog;
+use crate::log::ticket::Ticket;
+use crate::sync::blocking::block_on;
+use crate::sync::budget::Share;
+use crate::sync::oneshot::{Receiver, oneshot};
+use crate::values::config::SEGMENT_BYTES_MAX;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::append::{AppendError, Appended};
+use crate::values::outcome::epoch::LeaderChangeError;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{
     AppendError as BuildError, Batch, BatchBuilder, BatchOptions, patch_offset_and_epoch,
@@ -439,15 +440,15 @@ impl MetadataLog {
 
     /// Wall clock in milliseconds, as in batches.
     pub(crate) fn now_ms(&self) -> i64 {
-        files::now_ms(&*self.shared().rt)
+        now_ms(&*self.shared().rt)
     }
 }
 
 /// An error of the caller's type, or a closed queue.
 struct Refused<E>(E);
 
-impl<E: From<AppendError>> From<crate::lane::queue::QueueClosed> for Refused<E> {
-    fn from(_: crate::lane::queue::QueueClosed) -> Refused<E> {
+impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E> {
+    fn from(_: crate::values::error::QueueClosed) -> Refused<E> {
         Refused(AppendError::Closed.into())
     }
 }

@@ -4,10 +4,10 @@
 //! append, these two wake-ups take longer than everything else except the disk. So if the lane sleeps, the client borrows it and
 //! commits the append on its own thread, with the same steps. If the lane is busy, the append waits in the queue as usual.
 
-use crate::handle::MetadataLog;
 use crate::log::append::{Queued, place_as_leader};
-use crate::outcome::append::{AppendError, Appended};
-use crate::types::Epoch;
+use crate::log::handle::MetadataLog;
+use crate::values::ids::Epoch;
+use crate::values::outcome::append::{AppendError, Appended};
 
 impl MetadataLog {
     /// As [`append_and_wait`](MetadataLog::append_and_wait), for a task of a simulated machine, where no thread can block.

@@ -1,11 +1,11 @@
-//! The answer to a candidate. The rules are in `vote.rs`; `quorum.rs` writes the file.
+//! The answer to a candidate. The rules are in `contents/vote.rs`; `log/vote.rs` writes the file.
 
-use crate::blocking::block_on;
-use crate::epochs::EpochEnd;
-use crate::handle::MetadataLog;
-use crate::outcome::vote::{QuorumWriteError, VoteOutcome};
-use crate::types::{Epoch, Offset};
-use crate::vote::VoteChange;
+use crate::contents::vote::VoteChange;
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::Vote;
 
 impl MetadataLog {

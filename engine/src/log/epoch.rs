@@ -1,95 +1,15 @@
 //! How a leadership begins, its first batch, and how it ends.
 
-use crate::blocking::block_on;
-use crate::control::LeaderChangeRefusal;
-use crate::error::ErrorKind;
-use crate::handle::MetadataLog;
-use crate::lane::commit::newest_epoch;
-use crate::lane::log_lane::LogLane;
-use crate::lane::oneshot::oneshot;
-use crate::lane::ops::{BeginEpochOp, Leading, LogOp};
-use crate::lane::queue::QueueClosed;
-use crate::outcome::append::AppendError;
-use crate::outcome::epoch::EpochError;
-use crate::outcome::vote::QuorumWriteError;
-use crate::ticket::Ticket;
-use crate::types::{Epoch, NodeId, Offset, Voter};
-use crate::vote::VoteChange;
+use crate::contents::vote::VoteChange;
+use crate::lane::shared::ops::{BeginEpochOp, LogOp};
+use crate::log::handle::MetadataLog;
+use crate::log::ticket::Ticket;
+use crate::sync::blocking::block_on;
+use crate::sync::oneshot::oneshot;
+use crate::values::error::QueueClosed;
+use crate::values::ids::{Epoch, NodeId, Voter};
+use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_codecs::{epochs as epochs_file, names};
-
-/// Why this node did not become leader. Nothing was appended.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum LeadError {
-    /// The given leader is another node. Nothing was recorded.
-    #[error("the leader given is node {given}, but this is node {own}")]
-    OtherNode {
-        /// The leader given.
-        given: NodeId,
-        /// This node.
-        own: NodeId,
-    },
-    /// The leadership could not be recorded in `quorum-state`.
-    #[error(transparent)]
-    Vote(#[from] QuorumWriteError),
-    /// The epoch could not be begun.
-    #[error(transparent)]
-    Epoch(#[from] EpochError),
-    /// The first batch of the epoch could not be appended.
-    #[error(transparent)]
-    LeaderChange(#[from] LeaderChangeError),
-}
-
-impl LeadError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            LeadError::OtherNode { .. } => ErrorKind::Invalid,
-            LeadError::Vote(error) => error.kind(),
-            LeadError::Epoch(error) => error.kind(),
-            LeadError::LeaderChange(error) => error.kind(),
-        }
-    }
-}
-
-/// Why the first batch of an epoch was not appended. The log is unchanged.
-#[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
-pub enum LeaderChangeError {
-    /// The voter set does not allow this node to lead.
-    #[error(transparent)]
-    Refused(#[from] LeaderChangeRefusal),
-    /// The epoch has other batches already.
-    #[error(
-        "the leader change must be the first batch of epoch {epoch}, which begins at offset {start}; the log ends at {end}"
-    )]
-    NotFirst {
-        /// The epoch.
-        epoch: Epoch,
-        /// Where it begins.
-        start: Offset,
-        /// Where the log ends.
-        end: Offset,
-    },
-    /// The voter set does not fit into a batch.
-    #[error("the control records cannot be encoded")]
-    Encode(#[from] kraftlog_codecs::batch::AppendError),
-    /// The append failed.
-    #[error(transparent)]
-    Append(#[from] AppendError),
-}
-
-impl LeaderChangeError {
-    /// What the caller can do.
-    pub fn kind(&self) -> ErrorKind {
-        match self {
-            LeaderChangeError::Refused(_) | LeaderChangeError::NotFirst { .. } => ErrorKind::Refused,
-            LeaderChangeError::Encode(_) => ErrorKind::Invalid,
-            LeaderChangeError::Append(error) => error.kind(),
-        }
-    }
-}
 
 impl MetadataLog {
     /// Makes this node leader of `epoch`, after it was elected: records the leadership in `quorum-state`, begins the
@@ -206,70 +126,5 @@ impl MetadataLog {
         }
         builder.finish();
         self.append_first(epoch, batch)
-    }
-}
-
-impl LogLane {
-    /// Begins an epoch as leader, on disk and in memory.
-    pub(crate) async fn begin_epoch(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
-        let begun = self.write_begun(op).await;
-        let (end, written) = self.written_end();
-        let pending = &self.pending;
-        self.shared.log_queue.with(|order, waiting| match begun {
-            // A batch of a newer leader was queued in the meantime.
-            Ok(()) if order.last_epoch > op.epoch => {
-                Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
-            }
-            Ok(()) if order.turn != op.turn || order.has_passed(op.epoch) => {
-                Err(EpochError::Ended { given: op.epoch })
-            }
-            Ok(()) => {
-                // What is queued is of an older epoch, and comes before it.
-                order.leading = Some(Leading { epoch: op.epoch, start: order.next.max(end) });
-                Ok(())
-            }
-            Err(error) => {
-                order.last_epoch = newest_epoch(written, pending.iter().chain(waiting.iter()));
-                order.give_back(op.led, op.turn);
-                Err(error)
-            }
-        })
-    }
-
-    async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(EpochError::Fenced(fenced.clone()));
-        }
-        if let Some(led) = self.vote.led_before()
-            && op.epoch <= led
-        {
-            return Err(EpochError::LedBefore { given: op.epoch, led });
-        }
-        if op.epoch <= op.last {
-            return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
-        }
-        if let Some(node) = self.vote.lacks_leadership(op.epoch) {
-            return Err(EpochError::NotRecorded { given: op.epoch, node });
-        }
-        if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
-            return Err(EpochError::Ended { given: op.epoch });
-        }
-        let epochs = self.shared.contents.with(|contents| {
-            let mut epochs = contents.epochs().clone();
-            epochs.assign(op.epoch, contents.ends().end);
-            epochs
-        });
-        let text = epochs_file::format(epochs.entries());
-        if let Err(cause) = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
-            return Err(match self.shared.fenced() {
-                Some(fenced) => EpochError::Fenced(fenced.clone()),
-                None => EpochError::Io(cause),
-            });
-        }
-        self.epochs_on_disk = epochs.last();
-        self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
-        self.vote.begun(op.epoch);
-        tracing::info!(epoch = %op.epoch, "epoch begun as leader");
-        Ok(())
     }
 }

@@ -1,20 +1,21 @@
 //! Replication in two calls: what a leader answers to a fetch, and what a follower does with the answer.
 
-use crate::blocking::block_on;
-use crate::epochs::{EpochEnd, Validity};
-use crate::error::ErrorKind;
-use crate::handle::MetadataLog;
-use crate::lane::ops::{Asked, TruncateTo};
+use crate::contents::log::Contents;
+use crate::lane::shared::ops::{Asked, TruncateTo};
+use crate::lane::shared::received::{Belongs, check_received};
 use crate::log::append::FollowerAppend;
-use crate::log::contents::Contents;
-use crate::log::read::Isolation;
-use crate::log::replace::{Belongs, check_received};
-use crate::outcome::append::AppendError;
-use crate::outcome::read::ReadError;
-use crate::outcome::truncate::TruncateError;
-use crate::snapshot::{SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
-use crate::ticket::Ticket;
-use crate::types::{Leader, Offset, SnapshotId};
+use crate::log::handle::MetadataLog;
+use crate::log::snapshot::receive::SnapshotReceiver;
+use crate::log::ticket::Ticket;
+use crate::sync::blocking::block_on;
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Leader, Offset, SnapshotId};
+use crate::values::outcome::append::AppendError;
+use crate::values::outcome::read::{Isolation, ReadError};
+use crate::values::outcome::truncate::TruncateError;
+use crate::values::position::{EpochEnd, Validity};
+use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::write_error::SnapshotWriteError;
 use bytes::Bytes;
 
 /// A leader's answer to a fetch.

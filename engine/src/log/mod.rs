@@ -1,21 +1,23 @@
-//! What the log is ([`contents`]), and its operations, one file each.
+//! The handle [`MetadataLog`](crate::MetadataLog), with one file for each operation.
+//!
+//! The caller's thread runs this code: it checks, queues for a lane, and waits. It locks a queue first, then the contents.
 
-pub(crate) mod active;
 pub(crate) mod append;
-mod append_until_durable;
-pub(crate) mod checked;
+pub(crate) mod append_until_durable;
 pub(crate) mod close;
-pub(crate) mod contents;
+pub(crate) mod conflict;
 pub(crate) mod delete;
-mod election;
+pub(crate) mod election;
 pub(crate) mod epoch;
 pub(crate) mod fetch;
-pub(crate) mod observed;
+pub(crate) mod handle;
 pub(crate) mod open;
-pub(crate) mod open_error;
-pub(crate) mod open_report;
+#[cfg(feature = "metrics")]
+pub(crate) mod publish_metrics;
 pub(crate) mod read;
-pub(crate) mod recent;
 pub(crate) mod replace;
-pub(crate) mod roll;
-mod truncate;
+pub(crate) mod replay;
+pub(crate) mod snapshot;
+pub(crate) mod ticket;
+pub(crate) mod truncate;
+pub(crate) mod vote;

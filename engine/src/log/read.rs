@@ -4,24 +4,15 @@
 //! returned that ends above the limit: the high watermark for committed reads, the log end for uncommitted ones, and the
 //! durable end for both when the log is fenced.
 
-use crate::blocking::block_on;
-use crate::handle::MetadataLog;
-use crate::lane::oneshot::oneshot;
-use crate::lane::ops::{LogOp, ReadOp, Wanted};
-use crate::log::recent::RecentBatch;
+use crate::contents::recent::RecentBatch;
+use crate::lane::shared::ops::{LogOp, ReadOp};
+use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
-use crate::outcome::read::{Fetched, ReadError};
-use crate::types::Offset;
+use crate::sync::blocking::block_on;
+use crate::sync::oneshot::oneshot;
+use crate::values::ids::Offset;
+use crate::values::outcome::read::{Fetched, Isolation, ReadError, Wanted};
 use bytes::BytesMut;
-
-/// How far a read may go.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Isolation {
-    /// To the high watermark.
-    Committed,
-    /// To the log end, including bytes that are not durable yet: for replication.
-    Uncommitted,
-}
 
 impl MetadataLog {
     /// Reads complete batches, starting with the one that contains `from`. Returns at least that one, even if it is larger

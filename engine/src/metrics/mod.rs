@@ -1,10 +1,10 @@
 //! Counters and latencies of one open log, with their names in one table, and the back end in use.
 //!
 //! `docs/observability.md` explains each of them; a test compares the names.
+//!
+//! Any thread records and reads them, without a lock.
 
 pub(crate) mod latency;
-#[cfg(feature = "metrics")]
-mod publish;
 
 use crate::sync::{AtomicU64, Ordering};
 use kraftlog_io::BackendReport;
@@ -17,9 +17,9 @@ macro_rules! metrics {
     ) => {
         /// Descriptions for an exporter, in the order of [`Metrics::counters`] and [`Metrics::latencies`].
         #[cfg(feature = "metrics")]
-        const COUNTER_TEXTS: &[&str] = &[$($text,)*];
+        pub(crate) const COUNTER_TEXTS: &[&str] = &[$($text,)*];
         #[cfg(feature = "metrics")]
-        const LATENCY_TEXTS: &[&str] = &[$($latency_text,)*];
+        pub(crate) const LATENCY_TEXTS: &[&str] = &[$($latency_text,)*];
 
         /// Counters and latencies of one open log. They start at zero at open and never go down.
         #[derive(Debug)]
@@ -27,7 +27,7 @@ macro_rules! metrics {
             backend: BackendReport,
             /// The last value of each series that the recorder got. The lock of std keeps this type `RefUnwindSafe`.
             #[cfg(feature = "metrics")]
-            published: std::sync::Mutex<std::collections::HashMap<(String, Vec<::metrics::Label>), u64>>,
+            pub(crate) published: std::sync::Mutex<std::collections::HashMap<(String, Vec<::metrics::Label>), u64>>,
             $(pub(crate) $field: AtomicU64,)*
             $(pub(crate) $latency: Latencies,)*
         }

@@ -6,10 +6,10 @@
 
 use super::config_error::{ConfigError, VoterIds};
 use super::listeners::{Listener, Listeners, list};
-use crate::config::{LogConfig, Role};
-use crate::log_properties::{NOT_AN_INT, number};
+use super::log_properties::{NOT_AN_INT, number};
 use crate::settings::{Mistake, Remark, Settings, trim};
-use crate::types::{Endpoint, NodeId, Voter, VoterSet};
+use crate::values::config::{LogConfig, Role};
+use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
 use kraftlog_codecs::properties::Properties;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

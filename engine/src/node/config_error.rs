@@ -1,7 +1,7 @@
 //! Why a configuration is refused, in the words of Kafka.
 
 use crate::settings::ProviderError;
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use std::fmt;
 use std::path::PathBuf;
 

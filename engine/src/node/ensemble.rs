@@ -3,7 +3,7 @@
 //! [`Ensemble::load`] puts every directory into one of five states and never fails. [`Ensemble::verify`]
 //! checks that all files belong to the same node. This file writes nothing.
 
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;

@@ -2,10 +2,10 @@
 
 use super::ensemble::{IdentityError, LogDirError};
 use super::learned::ControllerAnswer;
-use crate::dir::DirError;
-use crate::error::{ErrorKind, fences, io_kind};
-use crate::log::open_error::OpenError;
-use crate::types::NodeId;
+use crate::files::dir::DirError;
+use crate::values::error::{ErrorKind, fences, io_kind};
+use crate::values::ids::NodeId;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::IoError;
 use kraftlog_io::lock::LockError;

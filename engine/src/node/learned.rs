@@ -1,6 +1,6 @@
 //! A cluster id that a node learned, and who reports it.
 
-use crate::types::Offset;
+use crate::values::ids::Offset;
 use std::fmt;
 
 /// A cluster id, and who reports it. Log messages and errors name the source.

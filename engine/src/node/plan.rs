@@ -21,7 +21,7 @@ use super::cluster_id;
 use super::ensemble::{DirState, IdentityError, LogDir, LogDirError};
 use super::error::{StartError, list};
 use super::findings::{StartFindings, StartRole};
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;

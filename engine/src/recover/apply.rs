@@ -7,10 +7,11 @@
 //!
 //! On a full disk, `full_disk` decides which files can wait.
 
-use crate::files::{remove_if_exists, remove_segment};
-use crate::log::active::ActiveSegment;
-use crate::log::open_error::OpenError;
-use crate::log::open_report::TornTail;
+use crate::contents::segment::Segment;
+use crate::contents::state::{STATE_FILE, State};
+use crate::files::active_segment::ActiveSegment;
+use crate::files::snapshot::publish::sync_copied;
+use crate::files::steps::{remove_if_exists, remove_segment};
 use crate::recover::derived_files::{IndexesWritten, SegmentKind};
 use crate::recover::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::kafka_signs::KafkaSign;
@@ -18,10 +19,10 @@ use crate::recover::keep::{self, End, Held};
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::{Survey, TruncateAt};
-use crate::segment::Segment;
-use crate::snapshot;
-use crate::state::{STATE_FILE, State};
-use crate::types::{Offset, SnapshotId};
+use crate::recover::unused_snapshots::remove_left_overs;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::TornTail;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
@@ -169,7 +170,7 @@ impl Apply<'_> {
     /// creates one at the end of the snapshot.
     async fn truncate_fully(&mut self, survey: &mut Survey, id: SnapshotId) -> Result<Applied, OpenError> {
         let intent = State { intent: Some(id), ..State::blank() };
-        snapshot::sync_copied(self.disk, self.part_dir, id).await?;
+        sync_copied(self.disk, self.part_dir, id).await?;
         let replaced = self.replace(STATE_FILE, intent.encode().as_bytes()).await;
         replaced.map_err(needs_space(BLOCK_BYTES))?;
         for segment in survey.segments.drain(..) {
@@ -225,7 +226,7 @@ impl Apply<'_> {
         }
         let of_snapshots = self.found.catalog.left_overs();
         if !of_snapshots.is_empty() {
-            snapshot::remove_left_overs(self.disk, self.part_dir, of_snapshots).await?;
+            remove_left_overs(self.disk, self.part_dir, of_snapshots).await?;
         }
         self.report.removed.extend(self.found.temporary.iter().chain(of_snapshots).cloned());
         Ok(())

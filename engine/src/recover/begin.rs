@@ -4,19 +4,19 @@
 //! The hints in the state file only save work. If anything in the directory disagrees with them, the complete
 //! log is read.
 
-use crate::config::{LogConfig, Role};
-use crate::control::changes_quorum;
-use crate::decompress::with_decompressed;
-use crate::files::for_all;
-use crate::marks::{Mark, Marks};
+use crate::contents::control::changes_quorum;
+use crate::contents::marks::{Mark, Marks};
+use crate::contents::segment::Indexer;
+use crate::contents::state::{LastBatch, State};
+use crate::files::steps::for_all;
 use crate::recover::batch_reader::BatchReader;
 use crate::recover::found::FoundSegment;
 use crate::recover::index_files::IndexFiles;
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::scan::{Gathered, SegmentStart};
-use crate::segment::Indexer;
-use crate::state::{LastBatch, State};
-use crate::types::Offset;
+use crate::values::config::{LogConfig, Role};
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::Offset;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::features::MetadataVersion;

@@ -1,9 +1,10 @@
 //! The last step of recovery, after the state file: removes files that the log does not need any more.
 
-use crate::files::remove_if_exists;
+use crate::files::steps::remove_if_exists;
+use crate::recover::choose_snapshot::SnapshotPlan;
 use crate::recover::partition_dir::Apply;
-use crate::snapshot::{self, SnapshotPlan};
-use crate::types::Offset;
+use crate::recover::unused_snapshots::set_aside;
+use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_io::IoError;
 
@@ -11,7 +12,7 @@ impl Apply<'_> {
     /// Renames damaged snapshots, and removes old snapshots and index files of no segment in `segments`.
     pub(crate) async fn clean_up(&mut self, plan: &SnapshotPlan, segments: &[Offset]) -> Result<(), IoError> {
         for (id, fault) in &plan.set_aside {
-            let path = snapshot::set_aside(self.disk, self.part_dir, *id).await?;
+            let path = set_aside(self.disk, self.part_dir, *id).await?;
             self.report.set_aside.push((path, fault.clone()));
         }
         let stale = plan.stale.iter().map(|id| names::checkpoint_name(id.end_offset.0, id.epoch.0));

@@ -7,14 +7,16 @@
 //!
 //! `following` reads the file; the rules are here.
 
-use crate::config::Role;
-use crate::epochs::epoch_at;
-use crate::log::open_error::{Evidence, OpenError, ValidAfter};
-use crate::recover::following::{self, DataEnd, Follower, Following, SECTOR_BYTES};
+use crate::contents::epochs::epoch_at;
+use crate::contents::state::{LastBatch, State};
+use crate::files::steps::SECTOR_BYTES;
+use crate::recover::following;
+use crate::recover::following::{DataEnd, Follower, Following};
 use crate::recover::found::FoundSegment;
 use crate::recover::scan::{Fault, Gathered};
-use crate::state::{LastBatch, State};
-use crate::types::{Epoch, Offset};
+use crate::values::config::Role;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, File, IoError, OpenHow};

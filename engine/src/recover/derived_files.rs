@@ -2,13 +2,13 @@
 //!
 //! Open replaces those that are missing, damaged, or disagree with the batches. On a full disk they wait.
 
-use crate::epochs::{EpochCache, epoch_at};
-use crate::files::{FILE_MODE, remove_if_exists};
+use crate::contents::epochs::{EpochCache, epoch_at};
+use crate::contents::segment::{Indexer, Segment, encode_time_index};
+use crate::files::steps::{FILE_MODE, remove_if_exists};
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::Survey;
-use crate::segment::{Indexer, Segment, encode_time_index};
-use crate::types::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset};
 use bytes::Bytes;
 use kraftlog_codecs::epochs::{self, EpochEntry};
 use kraftlog_codecs::names;

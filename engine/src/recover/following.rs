@@ -2,14 +2,12 @@
 //!
 //! Work is linear in the bytes that were written: holes of a sparse file are not read.
 
-use crate::types::{Epoch, Offset};
+use crate::files::steps::SECTOR_BYTES;
+use crate::values::ids::{Epoch, Offset};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{Batches, Found, find_valid_batch};
 use kraftlog_io::{File, IoError};
 use std::ops::Range;
-
-/// What a disk writes completely or not at all.
-pub(crate) const SECTOR_BYTES: u64 = 512;
 /// Bytes searched in one piece. Batches of up to half of it are found at any position.
 const WINDOW_BYTES: u64 = 64 << 20;
 /// A segment has at most 2^31 bytes, so more windows than this are needed only for a file that is no segment.

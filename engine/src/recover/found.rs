@@ -1,17 +1,21 @@
 //! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
 
-use crate::config::LogConfig;
-use crate::files::{list_through_links, not_a_file};
-use crate::log::open_error::OpenError;
-use crate::recover::kafka_signs::{self, KafkaSign};
-use crate::snapshot::Catalog;
-use crate::state::{STATE_BYTES_MAX, STATE_FILE, State, StateFault};
-use crate::types::Offset;
-use kraftlog_codecs::epochs::{self, EpochEntry, EpochsError};
-use kraftlog_codecs::names::{self, Name};
+use crate::contents::catalog::Catalog;
+use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
+use crate::files::steps::list_through_links;
+use crate::recover::kafka_signs;
+use crate::recover::kafka_signs::KafkaSign;
+use crate::values::config::LogConfig;
+use crate::values::error::not_a_file;
+use crate::values::ids::Offset;
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::StateFault;
+use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
+use kraftlog_codecs::names::Name;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumState, QuorumStateError, VersionData};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_codecs::{epochs, names};
 use kraftlog_io::{Disk, EntryKind, IoError, IoErrorKind, Op, disk};
 use std::path::{Path, PathBuf};
 

@@ -4,8 +4,8 @@
 //! files and the state file wait. A torn end is removed without a copy (`apply.rs`). Only a new log and a full
 //! truncation need space before there is anything to read.
 
-use crate::log::open_error::OpenError;
-use crate::log::open_report::{NoSpace, OpenReport};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::{NoSpace, OpenReport};
 use kraftlog_io::{IoError, IoErrorKind};
 use std::path::Path;
 
@@ -33,7 +33,7 @@ impl OpenReport {
     ) -> Result<bool, IoError> {
         match written {
             Ok(()) => Ok(true),
-            Err(cause) if cause.kind() == IoErrorKind::NoSpace && !crate::error::fences(&cause) => {
+            Err(cause) if cause.kind() == IoErrorKind::NoSpace && !crate::values::error::fences(&cause) => {
                 let missing =
                     self.no_space.get_or_insert_with(|| NoSpace { files: Vec::new(), bytes: 0, cause });
                 if !missing.files.iter().any(|noted| noted == path) {

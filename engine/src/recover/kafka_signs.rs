@@ -3,8 +3,8 @@
 //! Each sign is something that this log does not leave. A sign must last until the state file is replaced, and must be gone
 //! before the next append, because only the state file tells a torn group from corruption.
 
-use crate::snapshot::Catalog;
-use crate::state::{STATE_FILE, State};
+use crate::contents::catalog::Catalog;
+use crate::contents::state::{STATE_FILE, State};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{Entry, EntryKind};

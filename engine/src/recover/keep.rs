@@ -3,8 +3,8 @@
 //! At most 64 MiB; the oldest files are removed first. A copy is durable before its bytes are removed from
 //! the log. The names do not end in a suffix that Kafka acts on, and Kafka ignores the folder.
 
-use crate::files::FILE_MODE;
-use crate::types::Offset;
+use crate::files::steps::FILE_MODE;
+use crate::values::ids::Offset;
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::{Disk, EntryKind, File, IoError, IoErrorKind, OpenHow, atomic};
 use std::ops::Range;

@@ -1,5 +1,7 @@
 //! What open does with the files that it finds.
 //!
+//! The thread of the log lane runs this code before it serves any caller, so it takes no lock.
+//!
 //! | found | what open does |
 //! | --- | --- |
 //! | bad batch, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
@@ -35,17 +37,21 @@
 
 pub(crate) mod apply;
 pub(crate) mod batch_reader;
-mod begin;
-mod clean_up;
-mod damage;
-mod derived_files;
+pub(crate) mod begin;
+pub(crate) mod choose_snapshot;
+pub(crate) mod clean_up;
+pub(crate) mod damage;
+pub(crate) mod derived_files;
 pub(crate) mod following;
 pub(crate) mod found;
-mod full_disk;
+pub(crate) mod full_disk;
 pub(crate) mod index_files;
-mod kafka_signs;
+pub(crate) mod kafka_signs;
 pub(crate) mod keep;
-mod known_segment;
+pub(crate) mod known_segment;
 pub(crate) mod partition_dir;
-mod scan;
+pub(crate) mod run;
+pub(crate) mod scan;
 pub(crate) mod survey;
+pub(crate) mod unused_snapshots;
+pub(crate) mod voters;

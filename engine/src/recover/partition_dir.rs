@@ -1,8 +1,8 @@
 //! The partition directory while recovery changes it, and the smallest steps of that.
 
-use crate::files::FILE_MODE;
-use crate::log::open_report::OpenReport;
+use crate::files::steps::FILE_MODE;
 use crate::recover::found::FoundDir;
+use crate::values::outcome::open_report::OpenReport;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
 use std::path::Path;
 

@@ -2,13 +2,13 @@
 //!
 //! Work is linear in the bytes of the file. Memory is bounded by the largest batch in it. Nothing is written.
 
-use crate::control::changes_quorum;
-use crate::decompress::with_decompressed;
-use crate::marks::{Mark, Marks};
+use crate::contents::control::changes_quorum;
+use crate::contents::marks::{Mark, Marks};
+use crate::contents::segment::Indexer;
+use crate::contents::state::{LastBatch, State};
 use crate::recover::batch_reader::{BatchReader, Crcs};
-use crate::segment::Indexer;
-use crate::state::{LastBatch, State};
-use crate::types::{Epoch, Offset};
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::{Epoch, Offset};
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::epochs::EpochEntry;

@@ -1,20 +1,21 @@
 //! The first half of recovery: reads what must be read, and decides. Writes nothing.
 
-use crate::config::{LogConfig, Role};
-use crate::log::open_error::{Evidence, OpenError};
-use crate::log::open_report::Scanned;
+use crate::contents::catalog::checkpoint_path;
+use crate::contents::state::State;
+use crate::files::snapshot::inspect::{inspect_all, verify};
 use crate::recover::begin::{Begin, from_scratch, resume};
+use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
 use crate::recover::damage::{self, Damage};
 use crate::recover::found::{FoundDir, FoundSegment};
 use crate::recover::index_files::IndexFiles;
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::scan::{self, Expected, Fault, Gathered, NewerRecord, SegmentStart};
-use crate::snapshot::{
-    Inspected, LogExtent, SnapshotPlan, SnapshotRefusal, Truncation, checkpoint_path, choose, inspect_all,
-    verify,
-};
-use crate::state::State;
-use crate::types::{Offset, SnapshotId};
+use crate::values::config::{LogConfig, Role};
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::open_error::{Evidence, OpenError};
+use crate::values::outcome::open_report::Scanned;
+use crate::values::snapshot::head::Inspected;
+use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, File, OpenHow};
 use std::path::Path;

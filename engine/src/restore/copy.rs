@@ -3,25 +3,28 @@
 //! The directory may belong to a running broker, so nothing is locked and nothing is written. The rules for torn writes and
 //! damage are those of recovery, for a voter; hints of an earlier run are not trusted, and every byte is read.
 
-use super::epochs;
 use super::error::CopyError;
 use super::evidence::survey_copy;
 use super::facts::{CopyRole, Facts};
 use super::records;
-use crate::config::LogConfig;
-use crate::files::list_through_links;
-use crate::log::open::control_history;
+use super::records::{CopiedSegment, CopyFiles, FilesFingerprint};
+use crate::contents::catalog::checkpoint_path;
+use crate::files::steps::list_through_links;
 use crate::recover::found;
 use crate::recover::survey::Survey;
-use crate::snapshot::checkpoint_path;
-use crate::types::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
+use crate::recover::voters::control_history;
+use crate::restore::records::CopiedSnapshot;
+use crate::values::config::LogConfig;
+use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{Batch, BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::meta_properties::MetaProperties;
-use kraftlog_codecs::names::{self, Name};
+use kraftlog_codecs::names;
+use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
-use kraftlog_io::{DirLock, Disk, EntryKind, File, IoError, LockHolder, OpenHow, disk::read_file};
+use kraftlog_io::disk::read_file;
+use kraftlog_io::{DirLock, Disk, EntryKind, File, IoError, LockHolder, OpenHow};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -34,17 +37,6 @@ pub struct TornEnd {
     pub position: u64,
     /// Why the bytes there are not a batch.
     pub reason: String,
-}
-
-/// The newest snapshot of a copy.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CopiedSnapshot {
-    /// Its id.
-    pub id: SnapshotId,
-    /// Append time of the last log batch that it covers, in milliseconds.
-    pub last_contained_log_timestamp: i64,
-    pub(super) path: PathBuf,
-    pub(super) len: u64,
 }
 
 /// A copy of the metadata log that can be used.
@@ -98,32 +90,6 @@ pub struct LogCopy {
     pub(super) files: CopyFiles,
     /// What the files looked like before they were read.
     pub(super) fingerprint: FilesFingerprint,
-}
-
-/// The files of a copy that contain its records.
-#[derive(Debug, Clone)]
-pub(super) struct CopyFiles {
-    pub(super) part_dir: PathBuf,
-    pub(super) snapshot: Option<CopiedSnapshot>,
-    /// Oldest first, with the length of their complete batches. Those before the snapshot are left out.
-    pub(super) segments: Vec<CopiedSegment>,
-}
-
-/// One segment of a copy.
-#[derive(Debug, Clone)]
-pub(super) struct CopiedSegment {
-    pub(super) base: Offset,
-    pub(super) path: PathBuf,
-    pub(super) len: u64,
-}
-
-/// What the files of a copy look like at one moment. It changes when a node appends to the log or removes a part of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct FilesFingerprint {
-    /// Names and lengths of segments and snapshots.
-    files: Vec<(String, u64)>,
-    /// False if something was written into the preallocated space after the last batch.
-    is_rest_empty: bool,
 }
 
 impl LogCopy {
@@ -193,7 +159,7 @@ impl LogCopy {
                 reason: at.reason,
             }),
             lost_end: lost_end.filter(|end| *end > newest.end_offset),
-            epochs: epochs::of_copy(log_epochs, snapshot_end),
+            epochs: epochs_of(log_epochs, snapshot_end),
             files,
             fingerprint: FilesFingerprint { files: before, is_rest_empty: true },
         })
@@ -313,4 +279,16 @@ fn files(part_dir: &Path, survey: &Survey) -> CopyFiles {
         segments.drain(..covered.unwrap_or(0));
     }
     CopyFiles { part_dir: part_dir.to_path_buf(), snapshot, segments }
+}
+
+/// The epochs of a copy: those of its log, or that of its snapshot where the log has no records.
+fn epochs_of(log: &[EpochEntry], snapshot: Option<SnapshotId>) -> Vec<EpochEntry> {
+    let mut epochs = log.to_vec();
+    if let Some(id) = snapshot.filter(|id| id.end_offset > Offset::ZERO) {
+        let last = id.end_offset.0 - 1;
+        if epochs.first().is_none_or(|first| first.start_offset > last) {
+            epochs.insert(0, EpochEntry { epoch: id.epoch.0, start_offset: last });
+        }
+    }
+    epochs
 }

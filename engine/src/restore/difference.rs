@@ -6,7 +6,7 @@ use super::copy::LogCopy;
 use super::epochs::common_end;
 use super::error::CopyError;
 use super::records;
-use crate::types::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;

@@ -1,8 +1,7 @@
 //! What the leader epochs of copies say: from where on two logs differ, and what the last restore of a log used.
 
 use super::copy::LogCopy;
-use super::plan::EPOCH_DISTANCE;
-use crate::types::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::epochs::EpochEntry;
 
 /// The last restore of a log.
@@ -30,18 +29,6 @@ impl LogCopy {
     }
 }
 
-/// The epochs of a copy: those of its log, or that of its snapshot where the log has no records.
-pub(super) fn of_copy(log: &[EpochEntry], snapshot: Option<SnapshotId>) -> Vec<EpochEntry> {
-    let mut epochs = log.to_vec();
-    if let Some(id) = snapshot.filter(|id| id.end_offset > Offset::ZERO) {
-        let last = id.end_offset.0 - 1;
-        if epochs.first().is_none_or(|first| first.start_offset > last) {
-            epochs.insert(0, EpochEntry { epoch: id.epoch.0, start_offset: last });
-        }
-    }
-    epochs
-}
-
 /// From this offset on, the logs differ. Some records before it may differ, too, if one of the copies starts later.
 pub(super) fn common_end(one: &LogCopy, other: &LogCopy) -> Offset {
     let mut end = one.end.min(other.end);
@@ -64,3 +51,7 @@ pub(super) fn common_end(one: &LogCopy, other: &LogCopy) -> Offset {
 fn entry_before(epochs: &[EpochEntry], end: Offset) -> Option<&EpochEntry> {
     epochs.iter().rfind(|entry| entry.start_offset < end.0)
 }
+
+/// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
+/// reach the epoch of the restored quorum.
+pub(super) const EPOCH_DISTANCE: i32 = 1_000_000;

@@ -1,15 +1,15 @@
 //! Why a copy cannot be used, and why a restore was refused or failed.
 
-use crate::control::ControlError;
-use crate::dir::DirError;
-use crate::error::{ErrorKind, io_kind};
-use crate::log::open_error::OpenError;
+use crate::files::dir::DirError;
 use crate::node::{IdentityError, LogDirError};
-use crate::outcome::append::AppendError;
-use crate::outcome::close::CloseError;
-use crate::outcome::epoch::EpochError;
-use crate::outcome::vote::QuorumWriteError;
-use crate::types::{Epoch, NodeId, Offset};
+use crate::values::error::{ErrorKind, io_kind};
+use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::outcome::append::AppendError;
+use crate::values::outcome::close::CloseError;
+use crate::values::outcome::control::ControlError;
+use crate::values::outcome::epoch::EpochError;
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::vote::QuorumWriteError;
 use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;

@@ -3,11 +3,11 @@
 //! The state file of a copy is evidence: it tells a torn write from corruption, and it knows of a snapshot that replaces the log.
 //! Its hints, which let the node itself skip batches, are not used.
 
-use crate::config::LogConfig;
-use crate::log::open_error::OpenError;
 use crate::recover::found::FoundDir;
 use crate::recover::survey::{Survey, survey};
-use crate::types::Offset;
+use crate::values::config::LogConfig;
+use crate::values::ids::Offset;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_io::Disk;
 use std::path::Path;
 

@@ -1,18 +1,20 @@
 //! Writes the new log beside the files of the node: a copy of the chosen log, and after it the records of a new
 //! epoch. Until it is complete and durable, nothing else is changed.
 
-use super::RestoreEvent;
-use super::copy::{CopyFiles, LogCopy};
+use super::copy::LogCopy;
+use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
+use super::event::RestoreEvent;
 use super::facts::NO_BROKER;
-use super::install::{RestoreDirs, install, is_interrupted};
+use super::install::install;
 use super::plan::RestorePlan;
 use super::quorum::QuorumKind;
-use crate::config::LogConfig;
-use crate::dir::MetadataDir;
-use crate::files::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
-use crate::handle::MetadataLog;
-use crate::types::VoterSet;
+use super::records::CopyFiles;
+use crate::files::dir::MetadataDir;
+use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
+use crate::log::handle::MetadataLog;
+use crate::values::config::LogConfig;
+use crate::values::ids::VoterSet;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{self, BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};

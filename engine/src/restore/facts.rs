@@ -1,7 +1,7 @@
 //! What the records of a copy say about its cluster and its owner.
 
 use super::records::Place;
-use crate::types::{Endpoint, NodeId, Offset, VoterSet};
+use crate::values::ids::{Endpoint, NodeId, Offset, VoterSet};
 use kraftlog_codecs::features::{Feature, METADATA_VERSION};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};

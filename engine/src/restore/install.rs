@@ -12,71 +12,23 @@
 //! A crash leaves one of these states, and [`finish_interrupted`] continues there. A Kafka ignores directories in
 //! `__cluster_metadata-0`.
 
-use super::RestoreEvent;
+use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
+use super::event::RestoreEvent;
 use super::old_files::{new_old_dir, newest_old_dir};
-use crate::files::{remove_tree, write_meta_properties};
+use crate::files::steps::{remove_tree, write_meta_properties};
 use crate::node::{DirState, Ensemble, NodeConfig};
-use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD, RESTORE_STAGE_DIR};
+use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD};
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_io::atomic::{create_dir_all_durably, publish};
 use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, EntryKind, IoError, Rt};
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// No file has this name.
 const NO_FILE: &str = "kraftlog.no-file";
-
-/// The directories of one restore.
-pub(super) struct RestoreDirs {
-    /// The log directory.
-    pub(super) home: PathBuf,
-    /// `__cluster_metadata-0` in it.
-    pub(super) part: PathBuf,
-    /// The new log directory.
-    pub(super) stage: PathBuf,
-}
-
-impl RestoreDirs {
-    pub(super) fn new(home: &Path) -> RestoreDirs {
-        let part = home.join(names::METADATA_PARTITION_DIR);
-        RestoreDirs { home: home.to_path_buf(), stage: part.join(RESTORE_STAGE_DIR), part }
-    }
-
-    fn identity(&self) -> PathBuf {
-        self.home.join(names::META_PROPERTIES)
-    }
-
-    pub(super) fn staged_identity(&self) -> PathBuf {
-        self.stage.join(names::META_PROPERTIES)
-    }
-}
-
-/// True if a restore of this log directory stopped while it moved files. The directory cannot be used before
-/// [`finish_interrupted`].
-///
-/// # Errors
-/// Those of the disk.
-pub async fn is_interrupted(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
-    let dirs = RestoreDirs::new(dir);
-    for name in RESTORE_MARKS {
-        if disk.stat(&dirs.part.join(name)).await?.is_some() {
-            return Ok(true);
-        }
-    }
-    // With the old identity still in place, the old files are, too. Then the new log is not used.
-    Ok(disk.stat(&dirs.staged_identity()).await?.is_some() && disk.stat(&dirs.identity()).await?.is_none())
-}
-
-/// True if a restore of this log directory stopped before its new log was complete. The next one begins again.
-///
-/// # Errors
-/// Those of the disk.
-pub async fn is_incomplete(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
-    Ok(disk.stat(&RestoreDirs::new(dir).stage).await?.is_some() && !is_interrupted(disk, dir).await?)
-}
 
 /// Refuses a `__cluster_metadata-0` that is a mount point, or a link to another file system. The identities move between it and the
 /// log directory, and a file moves in one step only within one mount.
@@ -216,7 +168,7 @@ async fn identify_other_dirs(
 ) -> Result<(), RestoreError> {
     let bytes = read_file(disk, identity, 1 << 20).await?.unwrap_or_default();
     let mut props = MetaProperties::parse(&bytes)
-        .map_err(|cause| super::CopyError::Identity { path: identity.to_path_buf(), cause })?;
+        .map_err(|cause| super::error::CopyError::Identity { path: identity.to_path_buf(), cause })?;
     let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
     let others = ensemble.dirs().iter().filter(|dir| dir.path != config.metadata_dir());
     for dir in others.filter(|dir| matches!(dir.state, DirState::Blank | DirState::Missing)) {

@@ -45,8 +45,10 @@
 
 mod copy;
 mod difference;
+mod dirs;
 mod epochs;
 mod error;
+mod event;
 mod evidence;
 mod execute;
 mod facts;
@@ -59,30 +61,16 @@ mod records;
 mod request;
 mod target;
 
-pub use copy::{CopiedSnapshot, LogCopy, TornEnd};
+pub use copy::{LogCopy, TornEnd};
 pub use difference::Missing;
+pub use dirs::{is_incomplete, is_interrupted};
 pub use epochs::LastRestore;
 pub use error::{CopyError, RestoreError};
+pub use event::RestoreEvent;
 pub use facts::CopyRole;
-pub use install::{finish_interrupted, finish_interrupted_send, is_incomplete, is_interrupted};
+pub use install::{finish_interrupted, finish_interrupted_send};
 pub use old_files::{discard_old_files, old_files};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;
+pub use records::CopiedSnapshot;
 pub use request::{CopyPosition, FoundCopy, RestoreRequest};
-
-use std::path::Path;
-
-/// The progress of a restore.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum RestoreEvent<'a> {
-    /// This many bytes of the copy are written.
-    Copied {
-        /// Bytes written so far.
-        bytes: u64,
-        /// Bytes in total.
-        total: u64,
-    },
-    /// This file or directory, with everything in it, is new. The caller may change its owner now: no node uses it yet.
-    Created(&'a Path),
-}

@@ -1,8 +1,8 @@
 //! The old files of a controller that was restored in place. They are kept until the operator removes them.
 
+use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
-use super::install::{RestoreDirs, is_interrupted};
-use crate::files::remove_tree;
+use crate::files::steps::remove_tree;
 use kraftlog_io::atomic::create_dir_durably;
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};

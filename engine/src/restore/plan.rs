@@ -2,21 +2,18 @@
 
 use super::copy::LogCopy;
 use super::difference::{Missing, difference};
+use super::epochs::EPOCH_DISTANCE;
 use super::error::RestoreError;
-use super::quorum::{self, QuorumKind};
+use super::quorum::QuorumKind;
 use super::request::{CopyPosition, RestoreRequest};
 use super::target::{check_other_dirs, has_partitions, target};
-use super::{install, join};
+use super::{install, join, quorum};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
-use crate::types::{Endpoint, Epoch, NodeId, Voter};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{DirLock, Disk};
 use std::path::Path;
-
-/// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
-/// reach the epoch of the restored quorum.
-pub(super) const EPOCH_DISTANCE: i32 = 1_000_000;
 /// Up to this much is added, at random. If the same copy is restored twice, both logs have other records at the same offsets; with
 /// the same epochs, a broker that followed the first one would take them for equal.
 const EPOCH_SPREAD: u64 = 100_000;

@@ -4,7 +4,7 @@ use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::facts::recorded_voters;
 use crate::node::NodeConfig;
-use crate::types::NodeId;
+use crate::values::ids::NodeId;
 use std::collections::BTreeSet;
 
 /// The first metadata.version of Kafka 3.9, which introduced dynamic quorums. No older node can be in such a cluster.

@@ -2,14 +2,14 @@
 //!
 //! Every CRC is checked. Memory is bounded by the largest batch.
 
-use super::copy::CopyFiles;
 use super::error::CopyError;
 use crate::recover::batch_reader::BatchReader;
+use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::{Disk, OpenHow};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Bytes read at once.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -69,4 +69,41 @@ async fn read(
         batches.advance(&header);
     }
     Ok(())
+}
+
+/// The files of a copy that contain its records.
+#[derive(Debug, Clone)]
+pub(super) struct CopyFiles {
+    pub(super) part_dir: PathBuf,
+    pub(super) snapshot: Option<CopiedSnapshot>,
+    /// Oldest first, with the length of their complete batches. Those before the snapshot are left out.
+    pub(super) segments: Vec<CopiedSegment>,
+}
+
+/// One segment of a copy.
+#[derive(Debug, Clone)]
+pub(super) struct CopiedSegment {
+    pub(super) base: Offset,
+    pub(super) path: PathBuf,
+    pub(super) len: u64,
+}
+
+/// What the files of a copy look like at one moment. It changes when a node appends to the log or removes a part of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct FilesFingerprint {
+    /// Names and lengths of segments and snapshots.
+    pub(super) files: Vec<(String, u64)>,
+    /// False if something was written into the preallocated space after the last batch.
+    pub(super) is_rest_empty: bool,
+}
+
+/// The newest snapshot of a copy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopiedSnapshot {
+    /// Its id.
+    pub id: SnapshotId,
+    /// Append time of the last log batch that it covers, in milliseconds.
+    pub last_contained_log_timestamp: i64,
+    pub(super) path: PathBuf,
+    pub(super) len: u64,
 }

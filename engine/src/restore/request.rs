@@ -1,11 +1,11 @@
 //! What the caller wants to restore, and the copies that it has.
 
 use super::copy::{LogCopy, voted_epoch};
+use super::dirs::RestoreDirs;
 use super::error::{CopyError, RestoreError};
-use super::install::RestoreDirs;
 use super::quorum::QuorumKind;
 use crate::node::NodeConfig;
-use crate::types::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;

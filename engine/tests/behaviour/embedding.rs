@@ -21,6 +21,7 @@ fn send<F: Future + Send>(future: F) -> F {
 }
 
 #[expect(dead_code, reason = "the compiler is the test")]
+#[allow(deprecated, reason = "they must stay Send")]
 fn futures_without_a_log_are_send(disk: &dyn Disk, rt: &dyn Rt, request: &FormatRequest, catalog: &Catalog) {
     let (config, path) = (&request.config, request.config.metadata_dir());
     drop(send(async {

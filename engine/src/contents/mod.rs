@@ -1,0 +1,17 @@
+//! What the log is: offsets, segments, epochs, voters, snapshots, recent batches, and the rules for a vote. No I/O.
+//!
+//! Any thread runs this code. `log` has the one value, `Contents`, whose `check` asserts its invariants. `observed` has its lock; no
+//! queue is locked while that is held.
+
+pub(crate) mod catalog;
+pub(crate) mod checked;
+pub(crate) mod control;
+pub(crate) mod epochs;
+pub(crate) mod log;
+pub(crate) mod marks;
+pub(crate) mod observed;
+pub(crate) mod recent;
+pub(crate) mod removal;
+pub(crate) mod segment;
+pub(crate) mod state;
+pub(crate) mod vote;

@@ -1,0 +1,194 @@
+//! A value under a lock, and the tasks that wait until it changes.
+//!
+//! The lock is held only to read or to move prepared data. Tasks are woken after it is released. A change that
+//! nobody waits for takes no second lock.
+
+use crate::contents::log::{Contents, Ends};
+use crate::sync::{AtomicBool, AtomicU64, AtomicUsize, Mutex, Ordering, fence};
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::{Poll, Waker};
+
+/// What waiting tasks see of a value.
+pub(crate) trait View {
+    fn view(&self) -> Ends;
+}
+
+impl View for Contents {
+    fn view(&self) -> Ends {
+        self.ends()
+    }
+}
+
+/// A value that tasks can wait for.
+pub(crate) struct Observed<T> {
+    value: Mutex<T>,
+    /// Number of entries in `waiting`.
+    waiters: AtomicUsize,
+    waiting: Mutex<Vec<(u64, Waker)>>,
+    next_waiter: AtomicU64,
+    /// Number of [`Watch`]es.
+    watches: AtomicUsize,
+    closed: AtomicBool,
+}
+
+impl<T: View> Observed<T> {
+    pub(crate) fn new(value: T) -> Observed<T> {
+        Observed {
+            value: Mutex::new(value),
+            waiters: AtomicUsize::new(0),
+            waiting: Mutex::new(Vec::new()),
+            next_waiter: AtomicU64::new(0),
+            watches: AtomicUsize::new(0),
+            closed: AtomicBool::new(false),
+        }
+    }
+
+    /// Reads the value.
+    pub(crate) fn with<R>(&self, read: impl FnOnce(&T) -> R) -> R {
+        read(&self.value.lock())
+    }
+
+    /// Changes the value, then wakes the tasks that wait.
+    pub(crate) fn change<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {
+        let answer = change(&mut self.value.lock());
+        self.wake_all();
+        answer
+    }
+
+    /// Changes a part of the value that no waiting task looks at.
+    pub(crate) fn change_quietly<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {
+        change(&mut self.value.lock())
+    }
+
+    pub(crate) fn view(&self) -> Ends {
+        self.with(View::view)
+    }
+
+    /// True if a task may act on an end that is not durable yet.
+    pub(crate) fn is_watched(&self) -> bool {
+        // A watch that begins a moment later sees the group when it is durable, as if it had begun later.
+        self.watches.load(Ordering::Relaxed) > 0
+    }
+
+    /// Nothing will change any more: ends every wait.
+    pub(crate) fn close(&self) {
+        self.closed.store(true, Ordering::Release);
+        self.wake_all();
+    }
+
+    /// Wakes all tasks that wait, so that they look at the value again. To be called after the change.
+    pub(crate) fn wake_all(&self) {
+        // Either this sees the entry of a waiting task, or the task sees the change: a task adds its entry first and
+        // looks at the value again after it, with the other fence between the two.
+        fence(Ordering::SeqCst);
+        if self.waiters.load(Ordering::Relaxed) == 0 {
+            return;
+        }
+        let woken = {
+            let mut waiting = self.waiting.lock();
+            self.waiters.store(0, Ordering::Relaxed);
+            std::mem::take(&mut *waiting)
+        };
+        for (_, waker) in woken {
+            waker.wake();
+        }
+    }
+
+    /// Waits until `ready` returns something. `None` if the log was closed first.
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses nothing.
+    pub(crate) async fn wait<R>(&self, mut ready: impl FnMut(Ends) -> Option<R>) -> Option<R> {
+        let waiter = Waiter { observed: self, id: self.next_waiter.fetch_add(1, Ordering::Relaxed) };
+        poll_fn(|context| {
+            if let Some(answer) = ready(self.view()) {
+                return Poll::Ready(Some(answer));
+            }
+            {
+                let mut waiting = self.waiting.lock();
+                match waiting.iter_mut().find(|(id, _)| *id == waiter.id) {
+                    Some((_, waker)) => waker.clone_from(context.waker()),
+                    None => waiting.push((waiter.id, context.waker().clone())),
+                }
+                self.waiters.store(waiting.len(), Ordering::Relaxed);
+            }
+            // A change between the first look and the entry in the list would be missed: look again.
+            fence(Ordering::SeqCst);
+            if let Some(answer) = ready(self.view()) {
+                return Poll::Ready(Some(answer));
+            }
+            if self.closed.load(Ordering::Acquire) {
+                return Poll::Ready(None);
+            }
+            Poll::Pending
+        })
+        .await
+    }
+}
+
+/// Removes the entry of a wait that ended or was dropped.
+struct Waiter<'a, T> {
+    observed: &'a Observed<T>,
+    id: u64,
+}
+
+impl<T> Drop for Waiter<'_, T> {
+    fn drop(&mut self) {
+        let mut waiting = self.observed.waiting.lock();
+        waiting.retain(|(id, _)| *id != self.id);
+        self.observed.waiters.store(waiting.len(), Ordering::Relaxed);
+    }
+}
+
+/// Waits for changes of a log's offsets: for fetches of followers, and for tasks that act when something is durable
+/// or committed.
+///
+/// While a watch of a log exists, the end of the log moves as soon as bytes can be read, and the durable end when they
+/// are on stable storage. Without a watch, both may move at the second moment. So a leader that replicates while it
+/// syncs keeps one.
+pub struct Watch {
+    contents: Arc<Observed<Contents>>,
+    seen: Ends,
+}
+
+impl Watch {
+    pub(crate) fn new(contents: Arc<Observed<Contents>>) -> Watch {
+        contents.watches.fetch_add(1, Ordering::Relaxed);
+        let seen = contents.view();
+        Watch { contents, seen }
+    }
+
+    /// The offsets now.
+    pub fn ends(&self) -> Ends {
+        self.contents.view()
+    }
+
+    /// The offsets, as soon as they differ from those that this watch returned last (at first: from those when it
+    /// was created). Also returns when a failed sync fences the log, with [`Ends::is_fenced`], and when records were
+    /// removed, with another [`Ends::generation`]. `None` after the log was closed.
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses no change.
+    pub async fn changed(&mut self) -> Option<Ends> {
+        let seen = self.seen;
+        self.wait_for(|ends| *ends != seen).await
+    }
+
+    /// Waits until a condition is true. `None` if the log is closed before. A fenced log makes no more progress: check
+    /// [`Ends::is_fenced`] in the condition.
+    ///
+    /// # Cancel safety
+    /// Dropping the future changes nothing.
+    pub async fn wait_for(&mut self, mut condition: impl FnMut(&Ends) -> bool) -> Option<Ends> {
+        let ends = self.contents.wait(|ends| condition(&ends).then_some(ends)).await?;
+        self.seen = ends;
+        Some(ends)
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        self.contents.watches.fetch_sub(1, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,315 @@
+//! The state file `kraftlog.state` in the partition directory: what the log knew about itself at its last
+//! write.
+//!
+//! *Evidence* is binding for open: the intent of a truncation in progress; the durable end, with offset,
+//! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
+//! end; the size of the largest group. *Hints* only save work, and are ignored if anything disagrees with
+//! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
+//! offsets of control records, and the marks.
+//!
+//! The file is text. Its last line has the CRC-32C of all lines before it. It is replaced in one step and
+//! never removed, and Kafka ignores it. A damaged file counts as missing, and the open report says so.
+
+use crate::contents::epochs::epoch_at;
+use crate::contents::marks::Marks;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::open_report::{FIRST_LINE, StateFault};
+use kraftlog_codecs::crc::crc32c;
+use kraftlog_codecs::epochs::EpochEntry;
+use std::fmt::Write as _;
+
+/// Name of the file.
+pub(crate) const STATE_FILE: &str = "kraftlog.state";
+/// More than the largest that we write: 100,000 epochs and segments.
+pub(crate) const STATE_BYTES_MAX: usize = 16 << 20;
+/// The size of the largest group if the file does not have it.
+pub(crate) const GROUP_BYTES_MAX_UNKNOWN: u64 = 16 << 20;
+
+/// The last batch below the durable end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LastBatch {
+    /// Base offset of its segment.
+    pub(crate) segment: Offset,
+    /// Its position in the segment.
+    pub(crate) position: u64,
+    /// Its base offset.
+    pub(crate) base: Offset,
+    /// Its epoch.
+    pub(crate) epoch: Epoch,
+    /// The CRC in its header.
+    pub(crate) crc: u32,
+}
+
+/// Length of one segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SegmentLen {
+    pub(crate) base: Offset,
+    pub(crate) bytes: u64,
+}
+
+/// The content of the file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct State {
+    /// The log was closed: everything is durable, and no file has reserved space.
+    pub(crate) clean: bool,
+    /// The log start. A snapshot contains what is below.
+    pub(crate) start: Offset,
+    /// Everything below is on stable storage.
+    pub(crate) durable_end: Offset,
+    /// The batch that ends there; `None` in an empty log.
+    pub(crate) last: Option<LastBatch>,
+    /// min(high watermark, durable end): the log is never truncated below.
+    pub(crate) committed: Offset,
+    /// Newest metadata.version level known to the build that looked at the records.
+    pub(crate) checked_level: i16,
+    /// No group since the last replacement of the file has more bytes. It bounds what a power failure can
+    /// damage.
+    pub(crate) group_bytes_max: u64,
+    /// A full truncation to this snapshot has begun.
+    pub(crate) intent: Option<SnapshotId>,
+    /// All segments, oldest first; the length of the last one is that of its data.
+    pub(crate) segments: Vec<SegmentLen>,
+    /// The leader epochs below the durable end, ascending. The last one may have no batch yet.
+    pub(crate) epochs: Vec<EpochEntry>,
+    /// Offsets of control records with voters or kraft.version below the durable end, or of their batches.
+    pub(crate) control: Vec<Offset>,
+    /// `control` is complete from this offset on, the end of the newest snapshot. `None` in the files of older builds.
+    pub(crate) control_from: Option<Offset>,
+    /// Complete from `control_from` on. `None` in the files of older builds, and if there are too many.
+    pub(crate) marks: Option<Marks>,
+    /// The first offset that could not be read because of damage.
+    pub(crate) damaged: Option<Offset>,
+}
+
+impl State {
+    /// A state that says nothing about the log.
+    pub(crate) fn blank() -> State {
+        State {
+            clean: false,
+            start: Offset::ZERO,
+            durable_end: Offset::ZERO,
+            last: None,
+            committed: Offset::ZERO,
+            checked_level: 0,
+            group_bytes_max: GROUP_BYTES_MAX_UNKNOWN,
+            intent: None,
+            segments: Vec::new(),
+            epochs: Vec::new(),
+            control: Vec::new(),
+            control_from: None,
+            marks: None,
+            damaged: None,
+        }
+    }
+
+    /// The file's content.
+    pub(crate) fn encode(&self) -> String {
+        let mut text = format!("{FIRST_LINE}\nclean {}\ndurable {}\n", self.clean, self.durable_end);
+        // Writing to a string cannot fail.
+        if let Some(last) = &self.last {
+            let LastBatch { segment, position, base, epoch, crc } = last;
+            let _ = writeln!(text, "last {segment} {position} {base} {epoch} {crc:08x}");
+        }
+        let _ = writeln!(text, "committed {}\nlevel {}", self.committed, self.checked_level);
+        if self.start > Offset::ZERO {
+            let _ = writeln!(text, "start {}", self.start);
+        }
+        let _ = writeln!(text, "group-bytes-max {}", self.group_bytes_max);
+        if let Some(id) = &self.intent {
+            let _ = writeln!(text, "truncating-to {} {}", id.end_offset, id.epoch);
+        }
+        for segment in &self.segments {
+            let _ = writeln!(text, "segment {} {}", segment.base, segment.bytes);
+        }
+        for entry in &self.epochs {
+            let _ = writeln!(text, "epoch {} {}", entry.epoch, entry.start_offset);
+        }
+        if let Some(offset) = self.control_from {
+            let _ = writeln!(text, "control-from {offset}");
+        }
+        for offset in &self.control {
+            let _ = writeln!(text, "control {offset}");
+        }
+        if let Some(marks) = &self.marks {
+            let _ = writeln!(text, "marks{}", marks.encode());
+        }
+        if let Some(offset) = self.damaged {
+            let _ = writeln!(text, "damaged {offset}");
+        }
+        let crc = crc32c(text.as_bytes());
+        let _ = writeln!(text, "crc {crc:08x}");
+        text
+    }
+
+    /// Reads the file's content; the error says what is wrong with it.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<State, StateFault> {
+        let text = std::str::from_utf8(bytes).map_err(|_| StateFault::NotText)?;
+        let body_len = text.trim_end_matches('\n').rfind('\n').ok_or(StateFault::Short)? + 1;
+        let (body, last_line) = text.split_at(body_len);
+        let stored = last_line
+            .strip_prefix("crc ")
+            .and_then(|hex| u32::from_str_radix(hex.trim_end_matches('\n'), 16).ok())
+            .ok_or(StateFault::Short)?;
+        let computed = crc32c(body.as_bytes());
+        if stored != computed {
+            return Err(StateFault::Crc { stored, computed });
+        }
+        let mut lines = body.lines();
+        let first = lines.next().unwrap_or_default();
+        if first != FIRST_LINE {
+            return Err(StateFault::Version { first: first.chars().take(40).collect() });
+        }
+        let mut state = State::blank();
+        for line in lines {
+            state.take(line).ok_or_else(|| StateFault::Line { line: line.chars().take(80).collect() })?;
+        }
+        Ok(state)
+    }
+
+    fn take(&mut self, line: &str) -> Option<()> {
+        let mut words = line.split(' ');
+        let key = words.next()?;
+        let mut word = || words.next();
+        match key {
+            "clean" => self.clean = word()?.parse().ok()?,
+            "start" => self.start = offset(word()?)?,
+            "durable" => self.durable_end = offset(word()?)?,
+            "last" => {
+                self.last = Some(LastBatch {
+                    segment: offset(word()?)?,
+                    position: word()?.parse().ok()?,
+                    base: offset(word()?)?,
+                    epoch: epoch(word()?)?,
+                    crc: u32::from_str_radix(word()?, 16).ok()?,
+                });
+            }
+            "committed" => self.committed = offset(word()?)?,
+            "level" => self.checked_level = word()?.parse().ok()?,
+            "group-bytes-max" => self.group_bytes_max = word()?.parse().ok()?,
+            "truncating-to" => {
+                self.intent = Some(SnapshotId { end_offset: offset(word()?)?, epoch: epoch(word()?)? });
+            }
+            "segment" => {
+                self.segments.push(SegmentLen { base: offset(word()?)?, bytes: word()?.parse().ok()? });
+            }
+            "epoch" => {
+                self.epochs.push(EpochEntry { epoch: epoch(word()?)?.0, start_offset: offset(word()?)?.0 });
+                if !self.last_epoch_ascends() {
+                    return None;
+                }
+            }
+            "control-from" => self.control_from = Some(offset(word()?)?),
+            "control" => self.control.push(offset(word()?)?),
+            "marks" => self.marks = Marks::decode(words),
+            "damaged" => self.damaged = Some(offset(word()?)?),
+            // A newer build that keeps the first line adds only lines that an older one may ignore.
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// True if the last epoch is above the one before it.
+    fn last_epoch_ascends(&self) -> bool {
+        let [.., before, last] = self.epochs.as_slice() else { return true };
+        before.epoch < last.epoch && before.start_offset < last.start_offset
+    }
+
+    /// The leader epoch of the batch with an offset below the durable end; `None` for other offsets.
+    pub(crate) fn durable_epoch_at(&self, offset: Offset) -> Option<Epoch> {
+        if offset < self.durable_end { epoch_at(&self.epochs, offset) } else { None }
+    }
+}
+
+fn offset(word: &str) -> Option<Offset> {
+    word.parse().ok().filter(|n| *n >= 0).map(Offset)
+}
+
+fn epoch(word: &str) -> Option<Epoch> {
+    word.parse().ok().filter(|n| *n >= 0).map(Epoch)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state() -> State {
+        State {
+            clean: true,
+            start: Offset(7),
+            durable_end: Offset(70),
+            last: Some(LastBatch {
+                segment: Offset(40),
+                position: 9000,
+                base: Offset(68),
+                epoch: Epoch(3),
+                crc: 0x00ab_cdef,
+            }),
+            committed: Offset(66),
+            checked_level: 29,
+            group_bytes_max: 4096,
+            intent: Some(SnapshotId::new(60, 2)),
+            segments: vec![
+                SegmentLen { base: Offset(0), bytes: 100 },
+                SegmentLen { base: Offset(40), bytes: 9100 },
+            ],
+            epochs: vec![EpochEntry { epoch: 1, start_offset: 0 }, EpochEntry { epoch: 3, start_offset: 50 }],
+            control: vec![Offset(0), Offset(50)],
+            control_from: Some(Offset(7)),
+            marks: Some(Marks::decode(["begin:8:10", "cluster-id:8:10", "abort:12:13"].into_iter()).unwrap()),
+            damaged: Some(Offset(9)),
+        }
+    }
+
+    #[test]
+    fn what_was_written_is_read_back() {
+        assert_eq!(State::decode(state().encode().as_bytes()), Ok(state()));
+    }
+
+    #[test]
+    fn a_file_with_any_changed_byte_is_refused() {
+        let good = state().encode().into_bytes();
+        for at in 0..good.len() - 1 {
+            let mut bad = good.clone();
+            bad[at] ^= 1;
+            assert!(State::decode(&bad).is_err(), "byte {at} changed and not noticed");
+        }
+    }
+
+    #[test]
+    fn a_truncated_or_hostile_file_is_refused() {
+        let good = state().encode().into_bytes();
+        for len in 0..good.len() - 1 {
+            assert!(State::decode(&good[..len]).is_err(), "truncated to {len} bytes and not noticed");
+        }
+        assert!(State::decode(&[0xff; 300]).is_err());
+        assert!(State::decode(&[0; 4096]).is_err());
+    }
+    fn with_crc(body: &str) -> String {
+        format!("{body}crc {:08x}\n", crc32c(body.as_bytes()))
+    }
+
+    #[test]
+    fn a_file_without_the_size_of_the_largest_group_has_the_largest_possible_one() {
+        let text = state().encode();
+        let body = text.lines().filter(|line| !line.starts_with("group-") && !line.starts_with("crc "));
+        let body: String = body.map(|line| format!("{line}\n")).collect();
+        let expected = State { group_bytes_max: 16 << 20, ..state() };
+        assert_eq!(State::decode(with_crc(&body).as_bytes()), Ok(expected));
+    }
+
+    #[test]
+    fn epochs_that_do_not_ascend_are_refused() {
+        for second in ["epoch 1 5", "epoch 2 0"] {
+            let text = with_crc(&format!("{FIRST_LINE}\nepoch 1 0\n{second}\n"));
+            assert_eq!(State::decode(text.as_bytes()), Err(StateFault::Line { line: second.to_string() }));
+        }
+    }
+
+    #[test]
+    fn only_epochs_below_the_durable_end_are_known() {
+        let epochs = [(0, Some(1)), (49, Some(1)), (50, Some(3)), (69, Some(3)), (70, None)];
+        for (offset, epoch) in epochs {
+            assert_eq!(state().durable_epoch_at(Offset(offset)), epoch.map(Epoch), "offset {offset}");
+        }
+    }
+}

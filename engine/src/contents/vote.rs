@@ -1,0 +1,213 @@
+//! The recorded vote of this node, and what may replace it. Without I/O.
+//!
+//! In one epoch a node votes for one candidate and follows one leader, also after a restart. So a state is refused that
+//! would forget the vote or the leader of its epoch.
+
+use crate::values::ids::{Epoch, NodeId};
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::position::EpochEnd;
+use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
+use kraftlog_codecs::uuid::Uuid;
+
+/// What a caller wants to record for an epoch.
+pub(crate) enum VoteChange {
+    /// Exactly this state.
+    State(QuorumState),
+    /// Another node leads. As in Kafka, the vote of the same epoch stays.
+    Follow(NodeId),
+    /// This node leads. As in Kafka, the state of a leader has no vote.
+    Lead(NodeId),
+    /// A vote, if the candidate with this log may have it.
+    Request { candidate: Vote, position: EpochEnd },
+}
+
+/// The content of `quorum-state`.
+pub(crate) struct RecordedVote {
+    state: Option<QuorumState>,
+    /// This node, if the caller said which one it is.
+    node: Option<NodeId>,
+    /// The newest epoch that this node has led, also before this open. It may have sent records of it, which a truncation
+    /// has removed here.
+    led_before: Option<Epoch>,
+}
+
+impl RecordedVote {
+    /// The content that open found.
+    pub(crate) fn new(state: Option<QuorumState>, node: Option<NodeId>) -> RecordedVote {
+        let mut vote = RecordedVote { state, node, led_before: None };
+        vote.led_before = vote.leads();
+        vote
+    }
+
+    pub(crate) fn state(&self) -> Option<&QuorumState> {
+        self.state.as_ref()
+    }
+
+    pub(crate) fn led_before(&self) -> Option<Epoch> {
+        self.led_before
+    }
+
+    /// This node leads `epoch` now.
+    pub(crate) fn begun(&mut self, epoch: Epoch) {
+        self.led_before = Some(epoch);
+    }
+
+    /// The epoch that this node leads, as recorded.
+    fn leads(&self) -> Option<Epoch> {
+        let state = self.state.as_ref()?;
+        let is_leader = self.node.is_some_and(|node| state.leader_id == Some(node.0));
+        is_leader.then_some(Epoch(state.leader_epoch))
+    }
+
+    /// This node, if it is known and its leadership of `epoch` is not recorded.
+    pub(crate) fn lacks_leadership(&self, epoch: Epoch) -> Option<NodeId> {
+        self.node.filter(|_| self.leads() != Some(epoch))
+    }
+
+    /// `state` is durable.
+    pub(crate) fn recorded(&mut self, mut state: QuorumState) {
+        if !has_directories(&state)
+            && let Some(vote) = &mut state.voted
+        {
+            // As after a restart.
+            vote.directory_id = Uuid::ZERO;
+        }
+        self.state = Some(state);
+    }
+
+    /// The state to write, if any, and the answer after that. Only a request can get another one than `Granted`. This log ends
+    /// at `own`.
+    pub(crate) fn decide(
+        &self,
+        epoch: Epoch,
+        change: &VoteChange,
+        own: EpochEnd,
+        version_data: VersionData,
+    ) -> (Option<QuorumState>, VoteOutcome) {
+        let stored = self.state.as_ref().filter(|state| state.leader_epoch == epoch.0);
+        let (leader, voted) = stored.map_or((None, None), |state| (state.leader_id, state.voted));
+        let state =
+            |leader_id, voted| Some(QuorumState { leader_id, leader_epoch: epoch.0, voted, version_data });
+        let (candidate, position) = match change {
+            VoteChange::State(given) => return (Some(given.clone()), VoteOutcome::Granted),
+            VoteChange::Follow(leader) => return (state(Some(leader.0), voted), VoteOutcome::Granted),
+            VoteChange::Lead(leader) => return (state(Some(leader.0), None), VoteOutcome::Granted),
+            VoteChange::Request { candidate, position } => (*candidate, position),
+        };
+        let current = self.state.as_ref().map_or(own.epoch, |state| own.epoch.max(Epoch(state.leader_epoch)));
+        match (leader, voted) {
+            _ if epoch < current => (None, VoteOutcome::OldEpoch(current)),
+            (Some(leader), _) => (None, VoteOutcome::LeaderKnown(NodeId(leader))),
+            (_, Some(old)) if old.id != candidate.id || is_other_directory(old, candidate) => {
+                (None, VoteOutcome::VotedAlready(NodeId(old.id)))
+            }
+            (_, Some(_)) => (None, VoteOutcome::Granted),
+            _ if (position.epoch, position.end_offset) < (own.epoch, own.end_offset) => {
+                (state(None, None).filter(|_| stored.is_none()), VoteOutcome::LogBehind(own))
+            }
+            _ => (state(None, Some(candidate)), VoteOutcome::Granted),
+        }
+    }
+
+    /// Whether `given` may replace the recorded state.
+    pub(crate) fn check(&self, given: &QuorumState) -> Result<(), QuorumWriteError> {
+        let Some(stored) = &self.state else { return Ok(()) };
+        let epoch = stored.leader_epoch;
+        if given.leader_epoch < epoch {
+            return Err(QuorumWriteError::EpochGoesDown { given: given.leader_epoch, stored: epoch });
+        }
+        if given.leader_epoch > epoch {
+            return Ok(());
+        }
+        let is_other =
+            |old: Vote, new: Vote| old.id != new.id || has_directories(given) && is_other_directory(old, new);
+        if let Some(leader) = stored.leader_id {
+            let votes_anew = given.voted.is_some_and(|new| stored.voted.is_none_or(|old| is_other(old, new)));
+            if given.leader_id != Some(leader) || votes_anew {
+                return Err(QuorumWriteError::LeaderKnown { epoch, stored: leader });
+            }
+        }
+        match (stored.voted, given.voted) {
+            (Some(old), Some(new)) if is_other(old, new) => {
+                Err(QuorumWriteError::VotedAlready { epoch, stored: old.id, given: new.id })
+            }
+            // Once the leader is known, the vote is not needed any more.
+            _ if given.leader_id.is_some() => Ok(()),
+            (Some(old), None) => Err(QuorumWriteError::VoteLeftOut { epoch, stored: old.id }),
+            (Some(old), Some(_)) if old.directory_id != Uuid::ZERO && !has_directories(given) => {
+                Err(QuorumWriteError::DirectoryLeftOut { epoch, stored: old.id })
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// A directory id that is not known yet may be added.
+fn is_other_directory(old: Vote, new: Vote) -> bool {
+    old.directory_id != Uuid::ZERO && old.directory_id != new.directory_id
+}
+
+/// A file of version 0 has no directory ids.
+fn has_directories(state: &QuorumState) -> bool {
+    !matches!(state.version_data, VersionData::V0 { .. })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> QuorumState {
+        let voted = voted.map(|id| Vote { id, directory_id: Uuid::ZERO });
+        QuorumState { leader_id: leader, leader_epoch: epoch, voted, version_data: VersionData::V1 }
+    }
+
+    #[test]
+    fn in_one_epoch_there_is_one_vote_and_one_leader() {
+        let all: Vec<QuorumState> = [None, Some(2), Some(3)]
+            .into_iter()
+            .flat_map(|leader| [None, Some(2), Some(3)].map(|voted| state(7, leader, voted)))
+            .collect();
+        for stored in &all {
+            let vote = RecordedVote::new(Some(stored.clone()), None);
+            assert!(vote.check(stored).is_ok(), "the same state again");
+            assert!(vote.check(&state(8, None, Some(9))).is_ok(), "a newer epoch");
+            assert!(matches!(vote.check(&state(6, None, None)), Err(QuorumWriteError::EpochGoesDown { .. })));
+            for given in &all {
+                let keeps_leader = stored.leader_id.is_none() || stored.leader_id == given.leader_id;
+                let votes_twice =
+                    given.voted.is_some() && stored.voted.is_some() && given.voted != stored.voted;
+                let votes_late =
+                    given.voted.is_some() && stored.voted.is_none() && stored.leader_id.is_some();
+                let forgets_vote =
+                    stored.voted.is_some() && given.voted.is_none() && given.leader_id.is_none();
+                let expected = keeps_leader && !votes_twice && !votes_late && !forgets_vote;
+                assert_eq!(vote.check(given).is_ok(), expected, "{stored:?} -> {given:?}");
+            }
+        }
+    }
+
+    /// kraft.version can change while a leader is known, in both directions: a truncation may remove the upgrade.
+    #[test]
+    fn while_a_leader_is_known_the_version_may_change() {
+        let vote = |directory| Some(Vote { id: 3, directory_id: Uuid([directory; 16]) });
+        let version_0 =
+            || VersionData::V0 { cluster_id: String::new(), applied_offset: 0, current_voters: vec![1, 3] };
+        let [without, with] = [version_0(), VersionData::V1].map(|version_data| {
+            move |leader, directory| QuorumState {
+                voted: vote(directory),
+                version_data: version_data.clone(),
+                ..state(7, leader, None)
+            }
+        });
+        for steps in [
+            [without(None, 5), without(Some(3), 5), with(Some(3), 5)],
+            [with(None, 5), without(Some(2), 5), with(Some(2), 5)],
+        ] {
+            let mut recorded = RecordedVote::new(None, None);
+            for step in steps {
+                assert!(recorded.check(&step).is_ok(), "{step:?} after {:?}", recorded.state());
+                recorded.recorded(step);
+            }
+        }
+    }
+}

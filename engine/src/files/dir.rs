@@ -1,0 +1,366 @@
+//! A locked metadata directory, with its runtime and back end.
+//!
+//! The lock is held by each clone of [`MetadataDir`] and by the lanes of an open log. Handles of a log do not hold it:
+//! a closed log frees the directory, even if clones of its handle are left. Another open of the same directory in this
+//! process waits while only lanes are left, and is refused (`Locked`) while there are handles of an open log.
+//!
+//! This file takes the lock and chooses the back end. It reads and writes nothing in the directory.
+
+use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
+use crate::values::error::{ErrorKind, io_kind};
+use kraftlog_codecs::names;
+use kraftlog_io::{
+    BackendChoice, BackendError, BackendReport, DirId, DirLock, HeldLock, IoError, LockError, Op, Rt,
+    ThreadRt,
+};
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock, Weak};
+use std::task::{Poll, Waker};
+
+/// Why a directory could not be locked. Nothing was changed in it.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum DirError {
+    /// A running node, another tool, or another handle in this process has it, or its lock file cannot be created.
+    #[error(transparent)]
+    Lock(#[from] LockError),
+    /// The path is that of the log in the directory.
+    #[error("{} belongs to the directory {}; open that one", path.display(), path.parent().unwrap_or(path).display())]
+    OfTheLog {
+        /// The path given.
+        path: PathBuf,
+    },
+    /// The requested back end is not available here.
+    #[error(transparent)]
+    Backend(#[from] BackendError),
+}
+
+impl DirError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            DirError::Lock(LockError::Io(cause)) | DirError::Backend(BackendError::Io(cause)) => {
+                io_kind(cause)
+            }
+            DirError::Lock(_) => ErrorKind::Locked,
+            DirError::OfTheLog { .. } => ErrorKind::Invalid,
+            DirError::Backend(_) => ErrorKind::Unsupported,
+        }
+    }
+}
+
+/// One locked directory: the metadata log and the vote in it share a lane and a fence.
+#[derive(Clone)]
+pub struct MetadataDir {
+    inner: Arc<DirInner>,
+    held: Arc<Held>,
+}
+
+/// What lanes need of the directory. It keeps the lock.
+pub(crate) struct DirInner {
+    path: PathBuf,
+    rt: Arc<dyn Rt>,
+    backend: BackendReport,
+    /// A directory has one open log at a time.
+    log: Mutex<LogPlace>,
+    next_log: AtomicU64,
+    use_: Arc<Use>,
+    /// `None` for a directory that was freed; see [`DirInUse::get`].
+    lock: Option<Box<dyn HeldLock>>,
+    /// Last field, so that it is dropped after the lock.
+    _freed: Freed,
+}
+
+/// Whether a log is open in a directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LogPlace {
+    Free,
+    /// There are handles of the log with this number.
+    Open(u64),
+    /// Only lanes are left.
+    Draining,
+}
+
+/// What a later open of the same directory in this process waits for.
+struct Use {
+    handles_gone: AtomicBool,
+    freed: AtomicBool,
+    waiting: Mutex<Vec<Waker>>,
+}
+
+impl Use {
+    async fn freed(&self) {
+        poll_fn(|context| {
+            self.waiting.lock().push(context.waker().clone());
+            match self.freed.load(Ordering::SeqCst) {
+                true => Poll::Ready(()),
+                false => Poll::Pending,
+            }
+        })
+        .await;
+    }
+
+    fn wake(&self) {
+        let waiting = std::mem::take(&mut *self.waiting.lock());
+        waiting.into_iter().for_each(Waker::wake);
+    }
+}
+
+/// Held by handles only, never by lanes: when the last one is dropped, only lanes are left.
+struct Held {
+    use_: Arc<Use>,
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        self.use_.handles_gone.store(true, Ordering::SeqCst);
+    }
+}
+
+/// Wakes waiting opens after the lock is free.
+struct Freed(Arc<Use>);
+
+impl Drop for Freed {
+    fn drop(&mut self) {
+        self.0.freed.store(true, Ordering::SeqCst);
+        self.0.wake();
+    }
+}
+
+fn in_use() -> &'static Mutex<HashMap<DirId, Weak<Use>>> {
+    static IN_USE: OnceLock<Mutex<HashMap<DirId, Weak<Use>>>> = OnceLock::new();
+    IN_USE.get_or_init(|| Mutex::new(HashMap::new()))
+}
+
+impl MetadataDir {
+    /// Takes the lock of the directory with `meta.properties`, as a running Kafka does, and chooses the back end: `KRAFTLOG_IO`
+    /// if it is set, otherwise `choice`. The directory must exist.
+    ///
+    /// If an earlier log of this process is still being closed in the directory, this waits for it.
+    ///
+    /// # Errors
+    /// [`DirError::Lock`] if a process, or a handle in this one, has the directory; [`DirError::OfTheLog`] for
+    /// `__cluster_metadata-0`;
+    /// [`DirError::Backend`] if this machine does not have the back end that `choice` requires.
+    ///
+    /// # Cancel safety
+    /// Dropping the future frees the lock.
+    pub async fn open(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
+        let real = real_path(path)?;
+        let path = real.as_path();
+        check_path(path)?;
+        let acquire = || DirLock::acquire(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
+        let (lock, id) = lock(|| DirId::of(path), acquire).await?;
+        let (rt, backend) = ThreadRt::open(path, BackendChoice::from_env_or(choice)?)?;
+        Ok(MetadataDir::held(path, rt, backend, lock, id))
+    }
+
+    /// As [`open`](MetadataDir::open), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`open`](MetadataDir::open).
+    pub fn open_blocking(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
+        kraftlog_io::rt::block_on(MetadataDir::open(path, choice))
+    }
+
+    /// Opens a directory on the caller's runtime, for example a simulated one. Takes the lock.
+    ///
+    /// # Errors
+    /// [`DirError::Lock`], [`DirError::OfTheLog`].
+    pub async fn with_rt(
+        path: &Path,
+        rt: Arc<dyn Rt>,
+        backend: BackendReport,
+    ) -> Result<MetadataDir, DirError> {
+        check_path(path)?;
+        let (lock, id) = lock(|| rt.dir_id(path), || rt.lock_dir(path)).await?;
+        Ok(MetadataDir::held(path, rt, backend, lock, id))
+    }
+
+    fn held(
+        path: &Path,
+        rt: Arc<dyn Rt>,
+        backend: BackendReport,
+        lock: Box<dyn HeldLock>,
+        id: DirId,
+    ) -> MetadataDir {
+        let dir = MetadataDir::new(path, rt, backend, Some(lock));
+        let mut in_use = in_use().lock();
+        in_use.retain(|_, held| held.strong_count() > 0);
+        in_use.insert(id, Arc::downgrade(&dir.inner.use_));
+        dir
+    }
+
+    fn new(
+        path: &Path,
+        rt: Arc<dyn Rt>,
+        backend: BackendReport,
+        lock: Option<Box<dyn HeldLock>>,
+    ) -> MetadataDir {
+        let use_ = Arc::new(Use {
+            handles_gone: AtomicBool::new(false),
+            freed: AtomicBool::new(false),
+            waiting: Mutex::new(Vec::new()),
+        });
+        let held = Arc::new(Held { use_: Arc::clone(&use_) });
+        let inner = Arc::new(DirInner {
+            path: path.to_path_buf(),
+            rt,
+            backend,
+            log: Mutex::new(LogPlace::Free),
+            next_log: AtomicU64::new(0),
+            use_: Arc::clone(&use_),
+            lock,
+            _freed: Freed(use_),
+        });
+        MetadataDir { inner, held }
+    }
+
+    /// The path of the directory. [`open`](MetadataDir::open) has replaced all links in it.
+    pub fn path(&self) -> &Path {
+        &self.inner.path
+    }
+
+    /// The back end, and why it was chosen.
+    pub fn backend(&self) -> &BackendReport {
+        &self.inner.backend
+    }
+
+    /// Clock, sleep and lanes of the directory.
+    pub fn rt(&self) -> &Arc<dyn Rt> {
+        &self.inner.rt
+    }
+
+    pub(crate) fn inner(&self) -> &Arc<DirInner> {
+        &self.inner
+    }
+
+    /// What the handles of a log keep, so that another open is refused and does not wait.
+    pub(crate) fn hold(&self) -> DirInUse {
+        DirInUse { held: Arc::clone(&self.held), inner: Arc::downgrade(&self.inner), kept: OnceLock::new() }
+    }
+}
+
+/// The directory as the handles of a log have it: without its lock.
+pub(crate) struct DirInUse {
+    held: Arc<Held>,
+    inner: Weak<DirInner>,
+    kept: OnceLock<MetadataDir>,
+}
+
+impl DirInUse {
+    /// The directory, whose lock is kept from now on. If it is free already, one that has only these values.
+    pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
+        self.kept.get_or_init(|| match self.inner.upgrade() {
+            Some(inner) => MetadataDir { inner, held: Arc::clone(&self.held) },
+            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), None),
+        })
+    }
+}
+
+impl DirInner {
+    /// Reserves the directory for one log, until the lease is dropped.
+    pub(crate) fn claim_log(self: &Arc<DirInner>) -> Option<LogLease> {
+        let mut place = self.log.lock();
+        match *place {
+            LogPlace::Free => {
+                let number = self.next_log.fetch_add(1, Ordering::SeqCst);
+                *place = LogPlace::Open(number);
+                Some(LogLease { dir: Arc::clone(self), number })
+            }
+            LogPlace::Open(_) | LogPlace::Draining => None,
+        }
+    }
+
+    /// True if there is no handle of an open log, so that waiting for [`log_freed`](DirInner::log_freed) makes sense.
+    pub(crate) fn log_is_draining(&self) -> bool {
+        !matches!(*self.log.lock(), LogPlace::Open(_))
+    }
+
+    /// Whether the lock still keeps others out. A Kafka that stops deletes the lock file, even if another process has
+    /// locked it in the meantime.
+    pub(crate) fn lock_is_intact(&self) -> bool {
+        self.lock.as_ref().is_some_and(|lock| lock.is_intact())
+    }
+
+    /// Waits until the lanes of a dropped log have ended. Several opens may wait; the first one gets the directory,
+    /// and the others then find an open log.
+    pub(crate) async fn log_freed(&self) {
+        poll_fn(|context| {
+            self.use_.waiting.lock().push(context.waker().clone());
+            // This look comes after the entry in the list, so that no change between the two is missed.
+            match *self.log.lock() {
+                LogPlace::Free | LogPlace::Open(_) => Poll::Ready(()),
+                LogPlace::Draining => Poll::Pending,
+            }
+        })
+        .await;
+    }
+}
+
+/// The right to be the one open log of a directory. Held by the log's lanes and dropped when all have ended.
+pub(crate) struct LogLease {
+    dir: Arc<DirInner>,
+    number: u64,
+}
+
+impl LogLease {
+    /// The last handle of this log was dropped.
+    pub(crate) fn drains(&self) {
+        let mut place = self.dir.log.lock();
+        if *place == LogPlace::Open(self.number) {
+            *place = LogPlace::Draining;
+        }
+    }
+}
+
+impl Drop for LogLease {
+    fn drop(&mut self) {
+        *self.dir.log.lock() = LogPlace::Free;
+        self.dir.use_.wake();
+    }
+}
+
+/// With this path, the log stays in its directory also if a link or the working directory changes later.
+pub(crate) fn real_path(path: &Path) -> Result<PathBuf, DirError> {
+    Ok(path.canonicalize().map_err(|cause| LockError::Io(IoError::new(Op::Lock, path, cause)))?)
+}
+
+/// In the directory of the log, an open would create another log.
+fn check_path(path: &Path) -> Result<(), DirError> {
+    match path.file_name().is_some_and(|name| name == names::METADATA_PARTITION_DIR) {
+        true => Err(DirError::OfTheLog { path: path.to_path_buf() }),
+        false => Ok(()),
+    }
+}
+
+/// Takes the lock. Waits for lanes of this process that are still closing a log.
+async fn lock(
+    id: impl Fn() -> Result<DirId, IoError>,
+    acquire: impl Fn() -> Result<Box<dyn HeldLock>, LockError>,
+) -> Result<(Box<dyn HeldLock>, DirId), DirError> {
+    loop {
+        // Looked up before the lock is tried, so that a lock that is freed in between shows as `freed`.
+        let id = id().map_err(LockError::from)?;
+        let used = used_here(id);
+        match acquire() {
+            Ok(lock) => return Ok((lock, id)),
+            Err(error @ LockError::Locked { .. }) => {
+                let draining = used.filter(|used| used.handles_gone.load(Ordering::SeqCst));
+                match draining {
+                    Some(used) => used.freed().await,
+                    None => return Err(error.into()),
+                }
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+/// The use of a directory in this process, if there is one that has not freed its lock yet.
+fn used_here(id: DirId) -> Option<Arc<Use>> {
+    let used = in_use().lock().get(&id).and_then(Weak::upgrade)?;
+    (!used.freed.load(Ordering::SeqCst)).then_some(used)
+}

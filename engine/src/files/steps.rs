@@ -1,0 +1,104 @@
+//! What the code that writes files has in common.
+
+use crate::values::ids::Offset;
+use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_codecs::{names, properties};
+use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
+use std::path::Path;
+
+/// Mode of new files, as in Kafka. Only snapshots have another one.
+pub(crate) const FILE_MODE: u32 = 0o644;
+
+/// Wall clock in milliseconds, as in batches and `meta.properties`.
+pub(crate) fn now_ms(rt: &dyn Rt) -> i64 {
+    i64::try_from(rt.now().as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Does `work` for all items together, and returns the results in their order. Work that finds no free file handle is repeated
+/// alone, so this needs no more handles than one item after the other.
+pub(crate) async fn for_all<I: Copy, T, F>(items: Vec<I>, work: impl Fn(I) -> F) -> Vec<Result<T, IoError>>
+where
+    F: Future<Output = Result<T, IoError>>,
+{
+    let all = items.iter().map(|item| work(*item)).collect();
+    let mut results = together(all).await;
+    let were_several = items.len() > 1;
+    for (item, result) in items.into_iter().zip(&mut results) {
+        if were_several && result.as_ref().is_err_and(|error| error.kind() == IoErrorKind::TooManyOpenFiles) {
+            *result = work(item).await;
+        }
+    }
+    results
+}
+
+/// Lists a directory as Kafka sees it: a link has the type and the length of its target. One that cannot be followed stays
+/// [`EntryKind::Other`].
+pub(crate) async fn list_through_links(disk: &dyn Disk, dir: &Path) -> Result<Vec<Entry>, IoError> {
+    let mut entries = disk.list(dir).await?;
+    for entry in entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other) {
+        if let Ok(Some(target)) = disk.stat(&dir.join(&entry.name)).await {
+            (entry.kind, entry.len) = (target.kind, target.len);
+        }
+    }
+    Ok(entries)
+}
+
+/// Removes a file. It may be missing.
+pub(crate) async fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<(), IoError> {
+    match disk.remove(path).await {
+        Err(error) if error.kind() != IoErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Removes the files of a segment, durably. The log is first: a crash may leave index files without a log, but not a log
+/// without index files.
+pub(crate) async fn remove_segment(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<(), IoError> {
+    let names =
+        [names::segment_name(base.0), names::offset_index_name(base.0), names::time_index_name(base.0)];
+    for name in names {
+        remove_if_exists(disk, &part_dir.join(name)).await?;
+    }
+    disk.sync_dir(part_dir).await
+}
+
+/// Replaces the `meta.properties` of a log directory. It is durable on return.
+///
+/// # Panics
+/// With a cluster id in a file of version 2, which released Kafkas cannot read.
+pub(crate) async fn write_meta_properties(
+    disk: &dyn Disk,
+    rt: &dyn Rt,
+    dir: &Path,
+    props: &MetaProperties,
+) -> Result<(), IoError> {
+    assert!(
+        props.version != MetaVersion::V2 || props.cluster_id.is_none(),
+        "version 2 is only for a node without a cluster id, not for {:?}",
+        props.cluster_id
+    );
+    let bytes = props.encode(&properties::java_date_utc(now_ms(rt)));
+    atomic::replace(disk, &dir.join(names::META_PROPERTIES), &bytes, FILE_MODE).await
+}
+
+/// Removes a directory with everything in it. It may be missing. A crash leaves a part of it. Links are removed, not
+/// followed.
+pub(crate) fn remove_tree<'a>(disk: &'a dyn Disk, dir: &'a Path) -> BoxFuture<'a, Result<(), IoError>> {
+    Box::pin(async move {
+        let entries = match disk.list(dir).await {
+            Err(error) if error.kind() == IoErrorKind::NotFound => return Ok(()),
+            listed => listed?,
+        };
+        for entry in entries {
+            let path = dir.join(&entry.name);
+            match entry.kind {
+                EntryKind::Dir => remove_tree(disk, &path).await?,
+                EntryKind::File | EntryKind::Other => disk.remove(&path).await?,
+            }
+        }
+        disk.remove_dir(dir).await
+    })
+}
+
+/// What a disk writes completely or not at all.
+pub(crate) const SECTOR_BYTES: u64 = 512;

@@ -1,0 +1,336 @@
+//! Group commit: take a group, write it, sync it once, answer.
+//!
+//! A group is everything that waits, up to [`LogConfig::group_bytes_max`](crate::LogConfig) and `group_batches_max`. Its
+//! batches are written together. The end of the log moves when the bytes can be read, the durable end
+//! after the sync. While there is no [`Watch`](crate::Watch), nobody replicates what is not durable: the back end may then
+//! write and sync a small group in one step, and both ends move together. There is no timer, and one group is in flight at a time.
+//!
+//! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
+//!   continues.
+//! - A sync that fails fences the directory: this log never writes again.
+
+use crate::lane::log_lane::roll::must_roll;
+use crate::lane::shared::ops::{AppendOp, LogOp};
+use crate::lane::shared::state::LogLane;
+use crate::metrics::Metrics;
+use crate::values::ids::Epoch;
+use crate::values::outcome::append::AppendError;
+use bytes::Bytes;
+use kraftlog_codecs::names;
+use kraftlog_io::{AppendSyncError, IoError, IoErrorKind, Op};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// One client that waits for each append sends several in this time, and the check needs a system call.
+const OTHER_WRITER_CHECK_EVERY: Duration = Duration::from_millis(1);
+
+/// A larger group can be read before its sync. So the disk already writes while the contents of the log change and the memory of
+/// older batches is freed.
+const LARGE_GROUP_BYTES: usize = 256 * 1024;
+
+/// Appends that are written and synced together: the first ones of the pending operations. At least one.
+#[derive(Debug, Clone, Copy)]
+struct Group {
+    appends: usize,
+    bytes: usize,
+    /// Where it begins in the active segment.
+    position: u64,
+    /// The active segment is full: the group begins the next one.
+    needs_roll: bool,
+}
+
+impl Group {
+    /// Where it ends in the active segment.
+    fn end(&self) -> u64 {
+        self.position + self.bytes as u64
+    }
+}
+
+impl LogLane {
+    /// Commits the appends at the front of the queue.
+    pub(crate) async fn commit_group(&mut self) {
+        self.let_clients_join();
+        let mut group = self.next_group();
+        let mut begun = self.shared.rt.monotonic();
+        if !self.is_prepared(group) || !self.check_other_writer(begun).await {
+            // This future is on the heap, so that its code and data are not between those of a normal append. The last sync has
+            // removed them from the cache of the CPU, and each line that must be loaded again costs time.
+            let Some(prepared) = Box::pin(self.prepare(group, begun)).await else { return };
+            (group, begun) = (prepared, self.shared.rt.monotonic());
+        }
+        match self.write_and_sync(group).await {
+            Ok(()) => {
+                let now = self.shared.rt.monotonic();
+                let spent = now.saturating_sub(begun);
+                self.shared.metrics.sync_latency.record(spent);
+                self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
+                self.answer(group, now);
+            }
+            Err(AppendSyncError::Write(cause)) => self.failed_before_sync(group, cause).await,
+            Err(AppendSyncError::Sync(cause)) => {
+                let fenced = self.shared.fence(cause);
+                self.fail_appends(group, AppendError::Fenced(fenced));
+            }
+        }
+    }
+
+    /// Clients that the last group answered often append again at once. While they do, this waits for them, so that
+    /// they share one sync instead of two. It ends when nothing was queued during one yield of the thread; a single
+    /// client never waits.
+    fn let_clients_join(&mut self) {
+        while self.pending.len() < self.last_group {
+            let before = self.pending.len();
+            std::thread::yield_now();
+            self.take_queued();
+            if self.pending.len() == before {
+                break;
+            }
+        }
+    }
+
+    /// The next appends that go into one segment, up to the limits of a group; at least one.
+    fn next_group(&self) -> Group {
+        let config = &self.shared.config;
+        self.shared.contents.with(|contents| {
+            let active = contents.active();
+            let mut group = Group { appends: 0, bytes: 0, position: active.bytes, needs_roll: false };
+            for next in appends(&self.pending) {
+                let needs_roll = must_roll(active, group.bytes as u64, &next.batches, config);
+                let bytes = group.bytes + next.bytes.len();
+                if group.appends == 0 {
+                    group.needs_roll = needs_roll;
+                } else if needs_roll
+                    || bytes > config.group_bytes_max
+                    || group.appends >= config.group_batches_max
+                {
+                    break;
+                }
+                (group.appends, group.bytes) = (group.appends + 1, bytes);
+            }
+            group
+        })
+    }
+
+    /// True if [`prepare`](LogLane::prepare) would do nothing, except to look for other processes.
+    fn is_prepared(&self, group: Group) -> bool {
+        !group.needs_roll
+            && self.active.is_prepared(group.position, group.end(), self.shared.config.preallocation)
+            && self.state_file.allows(group.bytes as u64)
+            && self.shared.fenced().is_none()
+    }
+
+    /// Looks for other processes, if the last look is too old. False if there may be one, or after an error: then
+    /// [`prepare`](LogLane::prepare) looks again and reports it.
+    ///
+    /// Only for a prepared group. The file has zeros after its data, and another process removes them when it opens the log. So the
+    /// length is enough, and one look in [`OTHER_WRITER_CHECK_EVERY`] too: that process appends only later.
+    async fn check_other_writer(&mut self, now: Duration) -> bool {
+        if self.other_writer_checked_at.is_some_and(|at| now.saturating_sub(at) < OTHER_WRITER_CHECK_EVERY) {
+            return true;
+        }
+        let is_same = self.active.has_same_len().await;
+        if is_same {
+            self.other_writer_checked_at = Some(now);
+        }
+        is_same
+    }
+
+    /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
+    async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
+        if let Err(cause) = self.fence_if_other_writer().await {
+            // Nothing was written, and what is in the file may belong to another process: it is not truncated.
+            self.fail_group(self.first_append(group), cause);
+            return None;
+        }
+        self.other_writer_checked_at = Some(now);
+        if group.needs_roll {
+            if let Err(cause) = self.roll().await {
+                self.failed_before_sync(self.first_append(group), cause).await;
+                return None;
+            }
+            group = self.next_group();
+        }
+        if let Err(cause) = self.prepare_space(group).await {
+            self.failed_before_sync(group, cause).await;
+            return None;
+        }
+        Some(group)
+    }
+
+    async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
+        self.allow_group_bytes(group.bytes as u64).await?;
+        self.active.reserve(group.position, group.bytes as u64, self.shared.config.preallocation).await
+    }
+
+    /// Fences the log if another process has written to it. Nothing of that process is truncated. After any other error, the log
+    /// can still be used.
+    pub(crate) async fn fence_if_other_writer(&self) -> Result<(), IoError> {
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(fenced.cause.clone());
+        }
+        let (end, written) =
+            self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
+        let next = || self.shared.part_dir.join(names::segment_name(end.0));
+        let checked = self.active.find_other_writer(&*self.disk, next, written).await;
+        checked.inspect_err(|cause| {
+            if cause.op == Op::Write {
+                self.shared.fence(cause.clone());
+            }
+        })
+    }
+
+    /// Only the next append: it gets the error of a step before the group is prepared, and those after it a reference to it.
+    fn first_append(&self, group: Group) -> Group {
+        Group { appends: 1, bytes: appends(&self.pending).next().map_or(0, |op| op.bytes.len()), ..group }
+    }
+
+    /// Before a group of this size is written, the durable state file must allow it: recovery accepts no more bytes than this as
+    /// a torn write.
+    async fn allow_group_bytes(&mut self, bytes: u64) -> Result<(), IoError> {
+        if self.state_file.allows(bytes) {
+            return Ok(());
+        }
+        let file = &mut self.state_file;
+        file.group_bytes_since = file.group_bytes_since.max(bytes.next_power_of_two());
+        if file.group_bytes_since > file.group_bytes_max
+            && let Err(cause) = self.write_state(false).await
+        {
+            if !self.is_full(&cause) {
+                return Err(cause);
+            }
+            self.free_space().await?;
+            self.write_state(false).await?;
+        }
+        Ok(())
+    }
+
+    /// On success, the group can be read and is durable.
+    async fn write_and_sync(&mut self, group: Group) -> Result<(), AppendSyncError> {
+        let (contents, pending) = (&self.shared.contents, &self.pending);
+        let ops = || appends(pending).take(group.appends);
+        let several: Vec<Bytes>;
+        let bufs = match pending.front() {
+            Some(LogOp::Append(only)) if group.appends == 1 => std::slice::from_ref(&only.bytes),
+            _ => {
+                several = ops().map(|op| op.bytes.clone()).collect();
+                &several
+            }
+        };
+        let is_early = contents.is_watched() || group.bytes > LARGE_GROUP_BYTES;
+        let publish = || {
+            contents.change(|contents| {
+                ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
+            });
+        };
+        let written = is_early.then(|| Box::new(publish) as Box<dyn FnOnce() + Send>);
+        self.active.file.append_and_sync(group.position, bufs, written).await?;
+        self.active.wrote(group.end());
+        let ops = self.pending.iter_mut().take(group.appends);
+        contents.change(|contents| {
+            for op in ops {
+                let LogOp::Append(op) = op else { unreachable!("a group has only appends") };
+                if !is_early {
+                    contents.append(std::mem::take(&mut op.bytes), op.batches.iter());
+                }
+                // What the leader of these records has committed is committed here too, up to the end of what it sent.
+                if let Some(high_watermark) = op.high_watermark {
+                    contents.raise_high_watermark(high_watermark.min(op.appended.end()));
+                }
+            }
+            contents.synced(contents.ends().end);
+        });
+        Ok(())
+    }
+
+    /// Tells the callers of a group that it is durable, in order.
+    fn answer(&mut self, group: Group, now: Duration) {
+        self.state_file.bytes_since += group.bytes as u64;
+        self.state_file.appended_at = now;
+        self.last_group = group.appends;
+        let metrics = &self.shared.metrics;
+        Metrics::add(&metrics.groups_committed, 1);
+        Metrics::add(&metrics.bytes_appended, group.bytes as u64);
+        for _ in 0..group.appends {
+            let Some(LogOp::Append(op)) = self.pending.pop_front() else {
+                unreachable!("a group has only appends")
+            };
+            Metrics::add(&metrics.batches_appended, op.batches.len() as u64);
+            metrics.append_latency.record(now.saturating_sub(op.called));
+            drop(op.share);
+            op.answer.send(Ok(op.appended), &mut self.borrowers_answer);
+        }
+    }
+
+    /// Nothing of the group is in the log, and nothing was synced: truncates what was written, and fails the group and
+    /// all appends queued after it.
+    async fn failed_before_sync(&mut self, group: Group, cause: IoError) {
+        // A roll and the state file have their own syncs.
+        self.fence_if_unknown(&cause);
+        if self.shared.fenced().is_none() {
+            // Otherwise, complete batches of the failed write could follow a later one and look valid.
+            let written = self.shared.contents.with(|contents| contents.active().bytes);
+            if let Err(cause) = self.active.cut_back(written).await {
+                self.shared.fence(cause);
+            }
+        }
+        self.fail_group(group, cause);
+    }
+
+    /// Fails a group that is not in the log, and all appends queued after it.
+    fn fail_group(&mut self, group: Group, cause: IoError) {
+        Metrics::add(&self.shared.metrics.groups_failed, 1);
+        let error = match (self.shared.fenced(), cause.kind()) {
+            (Some(fenced), _) => AppendError::Fenced(fenced.clone()),
+            (None, IoErrorKind::NoSpace) => AppendError::NoSpace { bytes: group.bytes, cause },
+            (None, _) => AppendError::Io(cause),
+        };
+        self.fail_appends(group, error);
+    }
+
+    /// Fails a group and every append that waits, and takes their offsets back, in one step with what callers queue.
+    fn fail_appends(&mut self, group: Group, error: AppendError) {
+        let later = match &error {
+            AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
+            first => AppendError::EarlierFailed(Arc::new(first.clone())),
+        };
+        let (end, last_epoch) = self.written_end();
+        let mut failed = Vec::new();
+        let pending = std::mem::take(&mut self.pending);
+        let rest = &mut self.pending;
+        self.shared.log_queue.with(|order, waiting| {
+            for op in pending.into_iter().chain(waiting.drain(..)) {
+                match op {
+                    LogOp::Append(op) => failed.push(op),
+                    other => rest.push_back(other),
+                }
+            }
+            order.next = end;
+            order.last_epoch = newest_epoch(last_epoch, rest.iter());
+            if let Some(leading) = &mut order.leading {
+                // The epoch may have begun after appends that have failed now.
+                leading.start = leading.start.min(end);
+            }
+        });
+        for (at, op) in failed.into_iter().enumerate() {
+            drop(op.share);
+            let error = if at < group.appends { &error } else { &later };
+            op.answer.send(Err(error.clone()), &mut self.borrowers_answer);
+        }
+    }
+
+    /// Log end and newest epoch of what is written.
+    pub(crate) fn written_end(&self) -> (crate::values::ids::Offset, Epoch) {
+        self.shared.contents.with(|contents| (contents.ends().end, contents.last_epoch()))
+    }
+}
+
+/// The newest epoch after these operations.
+pub(crate) fn newest_epoch<'a>(written: Epoch, waiting: impl Iterator<Item = &'a LogOp>) -> Epoch {
+    waiting.filter_map(LogOp::epoch).fold(written, Epoch::max)
+}
+
+/// The appends at the front of the pending operations.
+fn appends(pending: &VecDeque<LogOp>) -> impl Iterator<Item = &AppendOp> {
+    pending.iter().map_while(|op| if let LogOp::Append(op) = op { Some(op) } else { None })
+}

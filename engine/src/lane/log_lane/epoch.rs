@@ -1,0 +1,74 @@
+//! Records the begin of an epoch that this log leads.
+
+use crate::lane::log_lane::commit::newest_epoch;
+use crate::lane::shared::ops::BeginEpochOp;
+use crate::lane::shared::order::Leading;
+use crate::lane::shared::state::LogLane;
+use crate::values::ids::Epoch;
+use crate::values::outcome::epoch::EpochError;
+use kraftlog_codecs::{epochs as epochs_file, names};
+
+impl LogLane {
+    /// Begins an epoch as leader, on disk and in memory.
+    pub(crate) async fn begin_epoch(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+        let begun = self.write_begun(op).await;
+        let (end, written) = self.written_end();
+        let pending = &self.pending;
+        self.shared.log_queue.with(|order, waiting| match begun {
+            // A batch of a newer leader was queued in the meantime.
+            Ok(()) if order.last_epoch > op.epoch => {
+                Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
+            }
+            Ok(()) if order.turn != op.turn || order.has_passed(op.epoch) => {
+                Err(EpochError::Ended { given: op.epoch })
+            }
+            Ok(()) => {
+                // What is queued is of an older epoch, and comes before it.
+                order.leading = Some(Leading { epoch: op.epoch, start: order.next.max(end) });
+                Ok(())
+            }
+            Err(error) => {
+                order.last_epoch = newest_epoch(written, pending.iter().chain(waiting.iter()));
+                order.give_back(op.led, op.turn);
+                Err(error)
+            }
+        })
+    }
+
+    async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(EpochError::Fenced(fenced.clone()));
+        }
+        if let Some(led) = self.vote.led_before()
+            && op.epoch <= led
+        {
+            return Err(EpochError::LedBefore { given: op.epoch, led });
+        }
+        if op.epoch <= op.last {
+            return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
+        }
+        if let Some(node) = self.vote.lacks_leadership(op.epoch) {
+            return Err(EpochError::NotRecorded { given: op.epoch, node });
+        }
+        if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
+            return Err(EpochError::Ended { given: op.epoch });
+        }
+        let epochs = self.shared.contents.with(|contents| {
+            let mut epochs = contents.epochs().clone();
+            epochs.assign(op.epoch, contents.ends().end);
+            epochs
+        });
+        let text = epochs_file::format(epochs.entries());
+        if let Err(cause) = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
+            return Err(match self.shared.fenced() {
+                Some(fenced) => EpochError::Fenced(fenced.clone()),
+                None => EpochError::Io(cause),
+            });
+        }
+        self.epochs_on_disk = epochs.last();
+        self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
+        self.vote.begun(op.epoch);
+        tracing::info!(epoch = %op.epoch, "epoch begun as leader");
+        Ok(())
+    }
+}

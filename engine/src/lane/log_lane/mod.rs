@@ -1,0 +1,17 @@
+//! The log lane makes all ordered changes of a directory: `run` has its loop, and each other file the steps of one change.
+//!
+//! The thread `kraftlog-log` runs this code. While it sleeps, a client that waits for its append may run `commit` and what that
+//! calls. It locks its queue first, then the contents, and neither during I/O.
+
+pub(crate) mod close;
+pub(crate) mod commit;
+pub(crate) mod epoch;
+pub(crate) mod move_start;
+pub(crate) mod replace;
+pub(crate) mod roll;
+pub(crate) mod run;
+pub(crate) mod small_files;
+pub(crate) mod start;
+pub(crate) mod truncate;
+pub(crate) mod vote;
+pub(crate) mod zeros;

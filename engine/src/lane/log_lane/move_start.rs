@@ -1,0 +1,59 @@
+//! Removes old records: moves the log start to the end of a snapshot, which contains everything before it.
+//!
+//! The log lane moves the start, in memory first, so that no reader looks for records that are being removed. Then it
+//! writes `kraftlog.state` and `leader-epoch-checkpoint`. The [cleaning lane](crate::lane::cleaning_lane) decides what is old,
+//! checks the snapshot before this, and removes the files afterwards.
+
+use crate::contents::removal::{Removed, move_start};
+use crate::lane::shared::state::LogLane;
+use crate::values::ids::SnapshotId;
+use crate::values::outcome::delete::DeleteError;
+use kraftlog_io::{IoError, IoErrorKind};
+
+impl LogLane {
+    /// Moves the log start to the end of a snapshot. Returns what can be removed from the disk.
+    pub(crate) async fn move_start(&mut self, id: SnapshotId) -> Result<Removed, DeleteError> {
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(DeleteError::Fenced(fenced.clone()));
+        }
+        // It may have been reported since the call.
+        if let Some(conflict) = self.shared.conflict.get() {
+            return Err(DeleteError::Conflict(conflict.clone()));
+        }
+        if let Err(cause) = self.fence_if_other_writer().await {
+            return Err(self.shared.fenced().map_or(DeleteError::Io(cause), |fenced| fenced.clone().into()));
+        }
+        let snapshots = &self.shared.snapshots;
+        let now = self.shared.rt.monotonic();
+        let is_fetched = |id: &SnapshotId| snapshots.is_fetched(*id, now);
+        let before = self.shared.contents.view().start;
+        let removed = self.shared.contents.change(|contents| move_start(contents, id, is_fetched))?;
+        removed.snapshots.iter().for_each(|id| snapshots.forgotten(*id));
+        let has_moved = self.shared.contents.view().start > before;
+        if has_moved || !removed.segments.is_empty() || !removed.snapshots.is_empty() {
+            self.record_start().await;
+        }
+        // The records are not removed if a sync failed.
+        self.shared.fenced().map_or(Ok(removed), |fenced| Err(DeleteError::Fenced(fenced.clone())))
+    }
+
+    /// Replaces the small files. On a full disk, frees space first. If there is still none, the removal that follows
+    /// frees some, and the files are written later: without them, open finds the same log start or an earlier one.
+    async fn record_start(&mut self) {
+        // Until it is replaced.
+        self.epochs_on_disk = None;
+        // No append comes before the state file: if all its segments are removed, open takes that for the work of Kafka.
+        self.state_file.group_bytes_max = 0;
+        if let Err(cause) = self.write_start().await
+            && cause.kind() == IoErrorKind::NoSpace
+            && self.free_space().await.is_ok()
+        {
+            let _ = self.write_start().await;
+        }
+    }
+
+    async fn write_start(&mut self) -> Result<(), IoError> {
+        self.write_state(false).await?;
+        self.write_epochs().await
+    }
+}

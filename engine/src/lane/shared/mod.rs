@@ -1,0 +1,12 @@
+//! What the handles and lanes of one open log share: the queues, what can be queued, and the contents.
+//!
+//! Callers and lanes run this code. Lock a queue first, then the contents. Never drop an operation under the lock of a queue.
+
+pub(crate) mod begun;
+pub(crate) mod cleaning;
+pub(crate) mod ops;
+pub(crate) mod order;
+pub(crate) mod received;
+pub(crate) mod snapshot_ops;
+pub(crate) mod snapshots;
+pub(crate) mod state;

@@ -1,0 +1,183 @@
+//! The operations that callers queue for the log lane and the read lane.
+
+use crate::contents::checked::Summaries;
+use crate::contents::removal::Removed;
+use crate::contents::vote::VoteChange;
+use crate::files::snapshot::publish::Prepared;
+use crate::lane::shared::order::{Hold, Leading};
+use crate::sync::budget::Share;
+use crate::sync::oneshot::Sender;
+use crate::values::error::Fenced;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::append::{AppendError, Appended};
+use crate::values::outcome::close::{CloseError, CloseReport};
+use crate::values::outcome::delete::DeleteError;
+use crate::values::outcome::epoch::EpochError;
+use crate::values::outcome::read::{Fetched, ReadError, Wanted};
+use crate::values::outcome::truncate::TruncateError;
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::position::EpochEnd;
+use crate::values::snapshot::head::SnapshotHead;
+use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use bytes::Bytes;
+use kraftlog_codecs::quorum::QuorumState;
+use std::time::Duration;
+
+/// What the log lane does, in the order of the calls.
+pub(crate) enum LogOp {
+    Append(AppendOp),
+    BeginEpoch(BeginEpochOp),
+    ReadQuorumState {
+        answer: Sender<Option<QuorumState>>,
+    },
+    WriteQuorumState(VoteOp),
+    Truncate(TruncateOp),
+    InstallSnapshot(InstallOp),
+    MoveStart(MoveStartOp),
+    /// Tells the next open that a read of this offset has found damage.
+    RecordDamage {
+        offset: Offset,
+        answer: Sender<()>,
+    },
+    /// Answers when everything queued before is done.
+    Flush {
+        answer: Sender<Result<(), Fenced>>,
+    },
+    /// Closes the log. Nothing is queued after it.
+    Close {
+        answer: Sender<Result<CloseReport, CloseError>>,
+    },
+}
+
+/// One append.
+pub(crate) struct AppendOp {
+    /// Complete, checked batches with their final offsets.
+    pub(crate) bytes: Bytes,
+    pub(crate) batches: Summaries,
+    pub(crate) appended: Appended,
+    /// What the leader of these records has committed.
+    pub(crate) high_watermark: Option<Offset>,
+    pub(crate) share: Share,
+    /// Time of the call.
+    pub(crate) called: Duration,
+    pub(crate) answer: AnswerTo,
+}
+
+/// Who gets the outcome of an append.
+pub(crate) enum AnswerTo {
+    Ticket(Sender<Result<Appended, AppendError>>),
+    /// The client that has borrowed the lane. It takes the outcome from
+    /// [`borrowers_answer`](crate::lane::shared::state::LogLane::borrowers_answer), so no ticket is allocated.
+    Borrower,
+}
+
+impl AnswerTo {
+    pub(crate) fn send(
+        self,
+        outcome: Result<Appended, AppendError>,
+        borrowers_answer: &mut Option<Result<Appended, AppendError>>,
+    ) {
+        match self {
+            AnswerTo::Ticket(ticket) => ticket.send(outcome),
+            AnswerTo::Borrower => *borrowers_answer = Some(outcome),
+        }
+    }
+}
+
+/// Begins an epoch as leader. It counts as the newest epoch from the call on, so that nothing older is accepted while
+/// it is written.
+pub(crate) struct BeginEpochOp {
+    pub(crate) epoch: Epoch,
+    /// Newest epoch before the call.
+    pub(crate) last: Epoch,
+    /// The leadership before the call. It continues if this fails.
+    pub(crate) led: Option<Leading>,
+    /// [`Order::turn`] after the call.
+    pub(crate) turn: u64,
+    pub(crate) answer: Sender<Result<(), EpochError>>,
+}
+
+/// Truncates the log.
+pub(crate) struct TruncateOp {
+    pub(crate) to: TruncateTo,
+    /// For an answer to a fetch.
+    pub(crate) asked: Option<Asked>,
+    pub(crate) answer: Sender<Result<Offset, TruncateError>>,
+}
+
+/// Moves the log start to the end of a snapshot whose checksums were all checked.
+pub(crate) struct MoveStartOp {
+    pub(crate) id: SnapshotId,
+    pub(crate) answer: Sender<Result<Removed, DeleteError>>,
+}
+
+/// The request whose answer asks for a truncation.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Asked {
+    /// Epoch of the leader.
+    pub(crate) leader: Epoch,
+    /// Last epoch and end of this log.
+    pub(crate) position: EpochEnd,
+}
+
+/// Where a truncated log ends.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum TruncateTo {
+    Offset(Offset),
+    /// Where the leader's log and this one are equal, if this is the end of an epoch in the leader's.
+    EndOf(EpochEnd),
+}
+
+/// Replaces `quorum-state`.
+pub(crate) struct VoteOp {
+    pub(crate) epoch: Epoch,
+    pub(crate) change: VoteChange,
+    /// The leadership that the new state ends. It continues if this fails.
+    pub(crate) led: Option<Leading>,
+    /// [`Order::turn`] after the call.
+    pub(crate) turn: u64,
+    pub(crate) answer: Sender<Result<VoteOutcome, QuorumWriteError>>,
+}
+
+/// Installs a snapshot, which may replace the log. Answers whether it has replaced it.
+pub(crate) struct InstallOp {
+    pub(crate) snapshot: VerifiedSnapshot,
+    /// Set if the snapshot was ahead of the log when the caller asked.
+    pub(crate) hold: Option<Hold>,
+    pub(crate) answer: Sender<Result<bool, SnapshotReceiveError>>,
+}
+
+impl LogOp {
+    /// True if appends that wait before this operation are not written.
+    pub(crate) fn removes_records(&self) -> bool {
+        match self {
+            LogOp::Truncate(_) => true,
+            LogOp::InstallSnapshot(op) => op.hold.is_some(),
+            _ => false,
+        }
+    }
+
+    /// The epoch that this operation brings into the log.
+    pub(crate) fn epoch(&self) -> Option<Epoch> {
+        match self {
+            LogOp::Append(op) => Some(op.appended.epoch),
+            LogOp::BeginEpoch(op) => (op.epoch > op.last).then_some(op.epoch),
+            _ => None,
+        }
+    }
+}
+
+/// A read that needs the disk.
+pub(crate) struct ReadOp {
+    pub(crate) wanted: Wanted,
+    pub(crate) answer: Sender<Result<Fetched, ReadError>>,
+}
+
+/// A verified snapshot. The log lane gives it its name if it has none yet, and replaces the log by it if it is ahead.
+pub(crate) struct VerifiedSnapshot {
+    pub(crate) id: SnapshotId,
+    pub(crate) bytes: u64,
+    pub(crate) head: SnapshotHead,
+    /// Its file, if it has no name yet, and the epoch of the leader that sent it.
+    pub(crate) received: Option<(Prepared, Epoch)>,
+}

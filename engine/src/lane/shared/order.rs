@@ -1,0 +1,91 @@
+//! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
+
+use crate::values::ids::{Epoch, Offset};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// What callers change in the same step in which they queue an operation.
+#[derive(Debug)]
+pub(crate) struct Order {
+    /// Where the next append begins, after all that is queued.
+    pub(crate) next: Offset,
+    /// Newest epoch, after all that is queued.
+    pub(crate) last_epoch: Epoch,
+    /// The epoch that this log leads.
+    pub(crate) leading: Option<Leading>,
+    /// The epoch in `quorum-state`.
+    pub(crate) recorded_epoch: Option<Epoch>,
+    /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
+    pub(crate) recording: VecDeque<Epoch>,
+    /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
+    /// the log.
+    pub(crate) holds: usize,
+    /// Counts everything that ends a leadership. An operation gives this log a leadership, or gives one back, only if
+    /// nothing else has ended it since the call.
+    pub(crate) turn: u64,
+}
+
+impl Order {
+    /// True if records of the leader of this epoch are accepted. A node that has no id may have no epoch in `quorum-state`, or
+    /// an older one.
+    pub(crate) fn follows(&self, epoch: Epoch, has_node_id: bool) -> bool {
+        match self.epoch_for(epoch) {
+            Some(recorded) => recorded == epoch || (recorded < epoch && !has_node_id),
+            None => !has_node_id,
+        }
+    }
+
+    /// The epoch of this node, as it counts for the leader of `epoch`. Once the write of a newer epoch is queued, that leader is refused,
+    /// because a vote must cover all that the old leader is told. A new leader counts only when its epoch is durable.
+    pub(crate) fn epoch_for(&self, epoch: Epoch) -> Option<Epoch> {
+        let newer = self.recording.iter().copied().filter(|recording| *recording > epoch).max();
+        newer.max(self.recorded_epoch)
+    }
+
+    /// True if `quorum-state` has a newer epoch, or its write is queued. Then this log must not lead `epoch`.
+    pub(crate) fn has_passed(&self, epoch: Epoch) -> bool {
+        self.epoch_for(epoch) > Some(epoch)
+    }
+
+    /// This log does not lead any more.
+    pub(crate) fn end_leadership(&mut self) {
+        self.leading = None;
+        self.turn += 1;
+    }
+
+    /// The operation of this turn failed: the leadership that it ended continues, unless something else has ended it.
+    pub(crate) fn give_back(&mut self, led: Option<Leading>, turn: u64) {
+        if self.turn == turn {
+            self.leading = self
+                .leading
+                .or(led)
+                .filter(|led| led.epoch >= self.last_epoch && !self.has_passed(led.epoch));
+            if let Some(leading) = &mut self.leading {
+                // Appends before its start may have failed meanwhile.
+                leading.start = leading.start.min(self.next);
+            }
+        }
+    }
+}
+
+/// A leadership.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Leading {
+    pub(crate) epoch: Epoch,
+    /// Where the epoch begins: the place of its leader change.
+    pub(crate) start: Offset,
+}
+
+/// No append is accepted while this exists. It counts in [`Order::holds`]. Its drop takes the lock of the queue.
+pub(crate) struct Hold(pub(crate) Arc<dyn ReleaseHold>);
+
+/// The owner of an [`Order`].
+pub(crate) trait ReleaseHold: Send + Sync {
+    fn release_hold(&self);
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        self.0.release_hold();
+    }
+}

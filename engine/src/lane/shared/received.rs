@@ -1,0 +1,98 @@
+//! Whether the log accepts a snapshot from the leader. The caller asks first, and the log lane asks again before it acts.
+
+use crate::contents::log::Contents;
+use crate::lane::shared::order::{Hold, ReleaseHold};
+use crate::lane::shared::state::Shared;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::write_error::SnapshotWriteError;
+use std::sync::Arc;
+
+impl Hold {
+    pub(crate) fn new(shared: &Arc<Shared>) -> Hold {
+        shared.log_queue.with(|order, _| order.holds += 1);
+        Hold(Arc::<Shared>::clone(shared))
+    }
+
+    /// For a snapshot that is ahead of the log, with all that is queued. `None` for others, and in a leader.
+    pub(crate) fn if_ahead(shared: &Arc<Shared>, id: SnapshotId) -> Option<Hold> {
+        let is_held = shared.log_queue.with(|order, _| {
+            let (end, epoch) =
+                shared.contents.with(|contents| (contents.ends().end, contents.last_written_epoch()));
+            // An epoch that was begun and has no batch does not count.
+            let last_epoch = if order.next == end { epoch } else { order.last_epoch };
+            let is_held = order.leading.is_none() && is_ahead(id, last_epoch, order.next);
+            order.holds += usize::from(is_held);
+            is_held
+        });
+        is_held.then(|| Hold(Arc::<Shared>::clone(shared)))
+    }
+}
+
+impl ReleaseHold for Shared {
+    fn release_hold(&self) {
+        self.log_queue.with(|order, _| order.holds -= 1);
+    }
+}
+
+/// Where a snapshot from the leader belongs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Belongs {
+    /// The log has all its records.
+    InLog,
+    /// It replaces the log.
+    AheadOfLog,
+}
+
+/// Kafka's rule: the epochs are compared first.
+pub(crate) fn is_ahead(id: SnapshotId, last_epoch: Epoch, end: Offset) -> bool {
+    id.epoch > last_epoch || (id.epoch == last_epoch && id.end_offset > end)
+}
+
+/// Whether this log accepts a snapshot from the leader of `epoch`, and where it belongs.
+pub(crate) fn check_received(
+    shared: &Shared,
+    id: SnapshotId,
+    epoch: Epoch,
+) -> Result<Belongs, SnapshotReceiveError> {
+    let has_node_id = shared.config.node_id.is_some();
+    shared.log_queue.with(|order, _| match order.leading {
+        Some(leading) => Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch }),
+        None if order.follows(epoch, has_node_id) => Ok(()),
+        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
+    })?;
+    // Appends of that leader would be refused afterwards: the epoch of a log never goes down.
+    if id.epoch > epoch {
+        return Err(SnapshotReceiveError::InvalidId { id });
+    }
+    shared.contents.with(|contents| belongs(contents, id))
+}
+
+fn belongs(contents: &Contents, id: SnapshotId) -> Result<Belongs, SnapshotReceiveError> {
+    let known = contents.snapshots();
+    if known.len_of(id).is_some() {
+        return Err(SnapshotWriteError::AlreadyKnown { id }.into());
+    }
+    let (ends, last_epoch) = (contents.ends(), contents.last_written_epoch());
+    if !is_ahead(id, last_epoch, ends.end) {
+        // A log that starts at the end of the snapshot has lost its file.
+        let is_in_log = (ends.start..=ends.end).contains(&id.end_offset)
+            && contents.epoch_before(id.end_offset) == Some(id.epoch);
+        return if is_in_log {
+            Ok(Belongs::InLog)
+        } else {
+            Err(SnapshotReceiveError::Diverged { id, log_end: ends.end, last_epoch })
+        };
+    }
+    // The last record of the snapshot has an epoch or an offset that the log does not have. So a leader that has all
+    // committed records has it after them.
+    let committed = contents.lowest_end();
+    if id.end_offset <= committed {
+        return Err(SnapshotReceiveError::Committed { id, committed });
+    }
+    // Open completes the replacement only with the newest snapshot.
+    match known.latest().filter(|newest| *newest > id) {
+        Some(newest) => Err(SnapshotWriteError::Outdated { id, newest }.into()),
+        None => Ok(Belongs::AheadOfLog),
+    }
+}

@@ -1,0 +1,167 @@
+//! What all handles and lanes of one open log share.
+//!
+//! - Ordered changes go to the log lane: `log_queue.push_with(|order| Ok((LogOp::.., answer)))`. [`Order`] is changed
+//!   in the same step, so the order of calls is the order in the log.
+//! - Locks are taken in this order: the queue's, then that of the contents. Neither is held during I/O.
+//! - A failed sync must call [`Shared::fence`].
+//! - The state of the log lane is here, too: while the lane sleeps, it is in the queue, where a client can borrow it.
+
+use crate::contents::log::Contents;
+use crate::contents::observed::Observed;
+use crate::contents::vote::RecordedVote;
+use crate::files::active_segment::ActiveSegment;
+use crate::files::dir::LogLease;
+use crate::lane::pace::FastestCommit;
+use crate::lane::shared::cleaning::Cleaning;
+use crate::lane::shared::ops::{LogOp, ReadOp};
+use crate::lane::shared::order::Order;
+use crate::lane::shared::snapshots::Snapshots;
+use crate::metrics::Metrics;
+use crate::sync::OnceLock;
+use crate::sync::budget::Budget;
+use crate::sync::fence::Fence;
+use crate::sync::queue::{Borrowed, Queue};
+use crate::sync::running::Running;
+use crate::values::config::LogConfig;
+use crate::values::conflict::ReplayConflict;
+use crate::values::error::Fenced;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::append::{AppendError, Appended};
+use kraftlog_io::{Disk, IoError, LaneFn, Rt};
+use std::collections::VecDeque;
+use std::future::Future;
+use std::path::PathBuf;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// What all handles and lanes of one open log share.
+pub(crate) struct Shared {
+    pub(crate) rt: Arc<dyn Rt>,
+    /// The directory with `meta.properties`.
+    pub(crate) dir: PathBuf,
+    /// `__cluster_metadata-0` in it.
+    pub(crate) part_dir: PathBuf,
+    pub(crate) config: LogConfig,
+    pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
+    pub(crate) read_queue: Queue<ReadOp>,
+    pub(crate) contents: Arc<Observed<Contents>>,
+    /// Bytes that may be queued.
+    pub(crate) budget: Arc<Budget>,
+    pub(crate) snapshots: Snapshots,
+    pub(crate) cleaning: Cleaning,
+    pub(crate) fastest_commit: FastestCommit,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) fence: Arc<Fence>,
+    /// A record that the program could not apply.
+    pub(crate) conflict: OnceLock<ReplayConflict>,
+    pub(crate) running: Arc<Running>,
+    /// The lanes hold the lease. When the last one ends, the directory is free, also if handles are left.
+    pub(crate) lease: Weak<LogLease>,
+}
+
+impl Shared {
+    /// Starts one more lane of this log. Its queue is one of those that [`close_queues`](Shared::close_queues) closes.
+    pub(crate) fn spawn_lane<F>(
+        self: &Arc<Shared>,
+        name: &str,
+        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
+    ) -> Result<(), IoError>
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        self.rt.spawn_lane(name, &self.part_dir, self.counted(lane))
+    }
+
+    /// A lane that holds the directory, and for whose end `close` waits.
+    pub(crate) fn counted<F>(
+        self: &Arc<Shared>,
+        lane: impl FnOnce(Arc<Shared>, Arc<dyn Disk>) -> F + Send + 'static,
+    ) -> LaneFn
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        let (shared, running, lease) = (Arc::clone(self), self.running.enter(), self.lease.upgrade());
+        Box::new(move |disk| {
+            Box::pin(async move {
+                lane(shared, disk).await;
+                // In this order: `close` waits until no lane runs, and then the directory is free.
+                drop(lease);
+                drop(running);
+            })
+        })
+    }
+
+    /// Nothing more is written after `cause`, or after an earlier one, which is returned. Wakes all tasks that wait.
+    pub(crate) fn fence(&self, cause: IoError) -> Fenced {
+        let fenced = self.fence.raise(cause);
+        self.contents.wake_all();
+        fenced
+    }
+
+    /// The fence, if there is one.
+    pub(crate) fn fenced(&self) -> Option<&Fenced> {
+        self.fence.get()
+    }
+
+    /// Lanes that only read close the files that were removed.
+    pub(crate) fn close_removed_files(&self) {
+        self.read_queue.nudge();
+        self.snapshots.nudge_serving();
+    }
+
+    /// Accepts no more operations. The log lane finishes what is queued, closes the log, and then ends the other lanes.
+    pub(crate) fn close_log(&self) {
+        self.log_queue.close();
+    }
+
+    /// For the log lane at its end: no lane accepts more operations. Queued ones are still done.
+    pub(crate) fn close_queues(&self) {
+        self.log_queue.close();
+        self.read_queue.close();
+        self.snapshots.close_queues();
+        self.cleaning.queue().close();
+        self.contents.close();
+    }
+}
+
+/// The state of the log lane. Its functions are in `lane/log_lane/`.
+pub(crate) struct LogLane {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) active: ActiveSegment,
+    /// The content of `quorum-state`.
+    pub(crate) vote: RecordedVote,
+    /// Newest epoch in `leader-epoch-checkpoint`.
+    pub(crate) epochs_on_disk: Option<Epoch>,
+    pub(crate) state_file: StateFile,
+    /// Kafka's files, for as long as `kraftlog.state` is older than they are.
+    pub(crate) producer_snapshots: Vec<String>,
+    /// The first offset that could not be read because of damage.
+    pub(crate) damaged: Option<Offset>,
+    /// Operations that were taken from the queue and are not done yet.
+    pub(crate) pending: VecDeque<LogOp>,
+    /// Number of appends in the last group.
+    pub(crate) last_group: usize,
+    /// When a group was last preceded by a look for other processes.
+    pub(crate) other_writer_checked_at: Option<Duration>,
+    /// The outcome of the append of the client that has borrowed the lane.
+    pub(crate) borrowers_answer: Option<Result<Appended, AppendError>>,
+    /// The lane sleeps only until the end of a pause, and then looks for missing zeros.
+    pub(crate) is_in_pause: bool,
+}
+
+/// What the lane knows about the last replacement of `kraftlog.state`.
+#[derive(Debug, Default)]
+pub(crate) struct StateFile {
+    pub(crate) bytes_since: u64,
+    /// When the last of these bytes became durable.
+    pub(crate) appended_at: Duration,
+    pub(crate) written_at: Duration,
+    /// The largest group that may be written without another replacement.
+    pub(crate) group_bytes_max: u64,
+    /// The largest group since the last replacement.
+    pub(crate) group_bytes_since: u64,
+}
+
+/// The lane, while it works for a client.
+pub(crate) type BorrowedLane<'a> = Borrowed<'a, LogOp, Order, Box<LogLane>>;

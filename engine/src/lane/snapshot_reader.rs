@@ -1,0 +1,217 @@
+//! Reads a snapshot of an open log as a stream of checked batches.
+//!
+//! Each reader has its own lane with its own disk. The lane reads and checks batches, and sends them in order.
+//! At most [`BATCHES_AHEAD`] of them wait for the caller, so the memory does not depend on the size of the file.
+//! The lane ends at the end of the file, at the first fault, or when the reader is dropped.
+//!
+//! A reader keeps its file open: it can read a snapshot to the end that is deleted in the meantime.
+
+use crate::contents::catalog::checkpoint_path;
+use crate::files::snapshot::batches::{BATCHES_AHEAD, Batches, Next, SnapshotBatch};
+use crate::files::snapshot::complete::SnapshotSummary;
+use crate::lane::shared::snapshots::FileId;
+use crate::lane::shared::state::Shared;
+use crate::sync::blocking::block_on;
+use crate::sync::channel::{Dropped, Receiver, Sender, channel};
+use crate::values::ids::SnapshotId;
+use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::snapshot::head::SnapshotHead;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_io::{Disk, OpenHow, Rt};
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+
+enum Item {
+    Batch(SnapshotBatch),
+    End(SnapshotSummary),
+    Failed(SnapshotError),
+}
+
+/// Reads one snapshot.
+///
+/// A damaged batch in the middle is found only when the reader reaches it. The batches before it are not the
+/// complete state: drop what was built from them. The log does not list a damaged snapshot any more.
+pub struct SnapshotReader {
+    id: SnapshotId,
+    file: FileId,
+    len: u64,
+    head: SnapshotHead,
+    /// The header batch, until it is returned.
+    first: Option<SnapshotBatch>,
+    stream: Stream,
+    shared: Weak<Shared>,
+    rt: Arc<dyn Rt>,
+}
+
+impl SnapshotReader {
+    /// Starts the lane and waits for the header batch.
+    pub(crate) async fn open(
+        shared: &Arc<Shared>,
+        id: SnapshotId,
+        len: u64,
+    ) -> Result<SnapshotReader, SnapshotError> {
+        let file = shared.snapshots.file_of(id).ok_or(SnapshotError::Unknown { id })?;
+        let opened = SnapshotReader::try_open(shared, id, file, len).await;
+        opened.inspect_err(|error| shared.snapshots.read_failed(file, error))
+    }
+
+    async fn try_open(
+        shared: &Arc<Shared>,
+        id: SnapshotId,
+        file: FileId,
+        len: u64,
+    ) -> Result<SnapshotReader, SnapshotError> {
+        let (rt, dir) = (Arc::clone(&shared.rt), &shared.part_dir);
+        let (sender, items) = channel(BATCHES_AHEAD);
+        let path = checkpoint_path(dir, id);
+        let lane_path = path.clone();
+        rt.spawn_busy_lane(
+            "kraftlog-snapshot-read",
+            dir,
+            Box::new(move |disk| Box::pin(async move { lane(&*disk, lane_path, len, sender).await })),
+        )?;
+        let mut stream = Stream { items, ended: None };
+        let invalid = |fault| SnapshotError::Invalid { path, fault };
+        let Some(first) = stream.next().await? else {
+            return Err(invalid(SnapshotFault::NoHeader { len }));
+        };
+        let head = Batch::parse(first.bytes())
+            .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
+            .and_then(|batch| SnapshotHead::read(&batch, len))
+            .map_err(invalid)?;
+        Ok(SnapshotReader {
+            id,
+            file,
+            len,
+            head,
+            first: Some(first),
+            stream,
+            shared: Arc::downgrade(shared),
+            rt,
+        })
+    }
+
+    /// The id of the snapshot. It contains the state below `id().end_offset`.
+    pub fn id(&self) -> SnapshotId {
+        self.id
+    }
+
+    /// Length of the file.
+    pub fn len(&self) -> u64 {
+        self.len
+    }
+
+    /// Always false: a file without bytes has no header.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// The contents of the header batch: append time of the last record covered, kraft.version, and voters.
+    pub fn head(&self) -> &SnapshotHead {
+        &self.head
+    }
+
+    /// The number of batches and records in the file, after [`next_batch`](Self::next_batch) has returned
+    /// `None`.
+    pub fn summary(&self) -> Option<SnapshotSummary> {
+        self.stream.ended.as_ref().and_then(|ended| ended.as_ref().ok()).copied()
+    }
+
+    /// The next batch, including header and footer. `None` if the file has ended *and is complete*.
+    ///
+    /// # Errors
+    /// [`SnapshotError::Invalid`] at the first damaged batch, or if the footer is missing. Later calls return
+    /// the same error.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no batch is lost.
+    pub async fn next_batch(&mut self) -> Result<Option<SnapshotBatch>, SnapshotError> {
+        if let Some(batch) = self.first.take() {
+            return Ok(Some(batch));
+        }
+        let next = self.stream.next().await;
+        if let Err(error) = &next
+            && let Some(shared) = self.shared.upgrade()
+        {
+            shared.snapshots.read_failed(self.file, error);
+        }
+        next
+    }
+
+    /// As [`next_batch`](Self::next_batch), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`next_batch`](Self::next_batch).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn next_batch_blocking(&mut self) -> Result<Option<SnapshotBatch>, SnapshotError> {
+        let rt = Arc::clone(&self.rt);
+        block_on(&*rt, self.next_batch())
+    }
+}
+
+impl fmt::Debug for SnapshotReader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotReader")
+            .field("id", &self.id)
+            .field("len", &self.len)
+            .field("head", &self.head)
+            .field("ended", &self.stream.ended)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The batches from the lane.
+struct Stream {
+    items: Receiver<Item>,
+    ended: Option<Result<SnapshotSummary, SnapshotError>>,
+}
+
+impl Stream {
+    async fn next(&mut self) -> Result<Option<SnapshotBatch>, SnapshotError> {
+        if let Some(ended) = &self.ended {
+            return ended.clone().map(|_| None);
+        }
+        let ended = match self.items.recv().await {
+            Some(Item::Batch(batch)) => return Ok(Some(batch)),
+            Some(Item::End(summary)) => Ok(summary),
+            Some(Item::Failed(error)) => Err(error),
+            None => Err(SnapshotError::Closed),
+        };
+        self.ended = Some(ended.clone());
+        ended.map(|_| None)
+    }
+}
+
+async fn lane(disk: &dyn Disk, path: PathBuf, len: u64, items: Sender<Item>) {
+    let last = match read(disk, &path, len, &items).await {
+        Ok(Ok(summary)) => Item::End(summary),
+        Ok(Err(Dropped)) => return,
+        Err(error) => Item::Failed(error),
+    };
+    // An error means that the reader was dropped.
+    let _ = items.send(last).await;
+}
+
+async fn read(
+    disk: &dyn Disk,
+    path: &Path,
+    len: u64,
+    items: &Sender<Item>,
+) -> Result<Result<SnapshotSummary, Dropped>, SnapshotError> {
+    let file = disk.open(path, OpenHow::Read).await?;
+    let mut batches = Batches::new(&*file, len);
+    loop {
+        match batches.next().await? {
+            Ok(Next::End(summary)) => return Ok(Ok(summary)),
+            Ok(Next::Batch(batch)) => {
+                if items.send(Item::Batch(batch)).await.is_err() {
+                    return Ok(Err(Dropped));
+                }
+            }
+            Err(fault) => return Err(SnapshotError::Invalid { path: path.to_path_buf(), fault }),
+        }
+    }
+}

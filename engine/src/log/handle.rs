@@ -1,0 +1,213 @@
+//! The handle of an open log: its offsets, epochs, and voters. The operations are in `log/` and `snapshot/`.
+
+use crate::contents::catalog::checkpoint_path;
+use crate::contents::log::{Contents, Ends};
+use crate::contents::observed::Watch;
+use crate::files::dir::{DirInUse, MetadataDir};
+use crate::lane::shared::state::Shared;
+use crate::metrics::Metrics;
+use crate::values::error::Fenced;
+use crate::values::ids::{Epoch, Offset, SnapshotId, VoterSet};
+use crate::values::outcome::close::WaitError;
+use crate::values::outcome::control::ControlError;
+use crate::values::position::{EpochEnd, Validity};
+use kraftlog_io::Rt;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
+/// directory.
+#[derive(Clone)]
+pub struct MetadataLog {
+    handle: Arc<Handle>,
+}
+
+struct Handle {
+    shared: Arc<Shared>,
+    dir: DirInUse,
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        if let Some(lease) = self.shared.lease.upgrade() {
+            lease.drains();
+        }
+        self.shared.close_log();
+    }
+}
+
+impl fmt::Debug for MetadataLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MetadataLog").field("path", &self.path()).field("ends", &self.ends()).finish()
+    }
+}
+
+impl MetadataLog {
+    pub(crate) fn new(shared: Arc<Shared>, dir: &MetadataDir) -> MetadataLog {
+        MetadataLog { handle: Arc::new(Handle { shared, dir: dir.hold() }) }
+    }
+
+    pub(crate) fn shared(&self) -> &Arc<Shared> {
+        &self.handle.shared
+    }
+
+    pub(crate) fn dir_in_use(&self) -> &DirInUse {
+        &self.handle.dir
+    }
+
+    /// The metadata directory.
+    pub fn path(&self) -> &Path {
+        &self.shared().dir
+    }
+
+    /// The file of a snapshot, for [`fold_file`](crate::snapshot::fold_file) and other readers. Cleaning may remove it.
+    pub fn snapshot_path(&self, id: SnapshotId) -> PathBuf {
+        checkpoint_path(&self.shared().part_dir, id)
+    }
+
+    /// Clock, randomness, and lanes of the directory.
+    pub fn rt(&self) -> &Arc<dyn Rt> {
+        &self.shared().rt
+    }
+
+    /// First offset that the log offers.
+    pub fn start_offset(&self) -> Offset {
+        self.ends().start
+    }
+
+    /// The next offset to be written. Everything below can be read uncommitted.
+    pub fn end_offset(&self) -> Offset {
+        self.ends().end
+    }
+
+    /// Everything below is on stable storage. A leader counts itself in the majority at this offset, not at the log end:
+    /// what is not durable can be lost.
+    pub fn durable_end(&self) -> Offset {
+        self.ends().durable_end
+    }
+
+    /// Everything below is committed, as far as [`update_high_watermark`](MetadataLog::update_high_watermark) was told.
+    /// After open it is the end of the newest snapshot, or else the log start.
+    pub fn high_watermark(&self) -> Offset {
+        self.ends().high_watermark
+    }
+
+    /// All offsets of the log at one moment.
+    pub fn ends(&self) -> Ends {
+        self.shared().contents.view()
+    }
+
+    /// Waits for changes of the offsets.
+    pub fn watch(&self) -> Watch {
+        Watch::new(Arc::clone(&self.shared().contents))
+    }
+
+    /// Counters since open.
+    pub fn metrics(&self) -> &Metrics {
+        &self.shared().metrics
+    }
+
+    /// Raises the high watermark, and returns it. It never goes down.
+    ///
+    /// A value above the log end is limited to the log end and not remembered: a follower may learn of committed records
+    /// before it has them, and calls this again after the append. A leader counts itself with its durable end.
+    ///
+    /// What is committed is never truncated, also not after a restart. So use the leader's value only if its log is equal up to
+    /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
+    pub fn update_high_watermark(&self, offset: Offset) -> Offset {
+        self.shared().contents.change(|contents| {
+            contents.raise_high_watermark(offset);
+            contents.ends().high_watermark
+        })
+    }
+
+    /// Waits until everything below `offset` is committed.
+    ///
+    /// # Errors
+    /// [`WaitError`].
+    ///
+    /// # Cancel safety
+    /// Dropping the future changes nothing.
+    pub async fn committed(&self, offset: Offset) -> Result<(), WaitError> {
+        self.wait(|ends| ends.high_watermark >= offset).await
+    }
+
+    /// Waits for a condition. A fenced log makes no progress.
+    pub(crate) async fn wait(&self, mut condition: impl FnMut(Ends) -> bool) -> Result<(), WaitError> {
+        let shared = self.shared();
+        let waited = shared.contents.wait(|ends| match (condition(ends), shared.fenced()) {
+            (true, _) => Some(Ok(())),
+            (false, Some(fenced)) => Some(Err(Fenced::clone(fenced))),
+            (false, None) => None,
+        });
+        Ok(waited.await.ok_or(WaitError::Closed)??)
+    }
+
+    /// Newest leader epoch of the log, or of the snapshot that it starts with; 0 if there is neither.
+    pub fn last_epoch(&self) -> Epoch {
+        self.position().epoch
+    }
+
+    /// The last epoch and the end of the log. Appends that are still queued are not included, but records whose sync runs or
+    /// has failed may be. For a Fetch request, use [`durable_position`](MetadataLog::durable_position).
+    pub fn position(&self) -> EpochEnd {
+        self.shared().contents.with(Contents::position)
+    }
+
+    /// The durable end and the last epoch before it, which a Fetch request contains: the leader counts everything below as stored
+    /// here. It equals [`position`](MetadataLog::position) when all appends are durable.
+    pub fn durable_position(&self) -> EpochEnd {
+        self.shared().contents.with(Contents::durable_position)
+    }
+
+    /// The leader epoch in which the record at `offset` was written. `None` if the log does not have it any more, or not
+    /// yet.
+    pub fn epoch_at(&self, offset: Offset) -> Option<Epoch> {
+        self.shared().contents.with(|contents| {
+            let is_there = offset < contents.ends().end;
+            contents.epochs().at(offset).filter(|_| is_there)
+        })
+    }
+
+    /// Where `epoch` ends in this log.
+    pub fn end_offset_for_epoch(&self, epoch: Epoch) -> EpochEnd {
+        self.shared().contents.with(|contents| contents.epochs().end_offset_for(epoch, contents.extent()))
+    }
+
+    /// Whether another log that ends at `offset` in `epoch` is a prefix of this one.
+    pub fn validate(&self, offset: Offset, epoch: Epoch) -> Validity {
+        self.shared().contents.with(|contents| contents.epochs().validate(offset, epoch, contents.extent()))
+    }
+
+    /// The voter set in force now, including uncommitted records. The configured static voters, if neither log nor
+    /// snapshot has one.
+    pub fn voters(&self) -> Option<VoterSet> {
+        self.shared()
+            .contents
+            .with(|contents| contents.control().last_voters().map(|(_, voters)| voters.clone()))
+    }
+
+    /// The kraft.version in force now, including uncommitted records.
+    pub fn kraft_version(&self) -> i16 {
+        self.shared().contents.with(|contents| contents.control().last_kraft_version())
+    }
+
+    /// The voter set in force after the record at `offset`, including uncommitted records; `None` if neither log nor
+    /// snapshot has one. Never the configured static voters. Offset -1 asks for the set in the zero checkpoint. Below the
+    /// newest snapshot, older sets may be forgotten.
+    ///
+    /// # Errors
+    /// [`ControlError::NotReadYet`] at or above the log end; [`voters`](MetadataLog::voters) returns the newest set.
+    pub fn voters_at(&self, offset: Offset) -> Result<Option<VoterSet>, ControlError> {
+        self.shared().contents.with(|contents| Ok(contents.control().voters_at(offset)?.cloned()))
+    }
+
+    /// kraft.version in force after the record at `offset`; 0 if no record sets it.
+    ///
+    /// # Errors
+    /// [`ControlError::NotReadYet`] at or above the log end.
+    pub fn kraft_version_at(&self, offset: Offset) -> Result<i16, ControlError> {
+        self.shared().contents.with(|contents| contents.control().kraft_version_at(offset))
+    }
+}

@@ -1,0 +1,219 @@
+//! The functions of [`MetadataLog`] for snapshots.
+
+use crate::files::snapshot::encode::Head;
+use crate::lane::shared::snapshot_ops::ServeOp;
+use crate::lane::shared::snapshots::check_is_newer;
+use crate::lane::snapshot_reader::SnapshotReader;
+use crate::lane::{bulk_lane, serving_lane};
+use crate::log::handle::MetadataLog;
+use crate::log::snapshot::content::Content;
+use crate::log::snapshot::write::SnapshotWriter;
+use crate::sync::blocking::block_on;
+use crate::sync::oneshot::oneshot;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::close::WaitError;
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::transfer::SnapshotBytes;
+use crate::values::snapshot::write_error::SnapshotWriteError;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_io::IoErrorKind;
+
+impl MetadataLog {
+    /// Starts a snapshot of the state below `id.end_offset`.
+    ///
+    /// The snapshot must be newer than all others. The offset must be committed and the end of a batch, and
+    /// `id.epoch` must be the epoch of this batch. [`Replayed::CaughtUp`](crate::Replayed::CaughtUp) gives
+    /// such an id. The function waits until everything below the offset is durable here, so that a snapshot
+    /// never contains more than the log.
+    ///
+    /// With [`check_records`](crate::LogConfig::check_records), the offset must not be inside a metadata transaction. If the newest
+    /// snapshot was received or found at open, it is read to learn what [`freeze`](SnapshotWriter::freeze) must require.
+    ///
+    /// It writes the header batch itself: the append time of the last batch covered, and kraft.version and
+    /// voters at that offset. Several writers may work at the same time, also on the same id. What the first
+    /// one publishes stays.
+    ///
+    /// # Errors
+    /// [`SnapshotWriteError`]; no file was created.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no file is left.
+    pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
+        let shared = self.shared();
+        if let Some(cause) = self.conflict() {
+            return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
+        }
+        check_is_newer(&shared.snapshots, id)?;
+        let ends = self.ends();
+        if id.end_offset <= ends.start {
+            return Err(SnapshotWriteError::BelowLogStart { id, log_start: ends.start });
+        }
+        if id.end_offset > ends.high_watermark {
+            let high_watermark = ends.high_watermark;
+            return Err(SnapshotWriteError::AboveHighWatermark { id, high_watermark });
+        }
+        self.wait_durable(id.end_offset).await?;
+        let last_contained_log_timestamp = self.check_end(id).await?;
+        let content = if shared.config.check_records {
+            self.check_outside_transaction(id)?;
+            Some(Content::new(self.essentials_at(id).await?))
+        } else {
+            None
+        };
+        let head = self.head_of(id, last_contained_log_timestamp)?;
+        let spawn = || bulk_lane::spawn(shared);
+        shared.snapshots.start_bulk(spawn).map_err(SnapshotWriteError::Io)?;
+        // The lane checks the id again. Had a newer snapshot been published before `head_of`, the log might
+        // have forgotten the voters.
+        SnapshotWriter::create(self.clone(), id, &head, content).await
+    }
+
+    /// As [`create_snapshot`](MetadataLog::create_snapshot), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`create_snapshot`](MetadataLog::create_snapshot).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn create_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
+        block_on(&*self.shared().rt, self.create_snapshot(id))
+    }
+
+    /// The newest snapshot, which may be the zero checkpoint.
+    pub fn latest_snapshot(&self) -> Option<SnapshotId> {
+        self.shared().snapshots.latest()
+    }
+
+    /// The oldest snapshot, which may be the zero checkpoint.
+    pub fn earliest_snapshot(&self) -> Option<SnapshotId> {
+        self.shared().snapshots.earliest()
+    }
+
+    /// All snapshots with their lengths in bytes, oldest first.
+    pub fn snapshots(&self) -> Vec<(SnapshotId, u64)> {
+        self.shared().snapshots.all()
+    }
+
+    /// Opens a snapshot to read it from its first batch. The reader has its own lane.
+    ///
+    /// # Errors
+    /// [`SnapshotError::Unknown`], also if the file does not exist any more; [`SnapshotError::Invalid`] if
+    /// the file does not start with a header.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the lane ends.
+    pub async fn open_snapshot(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
+        let shared = self.shared();
+        let len = shared.snapshots.len_of(id).ok_or(SnapshotError::Unknown { id })?;
+        match SnapshotReader::open(shared, id, len).await {
+            Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
+                Err(shared.snapshots.file_is_gone(id, &cause.path))
+            }
+            opened => opened,
+        }
+    }
+
+    /// As [`open_snapshot`](MetadataLog::open_snapshot), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`open_snapshot`](MetadataLog::open_snapshot).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn open_snapshot_blocking(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
+        block_on(&*self.shared().rt, self.open_snapshot(id))
+    }
+
+    /// Reads up to `bytes_max` bytes of a snapshot file from `position` on, for a follower that fetches it.
+    /// The position may be inside a batch. For 60 seconds, [`clean`](MetadataLog::clean) does not remove the snapshot, unless
+    /// followers have fetched it for an hour although there is a newer one.
+    ///
+    /// # Errors
+    /// [`SnapshotError::Unknown`], also for the zero checkpoint, which followers never get;
+    /// [`SnapshotError::PositionOutOfRange`] if the file has no byte at `position`.
+    ///
+    /// # Cancel safety
+    /// Dropping the future changes nothing.
+    pub async fn snapshot_bytes(
+        &self,
+        id: SnapshotId,
+        position: u64,
+        bytes_max: usize,
+    ) -> Result<SnapshotBytes, SnapshotError> {
+        let shared = self.shared();
+        if id == SnapshotId::ZERO {
+            return Err(SnapshotError::Unknown { id });
+        }
+        let len = shared.snapshots.keep_for_follower(id, shared.rt.monotonic());
+        let len = len.ok_or(SnapshotError::Unknown { id })?;
+        if position >= len {
+            return Err(SnapshotError::PositionOutOfRange { id, position, len });
+        }
+        shared.snapshots.start_serving(|| shared.spawn_lane("kraftlog-serve", serving_lane::run))?;
+        let (answer, read) = oneshot();
+        let want = bytes_max.min(usize::try_from(len - position).unwrap_or(usize::MAX));
+        let op = ServeOp { id, position, len: want, answer };
+        shared.snapshots.serve_queue().push(op).map_err(|_| SnapshotError::Closed)?;
+        let bytes = read.into_answer().await.unwrap_or(Err(SnapshotError::Closed))?;
+        Ok(SnapshotBytes { id, len, position, bytes })
+    }
+
+    /// As [`snapshot_bytes`](MetadataLog::snapshot_bytes), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`snapshot_bytes`](MetadataLog::snapshot_bytes).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn snapshot_bytes_blocking(
+        &self,
+        id: SnapshotId,
+        position: u64,
+        bytes_max: usize,
+    ) -> Result<SnapshotBytes, SnapshotError> {
+        block_on(&*self.shared().rt, self.snapshot_bytes(id, position, bytes_max))
+    }
+
+    /// Waits until everything below `end` is durable, or until the log is fenced or closed.
+    async fn wait_durable(&self, end: Offset) -> Result<(), SnapshotWriteError> {
+        self.wait(|ends| ends.durable_end >= end).await.map_err(|error| match error {
+            WaitError::Fenced(fenced) => fenced.into(),
+            WaitError::Closed => SnapshotWriteError::Closed,
+        })
+    }
+
+    /// Compares the id with the batch before its end offset, which is durable. Returns the append time of
+    /// this batch.
+    async fn check_end(&self, id: SnapshotId) -> Result<i64, SnapshotWriteError> {
+        let last = Offset(id.end_offset.0 - 1);
+        let read = |cause| SnapshotWriteError::Read { id, cause: Box::new(cause) };
+        // A committed read would not return a batch that is committed in part.
+        let fetched = self.read(last, Isolation::Uncommitted, 1).await.map_err(read)?;
+        let Ok(header) = BatchHeader::parse(&fetched.bytes) else {
+            unreachable!("a read below the durable end returns a batch, not {} bytes", fetched.bytes.len())
+        };
+        if header.next_offset() != id.end_offset.0 {
+            let batch_end = Offset(header.next_offset());
+            return Err(SnapshotWriteError::NotBatchAligned { id, batch_end });
+        }
+        if header.leader_epoch != id.epoch.0 {
+            return Err(SnapshotWriteError::WrongEpoch { id, found: Epoch(header.leader_epoch) });
+        }
+        Ok(header.max_timestamp)
+    }
+
+    /// The contents of the header batch of snapshot `id`.
+    fn head_of(&self, id: SnapshotId, timestamp: i64) -> Result<Head, SnapshotWriteError> {
+        let last = Offset(id.end_offset.0 - 1);
+        let voters = |cause| SnapshotWriteError::Voters { id, cause };
+        self.shared().contents.with(|contents| {
+            let control = contents.control();
+            Ok(Head {
+                last_contained_log_timestamp: timestamp,
+                kraft_version: control.kraft_version_at(last).map_err(voters)?,
+                voters: control.voters_at(last).map_err(voters)?.cloned(),
+            })
+        })
+    }
+}

@@ -1,0 +1,131 @@
+//! `quorum-state`, read and written through the log lane.
+//!
+//! A write replaces the file in one step; until it is durable, the old state is valid. What may replace a state is
+//! decided in `contents/vote.rs`.
+
+use crate::contents::vote::VoteChange;
+use crate::lane::shared::ops::{LogOp, VoteOp};
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::sync::oneshot::oneshot;
+use crate::values::ids::{Epoch, NodeId};
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use kraftlog_codecs::quorum::QuorumState;
+
+/// Reads and writes `quorum-state` beside an open log.
+#[derive(Clone, Debug)]
+pub struct QuorumStateFile {
+    log: MetadataLog,
+}
+
+impl MetadataLog {
+    /// The vote beside this log. Both share one lane and one fence.
+    pub fn quorum_state(&self) -> QuorumStateFile {
+        QuorumStateFile { log: self.clone() }
+    }
+
+    /// Records that this node follows `leader` in `epoch`. On return this is durable. It ends a leadership of this log.
+    /// An older epoch that this log has begun without a batch is forgotten.
+    ///
+    /// As in Kafka, a vote in the same epoch stays in the file, and the file has the version of the log's kraft.version at this
+    /// moment. So an empty broker writes version 0, and version 1 only with its next write. Both are valid at any kraft.version.
+    ///
+    /// # Errors
+    /// [`QuorumWriteError`]; the old state is still valid.
+    ///
+    /// # Cancel safety
+    /// The state may be written anyway.
+    pub async fn follow(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
+        if self.shared().config.node_id == Some(leader) {
+            return Err(QuorumWriteError::OwnId { node: leader });
+        }
+        self.change_vote(epoch, VoteChange::Follow(leader)).await.map(drop)
+    }
+
+    /// As [`follow`](MetadataLog::follow), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`follow`](MetadataLog::follow).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn follow_blocking(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
+        block_on(&*self.shared().rt, self.follow(epoch, leader))
+    }
+
+    /// Queues a change of `quorum-state`, and waits until it is durable.
+    pub(crate) async fn change_vote(
+        &self,
+        epoch: Epoch,
+        change: VoteChange,
+    ) -> Result<VoteOutcome, QuorumWriteError> {
+        let (answer, written) = oneshot();
+        self.shared().log_queue.push_with(|order| {
+            let led = order.leading.filter(|leading| leading.epoch < epoch);
+            // Also an epoch that is being begun: it is the newest one from its call on.
+            if epoch > order.last_epoch {
+                order.end_leadership();
+            }
+            order.recording.push_back(epoch);
+            let op = VoteOp { epoch, change, led, turn: order.turn, answer };
+            Ok::<_, QuorumWriteError>((LogOp::WriteQuorumState(op), ()))
+        })?;
+        written.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
+    }
+}
+
+impl QuorumStateFile {
+    /// The state on disk; `None` if there never was one.
+    ///
+    /// # Errors
+    /// [`QuorumWriteError::Closed`].
+    ///
+    /// # Cancel safety
+    /// Nothing is changed.
+    pub async fn read(&self) -> Result<Option<QuorumState>, QuorumWriteError> {
+        let (answer, read) = oneshot();
+        self.log.shared().log_queue.push(LogOp::ReadQuorumState { answer })?;
+        read.into_answer().await.ok_or(QuorumWriteError::Closed)
+    }
+
+    /// As [`read`](QuorumStateFile::read), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`read`](QuorumStateFile::read).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn read_blocking(&self) -> Result<Option<QuorumState>, QuorumWriteError> {
+        block_on(&*self.log.shared().rt, self.read())
+    }
+
+    /// Replaces the state. On return it is durable; act on it only then.
+    ///
+    /// A newer epoch ends the older ones from the first poll on: this log appends nothing more as their leader, and accepts no
+    /// records, truncations, or snapshots from their leaders. If the write fails, it continues as before.
+    ///
+    /// Appends that were queued earlier are done before this returns. [`MetadataLog::position`] does not include them while they
+    /// wait. So use [`MetadataLog::vote`] for a vote: it compares the logs in the same step.
+    ///
+    /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
+    ///
+    /// # Errors
+    /// [`QuorumWriteError`]; the old state is still valid.
+    ///
+    /// # Cancel safety
+    /// The state may be written anyway.
+    pub async fn write(&self, state: &QuorumState) -> Result<(), QuorumWriteError> {
+        self.log.change_vote(Epoch(state.leader_epoch), VoteChange::State(state.clone())).await.map(drop)
+    }
+
+    /// As [`write`](QuorumStateFile::write), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`write`](QuorumStateFile::write).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn write_blocking(&self, state: &QuorumState) -> Result<(), QuorumWriteError> {
+        block_on(&*self.log.shared().rt, self.write(state))
+    }
+}

@@ -1,0 +1,171 @@
+//! Decides which snapshot a log starts from, without I/O.
+//!
+//! Recovery passes what it found and follows the plan. It renames and removes nothing before it has a plan,
+//! so that a refusal changes nothing.
+
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::snapshot::fault::SnapshotFault;
+use crate::values::snapshot::head::Inspected;
+use crate::values::snapshot::refusal::SnapshotRefusal;
+
+/// The valid part of the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogExtent {
+    /// Base offset of the first segment; 0 for a directory without one.
+    pub first_base: Offset,
+    /// Log end offset, after a torn write was truncated.
+    pub end: Offset,
+    /// Epoch of the last batch, 0 if there is none.
+    pub last_epoch: Epoch,
+}
+
+/// Reasons why a snapshot that ends above the log end may replace the log. Without one, the log has lost
+/// records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Truncation {
+    /// The state file says that the replacement of the log by this snapshot had begun.
+    pub intent: Option<SnapshotId>,
+    /// Kafka has used the directory since then. It does not record that it replaces the log.
+    pub kafka_was_here: bool,
+}
+
+/// How the log starts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SnapshotPlan {
+    /// Log start offset.
+    pub start: Offset,
+    /// The newest usable snapshot, from which voters, kraft.version, and the state come.
+    pub latest: Option<SnapshotId>,
+    /// This snapshot, which is also `latest`, replaces the log: log start and log end become its end offset.
+    pub truncate_fully_to: Option<SnapshotId>,
+    /// Snapshots that cannot be used and are not needed. Recovery renames and reports them.
+    pub set_aside: Vec<(SnapshotId, SnapshotFault)>,
+    /// Snapshots below the first segment. A newer one covers them, so recovery removes them.
+    pub stale: Vec<SnapshotId>,
+}
+
+impl SnapshotPlan {
+    /// The log had this start when it was used last. Kafka forgets it, and begins with the first segment again.
+    ///
+    /// The snapshots before it are stale: their removal was interrupted.
+    pub(crate) fn start_at(&mut self, start: Offset, inspected: &[Inspected]) {
+        if start <= self.start || self.latest.is_none_or(|latest| latest.end_offset < start) {
+            return;
+        }
+        let usable = inspected.iter().filter(|found| found.content.is_ok()).map(|found| found.id);
+        self.stale = usable.filter(|id| id.end_offset < start).collect();
+        self.start = start;
+    }
+}
+
+/// Decides how the log starts. `inspected` contains all snapshots in any order. `deleted` contains those that
+/// are marked as deleted, which an error message can mention.
+///
+/// # Errors
+/// [`SnapshotRefusal`].
+pub(crate) fn choose(
+    log: LogExtent,
+    inspected: &[Inspected],
+    deleted: &[SnapshotId],
+    truncation: Truncation,
+) -> Result<SnapshotPlan, SnapshotRefusal> {
+    let mut sorted: Vec<&Inspected> = inspected.iter().collect();
+    sorted.sort_by_key(|found| found.id);
+    let usable = |found: &&&Inspected| found.content.is_ok();
+    let newest = sorted.iter().rfind(usable).map(|found| found.id);
+
+    if let Some(id) = newest
+        && is_ahead(id, log, truncation)
+    {
+        return replace_log(id, log, &sorted, truncation);
+    }
+
+    let in_log = |id: SnapshotId| (log.first_base..=log.end).contains(&id.end_offset);
+    let in_reach: Vec<SnapshotId> =
+        sorted.iter().filter(usable).map(|found| found.id).filter(|id| in_log(*id)).collect();
+    let latest = in_reach.last().copied();
+    let set_aside = unusable(&sorted, log, latest)?;
+    let start = match in_reach.iter().map(|id| id.end_offset).min() {
+        _ if log.first_base == Offset(0) => Offset(0),
+        Some(start) => start,
+        None => {
+            return Err(SnapshotRefusal::MissingSnapshot {
+                log_start: log.first_base,
+                log_end: log.end,
+                newest,
+                deleted: deleted.iter().rfind(|id| in_log(**id)).copied(),
+            });
+        }
+    };
+    let stale =
+        sorted.iter().filter(usable).map(|found| found.id).filter(|id| id.end_offset < log.first_base);
+    Ok(SnapshotPlan { start, latest, truncate_fully_to: None, set_aside, stale: stale.collect() })
+}
+
+/// Whether the snapshot contains something that the log does not. Kafka compares the epochs first. Without a
+/// reason for a replacement only the end offsets count, because a snapshot of a newer epoch that ends inside
+/// the log does no harm.
+fn is_ahead(id: SnapshotId, log: LogExtent, truncation: Truncation) -> bool {
+    id.end_offset > log.end || (id.epoch > log.last_epoch && allows(truncation, id))
+}
+
+fn allows(truncation: Truncation, id: SnapshotId) -> bool {
+    truncation.kafka_was_here || truncation.intent == Some(id)
+}
+
+fn replace_log(
+    id: SnapshotId,
+    log: LogExtent,
+    sorted: &[&Inspected],
+    truncation: Truncation,
+) -> Result<SnapshotPlan, SnapshotRefusal> {
+    // The log is never replaced by a snapshot of an older epoch.
+    if !allows(truncation, id) || id.epoch < log.last_epoch {
+        return Err(SnapshotRefusal::LostTail { id, log_end: log.end, last_epoch: log.last_epoch });
+    }
+    let mut set_aside = Vec::new();
+    let mut stale = Vec::new();
+    for found in sorted.iter().filter(|found| found.id != id) {
+        match &found.content {
+            // A newer snapshot that cannot be used may contain more than this one.
+            Err(fault) if found.id > id => return Err(invalid(found.id, fault, log)),
+            Err(fault) => set_aside.push((found.id, fault.clone())),
+            Ok(_) => stale.push(found.id),
+        }
+    }
+    let (start, latest) = (id.end_offset, Some(id));
+    Ok(SnapshotPlan { start, latest, truncate_fully_to: latest, set_aside, stale })
+}
+
+/// The snapshots that cannot be used, if the log can start without them.
+fn unusable(
+    sorted: &[&Inspected],
+    log: LogExtent,
+    latest: Option<SnapshotId>,
+) -> Result<Vec<(SnapshotId, SnapshotFault)>, SnapshotRefusal> {
+    let mut set_aside = Vec::new();
+    for found in sorted {
+        let Err(fault) = &found.content else { continue };
+        let covered = latest.is_some_and(|latest| latest > found.id && latest.end_offset > Offset(0));
+        // Until there is a newer snapshot, only the zero checkpoint has the first voters and the bootstrap
+        // records. A log that starts at offset 0 does not say whether it contains them.
+        let zero = found.id.end_offset == Offset(0);
+        let reached = found.id.end_offset <= log.end;
+        let from = log.first_base == Offset(0) || latest.is_some();
+        let newer_build = matches!(fault, SnapshotFault::UnsupportedKRaftVersion { .. });
+        if !covered && (newer_build || zero || !reached || !from) {
+            return Err(invalid(found.id, fault, log));
+        }
+        set_aside.push((found.id, fault.clone()));
+    }
+    Ok(set_aside)
+}
+
+fn invalid(id: SnapshotId, fault: &SnapshotFault, log: LogExtent) -> SnapshotRefusal {
+    let (log_start, log_end) = (log.first_base, log.end);
+    SnapshotRefusal::SnapshotInvalid { id, log_start, log_end, fault: fault.clone() }
+}
+
+#[cfg(test)]
+#[path = "choose_snapshot_tests.rs"]
+mod tests;

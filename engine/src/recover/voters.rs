@@ -1,0 +1,76 @@
+//! The voters and kraft.version that a directory has recorded.
+
+use crate::contents::control::ControlHistory;
+use crate::recover::found;
+use crate::recover::found::FoundDir;
+use crate::recover::survey::{Survey, survey};
+use crate::values::config::{LogConfig, Role};
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::VoterSet;
+use crate::values::outcome::open_error::OpenError;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::names;
+use kraftlog_codecs::quorum::VersionData;
+use kraftlog_io::Disk;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// Voters and kraft.version from the newest snapshot and the log after it.
+pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<ControlHistory, OpenError> {
+    let mut control = ControlHistory::new(config.static_voters.clone());
+    let latest = survey.plan.latest.and_then(|id| survey.inspected.iter().find(|one| one.id == id));
+    match latest.map(|one| (one.id, &one.content)) {
+        Some((id, Ok(head))) => control.load_snapshot(id, head.kraft_version, head.voters.clone())?,
+        _ => control.reset(survey.plan.start),
+    }
+    for (_, bytes) in &survey.gathered.control {
+        if let Ok(batch) = Batch::parse(bytes) {
+            with_decompressed(&batch, |batch| control.apply(batch))?;
+        }
+    }
+    control.known_up_to(survey.gathered.end);
+    Ok(control)
+}
+
+/// Refuses another static voter set than the one in `quorum-state`. The old and the new set may have no common majority, and
+/// could elect two leaders.
+pub(crate) fn check_static_voters(
+    config: &LogConfig,
+    part_dir: &Path,
+    found: &FoundDir,
+    control: &ControlHistory,
+) -> Result<(), OpenError> {
+    let recorded = found.quorum.as_ref().map(|state| &state.version_data);
+    let (Some(set), Some(VersionData::V0 { current_voters, .. })) = (&config.static_voters, recorded) else {
+        return Ok(());
+    };
+    // An observer does not vote, and since kraft.version 1 the voters are in the log.
+    if config.role == Role::Observer || control.last_kraft_version() > 0 || current_voters.is_empty() {
+        return Ok(());
+    }
+    let recorded: BTreeSet<i32> = current_voters.iter().copied().collect();
+    let configured: BTreeSet<i32> = set.voters.iter().map(|voter| voter.id).collect();
+    if recorded == configured {
+        return Ok(());
+    }
+    Err(OpenError::VoterSetMismatch { path: part_dir.join(names::QUORUM_STATE), recorded, configured })
+}
+
+/// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses what an open would
+/// refuse.
+pub(crate) async fn recorded_voters(
+    disk: &dyn Disk,
+    dir: &Path,
+    config: &LogConfig,
+) -> Result<Option<VoterSet>, OpenError> {
+    let part_dir = dir.join(names::METADATA_PARTITION_DIR);
+    if disk.stat(&part_dir).await?.is_none() {
+        return Ok(None);
+    }
+    let found = found::look(disk, &part_dir, config).await?;
+    let survey = survey(disk, &part_dir, config, &found).await?;
+    let control = control_history(config, &survey)?;
+    check_static_voters(config, &part_dir, &found, &control)?;
+    // The static voters have no offset.
+    Ok(control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters.clone())))
+}

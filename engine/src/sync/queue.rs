@@ -1,0 +1,314 @@
+//! The queue of a lane: a list that the lane exchanges for an empty one, and a waker that is called only while the lane
+//! sleeps.
+//!
+//! `S` is state that callers change in the same step in which they queue an operation (for the log lane: the next offset),
+//! so that the order of calls is the order in the queue.
+//!
+//! `L` is the state of the lane, if clients may borrow it. While the lane sleeps, it is in the queue, and a client can
+//! [borrow](Queue::push_and_borrow_with) it for one operation.
+//!
+//! An operation that a closed queue refuses is dropped after the lock is released, because its drop may use the queue.
+
+use crate::sync::Mutex;
+use crate::values::error::QueueClosed;
+use kraftlog_io::BoxFuture;
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{Poll, Waker};
+
+/// A queue of one lane, for any number of callers.
+pub(crate) struct Queue<T, S = (), L = ()> {
+    inner: Mutex<Inner<T, S, L>>,
+}
+
+struct Inner<T, S, L> {
+    waiting: VecDeque<T>,
+    /// Wakes the task of the lane. Set while the task waits, and only then.
+    waker: Option<Waker>,
+    lane: Place<L>,
+    closed: bool,
+    /// The lane has something to do that is not an operation.
+    nudged: bool,
+    state: S,
+}
+
+/// Where a lane is that clients may borrow.
+enum Place<L> {
+    /// It runs as a task of its own.
+    Task,
+    /// It sleeps, and everything queued is done.
+    Queue(L),
+    /// A client has borrowed it. The client wakes the task afterwards if there is more to do.
+    Client,
+    /// It was dropped, or its task.
+    Gone,
+}
+
+/// Why a lane woke up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Woken {
+    /// The time was over. Something may be queued too.
+    TimeIsOver,
+    /// Something was queued, or there is something else to do.
+    Called,
+    /// The queue is closed and empty.
+    Closed,
+}
+
+impl<T, S, L> Queue<T, S, L> {
+    pub(crate) fn new(state: S) -> Queue<T, S, L> {
+        Queue {
+            inner: Mutex::new(Inner {
+                waiting: VecDeque::new(),
+                waker: None,
+                lane: Place::Task,
+                closed: false,
+                nudged: false,
+                state,
+            }),
+        }
+    }
+
+    /// Changes the state and queues what `step` returns, in one step. `Err` of `step` queues nothing. `step` runs under the
+    /// lock, so it must not drop anything that uses this queue.
+    pub(crate) fn push_with<R, E: From<QueueClosed>>(
+        &self,
+        step: impl FnOnce(&mut S) -> Result<(T, R), E>,
+    ) -> Result<R, E> {
+        let mut inner = self.inner.lock();
+        if inner.closed {
+            // `step` may own the operation.
+            drop(inner);
+            return Err(QueueClosed.into());
+        }
+        let answer = inner.push_with(step)?;
+        let lane = inner.waker_of_lane();
+        drop(inner);
+        wake(lane);
+        Ok(answer)
+    }
+
+    /// Queues one operation.
+    pub(crate) fn push(&self, op: T) -> Result<(), QueueClosed> {
+        self.push_with(|_| Ok::<_, QueueClosed>((op, ())))
+    }
+
+    /// Queues one last operation and closes the queue, in one step.
+    pub(crate) fn push_last(&self, op: T) -> Result<(), QueueClosed> {
+        let lane = {
+            let mut inner = self.inner.lock();
+            if inner.closed {
+                return Err(QueueClosed);
+            }
+            inner.closed = true;
+            inner.waiting.push_back(op);
+            inner.waker_of_lane()
+        };
+        wake(lane);
+        Ok(())
+    }
+
+    /// Reads or changes the state together with the queued operations, in one step.
+    pub(crate) fn with<R>(&self, step: impl FnOnce(&mut S, &mut VecDeque<T>) -> R) -> R {
+        let mut inner = self.inner.lock();
+        let inner = &mut *inner;
+        step(&mut inner.state, &mut inner.waiting)
+    }
+
+    /// Lets the lane take what is queued, also if there is nothing.
+    pub(crate) fn nudge(&self) {
+        let lane = {
+            let mut inner = self.inner.lock();
+            inner.nudged = true;
+            inner.waker_of_lane()
+        };
+        wake(lane);
+    }
+
+    /// For the lane: waits until something is queued and moves it into `taken`, which must be empty. False when the queue
+    /// is closed and empty. Also returns after a [`nudge`](Queue::nudge).
+    pub(crate) async fn take(&self, taken: &mut VecDeque<T>) -> bool {
+        assert!(taken.is_empty(), "the lane takes operations while {} are left", taken.len());
+        poll_fn(|context| {
+            let mut inner = self.inner.lock();
+            if !inner.waiting.is_empty() || std::mem::take(&mut inner.nudged) {
+                inner.waker = None;
+                std::mem::swap(&mut inner.waiting, taken);
+                return Poll::Ready(true);
+            }
+            if inner.closed {
+                return Poll::Ready(false);
+            }
+            inner.waker = Some(context.waker().clone());
+            Poll::Pending
+        })
+        .await
+    }
+
+    /// Accepts no more operations. The lane still gets those that are queued, then ends.
+    pub(crate) fn close(&self) {
+        let lane = {
+            let mut inner = self.inner.lock();
+            inner.closed = true;
+            inner.waker_of_lane()
+        };
+        wake(lane);
+    }
+
+    /// For a lane that clients may borrow: sleeps until something is queued, the queue is closed, or `time` ends. `None` if the lane
+    /// was dropped by a client: then nothing is left to do.
+    pub(crate) async fn sleep(
+        &self,
+        lane: L,
+        mut time: Option<&mut BoxFuture<'static, ()>>,
+    ) -> Option<(L, Woken)> {
+        let (mut lane, mut is_over) = (Some(lane), false);
+        let _sleeping = Sleeping(self);
+        poll_fn(|context| {
+            if !is_over && let Some(time) = &mut time {
+                is_over = time.as_mut().poll(context).is_ready();
+            }
+            let mut inner = self.inner.lock();
+            if let Some(lane) = lane.take() {
+                inner.lane = Place::Queue(lane);
+            }
+            let woken = match (is_over, inner.is_called(), inner.closed) {
+                (true, ..) => Woken::TimeIsOver,
+                (_, true, _) => Woken::Called,
+                (.., true) => Woken::Closed,
+                _ => {
+                    inner.waker = Some(context.waker().clone());
+                    return Poll::Pending;
+                }
+            };
+            match std::mem::replace(&mut inner.lane, Place::Task) {
+                Place::Queue(lane) => {
+                    (inner.nudged, inner.waker) = (false, None);
+                    Poll::Ready(Some((lane, woken)))
+                }
+                Place::Client => {
+                    (inner.lane, inner.nudged) = (Place::Client, true);
+                    inner.waker = Some(context.waker().clone());
+                    Poll::Pending
+                }
+                Place::Gone => {
+                    inner.lane = Place::Gone;
+                    Poll::Ready(None)
+                }
+                Place::Task => unreachable!("the lane sleeps"),
+            }
+        })
+        .await
+    }
+
+    /// As [`push_with`](Queue::push_with). If the lane sleeps and has nothing else to do, the caller borrows it, and does the operation
+    /// itself. What is queued meanwhile waits. `step` is told whether the caller borrows the lane.
+    pub(crate) fn push_and_borrow_with<R, E: From<QueueClosed>>(
+        &self,
+        step: impl FnOnce(&mut S, bool) -> Result<(T, R), E>,
+    ) -> Result<(R, MayBorrow<'_, T, S, L>), E> {
+        let mut inner = self.inner.lock();
+        if inner.closed {
+            // `step` may own the operation.
+            drop(inner);
+            return Err(QueueClosed.into());
+        }
+        let is_free = matches!(inner.lane, Place::Queue(_)) && !inner.is_called();
+        let answer = inner.push_with(|state| step(state, is_free))?;
+        let borrowed =
+            if is_free && let Place::Queue(lane) = std::mem::replace(&mut inner.lane, Place::Client) {
+                Some(Borrowed { queue: self, lane: Some(lane) })
+            } else {
+                None
+            };
+        let lane = inner.waker_of_lane();
+        drop(inner);
+        wake(lane);
+        Ok((answer, borrowed))
+    }
+}
+
+impl<T, S, L> Inner<T, S, L> {
+    fn push_with<R, E>(&mut self, step: impl FnOnce(&mut S) -> Result<(T, R), E>) -> Result<R, E> {
+        let (op, answer) = step(&mut self.state)?;
+        self.waiting.push_back(op);
+        Ok(answer)
+    }
+
+    /// The lane has something to do.
+    fn is_called(&self) -> bool {
+        self.nudged || !self.waiting.is_empty()
+    }
+
+    /// The waker to call after a change, if the lane sleeps. A client that has borrowed the lane calls it later.
+    fn waker_of_lane(&mut self) -> Option<Waker> {
+        if matches!(self.lane, Place::Client) { None } else { self.waker.take() }
+    }
+}
+
+fn wake(lane: Option<Waker>) {
+    if let Some(lane) = lane {
+        lane.wake();
+    }
+}
+
+/// The lane, if it slept.
+type MayBorrow<'a, T, S, L> = Option<Borrowed<'a, T, S, L>>;
+
+/// A lane that works for a client. If it is dropped without [`give_back`](Borrowed::give_back), as after a panic, the lane ends.
+pub(crate) struct Borrowed<'a, T, S, L> {
+    queue: &'a Queue<T, S, L>,
+    lane: Option<L>,
+}
+
+impl<T, S, L> Borrowed<'_, T, S, L> {
+    pub(crate) fn get(&mut self) -> &mut L {
+        let Some(lane) = &mut self.lane else { unreachable!("it is there until it is given back") };
+        lane
+    }
+
+    /// Ends the loan. If there is more to do, the lane continues as a task.
+    pub(crate) fn give_back(mut self, has_more: bool) {
+        let mut inner = self.queue.inner.lock();
+        if !matches!(inner.lane, Place::Client) {
+            // The task of the lane was dropped meanwhile. This drops the lane, without the lock.
+            return;
+        }
+        let Some(lane) = self.lane.take() else { unreachable!("it is given back once") };
+        inner.lane = Place::Queue(lane);
+        inner.nudged |= has_more;
+        let waker = if inner.is_called() || inner.closed { inner.waker.take() } else { None };
+        drop(inner);
+        wake(waker);
+    }
+}
+
+impl<T, S, L> Drop for Borrowed<'_, T, S, L> {
+    fn drop(&mut self) {
+        let Some(lane) = self.lane.take() else { return };
+        self.queue.close();
+        // The task of the lane ends after this, and frees the directory.
+        drop(lane);
+        let waker = {
+            let mut inner = self.queue.inner.lock();
+            inner.lane = Place::Gone;
+            inner.waker.take()
+        };
+        wake(waker);
+    }
+}
+
+/// Drops the lane with its task.
+struct Sleeping<'a, T, S, L>(&'a Queue<T, S, L>);
+
+impl<T, S, L> Drop for Sleeping<'_, T, S, L> {
+    fn drop(&mut self) {
+        let mut inner = self.0.inner.lock();
+        if matches!(inner.lane, Place::Task) {
+            return;
+        }
+        let lane = std::mem::replace(&mut inner.lane, Place::Gone);
+        drop(inner);
+        drop(lane);
+    }
+}

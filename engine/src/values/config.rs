@@ -1,0 +1,170 @@
+//! The options of the log, with default values and limits.
+
+use crate::values::ids::{NodeId, VoterSet};
+use kraftlog_codecs::batch::HEADER_BYTES;
+
+/// The role of this node in the quorum. Recovery depends on it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Role {
+    /// A voter, or a controller that may become one. It must keep what it acknowledged, so open refuses a log that is
+    /// damaged in the middle.
+    #[default]
+    Voter,
+    /// A node that only copies the log (a broker). Open truncates the log at the first bad batch, and the node fetches
+    /// the rest again. A Kafka broker never syncs this log.
+    Observer,
+}
+
+/// How space for the active segment is allocated. Only the active segment has unused space at its end; it is removed
+/// durably at close, and before the first write to the next segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Preallocation {
+    /// As `Extend`, and zeros are written after the data: where a file system overwrites blocks in place, an append to
+    /// written blocks has a cheaper sync than one to reserved blocks. While nothing is appended, the log writes up to this
+    /// many bytes ahead, but never more than were appended before. On other file systems, this is `Extend`.
+    Zeroed(u64),
+    /// The file grows in steps of this many bytes and has zeros after the data. Syncs are cheaper, because they need not
+    /// change the length of the file.
+    Extend(u64),
+    /// Space is reserved in steps of this many bytes. The file has the length of the data.
+    KeepSize(u64),
+    /// The file grows with each append.
+    None,
+}
+
+impl Preallocation {
+    fn bytes(self) -> u64 {
+        match self {
+            Preallocation::Zeroed(bytes) | Preallocation::Extend(bytes) | Preallocation::KeepSize(bytes) => {
+                bytes
+            }
+            Preallocation::None => 0,
+        }
+    }
+}
+
+/// Options of [`MetadataLog::open`](crate::MetadataLog::open).
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct LogConfig {
+    /// The role of this node in the quorum.
+    pub role: Role,
+    /// Id of this node. With it, the log checks every leadership against `quorum-state`: this node must be recorded as
+    /// leader before it begins an epoch, must be recorded as follower before it appends as one, and cannot lead an epoch
+    /// again that it led before a restart.
+    pub node_id: Option<NodeId>,
+    /// Cluster id of this node. With it, a `quorum-state` of version 0 that names another one is refused. If the
+    /// metadata.version needs the id in the log, the first leader writes this one.
+    pub cluster_id: Option<String>,
+    /// Voters of `controller.quorum.voters`. They are in force as long as no voter set is in the log.
+    pub static_voters: Option<VoterSet>,
+    /// Largest size of a segment (`metadata.log.segment.bytes`), at most 2^31 - 1: positions in Kafka's index files have
+    /// 31 bits.
+    pub segment_bytes_max: u64,
+    /// A new segment begins when a batch is this much newer than the first one of the segment
+    /// (`metadata.log.segment.ms`).
+    pub segment_ms: i64,
+    /// A new snapshot is [due](crate::MetadataLog::snapshot_due) after this many committed bytes
+    /// (`metadata.log.max.record.bytes.between.snapshots`).
+    pub snapshot_every_bytes: u64,
+    /// A new snapshot is due after this time, if there are new committed records
+    /// (`metadata.log.max.snapshot.interval.ms`). 0: the time does not matter.
+    pub snapshot_every_ms: u64,
+    /// Limit for log and snapshots together (`metadata.max.retention.bytes`). While they have more bytes, the oldest snapshot
+    /// is removed, and the records before the next one. The newest snapshot always stays. `None`: the size does not matter.
+    pub retention_bytes: Option<u64>,
+    /// Limit for the age of a snapshot's last record (`metadata.max.retention.ms`). An older snapshot is removed, and the
+    /// records before the next one. The newest snapshot always stays. `None`: the age does not matter.
+    pub retention_ms: Option<u64>,
+    /// Time between two [cleanings](crate::MetadataLog::clean) that the log does itself. 0: it does none.
+    pub clean_every_ms: u64,
+    /// Free space that snapshots leave on the disk, so that the log can still append: a snapshot that would need it fails.
+    pub disk_free_bytes_min: u64,
+    /// Largest batch that a leader may append. Followers and open accept larger ones.
+    pub batch_bytes_max: usize,
+    /// Most records in one batch of a leader: Kafka's limit for an atomic append.
+    pub batch_records_max: i32,
+    /// Most bytes in one group commit. A single larger batch is a group of its own.
+    pub group_bytes_max: usize,
+    /// Most batches in one group commit.
+    pub group_batches_max: usize,
+    /// How space for the active segment is allocated.
+    pub preallocation: Preallocation,
+    /// Memory for recent batches, from which reads are answered, in bytes.
+    pub tail_cache_bytes_max: usize,
+    /// Most bytes that wait for the disk. Above it, `append_*` fail with `QueueFull`, and
+    /// [`reserve`](crate::MetadataLog::reserve) waits.
+    pub queue_bytes_max: usize,
+    /// Check that this build can read the metadata records, at append and while open scans the log. A log of a newer build
+    /// is then refused instead of being misread. New snapshots are checked, too: see
+    /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
+    pub check_records: bool,
+}
+
+impl Default for LogConfig {
+    fn default() -> LogConfig {
+        LogConfig {
+            role: Role::Voter,
+            node_id: None,
+            cluster_id: None,
+            static_voters: None,
+            segment_bytes_max: 1 << 30,
+            segment_ms: 7 * 24 * 60 * 60 * 1000,
+            snapshot_every_bytes: 20 << 20,
+            snapshot_every_ms: 60 * 60 * 1000,
+            retention_bytes: Some(100 << 20),
+            retention_ms: Some(7 * 24 * 60 * 60 * 1000),
+            clean_every_ms: 60_000,
+            disk_free_bytes_min: 64 << 20,
+            batch_bytes_max: 8 << 20,
+            batch_records_max: 10_000,
+            group_bytes_max: 8 << 20,
+            group_batches_max: 1024,
+            preallocation: Preallocation::Zeroed(16 << 20),
+            tail_cache_bytes_max: 4 << 20,
+            queue_bytes_max: 64 << 20,
+            check_records: true,
+        }
+    }
+}
+
+/// A value of [`LogConfig`] outside its limits.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("option {option} is {given}, allowed is {lowest} to {highest}")]
+#[non_exhaustive]
+pub struct LogConfigError {
+    /// Name of the option.
+    pub option: &'static str,
+    /// The value given.
+    pub given: u64,
+    /// The smallest value allowed.
+    pub lowest: u64,
+    /// The largest value allowed.
+    pub highest: u64,
+}
+
+/// Positions and lengths have 31 bits in Kafka's files.
+pub(crate) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
+
+impl LogConfig {
+    /// Checks all options against their limits.
+    pub(crate) fn check(&self) -> Result<(), LogConfigError> {
+        let bytes_max = SEGMENT_BYTES_MAX;
+        let batch = self.batch_bytes_max as u64;
+        for (option, given, lowest, highest) in [
+            ("segment_bytes_max", self.segment_bytes_max, HEADER_BYTES as u64, bytes_max),
+            ("batch_bytes_max", batch, HEADER_BYTES as u64, bytes_max),
+            ("batch_records_max", u64::try_from(self.batch_records_max).unwrap_or(0), 1, bytes_max),
+            ("segment_ms", u64::try_from(self.segment_ms).unwrap_or(0), 1, i64::MAX as u64),
+            ("group_bytes_max", self.group_bytes_max as u64, 1, bytes_max),
+            ("group_batches_max", self.group_batches_max as u64, 1, bytes_max),
+            ("queue_bytes_max", self.queue_bytes_max as u64, 1, u64::MAX),
+            ("preallocation", self.preallocation.bytes(), 0, bytes_max),
+        ] {
+            if !(lowest..=highest).contains(&given) {
+                return Err(LogConfigError { option, given, lowest, highest });
+            }
+        }
+        Ok(())
+    }
+}

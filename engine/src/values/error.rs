@@ -1,0 +1,63 @@
+//! What the errors of this crate share: [`ErrorKind`] tells the caller what to do, and [`Fenced`] has the first failure
+//! after which nothing more was written.
+//!
+//! Each operation has its own enum, in `outcome/` or beside the operation.
+
+use kraftlog_io::{IoError, IoErrorKind};
+
+/// What a caller can do about an error.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum ErrorKind {
+    /// Nothing was changed; the same call may work later (queue or disk full, no file handles).
+    Retry,
+    /// The call is wrong and will stay wrong.
+    Invalid,
+    /// The call is understood and refused, because it could lose or mix data.
+    Refused,
+    /// Bytes on disk are damaged.
+    Corrupt,
+    /// The log is fenced or closed, and writes nothing more. Open it again.
+    Fenced,
+    /// Another process, or another handle in this one, has locked the directory.
+    Locked,
+    /// This build or this machine cannot do it.
+    Unsupported,
+}
+
+/// The log is fenced: a sync failed, its outcome is unknown, or another process has written to the log. The first cause is
+/// kept.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error(
+    "the log is fenced after an error and writes nothing more; open it again to find out what is durable"
+)]
+pub struct Fenced {
+    /// The first failure.
+    #[source]
+    pub cause: IoError,
+}
+
+/// The kind of an I/O error that did not fence the directory.
+pub(crate) fn io_kind(error: &IoError) -> ErrorKind {
+    match error.kind() {
+        IoErrorKind::NoSpace | IoErrorKind::TooManyOpenFiles | IoErrorKind::NoResources => ErrorKind::Retry,
+        IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
+        IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => ErrorKind::Invalid,
+        _ => ErrorKind::Corrupt,
+    }
+}
+
+/// True if after this failure the state of the disk is unknown, so that the log must be fenced.
+pub(crate) fn fences(error: &IoError) -> bool {
+    matches!(error.op, kraftlog_io::Op::Sync | kraftlog_io::Op::SyncDir)
+}
+
+/// Why an entry with the name of a segment or snapshot cannot be used.
+pub(crate) fn not_a_file() -> std::io::Error {
+    let text = "it is not a regular file; if it is a link, check that its target exists and can be read";
+    std::io::Error::new(std::io::ErrorKind::InvalidInput, text)
+}
+
+/// The queue is closed and accepts no more operations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct QueueClosed;

@@ -1,0 +1,212 @@
+//! The answer to an append.
+
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::control::ControlError;
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::metadata::NotKnown;
+use kraftlog_io::IoError;
+use std::sync::Arc;
+
+/// The offsets of an append, and its epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Appended {
+    /// Offset of the first record.
+    pub first: Offset,
+    /// Offset of the last record.
+    pub last: Offset,
+    /// Leader epoch of the last batch.
+    pub epoch: Epoch,
+}
+
+impl Appended {
+    /// The offset after the last record: once this is the high watermark, the append is committed.
+    pub fn end(&self) -> Offset {
+        self.last + 1
+    }
+}
+
+/// Why an append failed. Unless [`kind`](AppendError::kind) is `Fenced`, nothing of it is in the log.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum AppendError {
+    /// No records were given.
+    #[error("the append has no records")]
+    Empty,
+    /// The bytes are not a complete batch that KRaft can read.
+    #[error("the batch at byte {position} of the append is not valid")]
+    BadBatch {
+        /// Position in the bytes given.
+        position: usize,
+        /// What is wrong with it.
+        #[source]
+        cause: DecodeError,
+    },
+    /// A record is not a metadata record that this build can read. With it, the log could not be opened
+    /// again. `LogConfig::check_records` switches this check off.
+    #[error(
+        "record {index} of the append is not an encoded metadata record that this build can read; encode it with `MetadataRecord::encode`, or set `LogConfig::check_records` to false"
+    )]
+    BadRecord {
+        /// Number of the record in its batch, from 0.
+        index: usize,
+        /// What is wrong with it.
+        #[source]
+        cause: NotKnown,
+    },
+    /// A control record that no open would accept.
+    #[error("a control record of the append cannot be read by this build")]
+    BadControl(#[from] ControlError),
+    /// The batch is larger than a leader may write.
+    #[error(
+        "the batch has {bytes} bytes and {records} records, the limits are {bytes_max} bytes and {records_max} records; append fewer records at once"
+    )]
+    BatchTooLarge {
+        /// Its size.
+        bytes: usize,
+        /// The limit ([`LogConfig::batch_bytes_max`](crate::LogConfig::batch_bytes_max)).
+        bytes_max: usize,
+        /// Its number of records.
+        records: i32,
+        /// The limit ([`LogConfig::batch_records_max`](crate::LogConfig::batch_records_max)).
+        records_max: i32,
+    },
+    /// The append is larger than a segment can be.
+    #[error("the append has {bytes} bytes, a segment can have {segment_bytes_max}")]
+    LargerThanSegment {
+        /// Size of the append.
+        bytes: usize,
+        /// The limit ([`LogConfig::segment_bytes_max`](crate::LogConfig::segment_bytes_max)).
+        segment_bytes_max: u64,
+    },
+    /// This log is not leader of the epoch.
+    #[error("this log is not leader of epoch {given}; it {}", led.map_or("leads no epoch".to_string(), |epoch| format!("leads epoch {epoch}")))]
+    WrongEpoch {
+        /// The epoch of the call.
+        given: Epoch,
+        /// The epoch that this log leads.
+        led: Option<Epoch>,
+    },
+    /// A leader cannot follow another leader in the same epoch.
+    #[error(
+        "this log leads epoch {epoch} and cannot append as follower; resign or follow a newer epoch first"
+    )]
+    IsLeader {
+        /// The epoch that this log leads.
+        epoch: Epoch,
+    },
+    /// `quorum-state` does not have the epoch yet. After a restart, the node could vote in it.
+    #[error(
+        "the records come from the leader of epoch {epoch}, but `quorum-state` has {}; {}",
+        recorded.map_or("no epoch".to_owned(), |epoch| format!("epoch {epoch}")),
+        if recorded > &Some(*epoch) { "ignore this late answer" } else { "call `follow` first" }
+    )]
+    NotFollowing {
+        /// The epoch of the call.
+        epoch: Epoch,
+        /// The epoch in `quorum-state`, or a newer one that is being written there.
+        recorded: Option<Epoch>,
+    },
+    /// The epoch is below that of the log's last batch.
+    #[error("epoch {given} at offset {offset} is below {last}, the last epoch in the log")]
+    EpochGoesDown {
+        /// The epoch given.
+        given: Epoch,
+        /// The newest in the log.
+        last: Epoch,
+        /// Where the batch would have been.
+        offset: Offset,
+    },
+    /// A batch with its own offsets starts after the log end.
+    #[error(
+        "the batch starts at offset {given}, but the log ends at {end}; append the missing offsets first"
+    )]
+    Gap {
+        /// Base offset of the batch.
+        given: Offset,
+        /// Where the log ends, with all that is queued.
+        end: Offset,
+    },
+    /// A batch with its own offsets starts before the log end.
+    #[error("the batch starts at offset {given}, but the log already has all offsets below {end}")]
+    Overlap {
+        /// Base offset of the batch.
+        given: Offset,
+        /// Where the log ends, with all that is queued.
+        end: Offset,
+    },
+    /// Offsets would pass 2^63.
+    #[error("the log has no offsets left after {end}")]
+    OffsetsUsedUp {
+        /// Where the log ends.
+        end: Offset,
+    },
+    /// Too many bytes are queued.
+    #[error(
+        "{waiting} bytes wait for the disk, the limit is {limit}; wait with `reserve`, or try again later"
+    )]
+    QueueFull {
+        /// Bytes that are queued.
+        waiting: usize,
+        /// The limit ([`LogConfig::queue_bytes_max`](crate::LogConfig::queue_bytes_max)).
+        limit: usize,
+    },
+    /// The disk is full. The log is as it was before this append; free space and append again.
+    #[error("no space for {bytes} bytes")]
+    NoSpace {
+        /// Bytes of the group that did not fit.
+        bytes: usize,
+        /// The failed operation, with its path.
+        #[source]
+        cause: IoError,
+    },
+    /// A write failed before anything was synced. The log is as it was before this append.
+    #[error("a write failed before anything was synced")]
+    Io(#[source] IoError),
+    /// An append that was queued earlier failed, so the offsets of this one are not valid any more.
+    #[error("an earlier append failed")]
+    EarlierFailed(#[source] Arc<AppendError>),
+    /// The log is being truncated, or replaced by a snapshot. Its end changes, so read it again before the next append.
+    #[error("the log is being truncated or replaced by a snapshot; append at its new end")]
+    Truncated,
+    /// A sync failed, now or earlier.
+    #[error(transparent)]
+    Fenced(#[from] Fenced),
+    /// The log is closed.
+    #[error("the log is closed")]
+    Closed,
+}
+
+impl AppendError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            AppendError::Truncated | AppendError::QueueFull { .. } | AppendError::NoSpace { .. } => {
+                ErrorKind::Retry
+            }
+            AppendError::Io(cause) => io_kind(cause),
+            AppendError::EarlierFailed(cause) => cause.kind(),
+            AppendError::BadBatch { .. } => ErrorKind::Corrupt,
+            AppendError::Fenced(_) | AppendError::Closed => ErrorKind::Fenced,
+            AppendError::WrongEpoch { .. }
+            | AppendError::IsLeader { .. }
+            | AppendError::NotFollowing { .. }
+            | AppendError::EpochGoesDown { .. } => ErrorKind::Refused,
+            AppendError::Empty
+            | AppendError::BadRecord { .. }
+            | AppendError::BadControl(_)
+            | AppendError::BatchTooLarge { .. }
+            | AppendError::LargerThanSegment { .. }
+            | AppendError::Gap { .. }
+            | AppendError::Overlap { .. }
+            | AppendError::OffsetsUsedUp { .. } => ErrorKind::Invalid,
+        }
+    }
+}
+
+impl From<QueueClosed> for AppendError {
+    fn from(_: QueueClosed) -> AppendError {
+        AppendError::Closed
+    }
+}

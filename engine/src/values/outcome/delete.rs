@@ -1,0 +1,90 @@
+//! The answer to the removal of old records.
+
+use crate::values::conflict::ReplayConflict;
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::snapshot::fault::SnapshotError;
+use kraftlog_io::IoError;
+use std::time::Duration;
+
+/// Why old records were not removed.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum DeleteError {
+    /// The log does not have this snapshot.
+    #[error("there is no snapshot {id}")]
+    Unknown {
+        /// The snapshot.
+        id: SnapshotId,
+    },
+    /// The snapshot ends above what is committed and durable.
+    #[error("snapshot {id} ends above offset {committed}, up to which the log is committed and durable")]
+    NotCommitted {
+        /// The snapshot.
+        id: SnapshotId,
+        /// Everything below is committed and durable.
+        committed: Offset,
+    },
+    /// The snapshot has another history than the log.
+    #[error("snapshot {id} does not belong to this log, which has epoch {epoch} before the same offset")]
+    WrongEpoch {
+        /// The snapshot.
+        id: SnapshotId,
+        /// Epoch of the record before its end.
+        epoch: Epoch,
+    },
+    /// A follower fetches an older snapshot, and would have to begin again.
+    #[error("a follower has fetched a part of snapshot {id} in the last {} seconds; try again later", FETCHED_WITHIN.as_secs())]
+    Fetched {
+        /// The older snapshot.
+        id: SnapshotId,
+    },
+    /// The snapshot is damaged or cannot be read, so the records are still needed.
+    #[error("the snapshot cannot replace the records before it")]
+    Snapshot(#[from] SnapshotError),
+    /// The state of the program may be wrong, so the records are still needed.
+    #[error("no records are removed")]
+    Conflict(#[source] ReplayConflict),
+    /// A file could not be removed. The log does not contain it any more, and the next cleaning tries again.
+    #[error("an old file could not be removed; the next cleaning tries again")]
+    Io(#[source] IoError),
+    /// A sync failed, now or earlier.
+    #[error(transparent)]
+    Fenced(#[from] Fenced),
+    /// The log is closed.
+    #[error("the log is closed")]
+    Closed,
+}
+
+impl DeleteError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            DeleteError::Unknown { .. } => ErrorKind::Invalid,
+            DeleteError::NotCommitted { .. } | DeleteError::Fetched { .. } => ErrorKind::Retry,
+            DeleteError::WrongEpoch { .. } | DeleteError::Conflict(_) => ErrorKind::Refused,
+            DeleteError::Snapshot(error) => error.kind(),
+            DeleteError::Io(cause) => io_kind(cause),
+            DeleteError::Fenced(_) | DeleteError::Closed => ErrorKind::Fenced,
+        }
+    }
+}
+
+impl From<QueueClosed> for DeleteError {
+    fn from(_: QueueClosed) -> DeleteError {
+        DeleteError::Closed
+    }
+}
+
+/// Why cleaning fails.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct CleaningFailure {
+    /// Number of failures since the last success.
+    pub count: u32,
+    /// The last one.
+    pub cause: DeleteError,
+}
+
+/// A snapshot stays for this time after a follower has fetched a part of it.
+pub(crate) const FETCHED_WITHIN: Duration = Duration::from_secs(60);

@@ -1,0 +1,350 @@
+//! Why a log was not opened. Unless the variant says otherwise, no byte of it was changed.
+
+use crate::values::config::LogConfigError;
+use crate::values::error::{ErrorKind, io_kind};
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::control::ControlError;
+use crate::values::snapshot::refusal::SnapshotRefusal;
+use kraftlog_codecs::epochs::EpochsError;
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::partition_metadata::PartitionMetadataError;
+use kraftlog_codecs::quorum::QuorumStateError;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::IoError;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+/// What proves that the log was longer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Evidence {
+    /// The durable end in `kraftlog.state`.
+    DurableEnd,
+    /// The high watermark in `kraftlog.state`.
+    HighWatermark,
+}
+
+impl std::fmt::Display for Evidence {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Evidence::DurableEnd => "durable end",
+            Evidence::HighWatermark => "high watermark",
+        })
+    }
+}
+
+/// Valid batches after a corrupt one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ValidAfter {
+    /// Where the first of them begins in the segment; 0 if they are in a later segment.
+    pub position: u64,
+    /// Base offset of the first.
+    pub first: Offset,
+    /// Last offset of the batches that follow each other from there.
+    pub last: Offset,
+    /// Number of batches that follow each other.
+    pub batches: u64,
+}
+
+/// Why [`MetadataLog::open`](crate::MetadataLog::open) refused or failed.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum OpenError {
+    /// An option is outside its limits.
+    #[error(transparent)]
+    Config(#[from] LogConfigError),
+    /// Another handle in this process has the log open.
+    #[error("the log in {} is already open in this process; close it first", path.display())]
+    AlreadyOpen {
+        /// The directory.
+        path: PathBuf,
+    },
+    /// The lock file of the directory was deleted after it was locked, so it excludes no other process.
+    #[error("the lock file in {} was deleted, so another process may use the directory; stop all other nodes in it, then open it again", path.display())]
+    LockLost {
+        /// The directory.
+        path: PathBuf,
+    },
+    /// `kraftlog restore` was interrupted while it moved files.
+    #[error("{} says that a restore was interrupted; run the same `kraftlog restore` command again", path.display())]
+    RestoreInterrupted {
+        /// The file that the restore removes at its end.
+        path: PathBuf,
+    },
+    /// A batch is damaged, and the damage does not look like an interrupted write: acknowledged records may
+    /// be lost.
+    #[error("{} is corrupt at byte {position}, offset {offset}: {cause}{}{}; nothing was changed; inspect the file with `kraftlog dump`, and restore it from a copy or from another voter", path.display(), crcs(*stored_crc, *computed_crc), after(*valid_after))]
+    CorruptBatch {
+        /// The segment.
+        path: PathBuf,
+        /// Where the corrupt batch begins.
+        position: u64,
+        /// The base offset that belongs there.
+        offset: Offset,
+        /// What is wrong.
+        cause: DecodeError,
+        /// The CRC in its header, if the header can be read.
+        stored_crc: Option<u32>,
+        /// The CRC of its bytes.
+        computed_crc: Option<u32>,
+        /// The valid batches after it. `None` if none was found, but there is more data after it than an
+        /// interrupted write leaves.
+        valid_after: Option<ValidAfter>,
+    },
+    /// A complete batch does not begin at the end of the batch before it.
+    #[error("{} has a batch with base offset {found} at byte {position}, where offset {expected} belongs; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    MisplacedBatch {
+        /// The segment.
+        path: PathBuf,
+        /// Where the batch begins.
+        position: u64,
+        /// The base offset that belongs there.
+        expected: Offset,
+        /// The base offset found.
+        found: Offset,
+    },
+    /// A complete batch has a lower leader epoch than the batch before it.
+    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, after a batch of epoch {last}; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    EpochGoesDown {
+        /// The segment.
+        path: PathBuf,
+        /// Where the batch begins.
+        position: u64,
+        /// Its base offset.
+        offset: Offset,
+        /// Its epoch.
+        found: Epoch,
+        /// The epoch of the batch before.
+        last: Epoch,
+    },
+    /// The leader epoch of a batch, which its CRC does not cover, is not the one that was recorded for its
+    /// offset.
+    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, but epoch {expected} was recorded for this offset; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    WrongEpoch {
+        /// The segment.
+        path: PathBuf,
+        /// Where the batch begins.
+        position: u64,
+        /// Its base offset.
+        offset: Offset,
+        /// Its epoch.
+        found: Epoch,
+        /// The epoch in `kraftlog.state` or `leader-epoch-checkpoint`.
+        expected: Epoch,
+    },
+    /// Offsets are missing between two segments, or both segments contain them.
+    #[error("{} begins at offset {found}, but the segment before it ends at {expected}: {}", path.display(), if found > expected { "offsets are missing; restore the segment between them" } else { "both segments contain the offsets between; remove the file that does not belong to the log" })]
+    SegmentsDoNotMeet {
+        /// The later segment.
+        path: PathBuf,
+        /// Where the earlier one ends.
+        expected: Offset,
+        /// Where the later one begins.
+        found: Offset,
+    },
+    /// The log ends before an offset that was durable or committed.
+    #[error("the log ends at offset {end} ({} byte {position}), but its {evidence} was {offset}: acknowledged records are missing; restore the file from a copy or from another voter", path.display())]
+    LostRecords {
+        /// What proves it.
+        evidence: Evidence,
+        /// The offset that the log had reached.
+        offset: Offset,
+        /// Where it ends now.
+        end: Offset,
+        /// The last segment.
+        path: PathBuf,
+        /// Where its valid bytes end.
+        position: u64,
+    },
+    /// The last durable batch was replaced by another one.
+    #[error(
+        "the batch at offset {offset} is not the one that was written: `kraftlog.state` has leader epoch {epoch} and CRC {crc:08x} for it; restore the segment from a copy or from another voter"
+    )]
+    OtherBatch {
+        /// Its base offset.
+        offset: Offset,
+        /// The recorded epoch.
+        epoch: Epoch,
+        /// The recorded CRC.
+        crc: u32,
+    },
+    /// The log cannot start with the snapshots in the directory.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotRefusal),
+    /// A feature level that only a newer build knows.
+    #[error("{}: the record at offset {offset} sets metadata.version {level}, but this build knows only {} to {}; use a newer build", path.display(), MetadataVersion::MINIMUM.0, MetadataVersion::LATEST_TESTING.0)]
+    UnsupportedMetadataVersion {
+        /// The directory.
+        path: PathBuf,
+        /// Offset of the record.
+        offset: Offset,
+        /// The level.
+        level: i16,
+    },
+    /// A record that only a newer build knows.
+    #[error("{}: the record at offset {offset} has type {api_key} version {version}, which this build does not know; use a newer build", path.display())]
+    UnknownRecordType {
+        /// The directory.
+        path: PathBuf,
+        /// Offset of the record.
+        offset: Offset,
+        /// Its type.
+        api_key: i16,
+        /// Its version.
+        version: i16,
+    },
+    /// A migration from ZooKeeper has begun and is not finished, in records that another program has written.
+    #[error(
+        "the record at offset {offset} says that a migration from ZooKeeper is in state {state} and not finished; finish it with the Kafka release that began it"
+    )]
+    MigrationUnfinished {
+        /// Offset of the record.
+        offset: Offset,
+        /// Its state.
+        state: i8,
+    },
+    /// `leader-epoch-checkpoint` has a version that only a newer build knows.
+    #[error("{} cannot be used; use a newer build", path.display())]
+    EpochCacheInvalid {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        #[source]
+        cause: EpochsError,
+    },
+    /// `quorum-state` cannot be read. Open does not replace it, because it may contain a vote.
+    #[error("{} cannot be read, and without it this node could vote twice in one epoch; {}", path.display(), cause.next_step())]
+    QuorumStateInvalid {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        #[source]
+        cause: QuorumStateError,
+    },
+    /// `quorum-state` has a version that only a newer build knows.
+    #[error("{} has version {version}, but this build knows only 0 and 1; use a newer build", path.display())]
+    UnsupportedQuorumStateVersion {
+        /// The file.
+        path: PathBuf,
+        /// The version.
+        version: i16,
+    },
+    /// `controller.quorum.voters` has other nodes than `quorum-state`. Two majorities could elect two leaders.
+    #[error(
+        "{} has the static voters {recorded:?}, but {configured:?} are configured ({}): set controller.quorum.voters to the \
+         old voters, and change them after an upgrade to kraft.version 1; do not delete the file, or this node could vote twice \
+         in one epoch",
+        path.display(), difference(recorded, configured)
+    )]
+    VoterSetMismatch {
+        /// The file.
+        path: PathBuf,
+        /// The ids of the voters in the file.
+        recorded: BTreeSet<i32>,
+        /// The ids of the configured voters.
+        configured: BTreeSet<i32>,
+    },
+    /// `quorum-state` belongs to another cluster.
+    #[error("{} belongs to cluster `{found}`, but this node belongs to `{expected}`", path.display())]
+    ClusterIdMismatch {
+        /// The file.
+        path: PathBuf,
+        /// The cluster id of the node.
+        expected: String,
+        /// The cluster id in the file.
+        found: String,
+    },
+    /// `partition.metadata` cannot be read.
+    #[error("{} cannot be read; if the directory has the metadata log, remove the file", path.display())]
+    PartitionMetadataInvalid {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        #[source]
+        cause: PartitionMetadataError,
+    },
+    /// The directory belongs to another topic.
+    #[error("{} has topic id {found}, which is not the id of the metadata topic", path.display())]
+    OtherTopic {
+        /// The file.
+        path: PathBuf,
+        /// The id found.
+        found: Uuid,
+    },
+    /// A control record with voters or kraft.version is not usable.
+    #[error(transparent)]
+    Control(#[from] ControlError),
+    /// The disk is full, and there is no log yet that could be read. Some temporary files may have been
+    /// removed.
+    #[error("the disk is full; open needs at least {bytes} bytes of free space")]
+    NoSpace {
+        /// How much space open needs.
+        bytes: u64,
+        /// What was not written.
+        #[source]
+        cause: IoError,
+    },
+    /// The disk failed, or the files may not be read or written.
+    #[error(transparent)]
+    Io(#[from] IoError),
+    /// The log lane stopped while it opened the log.
+    #[error("the log lane stopped before the log was open")]
+    LaneGone,
+}
+
+fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
+    match (stored, computed) {
+        (Some(stored), Some(computed)) => format!(" (stored {stored:08x}, computed {computed:08x})"),
+        _ => String::new(),
+    }
+}
+
+fn after(valid: Option<ValidAfter>) -> String {
+    match valid {
+        Some(ValidAfter { first, last, batches, .. }) => {
+            format!(", and {batches} valid batches follow (offsets {first}-{last})")
+        }
+        None => ", and the data after it may have been acknowledged".to_string(),
+    }
+}
+
+fn difference(recorded: &BTreeSet<i32>, configured: &BTreeSet<i32>) -> String {
+    let added = configured.difference(recorded).map(|id| format!("added {id}"));
+    let removed = recorded.difference(configured).map(|id| format!("removed {id}"));
+    added.chain(removed).collect::<Vec<_>>().join(", ")
+}
+
+impl OpenError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            OpenError::Config(_) => ErrorKind::Invalid,
+            OpenError::AlreadyOpen { .. } | OpenError::LockLost { .. } => ErrorKind::Locked,
+            OpenError::CorruptBatch { .. }
+            | OpenError::MisplacedBatch { .. }
+            | OpenError::EpochGoesDown { .. }
+            | OpenError::WrongEpoch { .. }
+            | OpenError::SegmentsDoNotMeet { .. }
+            | OpenError::LostRecords { .. }
+            | OpenError::OtherBatch { .. }
+            | OpenError::QuorumStateInvalid { .. }
+            | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
+            OpenError::Snapshot(_)
+            | OpenError::MigrationUnfinished { .. }
+            | OpenError::RestoreInterrupted { .. }
+            | OpenError::ClusterIdMismatch { .. }
+            | OpenError::VoterSetMismatch { .. }
+            | OpenError::OtherTopic { .. } => ErrorKind::Refused,
+            OpenError::UnsupportedMetadataVersion { .. }
+            | OpenError::UnknownRecordType { .. }
+            | OpenError::EpochCacheInvalid { .. }
+            | OpenError::UnsupportedQuorumStateVersion { .. } => ErrorKind::Unsupported,
+            OpenError::Control(_) => ErrorKind::Corrupt,
+            OpenError::NoSpace { .. } => ErrorKind::Retry,
+            OpenError::Io(cause) => io_kind(cause),
+            OpenError::LaneGone => ErrorKind::Fenced,
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! What can be wrong with a snapshot file, and the errors of reading one.
+
+use crate::values::error::{ErrorKind, io_kind};
+use crate::values::ids::SnapshotId;
+use kraftlog_codecs::batch::BATCH_BYTES_MAX;
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::metadata::NotKnown;
+use kraftlog_io::IoError;
+use std::path::PathBuf;
+
+/// Why a snapshot file cannot be used.
+///
+/// In a complete file, the first batch is a control batch that starts with SnapshotHeader, the last batch
+/// contains only SnapshotFooter and ends where the file ends, and every CRC is right. Kafka checks the header
+/// and the CRCs only, and accepts a file that was truncated at the end of a batch.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SnapshotFault {
+    /// The file does not start with a SnapshotHeader.
+    #[error("no header: the file of {len} bytes does not start with a SnapshotHeader batch")]
+    NoHeader {
+        /// Length of the file.
+        len: u64,
+    },
+    /// A batch is larger than any that Kafka writes.
+    #[error("bad batch at byte {position}: it has {size} bytes, but at most {BATCH_BYTES_MAX} are allowed")]
+    BatchTooLarge {
+        /// Where the batch starts.
+        position: u64,
+        /// Size of the batch.
+        size: u64,
+    },
+    /// The file ends after a complete batch that is not a footer.
+    #[error("no footer: the last batch ends at byte {len}, the end of the file, and is not a SnapshotFooter")]
+    NoFooter {
+        /// Length of the file.
+        len: u64,
+    },
+    /// The file ends inside a batch.
+    #[error(
+        "no footer: the batch at byte {position} has {size} bytes, but the file ends after {left} of them"
+    )]
+    Truncated {
+        /// Where the batch starts.
+        position: u64,
+        /// Size of the batch; at least this much if its header is incomplete.
+        size: u64,
+        /// Bytes of the batch that the file contains.
+        left: u64,
+    },
+    /// There are more bytes after the footer.
+    #[error("bytes after footer: the footer ends at byte {position}, and {bytes} bytes follow")]
+    BytesAfterFooter {
+        /// Where the footer ends.
+        position: u64,
+        /// Number of bytes that follow.
+        bytes: u64,
+    },
+    /// A batch does not match its checksum.
+    #[error("bad CRC: the batch at byte {position} has CRC {expected:08x}, but its bytes give {found:08x}")]
+    BadCrc {
+        /// Where the batch starts.
+        position: u64,
+        /// Checksum in its header.
+        expected: u32,
+        /// Checksum of its bytes.
+        found: u32,
+    },
+    /// The bytes at a position are not a batch, or the records of a batch are not those of KRaft.
+    #[error("bad batch at byte {position}")]
+    BadBatch {
+        /// Where the batch starts.
+        position: u64,
+        /// What is wrong with it.
+        #[source]
+        cause: DecodeError,
+    },
+    /// This build cannot read a metadata record. Only the records of received snapshots are checked.
+    #[error("record {index} of the batch at byte {position} cannot be read")]
+    BadRecord {
+        /// Where the batch starts.
+        position: u64,
+        /// Number of the record in its batch, from 0.
+        index: usize,
+        /// Why.
+        #[source]
+        cause: NotKnown,
+    },
+    /// Only a newer build knows this kraft.version. The file is not damaged.
+    #[error("kraft.version {found} is newer than this build supports; use a newer build")]
+    UnsupportedKRaftVersion {
+        /// The version found.
+        found: i16,
+    },
+}
+
+impl SnapshotFault {
+    /// What the caller can do.
+    pub(crate) fn kind(&self) -> ErrorKind {
+        match self {
+            SnapshotFault::UnsupportedKRaftVersion { .. }
+            | SnapshotFault::BadRecord {
+                cause: NotKnown::Type { .. } | NotKnown::MetadataVersion { .. },
+                ..
+            } => ErrorKind::Unsupported,
+            _ => ErrorKind::Corrupt,
+        }
+    }
+}
+
+/// Why a snapshot could not be read.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum SnapshotError {
+    /// The disk returned an error.
+    #[error(transparent)]
+    Io(#[from] IoError),
+    /// The log has no snapshot with this id, or has it no longer.
+    #[error("snapshot {id} does not exist")]
+    Unknown {
+        /// The id asked for.
+        id: SnapshotId,
+    },
+    /// The file is damaged or incomplete, or only a newer build can read it.
+    #[error("cannot use snapshot {}; if it is damaged, use an older one or fetch it again", path.display())]
+    Invalid {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        #[source]
+        fault: SnapshotFault,
+    },
+    /// The position is not inside the file.
+    #[error("position {position} is outside snapshot {id}, which has {len} bytes")]
+    PositionOutOfRange {
+        /// The snapshot.
+        id: SnapshotId,
+        /// The position asked for.
+        position: u64,
+        /// Length of the file.
+        len: u64,
+    },
+    /// The log was closed.
+    #[error("the log was closed while the snapshot was read")]
+    Closed,
+}
+
+impl SnapshotError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            SnapshotError::Io(cause) => io_kind(cause),
+            SnapshotError::Unknown { .. } | SnapshotError::PositionOutOfRange { .. } => ErrorKind::Invalid,
+            SnapshotError::Invalid { fault, .. } => fault.kind(),
+            SnapshotError::Closed => ErrorKind::Fenced,
+        }
+    }
+}
