@@ -118,55 +118,22 @@
 //! # }
 //! ```
 //!
-//! # Crash your own node
+//! # Programs to run and copy
 //!
-//! With the feature `sim`, a node runs on a simulated machine. At a power cut, its disk loses any part of what was not synced. So
-//! you can test that your node survives it:
+//! They are in the folder `examples` of this package. Run one with `cargo run -p kraftlog --example NAME`.
 //!
-//! ```
-//! # #[cfg(feature = "sim")]
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
-//! use kraftlog::io::sim::{Latency, Machine};
-//! use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset};
-//! use std::path::Path;
-//!
-//! let open = |machine: &Machine| machine.block_on(async {
-//!     let dir = MetadataDir::with_rt(Path::new("/node"), machine.rt(), machine.backend()).await?;
-//!     Ok::<_, Box<dyn std::error::Error>>(MetadataLog::open(dir, LogConfig::default()).await?.0)
-//! });
-//! # let mut topic = Vec::new();
-//! # let name = TopicRecord { name: "orders", ..TopicRecord::default() };
-//! # MetadataRecord::Topic(name).encode(0, &mut topic)?;
-//!
-//! let machine = Machine::new(7);
-//! machine.disk().make_dir(Path::new("/node"))?;
-//! let log = open(&machine)?;
-//! log.initialize_leader_epoch_blocking(Epoch(1))?;
-//! log.append_records_and_wait(Epoch(1), &[topic])?;
-//!
-//! // Twenty possible results of a power cut now. Each has everything that was acknowledged.
-//! for seed in 0..20 {
-//!     let found = Machine::with_disk(machine.disk().crash(seed), Latency::None, seed);
-//!     assert_eq!(open(&found)?.end_offset(), Offset(1));
-//! }
-//! # Ok(())
-//! # }
-//! # #[cfg(not(feature = "sim"))]
-//! # fn main() {}
-//! ```
+//! - `quorum`: a leader and two followers under tokio, with elections and a loader.
+//! - `unformatted`: a node that starts without a format.
+//! - `power_cut`: a crash test on the simulated machine of the feature `sim`, whose disk loses any part of what was not synced.
+//! - `leader`: the program above.
 //!
 //! # Features
 //!
+//! - `image` (default): the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
 #![forbid(unsafe_code)]
-
-/// The examples of the README, so that they compile.
-#[cfg(doctest)]
-#[doc = include_str!("../../README.md")]
-struct Readme;
 
 pub mod bootstrap;
 pub mod check;
@@ -179,6 +146,8 @@ pub mod format;
 #[doc(hidden)]
 pub mod fuzzing;
 mod lane;
+#[cfg(feature = "image")]
+pub mod loader;
 mod log;
 #[cfg(all(test, loom))]
 mod loom_models;
@@ -226,5 +195,8 @@ pub use bytes;
 pub use bytes::Bytes;
 /// Bytes and values of Kafka's files, for callers that encode and decode records.
 pub use kraftlog_codecs as codecs;
+/// The state of a cluster.
+#[cfg(feature = "image")]
+pub use kraftlog_image as image;
 /// Disks, back ends and the runtime of lanes.
 pub use kraftlog_io as io;

@@ -211,6 +211,8 @@ struct Offsets {
 }
 
 impl View for Offsets {
+    type Seen = Ends;
+
     fn view(&self) -> Ends {
         Ends {
             start: Offset(0),

@@ -4,3 +4,8 @@ pub mod crash;
 pub mod fixtures;
 pub mod image;
 pub mod without_uring;
+
+/// The examples of the README, so that they compile.
+#[cfg(doctest)]
+#[doc = include_str!("../../README.md")]
+struct Readme;

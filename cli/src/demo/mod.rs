@@ -3,7 +3,6 @@
 pub(crate) mod kill;
 mod node;
 pub(crate) mod report;
-mod state;
 pub(crate) mod steps;
 mod workload;
 

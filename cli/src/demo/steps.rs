@@ -4,12 +4,14 @@
 
 use super::report::Report;
 use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
-use super::{Result, kill, node, state};
+use super::{Result, kill, node};
 use crate::args::DemoArgs;
 use crate::output::say;
 use crate::output::time::{latency, per_mille};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use kraftlog::loader::Loader;
 use kraftlog::{Epoch, MetadataLog, SnapshotId, Voter};
+use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, Rt, ThreadRt};
 use serde_json::json;
 use std::path::Path;
@@ -124,20 +126,23 @@ impl Steps<'_, '_> {
 
     fn freeze(&mut self, log: &MetadataLog, acks: &[Ack]) -> Result<SnapshotId> {
         let begun = self.machine.monotonic();
-        let (frozen, counts) = state::freeze(log, EPOCHS[0])?;
+        let loader = Loader::start_without_node(log)?;
+        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
+        let frozen = block_on(loader.write_snapshot())?;
         let took = self.machine.monotonic().saturating_sub(begun);
         self.report.step(
             "freeze",
             format!(
                 "wrote a snapshot of {} topics and {} partitions at offset {}: {} bytes in {}",
-                counts.topics,
-                counts.partitions,
+                topics,
+                partitions,
                 frozen.id.end_offset,
                 frozen.bytes,
                 latency(took)
             ),
-            json!({ "id": frozen.id.to_string(), "bytes": frozen.bytes, "records": counts.records() }),
-            &[("it contains every topic that was appended", counts.topics == acks.len() as u64)],
+            json!({ "id": frozen.id.to_string(), "bytes": frozen.bytes, "records": image.snapshot_records()?.count() }),
+            &[("it contains every topic that was appended", topics == acks.len())],
         )?;
         Ok(frozen.id)
     }
@@ -195,22 +200,24 @@ impl Steps<'_, '_> {
     fn load(&mut self, log: &MetadataLog, voter: &Voter, snapshot: SnapshotId, acks: &[Ack]) -> Result<()> {
         node::lead(log, EPOCHS[2], voter)?;
         let begun = self.machine.monotonic();
-        let (counts, from) = state::load(log)?;
+        let loader = Loader::start_without_node(log)?;
+        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
         let took = self.machine.monotonic().saturating_sub(begun);
         self.report.step(
             "load",
             format!(
                 "became leader of epoch {} and loaded the snapshot and the log: {} topics, {} partitions in {}",
                 EPOCHS[2],
-                counts.topics,
-                counts.partitions,
+                topics,
+                partitions,
                 latency(took)
             ),
-            json!({ "topics": counts.topics, "partitions": counts.partitions, "ms": took.as_secs_f64() * 1e3 }),
+            json!({ "topics": topics, "partitions": partitions, "ms": took.as_secs_f64() * 1e3 }),
             &[
-                ("it started with the snapshot", from == Some(snapshot)),
-                ("every acknowledged topic is there", counts.topics >= acks.len() as u64),
-                ("every topic has its eight partitions", counts.partitions == counts.topics * 8),
+                ("it started with the snapshot", loader.loaded_snapshot() == Some(snapshot)),
+                ("every acknowledged topic is there", topics >= acks.len()),
+                ("every topic has its eight partitions", partitions == topics * 8),
             ],
         )
     }

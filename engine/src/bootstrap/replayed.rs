@@ -125,11 +125,22 @@ impl ReplayedState {
     /// # Errors
     /// [`HistoryError`]. The state cannot be used any more.
     pub fn apply(&mut self, step: &Replayed) -> Result<(), HistoryError> {
+        self.apply_selected(step, |_| true)
+    }
+
+    /// As [`apply`](ReplayedState::apply), but decodes only the selected records.
+    pub(crate) fn apply_selected(
+        &mut self,
+        step: &Replayed,
+        is_selected: impl Fn(&[u8]) -> bool,
+    ) -> Result<(), HistoryError> {
         match step {
             Replayed::Snapshot { .. } | Replayed::Restart { .. } => *self = ReplayedState::new(),
             Replayed::Batch(batch) => {
                 let base = Offset(batch.header().base_offset);
                 let records = batch.records().map_err(|cause| HistoryError::BadRecord { at: base, cause })?;
+                let records = records
+                    .filter(|record| record.as_ref().map_or(true, |record| is_selected(record.payload())));
                 match batch.snapshot() {
                     // Only the complete snapshot is one step.
                     Some(_) => drop(self.apply_records(base, records)?),
@@ -225,7 +236,7 @@ impl ReplayedState {
     }
 
     /// Returns the offset up to which a replay has caught up.
-    pub(super) fn end(&self) -> Offset {
+    pub(crate) fn end(&self) -> Offset {
         self.end
     }
 

@@ -11,10 +11,14 @@ use std::task::{Poll, Waker};
 
 /// What waiting tasks see of a value.
 pub(crate) trait View {
-    fn view(&self) -> Ends;
+    type Seen;
+
+    fn view(&self) -> Self::Seen;
 }
 
 impl View for Contents {
+    type Seen = Ends;
+
     fn view(&self) -> Ends {
         self.ends()
     }
@@ -61,7 +65,7 @@ impl<T: View> Observed<T> {
         change(&mut self.value.lock())
     }
 
-    pub(crate) fn view(&self) -> Ends {
+    pub(crate) fn view(&self) -> T::Seen {
         self.with(View::view)
     }
 
@@ -99,7 +103,7 @@ impl<T: View> Observed<T> {
     ///
     /// # Cancel safety
     /// Dropping the future loses nothing.
-    pub(crate) async fn wait<R>(&self, mut ready: impl FnMut(Ends) -> Option<R>) -> Option<R> {
+    pub(crate) async fn wait<R>(&self, mut ready: impl FnMut(T::Seen) -> Option<R>) -> Option<R> {
         let waiter = Waiter { observed: self, id: self.next_waiter.fetch_add(1, Ordering::Relaxed) };
         poll_fn(|context| {
             if let Some(answer) = ready(self.view()) {

@@ -116,9 +116,14 @@ impl ReplayBatch {
     /// [`DecodeError`] if the batch is not one that KRaft writes. Each record may be an error too.
     pub fn records(&self) -> Result<impl Iterator<Item = Result<Record<'_>, DecodeError>>, DecodeError> {
         let from = self.from.0;
-        let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
-        let records = Batch::parse(decompressed.as_ref().unwrap_or(&self.bytes))?.records()?;
+        let records = self.plain()?.records()?;
         Ok(records.filter(move |record| !matches!(record, Ok(record) if record.offset < from)))
+    }
+
+    /// The batch without its compression.
+    pub(crate) fn plain(&self) -> Result<Batch<'_>, DecodeError> {
+        let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
+        Batch::parse(decompressed.as_ref().unwrap_or(&self.bytes))
     }
 }
 

@@ -41,7 +41,7 @@ impl DirLocks {
 }
 
 /// The `meta.properties` files of a started node.
-pub(super) struct IdentityFiles {
+pub(crate) struct IdentityFiles {
     cluster_id: ClusterId,
     state: Mutex<State>,
     offline_at_start: Vec<OfflineDir>,
@@ -112,7 +112,7 @@ impl IdentityFiles {
         })
     }
 
-    pub(super) fn cluster_id(&self) -> &ClusterId {
+    pub(crate) fn cluster_id(&self) -> &ClusterId {
         &self.cluster_id
     }
 
@@ -129,7 +129,7 @@ impl IdentityFiles {
     }
 
     /// Writes the cluster id to every file that lacks it, and then sets it in memory.
-    pub(super) async fn learn(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<(), LearnError> {
+    pub(crate) async fn learn(self: &Arc<Self>, learned: &LearnedClusterId) -> Result<(), LearnError> {
         match self.begin(learned)? {
             Some(answer) => answer.get().await.unwrap_or(Err(LearnError::LaneGone)),
             None => Ok(()),

@@ -55,6 +55,7 @@ pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::FORMAT_MARKER;
 pub(crate) use findings::misplaced_log;
+pub(crate) use identity_files::IdentityFiles;
 pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 
@@ -64,7 +65,7 @@ use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
-use identity_files::{DirLocks, IdentityFiles};
+use identity_files::DirLocks;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{BackendChoice, BackendReport, Rt, ThreadRt};
 use start::Starting;
@@ -239,6 +240,11 @@ impl Node {
     /// Returns the cluster id, which may be known later only.
     pub fn cluster_id(&self) -> &ClusterId {
         self.files.cluster_id()
+    }
+
+    #[cfg(feature = "image")]
+    pub(crate) fn identity_files(&self) -> Arc<IdentityFiles> {
+        Arc::clone(&self.files)
     }
 
     /// Returns the locked metadata directory, for [`MetadataLog::open`].

@@ -1,5 +1,6 @@
 //! The cluster id in the metadata log (KIP-1262): which leader writes which id, and which logs a replay refuses.
 
+use crate::support::records::{abort, begin, cluster_id, end, version};
 use crate::support::{Place, lead};
 use kraftlog::bootstrap::{
     ActivateError, ActivationError, BootstrapError, ClusterIdError, FileFault, HistoryError, ReplayedState,
@@ -8,44 +9,10 @@ use kraftlog::bootstrap::{
 use kraftlog::format::{CheckpointTimes, zero_checkpoint};
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset, Replayed, SnapshotId};
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::{
-    AbortTransactionRecord, BeginTransactionRecord, ClusterIdRecord, EndTransactionRecord,
-    FeatureLevelRecord, MetadataRecord,
-};
 
 const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 const OTHER: &str = "ZTVjNmE4ZDktN2YxMC00Yg";
 const GATED: i16 = MetadataVersion::WITH_CLUSTER_ID.0;
-
-fn value<'a>(record: impl Into<MetadataRecord<'a>>) -> Vec<u8> {
-    let mut out = Vec::new();
-    record.into().encode(0, &mut out).unwrap();
-    out
-}
-
-fn version(level: i16) -> Vec<u8> {
-    value(FeatureLevelRecord {
-        name: "metadata.version",
-        feature_level: level,
-        ..FeatureLevelRecord::default()
-    })
-}
-
-fn cluster_id(id: &str) -> Vec<u8> {
-    value(ClusterIdRecord { cluster_id: id, ..ClusterIdRecord::default() })
-}
-
-fn begin() -> Vec<u8> {
-    value(BeginTransactionRecord::default())
-}
-
-fn end() -> Vec<u8> {
-    value(EndTransactionRecord::default())
-}
-
-fn abort() -> Vec<u8> {
-    value(AbortTransactionRecord::default())
-}
 
 /// Opens a new directory with these bootstrap records, and leads epoch 1.
 fn formatted(place: &Place, records: &[Vec<u8>], own: Option<&str>) -> (Place, MetadataLog) {

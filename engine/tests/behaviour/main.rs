@@ -32,6 +32,8 @@ mod in_flight;
 mod leadership;
 mod leadership_races;
 mod linked_files;
+#[cfg(feature = "image")]
+mod loader;
 mod lock_lost;
 mod log_again;
 mod log_append;

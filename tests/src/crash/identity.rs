@@ -28,7 +28,7 @@ const METADATA_DIR: &str = "/srv/metadata";
 const DATA_DIR: &str = "/srv/data";
 /// Data directories that are written together. Two have a parent that must be created first.
 const DATA_DIRS: [&str; 3] = [DATA_DIR, "/srv/more/a", "/srv/more/b"];
-const CLUSTER_ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
+pub(super) const CLUSTER_ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 const OTHER_CLUSTER_ID: &str = "UxKV8_q9Td6gUtqlso_yHw";
 const META_PROPERTIES: &str = "meta.properties";
 /// The future `meta.properties` of a directory that is being formatted.
@@ -481,7 +481,7 @@ fn after_a_fault(
     None
 }
 
-fn faults_of(op: Op) -> &'static [Fault] {
+pub(super) fn faults_of(op: Op) -> &'static [Fault] {
     match op {
         Op::Sync | Op::SyncDir => {
             &[Fault::LostSync { cache_keeps: true }, Fault::LostSync { cache_keeps: false }]

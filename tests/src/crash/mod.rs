@@ -22,6 +22,7 @@ pub mod exhaustive;
 mod expect;
 pub mod faults;
 pub mod identity;
+pub mod loader;
 pub mod mistakes;
 mod moment;
 mod node;

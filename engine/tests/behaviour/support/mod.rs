@@ -6,6 +6,7 @@ pub(crate) mod faulty;
 mod files;
 pub(crate) mod follower;
 mod place;
+pub(crate) mod records;
 pub(crate) mod sim_node;
 pub(crate) mod snapshots;
 pub(crate) mod traced;

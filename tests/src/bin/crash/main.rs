@@ -9,6 +9,7 @@
 //! crash --mistakes [--threads N]                        checks that every injected mistake is found
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
+//! crash --loader                                        a node with a loader
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
 //! crash --seed N --quorum N                             one history of three logs
@@ -22,7 +23,7 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::mistakes::{self, MISTAKES, Mistake, NO_MISTAKE};
-use kraftlog_tests::crash::{Tally, Violation, faults, identity, quick, quorum, random};
+use kraftlog_tests::crash::{Tally, Violation, faults, identity, loader, quick, quorum, random};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -44,6 +45,7 @@ struct Args {
     quorum: Option<u64>,
     quorums: Option<u64>,
     identity: Option<usize>,
+    loader: bool,
     save: PathBuf,
 }
 
@@ -52,7 +54,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --history N | --quorums N | --quorum N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -72,6 +74,8 @@ fn main() -> ExitCode {
         }
     } else if let Some(story) = args.identity {
         identity::explore(story, &mut tally)
+    } else if args.loader {
+        loader::explore(&mut tally)
     } else if let Some(history) = args.history {
         random::history(args.seed, history, &mut tally)
     } else if let Some(history) = args.quorum {
@@ -147,6 +151,10 @@ fn explore(args: &Args, tally: &mut Tally) -> Option<Violation> {
             Some(identity::explore(story, tally))
         });
         say("format, start, and learning the cluster id", tally);
+    }
+    if violation.is_none() && !args.quick {
+        violation = loader::explore(tally);
+        say("a node with a loader", tally);
     }
     if violation.is_none() && args.exhaustive {
         let (tried, found) =
@@ -264,6 +272,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         quorum: None,
         quorums: None,
         identity: None,
+        loader: false,
         save: PathBuf::from("target/crash-violation"),
     };
     while let Some(word) = words.next() {
@@ -278,6 +287,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 let known = story.filter(|story| *story < identity::STORIES.len());
                 args.identity = Some(known.ok_or(format!("there are {} stories", identity::STORIES.len()))?);
             }
+            "--loader" => args.loader = true,
             "--history" => args.history = Some(number(value()?)?),
             "--quorum" => args.quorum = Some(number(value()?)?),
             "--quorums" => args.quorums = Some(number(value()?)?),

@@ -1,0 +1,125 @@
+//! The lane that follows the committed log.
+//!
+//! Order: apply a step; store a cluster id that it brought; publish the image; begin a snapshot that is due. So after a crash, the
+//! node knows each cluster id that a reader has seen.
+
+use super::error::LoadError;
+use super::published::Published;
+use super::snapshots;
+use super::state::State;
+use crate::contents::observed::Observed;
+use crate::log::handle::MetadataLog;
+use crate::log::replay::Replayed;
+use crate::node::{IdentityFiles, LearnedClusterId};
+use crate::values::conflict::ReplayConflict;
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use futures_util::future::{Either, select};
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The pause after a step that found no space, no file handle, or no thread.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+pub(super) struct LoaderLane {
+    pub(super) log: MetadataLog,
+    /// Where the cluster id is stored.
+    pub(super) identity: Option<Arc<IdentityFiles>>,
+    pub(super) published: Arc<Observed<Published>>,
+}
+
+impl LoaderLane {
+    /// Publishes images until an error, the close of the log, or the end of `wanted`.
+    pub(super) async fn run(self, wanted: impl Future) {
+        // This wait ends with the log, also during a pause or a long load.
+        let closed = self.log.shared().contents.wait(|_| None::<()>);
+        let error = match select(select(pin!(wanted), pin!(closed)), pin!(self.follow())).await {
+            Either::Left(_) => LoadError::Closed,
+            Either::Right((Err(error), _)) => error,
+        };
+        if !matches!(error, LoadError::Closed) {
+            tracing::error!(%error, "the loader has stopped, and writes no more snapshots");
+        }
+        self.published.change(|published| published.ended = Some(error));
+    }
+
+    async fn follow(&self) -> Result<Infallible, LoadError> {
+        let (mut replay, mut state) = (self.log.replay(None), State::default());
+        // Under constant load, a replay may never catch up. So it is enough to reach what was committed at the last image.
+        let mut goal = self.log.high_watermark();
+        loop {
+            let step = self.with_retries(async || Ok(replay.next().await?)).await?;
+            state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            match step {
+                Replayed::CaughtUp(_) => {}
+                Replayed::Batch(batch)
+                    if batch.snapshot().is_none() && batch.header().next_offset() >= goal.0 =>
+                {
+                    let (end_offset, epoch) =
+                        (Offset(batch.header().next_offset()), Epoch(batch.header().leader_epoch));
+                    state.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch }))?;
+                }
+                _ => continue,
+            }
+            self.with_retries(async || self.store_cluster_id(&state).await).await?;
+            goal = self.log.high_watermark();
+            self.publish(&state);
+            snapshots::begin_if_due(&self.log, &self.published, state.image());
+        }
+    }
+
+    async fn with_retries<T>(
+        &self,
+        mut step: impl AsyncFnMut() -> Result<T, LoadError>,
+    ) -> Result<T, LoadError> {
+        loop {
+            match step().await {
+                Err(error) if error.kind() == ErrorKind::Retry => {
+                    tracing::warn!(%error, "the loader tries again");
+                    self.log.rt().sleep(RETRY_AFTER).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn store_cluster_id(&self, state: &State) -> Result<(), LoadError> {
+        let (Some(identity), Some(id)) = (&self.identity, state.image().cluster_id()) else { return Ok(()) };
+        if identity.cluster_id().get().as_deref() == Some(id) {
+            return Ok(());
+        }
+        let offset = state.replayed.cluster_id_offset().unwrap_or(Offset::ZERO);
+        let learned = LearnedClusterId::Record { cluster_id: id.to_owned(), offset };
+        identity.learn(&learned).await.map_err(|cause| LoadError::ClusterId(Arc::new(cause)))
+    }
+
+    fn publish(&self, state: &State) {
+        let old = self.published.change(|published| {
+            let (old, new) = (published.replayed.end(), state.replayed.end());
+            assert!(old <= new, "the loader went back from offset {old} to {new}");
+            (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);
+            std::mem::replace(&mut published.image, state.image().clone())
+        });
+        // Freeing a large image takes time, so this is outside of the lock.
+        drop(old);
+    }
+
+    /// Stops the cleaning, because the records show what went wrong.
+    fn keep_records(&self, error: &LoadError, next: Option<Offset>) {
+        let (offset, reason) = match error {
+            LoadError::Conflict { cause, .. } => (Offset(cause.offset), cause.conflict.to_string()),
+            other => (next.map_or(Offset::ZERO, |next| next - 1), other.to_string()),
+        };
+        let record = if next.is_some() { "a record" } else { "a record of the snapshot" }.to_owned();
+        self.log.report_conflict(ReplayConflict { offset, record, reason });
+    }
+}
+
+/// After a panic, no reader waits for ever.
+impl Drop for LoaderLane {
+    fn drop(&mut self) {
+        self.published.change(|published| _ = published.ended.get_or_insert(LoadError::LaneGone));
+    }
+}

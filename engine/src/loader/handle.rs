@@ -1,0 +1,137 @@
+//! What a program calls to start a loader and to get its images.
+
+use super::error::LoadError;
+use super::follow::LoaderLane;
+use super::published::Published;
+use super::snapshots::{self, id_of};
+use crate::bootstrap::ReplayedState;
+use crate::contents::observed::Observed;
+use crate::log::handle::MetadataLog;
+use crate::log::snapshot::write::Frozen;
+use crate::node::{IdentityFiles, Node};
+use crate::sync::oneshot::{Sender, oneshot};
+use crate::values::ids::{Offset, SnapshotId};
+use kraftlog_image::Image;
+use std::fmt;
+use std::sync::Arc;
+
+/// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
+/// then removes old records by its retention. Nobody has to ask for images to keep this running.
+///
+/// It stops when the log is closed, or soon after the last clone is dropped. Until then, it keeps the log open and the directories of
+/// the node locked. All futures are cancel safe; a thread can wait for them with [`block_on`](crate::io::rt::block_on).
+#[derive(Clone)]
+#[must_use = "a loader that is dropped stops"]
+pub struct Loader {
+    log: MetadataLog,
+    published: Arc<Observed<Published>>,
+    /// The end of the last image that `next` has returned.
+    seen: Offset,
+    /// Its drop stops the lane.
+    _wanted: Arc<Sender<()>>,
+}
+
+impl Loader {
+    /// Starts the loader for the log of this node. A committed cluster id is durable in `meta.properties` before an image shows it.
+    ///
+    /// # Errors
+    /// [`LoadError::Io`] if no thread can be started.
+    pub fn start(node: &Node, log: &MetadataLog) -> Result<Loader, LoadError> {
+        Loader::start_with(log, Some(node.identity_files()))
+    }
+
+    /// As [`start`](Loader::start), for a log that was opened without a [`Node`]. The cluster id is not stored or compared.
+    ///
+    /// # Errors
+    /// Those of [`start`](Loader::start).
+    pub fn start_without_node(log: &MetadataLog) -> Result<Loader, LoadError> {
+        Loader::start_with(log, None)
+    }
+
+    /// The newest image. It is empty until the loader has read all that was committed at its start.
+    pub fn image(&self) -> Image {
+        self.published.with(|published| published.image.clone())
+    }
+
+    /// Waits for an image that is newer than the last one of this call, and returns the newest. So a slow reader skips images;
+    /// [`Image::differences`] tells what has changed. `None` after the log is closed.
+    ///
+    /// # Errors
+    /// Why the loader has stopped.
+    pub async fn next(&mut self) -> Result<Option<Image>, LoadError> {
+        let image = match self.wait_for(self.seen + 1).await {
+            Err(LoadError::Closed) => return Ok(None),
+            image => image?,
+        };
+        self.seen = id_of(&image).end_offset;
+        Ok(Some(image))
+    }
+
+    /// Waits for an image with all records below `end`. If `end` is inside a transaction, this waits for the end of that.
+    ///
+    /// # Errors
+    /// Why the loader has stopped before.
+    pub async fn wait_for(&self, end: Offset) -> Result<Image, LoadError> {
+        Ok(self.wait(|published| id_of(&published.image).end_offset >= end).await?.image)
+    }
+
+    /// Waits until all records below `end` are applied, also inside a transaction. A new leader passes the result to
+    /// [`activate`](MetadataLog::activate).
+    ///
+    /// # Errors
+    /// Why the loader has stopped before.
+    pub async fn replayed(&self, end: Offset) -> Result<ReplayedState, LoadError> {
+        Ok(self.wait(|published| published.replayed.end() >= end).await?.replayed)
+    }
+
+    /// The snapshot on which the newest image is built. `None` if the log was read from its start.
+    pub fn loaded_snapshot(&self) -> Option<SnapshotId> {
+        self.published.with(|published| published.loaded_snapshot)
+    }
+
+    /// Writes the newest image as a snapshot, also if none is due. If this loader has written it already, that snapshot is returned.
+    /// It is durable on return.
+    ///
+    /// # Errors
+    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the log has this snapshot from another source. The loader continues.
+    pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
+        loop {
+            let Published { image, written, .. } = self.wait(|published| !published.is_writing).await?;
+            if let Some((_, Ok(frozen))) = written
+                && frozen.id == id_of(&image)
+                && self.log.latest_snapshot() == Some(frozen.id)
+            {
+                return Ok(frozen);
+            }
+            if let Some(written) = snapshots::begin(&self.log, &self.published, &image) {
+                return written.into_answer().await.unwrap_or(Err(LoadError::LaneGone));
+            }
+        }
+    }
+
+    /// Why the last snapshot was not written, for example because the image is [incomplete](Image::incomplete). `None` if it was
+    /// written. Without snapshots, the log only grows.
+    pub fn snapshot_failure(&self) -> Option<LoadError> {
+        self.published.with(|published| published.written.clone()?.1.err())
+    }
+
+    fn start_with(log: &MetadataLog, identity: Option<Arc<IdentityFiles>>) -> Result<Loader, LoadError> {
+        let published = Arc::new(Observed::new(Published::default()));
+        let lane = LoaderLane { log: log.clone(), identity, published: Arc::clone(&published) };
+        let (wanted, is_dropped) = oneshot();
+        log.shared().spawn_lane("kraftlog-loader", |_, _| lane.run(is_dropped.into_answer()))?;
+        Ok(Loader { log: log.clone(), published, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
+    }
+
+    async fn wait(&self, is_ready: impl Fn(&Published) -> bool) -> Result<Published, LoadError> {
+        let answer =
+            |published| if is_ready(&published) { Some(Ok(published)) } else { published.ended.map(Err) };
+        self.published.wait(answer).await.unwrap_or(Err(LoadError::Closed))
+    }
+}
+
+impl fmt::Debug for Loader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Loader").field("image", &self.image().provenance()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,32 @@
+//! From the committed log to [images](crate::image::Image) of the cluster, and from images to snapshots: the metadata publishing
+//! pipeline of KIP-1262.
+//!
+//! ```no_run
+//! use kraftlog::loader::Loader;
+//! use kraftlog::node::{Node, NodeConfig};
+//!
+//! # fn replicate(_: kraftlog::MetadataLog) {}
+//! async fn run(config: NodeConfig) -> Result<(), Box<dyn std::error::Error>> {
+//!     let node = Node::start(config).await?;
+//!     let (log, _) = node.open_log().await?;
+//!     let mut loader = Loader::start(&node, &log)?;
+//!     replicate(log); // your task, which leads or follows, and closes the log at the end
+//!     while let Some(image) = loader.next().await? {
+//!         println!("{} topics", image.topics().len());
+//!     }
+//!     Ok(())
+//! }
+//! ```
+//!
+//! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
+//! lock guards what is published, and they take no other lock while they hold it.
+
+mod error;
+mod follow;
+mod handle;
+mod published;
+mod snapshots;
+mod state;
+
+pub use error::LoadError;
+pub use handle::Loader;

@@ -1,0 +1,31 @@
+//! What the lanes of a loader show to its handles.
+
+use super::error::LoadError;
+use crate::bootstrap::ReplayedState;
+use crate::contents::observed::View;
+use crate::log::snapshot::write::Frozen;
+use crate::values::ids::SnapshotId;
+use kraftlog_image::Image;
+use std::time::Duration;
+
+#[derive(Clone, Default)]
+pub(super) struct Published {
+    /// Its end offset only grows.
+    pub(super) image: Image,
+    /// It ends after the image while a transaction is open.
+    pub(super) replayed: ReplayedState,
+    pub(super) loaded_snapshot: Option<SnapshotId>,
+    pub(super) is_writing: bool,
+    /// When the last write of a snapshot ended, and its result.
+    pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,
+    /// Why no more images follow.
+    pub(super) ended: Option<LoadError>,
+}
+
+impl View for Published {
+    type Seen = Published;
+
+    fn view(&self) -> Published {
+        self.clone()
+    }
+}

@@ -1,0 +1,65 @@
+//! Applies the steps of a replay to an image. No I/O.
+
+use super::error::LoadError;
+use crate::bootstrap::{HistoryError, ReplayedState};
+use crate::contents::marks::Mark;
+use crate::log::replay::{ReplayError, Replayed};
+use crate::values::ids::{Offset, SnapshotId};
+use kraftlog_image::{Image, Replayer, SnapshotLoader};
+
+#[derive(Default)]
+pub(super) struct State {
+    replayer: Replayer,
+    /// Set between the begin and the end of a snapshot.
+    loading: Option<SnapshotLoader>,
+    pub(super) replayed: ReplayedState,
+    /// The first rule of `replayed` that was broken.
+    broken_rule: Option<HistoryError>,
+    /// The snapshot on which the image is built.
+    pub(super) snapshot: Option<SnapshotId>,
+}
+
+impl State {
+    pub(super) fn image(&self) -> &Image {
+        self.replayer.image()
+    }
+
+    pub(super) fn apply(&mut self, step: &Replayed) -> Result<(), LoadError> {
+        self.apply_to_image(step)?;
+        // The image has decoded the other records.
+        if let Err(error) = self.replayed.apply_selected(step, |value| Mark::of_value(value).is_some()) {
+            self.broken_rule.get_or_insert(error);
+        }
+        // A newer Kafka may have other rules. Whether it has written a snapshot is known at the end of that.
+        let knows_rules = self.loading.is_none() && self.image().incomplete().is_none();
+        self.broken_rule.take_if(|_| knows_rules).map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    fn apply_to_image(&mut self, step: &Replayed) -> Result<(), LoadError> {
+        let snapshot = self.loading.as_ref().and(self.snapshot);
+        let conflict = |cause| LoadError::Conflict { snapshot, cause };
+        match step {
+            Replayed::Bootstrap(_) => {}
+            Replayed::Restart { .. } => *self = State::default(),
+            Replayed::Snapshot { id, head } => {
+                let loading = SnapshotLoader::new(id.end_offset.0, id.epoch.0)
+                    .with_timestamp_ms(head.last_contained_log_timestamp);
+                *self = State { loading: Some(loading), snapshot: Some(*id), ..State::default() };
+            }
+            Replayed::Batch(batch) => {
+                let offset = Offset(batch.header().base_offset);
+                let batch = batch.plain().map_err(|cause| ReplayError::BadBatch { offset, cause })?;
+                match &mut self.loading {
+                    Some(loading) => loading.apply_batch(&batch).map_err(conflict)?,
+                    None => self.replayer.apply_batch(&batch).map_err(conflict)?,
+                }
+            }
+            Replayed::SnapshotEnd { id } => {
+                let Some(loading) = self.loading.take() else { unreachable!("snapshot {id} has not begun") };
+                self.replayer = Replayer::new(loading.finish().map_err(conflict)?);
+            }
+            Replayed::CaughtUp(id) => self.replayer.advance(id.end_offset.0, id.epoch.0),
+        }
+        Ok(())
+    }
+}
