@@ -82,7 +82,8 @@ async fn win_election(candidate: &Controller, epoch: Epoch, others: &[Controller
     let me = voters.iter().find(|voter| voter.id == candidate.id.0).ok_or("this node is no voter")?;
     let mut granting = Vec::new();
     for voter in [candidate].into_iter().chain(others) {
-        // A Vote request. The voter compares the logs, and its answer is durable.
+        // A Vote request. The voter compares the logs, and its answer is durable. The candidate asks itself first: only
+        // after that can no earlier leader change its position.
         let vote = Vote { id: me.id, directory_id: me.directory_id };
         if voter.log.vote(epoch, vote, candidate.log.position()).await? == VoteOutcome::Granted {
             granting.push(voter.id);

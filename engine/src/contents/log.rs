@@ -442,6 +442,11 @@ impl Contents {
         self.marks.outside_transaction(self.replay_start()..end)
     }
 
+    /// False inside a transaction, and directly before one: a Kafka controller fails on a Begin marker that follows its snapshot.
+    pub(crate) fn may_end_snapshot(&self, end: Offset) -> bool {
+        self.outside_transaction(end) == end && !self.marks.begins_at(end)
+    }
+
     pub(crate) fn recent(&self) -> &RecentBatches {
         &self.recent
     }

@@ -167,6 +167,14 @@ impl Marks {
         end
     }
 
+    /// True if the batch at `base` has a Begin marker.
+    pub(crate) fn begins_at(&self, base: Offset) -> bool {
+        self.0[self.below(base).len()..]
+            .iter()
+            .take_while(|entry| entry.base == base)
+            .any(|entry| entry.mark == Mark::Begin)
+    }
+
     /// What `kraftlog.state` keeps.
     pub(crate) fn to_store(&self) -> Option<Marks> {
         (self.0.len() <= STORED_MAX).then(|| self.clone())

@@ -66,7 +66,9 @@ impl LoaderLane {
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
             goal = self.log.high_watermark();
             self.publish(&state);
-            snapshots::begin_if_due(&self.log, &self.published, state.image());
+            if state.replayed.open_transaction().is_none() {
+                snapshots::begin_if_due(&self.log, &self.published, state.image());
+            }
         }
     }
 

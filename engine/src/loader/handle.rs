@@ -93,7 +93,8 @@ impl Loader {
     /// It is durable on return.
     ///
     /// # Errors
-    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the log has this snapshot from another source. The loader continues.
+    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also while a transaction is open, and if the log has this snapshot from
+    /// another source. The loader continues.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
         loop {
             let Published { image, written, .. } = self.wait(|published| !published.is_writing).await?;

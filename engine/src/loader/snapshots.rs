@@ -1,6 +1,4 @@
 //! Writes an image as a snapshot, on a lane of its own, while newer images are published. One is written at a time.
-//!
-//! An image never ends inside a transaction, so its snapshot does not.
 
 use super::error::LoadError;
 use super::published::Published;
@@ -22,7 +20,6 @@ const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>, image: &Image) {
     let is_pause = |published: &Published| matches!(published.written, Some((at, Err(_))) if log.rt().monotonic() < at + PAUSE_AFTER_FAILURE);
     if image.metadata_version().is_some()
-        && image.provenance().is_batch_end
         && log.snapshot_due().is_some()
         && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(image).end_offset)
         && !published.with(is_pause)

@@ -5,6 +5,7 @@ use crate::support::{Place, broker_config, lead};
 use kraftlog::image::{Conflict, Image, WriteError};
 use kraftlog::loader::{LoadError, Loader};
 use kraftlog::node::{LearnError, Node, StartOptions};
+use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
 use kraftlog::snapshot::checkpoint_path;
 use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
 use kraftlog_codecs::features::MetadataVersion;
@@ -56,7 +57,7 @@ on_every_backend! {
         let replayed = place.run(loader.replayed(commit(&log, &[begin(), topic(2)]))).unwrap();
         assert_eq!(replayed.open_transaction(), Some(Offset(2)));
         assert_eq!(names(&loader.image()), ["t1"]);
-        assert_eq!(place.run(loader.write_snapshot()).unwrap().id.end_offset, Offset(2));
+        assert!(matches!(place.run(loader.write_snapshot()), Err(LoadError::Snapshot(InsideTransaction { .. }))));
         let committed = commit(&log, &[abort(), begin(), topic(3), end()]);
         log.append_records_and_wait(Epoch(1), [topic(4)]).unwrap();
         place.run(loader.wait_for(committed)).unwrap();

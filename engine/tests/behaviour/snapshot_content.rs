@@ -114,8 +114,10 @@ on_every_backend! {
 
     // After a restart, the replay found an End marker without its Begin marker.
     fn a_snapshot_inside_a_transaction_is_refused_with_the_last_possible_id(place: &Place) {
-        let log = follower(place, &[&[BEGIN, END], &[NO_OP, BEGIN], &[END, BEGIN], &[NO_OP]]);
+        let log = follower(place, &[&[BEGIN, END], &[NO_OP], &[BEGIN], &[END, BEGIN], &[NO_OP]]);
         let log = also_after_restarts(place, log, |log| is_inside(log, Some(2)));
+        // Kafka 4.4.0 fails on a snapshot that a Begin marker follows.
+        assert!(matches!(log.create_snapshot_blocking(id(3, 1)), Err(InsideTransaction { .. })));
         log.create_snapshot_blocking(id(2, 1)).unwrap().freeze_blocking().unwrap();
         is_inside(&log, None);
         fetch(place, &log, &[&[NO_OP, ABORT]]);
@@ -127,7 +129,7 @@ on_every_backend! {
     fn a_leader_knows_more_transactions_than_the_state_file_keeps(place: &Place) {
         let (log, _) = place.open_with(config());
         log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
-        for records in [[BEGIN, END].repeat(600), vec![BEGIN], vec![NO_OP]] {
+        for records in [[BEGIN, END].repeat(600), vec![NO_OP], vec![BEGIN], vec![NO_OP]] {
             log.append_records_and_wait(Epoch(1), records).unwrap();
         }
         also_after_restarts(place, log, |log| is_inside(log, Some(1200)));
@@ -138,7 +140,7 @@ on_every_backend! {
         let log = follower(place, &[&[NO_OP], &[BEGIN, VERSION], &[END], &[CLUSTER_ID]]);
         log.truncate_to_blocking(Offset(3)).unwrap();
         fetch(place, &log, &[&[NO_OP], &[NO_OP]]);
-        let log = also_after_restarts(place, log, |log| is_inside(log, Some(1)));
+        let log = also_after_restarts(place, log, |log| is_inside(log, None));
         fetch(place, &log, &[&[ABORT]]);
         write(&log, &[]).unwrap();
     }

@@ -27,7 +27,7 @@ impl MetadataLog {
     /// such an id. The function waits until everything below the offset is durable here, so that a snapshot
     /// never contains more than the log.
     ///
-    /// With [`check_records`](crate::LogConfig::check_records), the offset must not be inside a metadata transaction. If the newest
+    /// With [`check_records`](crate::LogConfig::check_records), the offset must not be inside or directly before a metadata transaction. If the newest
     /// snapshot was received or found at open, it is read to learn what [`freeze`](SnapshotWriter::freeze) must require.
     ///
     /// It writes the header batch itself: the append time of the last batch covered, and kraft.version and
@@ -56,7 +56,7 @@ impl MetadataLog {
         self.wait_durable(id.end_offset).await?;
         let last_contained_log_timestamp = self.check_end(id).await?;
         let content = if shared.config.check_records {
-            self.check_outside_transaction(id)?;
+            self.check_outside_transaction(id).await?;
             Some(Content::new(self.essentials_at(id).await?))
         } else {
             None

@@ -19,15 +19,14 @@ impl MetadataLog {
     ///
     /// Write it from the state at [`Replayed::CaughtUp`](crate::Replayed::CaughtUp), which has the id for
     /// [`create_snapshot`](MetadataLog::create_snapshot). `None` while a snapshot is being written, and while the committed records
-    /// end inside a metadata transaction.
+    /// end inside or directly before a metadata transaction.
     pub fn snapshot_due(&self) -> Option<Offset> {
         let shared = self.shared();
         let (begun_end, at) = shared.snapshots.begun().last_if_done()?;
         let (committed, bytes) = shared.contents.with(|contents| {
             let committed = contents.ends().committed();
             let from = begun_end.max(contents.replay_start());
-            let can_end =
-                !shared.config.check_records || contents.outside_transaction(committed) == committed;
+            let can_end = !shared.config.check_records || contents.may_end_snapshot(committed);
             (committed, (can_end && committed > from).then(|| contents.bytes_between(from, committed)))
         });
         let age = shared.rt.monotonic().saturating_sub(at);

@@ -6,23 +6,36 @@
 use crate::contents::marks::{Essentials, Mark};
 use crate::log::handle::MetadataLog;
 use crate::values::decompress::with_decompressed;
-use crate::values::ids::SnapshotId;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::write_error::SnapshotWriteError;
-use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::batch::{Batch, BatchHeader};
 
 impl MetadataLog {
-    /// Refuses an id inside a transaction. Its offset is committed.
-    pub(crate) fn check_outside_transaction(&self, id: SnapshotId) -> Result<(), SnapshotWriteError> {
-        self.shared().contents.with(|contents| {
-            let end_offset = contents.outside_transaction(id.end_offset);
-            if end_offset == id.end_offset {
-                return Ok(());
-            }
-            let epoch = contents.epoch_before(end_offset).filter(|_| end_offset > contents.replay_start());
-            let last_possible = epoch.map(|epoch| SnapshotId { end_offset, epoch });
-            Err(SnapshotWriteError::InsideTransaction { id, last_possible })
+    /// Refuses an id inside or directly before a transaction. Its offset is committed.
+    pub(crate) async fn check_outside_transaction(&self, id: SnapshotId) -> Result<(), SnapshotWriteError> {
+        if self.shared().contents.with(|contents| contents.may_end_snapshot(id.end_offset)) {
+            return Ok(());
+        }
+        Err(SnapshotWriteError::InsideTransaction {
+            id,
+            last_possible: self.last_possible(id.end_offset).await,
         })
+    }
+
+    /// The highest id of a new snapshot up to this offset.
+    async fn last_possible(&self, mut end_offset: Offset) -> Option<SnapshotId> {
+        let contents = &self.shared().contents;
+        while !contents.with(|contents| contents.may_end_snapshot(end_offset)) {
+            let begin = contents.with(|contents| contents.outside_transaction(end_offset));
+            let before = self.read(begin - 1, Isolation::Uncommitted, 1).await.ok()?;
+            end_offset = Offset(BatchHeader::parse(&before.bytes).ok()?.base_offset);
+        }
+        let epoch = contents.with(|contents| {
+            contents.epoch_before(end_offset).filter(|_| end_offset > contents.replay_start())
+        })?;
+        Some(SnapshotId { end_offset, epoch })
     }
 
     /// What the state at `id` has, from the log and from the newest snapshot that can be read.

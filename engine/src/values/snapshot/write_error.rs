@@ -123,15 +123,16 @@ pub enum SnapshotWriteError {
     /// The log is closed.
     #[error("the log is closed")]
     Closed,
-    /// It ends inside a metadata transaction. A replay would find the end of the transaction without its begin.
+    /// It ends inside a metadata transaction. A replay would find the end of the transaction without its begin. Or the
+    /// next batch begins a transaction, on which a Kafka controller fails.
     #[error(
-        "snapshot {id} ends inside a metadata transaction; wait until its end is committed{}",
+        "snapshot {id} ends inside or directly before a metadata transaction; wait until its end is committed{}",
         last_possible.map_or(String::new(), |last| format!(", or write the earlier state as snapshot {last}"))
     )]
     InsideTransaction {
         /// The id asked for.
         id: SnapshotId,
-        /// The highest id before the transaction; `None` if the newest snapshot ends there, or the log starts there.
+        /// The highest possible id before the transaction; `None` if there is none after the newest snapshot.
         last_possible: Option<SnapshotId>,
     },
     /// The writer got a BeginTransactionRecord without its EndTransactionRecord.
