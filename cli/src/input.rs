@@ -8,8 +8,6 @@ use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names::META_PROPERTIES;
 use std::path::{Path, PathBuf};
 
-pub(crate) use kraftlog::settings::read_file as read_small;
-
 /// Reads a server.properties file. Warns where Kafka accepts it, but reads something else than its author meant.
 pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
     let settings = Settings::read(path).map_err(|error| match error.fault {

@@ -159,7 +159,7 @@ impl LogReport {
     /// # Errors
     /// A text that says what is wrong with the file.
     pub(crate) fn from_info(path: &Path) -> Result<LogReport, String> {
-        let bytes = crate::input::read_small(path).map_err(|error| error.fault.to_string())?;
+        let bytes = kraftlog::settings::read_file(path).map_err(|error| error.fault.to_string())?;
         let info: InfoFile = serde_json::from_slice(&bytes).map_err(|error| {
             format!("it is neither a directory nor the output of `kraftlog info DIR --output json`: {error}")
         })?;

@@ -41,7 +41,7 @@ impl Situation<'_> {
     fn replace_voters(&self, line: &str, show: String) -> Step {
         let path = self.config_path;
         // A pipe cannot be read again.
-        let content = path.is_file().then(|| crate::input::read_small(path).ok()).flatten();
+        let content = path.is_file().then(|| kraftlog::settings::read_file(path).ok()).flatten();
         let (how, commands) = if content.as_deref().is_some_and(is_fit_for_sed) {
             let sed = format!("sed -i -E {} {}", quote(&sed_script(line)), quote_path(path));
             ("On other machines, the path of the file may differ.".to_owned(), vec![sed, show])

@@ -22,7 +22,7 @@ pub enum Cause {
     /// The message has no value, because a value may come from a config provider.
     #[error("{key} {rule}; correct it in {location}")]
     Setting { key: &'static str, rule: &'static str, location: Location },
-    #[error("the listener settings were not checked")]
+    #[error("a setting cannot be resolved")]
     Provider(#[from] ProviderError),
 
     #[error(transparent)]

@@ -4,6 +4,7 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding, NotChecked};
 use crate::node::{Listener, NodeConfig, ProcessRole, list, parse_listener};
+use crate::settings::ProviderFault;
 use crate::settings::trim;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -38,10 +39,14 @@ type Rule = (bool, &'static str, &'static str);
 /// Returns the keys that were not checked.
 pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<NotChecked> {
     let is_read = |key: &&String| KEYS.contains(&key.as_str()) || key.ends_with(MECHANISMS);
-    if let Some(error) =
-        config.other_keys().iter().filter(is_read).find_map(|key| config.settings().get(key).err())
-    {
-        findings.push(Finding::kafka(Effect::Warning, error));
+    for error in config.settings().provider_errors() {
+        let only_kafka_knows = matches!(
+            *error.fault,
+            ProviderFault::ForeignClass(_) | ProviderFault::Pattern(_) | ProviderFault::TooLarge
+        );
+        findings.push(Finding::kafka(if only_kafka_knows { Effect::Warning } else { Effect::Stops }, error));
+    }
+    if config.other_keys().iter().filter(is_read).any(|key| config.settings().get(key).is_err()) {
         return Some(NotChecked::Settings(config.other_keys().to_vec()));
     }
     let values = Values {
