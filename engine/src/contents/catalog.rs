@@ -1,8 +1,8 @@
 //! The snapshot files of a partition directory, from one listing.
 //!
 //! The listing contains the sizes, so that any number of snapshots needs no open file. The catalog knows
-//! names and sizes only: `inspect` looks at the contents, and `choose` decides which snapshot a log starts
-//! from.
+//! names and sizes only: `files/snapshot/inspect.rs` reads the files, and `recover/choose_snapshot.rs` decides which
+//! snapshot a log starts from.
 
 use crate::values::error::not_a_file;
 use crate::values::ids::{Epoch, Offset, SnapshotId};

@@ -1,4 +1,4 @@
-//! The answer to a candidate. The rules are in `contents/vote.rs`; `log/vote.rs` writes the file.
+//! The answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
 
 use crate::contents::vote::VoteChange;
 use crate::log::handle::MetadataLog;

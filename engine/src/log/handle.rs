@@ -1,4 +1,4 @@
-//! The handle of an open log: its offsets, epochs, and voters. The operations are in `log/` and `snapshot/`.
+//! The handle of an open log: its offsets, epochs, and voters. The operations are in the other files of `log/`.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::log::{Contents, Ends};

@@ -1,7 +1,7 @@
 //! What the errors of this crate share: [`ErrorKind`] tells the caller what to do, and [`Fenced`] has the first failure
 //! after which nothing more was written.
 //!
-//! Each operation has its own enum, in `outcome/` or beside the operation.
+//! Each operation has its own enum, in `values/outcome/`, in `values/snapshot/`, or beside the operation.
 
 use kraftlog_io::{IoError, IoErrorKind};
 

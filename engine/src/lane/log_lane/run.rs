@@ -3,7 +3,7 @@
 //! It takes what is queued. Appends that wait at the same time become one group (see `commit.rs`); every other operation
 //! runs alone. While the lane sleeps, a client that waits may borrow it to write its own append (see `log/append_until_durable.rs`).
 //!
-//! The lane's state has only what the lane itself needs; what the log is, is in
+//! The lane's state (`lane/shared/state.rs`) has only what the lane itself needs; what the log is, is in
 //! [`Contents`](crate::contents::log::Contents).
 
 use crate::contents::log::Contents;

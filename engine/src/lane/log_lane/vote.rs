@@ -1,4 +1,5 @@
-//! Replaces `quorum-state` in one step. Until that is durable, the old state is valid.
+//! Decides a vote by the rules of `contents/vote.rs`, and replaces `quorum-state` in one step.
+//! Until that is durable, the old state is valid.
 
 use crate::contents::control::ControlHistory;
 use crate::lane::log_lane::commit::newest_epoch;
