@@ -1,13 +1,11 @@
 //! Compares the encoder with files that Kafka's own writer made.
 
-use super::*;
-use crate::files::snapshot::file::SnapshotFile;
+use crate::support::fixtures;
+use kraftlog::Epoch;
+use kraftlog::snapshot::{EncodeRefusal, Head, SnapshotEncoder, SnapshotFile};
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, HEADER_BYTES};
 use std::cell::Cell;
-use std::path::{Path, PathBuf};
-
-fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures").join(name)
-}
+use std::path::Path;
 
 /// The input from which Kafka made a snapshot.
 struct Source {
@@ -77,7 +75,8 @@ fn assert_same(ours: &[u8], kafkas: &[u8]) {
 
 #[test]
 fn records_are_put_into_the_same_batches_as_by_kafkas_writer() {
-    let kafka = Source::read(&fixture("snapshot-writer-4.4.0/00000000000000000020-0000000003.checkpoint"));
+    let kafka =
+        Source::read(&fixtures().join("snapshot-writer-4.4.0/00000000000000000020-0000000003.checkpoint"));
     assert_eq!(kafka.values.len(), 155);
     assert_eq!(kafka.head.last_contained_log_timestamp, 1_699_999_999_123);
     assert!(kafka.times.len() > 8, "several data batches, not {}", kafka.times.len());
@@ -87,7 +86,7 @@ fn records_are_put_into_the_same_batches_as_by_kafkas_writer() {
 #[test]
 fn a_large_snapshot_has_the_same_bytes_as_that_of_a_running_kafka() {
     use std::io::Read;
-    let packed = fixture("large-checkpoint-4.4.0/00000000000000055949-0000000003.checkpoint.gz");
+    let packed = fixtures().join("large-checkpoint-4.4.0/00000000000000055949-0000000003.checkpoint.gz");
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("00000000000000055949-0000000003.checkpoint");
     let mut bytes = Vec::new();
