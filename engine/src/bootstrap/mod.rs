@@ -7,6 +7,8 @@
 //!
 //! From the experimental [`MetadataVersion::WITH_CLUSTER_ID`](crate::codecs::features::MetadataVersion::WITH_CLUSTER_ID),
 //! the cluster id is in the log, too (KIP-1262). [`metadata_version_upgrade`] adds it to the log of an older cluster.
+//!
+//! This runs on the caller's thread and locks what the handle of the log locks. The lane `kraftlog-files` reads the checkpoint.
 
 mod activate;
 mod cluster_id;

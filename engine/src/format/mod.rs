@@ -17,6 +17,8 @@
 //! This module refuses some cases that Kafka accepts: a cluster id with blanks at its ends or control
 //! characters, a `meta.properties` without content, a metadata directory that cannot be used, and a directory
 //! that contains a log but no cluster id. See `docs/differences.md`.
+//!
+//! [`format()`] runs on the lane `kraftlog-files`, and the steps of a [`FormatPlan`] on the caller's thread. They lock only directories.
 
 mod checkpoint;
 mod error;

@@ -13,7 +13,7 @@ use crate::log::replay::Replayed;
 use crate::node::{IdentityFiles, LearnedClusterId};
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::ErrorKind;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset};
 use futures_util::future::{Either, select};
 use std::convert::Infallible;
 use std::pin::pin;
@@ -22,6 +22,7 @@ use std::time::Duration;
 
 /// The pause after a step that found no space, no file handle, or no thread.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 pub(super) struct LoaderLane {
     pub(super) log: MetadataLog,
@@ -35,7 +36,8 @@ impl LoaderLane {
     pub(super) async fn run(self, wanted: impl Future) {
         // This wait ends with the log, also during a pause or a long load.
         let closed = self.log.shared().contents.wait(|_| None::<()>);
-        let error = match select(select(pin!(wanted), pin!(closed)), pin!(self.follow())).await {
+        let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
+        let error = match select(select(select(wanted, closed), timer), pin!(self.follow())).await {
             Either::Left(_) => LoadError::Closed,
             Either::Right((Err(error), _)) => error,
         };
@@ -51,24 +53,34 @@ impl LoaderLane {
         let mut goal = self.log.high_watermark();
         loop {
             let step = self.with_retries(async || Ok(replay.next().await?)).await?;
+            let of_log = match &step {
+                Replayed::Batch(batch) if batch.snapshot().is_none() => Some(batch.header()),
+                _ => None,
+            };
+            // If this batch begins a transaction, the image must still pass the control batches before it.
+            if let Some(base) = of_log.map(|batch| Offset(batch.base_offset))
+                && let Some(epoch) = self.log.epoch_at(base - 1)
+            {
+                state.advance(base, epoch)?;
+            }
             state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
-            match step {
-                Replayed::CaughtUp(_) => {}
-                Replayed::Batch(batch)
-                    if batch.snapshot().is_none() && batch.header().next_offset() >= goal.0 =>
-                {
-                    let (end_offset, epoch) =
-                        (Offset(batch.header().next_offset()), Epoch(batch.header().leader_epoch));
-                    state.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch }))?;
-                }
-                _ => continue,
+            if let Some(batch) = of_log.filter(|batch| batch.next_offset() >= goal.0) {
+                state.advance(Offset(batch.next_offset()), Epoch(batch.leader_epoch))?;
+            } else if !matches!(step, Replayed::CaughtUp(_)) {
+                continue;
             }
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
             goal = self.log.high_watermark();
             self.publish(&state);
-            if state.replayed.open_transaction().is_none() {
-                snapshots::begin_if_due(&self.log, &self.published, state.image());
-            }
+            snapshots::begin_if_due(&self.log, &self.published);
+        }
+    }
+
+    /// A snapshot can also become due while no record is committed.
+    async fn watch_the_time(&self) -> Infallible {
+        loop {
+            self.log.rt().sleep(CHECK_EVERY).await;
+            snapshots::begin_if_due(&self.log, &self.published);
         }
     }
 

@@ -17,14 +17,15 @@ const CHUNK_BYTES_MAX: usize = 128 << 10;
 /// A snapshot that fails before it has a file is still due. Without a pause, each new image would try it again.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 
-pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>, image: &Image) {
-    let is_pause = |published: &Published| matches!(published.written, Some((at, Err(_))) if log.rt().monotonic() < at + PAUSE_AFTER_FAILURE);
+pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
+    let Published { image, replayed, written, .. } = published.view();
     if image.metadata_version().is_some()
+        && replayed.open_transaction().is_none()
         && log.snapshot_due().is_some()
-        && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(image).end_offset)
-        && !published.with(is_pause)
+        && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
+        && !matches!(written, Some((at, Err(_))) if log.rt().monotonic() < at + PAUSE_AFTER_FAILURE)
     {
-        begin(log, published, image);
+        begin(log, published, &image);
     }
 }
 
@@ -40,10 +41,10 @@ pub(super) fn begin(
     let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()) });
     let (answer, written) = oneshot();
     let (in_lane, lane_log, image) = (Arc::clone(&writing), log.clone(), image.clone());
-    let lane = async move |_, _| answer.send(in_lane.record(write(&lane_log, &image).await));
+    let lane = async move |_, _| answer.send(in_lane.publish(write(&lane_log, &image).await));
     let Err(cause) = log.shared().spawn_lane("kraftlog-image", lane) else { return Some(written) };
     let (answer, failed) = oneshot();
-    answer.send(writing.record(Err(cause.into())));
+    answer.send(writing.publish(Err(cause.into())));
     Some(failed)
 }
 
@@ -75,7 +76,7 @@ struct Writing {
 }
 
 impl Writing {
-    fn record(&self, result: Result<Frozen, LoadError>) -> Result<Frozen, LoadError> {
+    fn publish(&self, result: Result<Frozen, LoadError>) -> Result<Frozen, LoadError> {
         if let Err(error) = &result {
             tracing::warn!(%error, "the image was not written as a snapshot, so older records stay in the log");
         }

@@ -4,7 +4,7 @@ use super::error::LoadError;
 use crate::bootstrap::{HistoryError, ReplayedState};
 use crate::contents::marks::Mark;
 use crate::log::replay::{ReplayError, Replayed};
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_image::{Image, Replayer, SnapshotLoader};
 
 #[derive(Default)]
@@ -22,6 +22,11 @@ pub(super) struct State {
 impl State {
     pub(super) fn image(&self) -> &Image {
         self.replayer.image()
+    }
+
+    /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
+    pub(super) fn advance(&mut self, end_offset: Offset, epoch: Epoch) -> Result<(), LoadError> {
+        self.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch }))
     }
 
     pub(super) fn apply(&mut self, step: &Replayed) -> Result<(), LoadError> {
@@ -47,6 +52,7 @@ impl State {
                 *self = State { loading: Some(loading), snapshot: Some(*id), ..State::default() };
             }
             Replayed::Batch(batch) => {
+                assert_eq!(batch.snapshot(), snapshot, "the batch belongs to what is being read");
                 let offset = Offset(batch.header().base_offset);
                 let batch = batch.plain().map_err(|cause| ReplayError::BadBatch { offset, cause })?;
                 match &mut self.loading {

@@ -189,6 +189,8 @@ pub struct Replay {
     next: Option<Offset>,
     state: State,
     caught_up: Option<Offset>,
+    /// The snapshot of which the caller has only a part, after an error of the disk.
+    interrupted: Option<SnapshotId>,
     /// Snapshots that were found damaged.
     damaged: Vec<(SnapshotId, SnapshotFault)>,
 }
@@ -203,7 +205,7 @@ impl MetadataLog {
     /// - [`Replayed::Snapshot`] and [`Replayed::Restart`] mean: forget the state so far.
     pub fn replay(&self, from: Option<Offset>) -> Replay {
         let (log, state) = (self.clone(), State::Begin);
-        Replay { log, next: from, state, caught_up: None, damaged: Vec::new() }
+        Replay { log, next: from, state, caught_up: None, interrupted: None, damaged: Vec::new() }
     }
 }
 
@@ -251,7 +253,12 @@ impl Replay {
             self.state = State::Log(Bytes::new());
             return Ok(None);
         }
-        let Some(id) = self.choose()? else {
+        let from = self.choose()?;
+        // No other snapshot begins, which would tell the caller to drop its state.
+        if let Some(damaged) = self.interrupted.take_if(|_| from.is_none_or(|id| id == SnapshotId::ZERO)) {
+            return Ok(Some(Replayed::Restart { damaged, fault: SnapshotFault::Removed, from }));
+        }
+        let Some(id) = from else {
             self.next = Some(start);
             self.state = State::Log(Bytes::new());
             return Ok(None);
@@ -331,6 +338,7 @@ impl Replay {
                 Err(error) => {
                     // A reader returns its error forever, so the next step needs a new one.
                     self.drop_state(State::Begin);
+                    self.interrupted = Some(id);
                     return Err(error.into());
                 }
             }
@@ -350,6 +358,7 @@ impl Replay {
     fn drop_state(&mut self, state: State) {
         self.next = None;
         self.caught_up = None;
+        self.interrupted = None;
         self.state = state;
     }
 

@@ -26,6 +26,9 @@
 //! # Ok(node)
 //! # }
 //! ```
+//!
+//! The caller's thread decides, and a short lane, `kraftlog-files`, reads and writes. Their locks guard the identity files and
+//! the cluster id; they take no lock of a log.
 
 mod cluster_id;
 mod config;

@@ -55,9 +55,9 @@ impl Apply<'_> {
         }
         self.rewrite(survey).await?;
         if let (Some(KafkaSign::PreallocatedIndex), Some(old)) = (self.found.kafka_sign, &self.found.state) {
-            // The next step removes the only sign that the state file is outdated.
+            // The next step removes the only sign that the state file is outdated, so this cannot wait for space.
             let state = State { committed: old.committed, ..State::blank() };
-            self.replace_or_wait(STATE_FILE, state.encode().as_bytes()).await?;
+            self.replace(STATE_FILE, state.encode().as_bytes()).await.map_err(needs_space(BLOCK_BYTES))?;
         }
         let mut segments = Vec::new();
         let mut known = std::mem::take(&mut survey.segments);

@@ -5,7 +5,8 @@ use crate::support::sim_node::{disks_during, machine, open, part, try_open, used
 use crate::support::{append_from_leader, batch, case};
 use kraftlog::{Evidence, LogConfig, Offset, OpenError};
 use kraftlog_codecs::names::{checkpoint_name, offset_index_name, segment_name};
-use kraftlog_io::sim::{Latency, Machine, SimDisk};
+use kraftlog_io::Op;
+use kraftlog_io::sim::{Errno, Fault, Latency, Machine, SimDisk};
 use std::ops::Range;
 use std::sync::mpsc::channel;
 
@@ -83,6 +84,14 @@ fn a_killed_kafka_is_known_by_its_preallocated_index() {
     let machine = ours();
     put(&machine, &segment_name(0), &[batches(0..12, 1), batches(12..15, 2)].concat());
     put(&machine, &offset_index_name(0), &vec![0; 10_485_760]);
+    // An open on a full disk must not remove this sign.
+    machine.disk().on_step(|_, step| {
+        let is_state = step.op == Op::Write && step.path.to_string_lossy().contains("kraftlog.state");
+        is_state.then_some(Fault::Fails(Errno::NOSPC))
+    });
+    drop(machine.block_on(try_open(&machine, LogConfig::default())));
+    machine.run_until_idle();
+    machine.disk().clear_hook();
     assert_opens(&machine, 15);
 }
 

@@ -15,7 +15,7 @@ use kraftlog_codecs::uuid::Uuid;
 const ID: &str = "Jk01gj4RQRegVl2GLqYuTg";
 const WITH_ID: i16 = MetadataVersion::WITH_CLUSTER_ID.0;
 
-fn topic(number: u64) -> Vec<u8> {
+pub(crate) fn topic(number: u64) -> Vec<u8> {
     value(TopicRecord {
         name: &format!("t{number}"),
         topic_id: Uuid::from_halves(7, number),
@@ -27,7 +27,7 @@ fn names(image: &Image) -> Vec<&str> {
     image.topics().iter_by_name().map(|topic| topic.name()).collect()
 }
 
-fn commit(log: &MetadataLog, records: &[Vec<u8>]) -> Offset {
+pub(crate) fn commit(log: &MetadataLog, records: &[Vec<u8>]) -> Offset {
     log.update_high_watermark(log.append_records_and_wait(Epoch(1), records).unwrap().end())
 }
 

@@ -34,6 +34,8 @@ mod leadership_races;
 mod linked_files;
 #[cfg(feature = "image")]
 mod loader;
+#[cfg(feature = "image")]
+mod loader_faults;
 mod lock_lost;
 mod log_again;
 mod log_append;
@@ -74,6 +76,7 @@ mod restore_static;
 mod snapshot_beside_log;
 mod snapshot_content;
 mod snapshot_damaged;
+mod snapshot_encoder;
 mod snapshot_log;
 mod snapshot_lost;
 mod snapshot_of_kafka;

@@ -92,6 +92,9 @@ pub enum SnapshotFault {
         /// The version found.
         found: i16,
     },
+    /// The file was removed before a replay had read all of it.
+    #[error("it was removed while it was read")]
+    Removed,
 }
 
 impl SnapshotFault {

@@ -1,0 +1,76 @@
+//! The loader on a simulated machine: reads that fail, and time that passes.
+
+use crate::loader::{commit, topic};
+use crate::support::records::{begin, version};
+use crate::support::sim_node::{leader, machine, open};
+use crate::support::voters_batch;
+use kraftlog::loader::Loader;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
+use kraftlog_io::Op;
+use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
+use std::time::Duration;
+
+/// A log that was opened again, with one topic in its snapshot and one after it.
+fn restarted() -> (Machine, MetadataLog) {
+    let machine = machine(Latency::None);
+    let log = machine.block_on(leader(&machine));
+    let loader = Loader::start_without_node(&log).unwrap();
+    machine.block_on(loader.wait_for(commit(&log, &[version(33), topic(1)]))).unwrap();
+    machine.block_on(loader.write_snapshot()).unwrap();
+    let end = commit(&log, &[topic(2)]);
+    log.close_blocking().unwrap();
+    let log = machine.block_on(open(&machine));
+    log.update_high_watermark(end);
+    (machine, log)
+}
+
+/// Reads of the snapshot fail, after this number of them.
+fn fail_reads(machine: &Machine, log: &MetadataLog, after: usize, errno: Errno) {
+    let (path, mut reads) = (log.snapshot_path(log.latest_snapshot().unwrap()), 0..);
+    machine.disk().on_step(move |_, step| {
+        (step.op == Op::Read && step.path == path && reads.next() >= Some(after))
+            .then_some(Fault::Fails(errno))
+    });
+}
+
+#[test]
+fn a_bad_sector_in_the_old_snapshot_does_not_prevent_a_new_one() {
+    let (machine, log) = restarted();
+    let loader = Loader::start_without_node(&log).unwrap();
+    machine.block_on(loader.wait_for(Offset(3))).unwrap();
+    fail_reads(&machine, &log, 0, Errno::IO);
+    assert_eq!(machine.block_on(loader.write_snapshot()).unwrap().id.end_offset, Offset(3));
+}
+
+#[test]
+fn the_log_is_not_applied_to_a_part_of_a_snapshot_that_was_removed() {
+    for after in 0..6 {
+        let (machine, log) = restarted();
+        fail_reads(&machine, &log, after, Errno::NOMEM);
+        let loader = Loader::start_without_node(&log).unwrap();
+        machine.run_until_idle();
+        machine.disk().remove_file(&log.snapshot_path(log.latest_snapshot().unwrap())).unwrap();
+        assert_eq!(machine.block_on(loader.wait_for(Offset(3))).unwrap().topics().len(), 2);
+    }
+}
+
+#[test]
+fn a_snapshot_becomes_due_without_a_new_record() {
+    let (machine, log) = restarted();
+    let _loader = Loader::start_without_node(&log).unwrap();
+    machine
+        .block_on(machine.rt().sleep(Duration::from_millis(LogConfig::default().snapshot_every_ms + 60_000)));
+    assert_eq!(log.latest_snapshot().unwrap().end_offset, Offset(3));
+}
+
+#[test]
+fn an_image_ends_after_the_control_batch_before_a_transaction() {
+    let machine = machine(Latency::None);
+    let log = machine.block_on(leader(&machine));
+    log.append_and_wait(Epoch(1), voters_batch(0, 1, 1)).unwrap();
+    let before = log.end_offset();
+    let end = commit(&log, &[begin()]);
+    let loader = Loader::start_without_node(&log).unwrap();
+    machine.block_on(loader.replayed(end)).unwrap();
+    assert_eq!(loader.image().provenance().end_offset, before.0);
+}
