@@ -22,15 +22,18 @@ pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
     Ok(config)
 }
 
-/// Refuses a new metadata directory whose name has a placeholder. The node probably has a variable or a file that this
-/// process lacks, for example under `sudo`, and will look elsewhere.
+/// Refuses a metadata directory whose name has a placeholder. The node probably has a variable or a file that this
+/// process lacks, for example under `sudo`, and will look elsewhere. Without providers, an existing one is accepted.
 pub(crate) fn require_resolved_dir(config: &NodeConfig) -> Result<(), Failure> {
     let dir = config.metadata_dir();
-    if !dir.to_string_lossy().contains("${") || dir.exists() {
+    if !dir.to_string_lossy().contains("${")
+        || (dir.exists() && config.settings().written().get("config.providers").is_none())
+    {
         return Ok(());
     }
     let text = format!("the metadata directory {} has a placeholder that was not replaced", dir.display());
-    let next = "run the command with the environment and files of the node, or create the directory if this is its name";
+    let next =
+        "run the command with the environment and files of the node, or write the path without a placeholder";
     Err(Failure::new(Exit::REFUSED, "Refused", text).with([next.to_owned()]))
 }
 

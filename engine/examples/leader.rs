@@ -56,6 +56,7 @@ pub(crate) fn lead(config: NodeConfig) -> Result<(), Box<dyn std::error::Error>>
         log.update_high_watermark(ticket.durable_blocking()?.end());
     }
 
+    // A `Loader` does the rest for you. These are the steps for a state machine of your own.
     // Replay the committed state. `CaughtUp` has the id for a snapshot of it.
     let (mut state, mut replay) = (Vec::new(), log.replay(None));
     let id = loop {

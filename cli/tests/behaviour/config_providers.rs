@@ -71,6 +71,9 @@ fn every_command_uses_the_resolved_directory_id_and_address() {
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert_eq!(place.meta("new", "cluster.id"), place.meta("copy", "cluster.id"));
     assert!(!place.path("${env:DATA}").exists());
+    std::fs::create_dir(place.path("${env:DATA}")).unwrap();
+    let ran: Ran = place.command(&restore).args(["-c", "F"]).env_remove("DATA").output().unwrap().into();
+    assert_eq!(ran.code, 5, "{}", ran.out);
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod identity;
 mod log;
 mod partition_files;
 mod quorum;
+mod setting_types;
 mod settings;
 mod snapshots;
 mod start;

@@ -3,9 +3,9 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding, NotChecked};
+use super::setting_types;
 use crate::node::{Listener, NodeConfig, ProcessRole, list, parse_listener};
-use crate::settings::ProviderFault;
-use crate::settings::trim;
+use crate::settings::{ProviderFault, trim};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -46,6 +46,7 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<
         );
         findings.push(Finding::kafka(if only_kafka_knows { Effect::Warning } else { Effect::Stops }, error));
     }
+    findings.extend(setting_types::check(config));
     if config.other_keys().iter().filter(is_read).any(|key| config.settings().get(key).is_err()) {
         return Some(NotChecked::Settings(config.other_keys().to_vec()));
     }

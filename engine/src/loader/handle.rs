@@ -94,10 +94,11 @@ impl Loader {
     ///
     /// # Errors
     /// [`LoadError::Image`] or [`LoadError::Snapshot`], also while a transaction is open, and if the log has this snapshot from
-    /// another source. The loader continues.
+    /// another source. The loader continues after these. If it has stopped, its reason.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
         loop {
-            let Published { image, written, .. } = self.wait(|published| !published.is_writing).await?;
+            let Published { image, written, .. } =
+                self.wait(|published| !published.is_writing && published.ended.is_none()).await?;
             if let Some((_, Ok(frozen))) = written
                 && frozen.id == id_of(&image)
                 && self.log.latest_snapshot() == Some(frozen.id)

@@ -18,6 +18,9 @@
 //! }
 //! ```
 //!
+//! After an open, only the newest snapshot is known to be committed, so later images wait for the quorum. To look at a copy of a
+//! directory that no node will use, call `log.update_high_watermark(log.end_offset())` first.
+//!
 //! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
 //! lock guards what is published, and they take no other lock while they hold it.
 

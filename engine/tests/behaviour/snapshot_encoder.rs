@@ -1,128 +1,38 @@
-//! Compares the encoder with files that Kafka's own writer made.
+//! The encoder of snapshots, with batches of the real size.
 
 use crate::support::fixtures;
 use kraftlog::Epoch;
-use kraftlog::snapshot::{EncodeRefusal, Head, SnapshotEncoder, SnapshotFile};
-use kraftlog_codecs::batch::{BATCH_BYTES_MAX, HEADER_BYTES};
-use std::cell::Cell;
-use std::path::Path;
-
-/// The input from which Kafka made a snapshot.
-struct Source {
-    bytes: Vec<u8>,
-    epoch: Epoch,
-    head: Head,
-    times: Vec<i64>,
-    values: Vec<Vec<u8>>,
-}
-
-impl Source {
-    fn read(path: &Path) -> Source {
-        let mut source = Source {
-            bytes: std::fs::read(path).unwrap(),
-            epoch: Epoch(-1),
-            head: Head { last_contained_log_timestamp: -1, kraft_version: 0, voters: None },
-            times: Vec::new(),
-            values: Vec::new(),
-        };
-        let mut file = SnapshotFile::open(path).unwrap();
-        while let Some(batch) = file.next_batch().unwrap() {
-            let header = batch.header();
-            source.epoch = Epoch(header.leader_epoch);
-            source.times.push(header.base_timestamp);
-            if !header.is_control() {
-                source.values.extend(batch.records().unwrap().map(|r| r.unwrap().value.unwrap().to_vec()));
-            }
-        }
-        let head = file.head().unwrap();
-        source.head = Head {
-            last_contained_log_timestamp: head.last_contained_log_timestamp,
-            kraft_version: head.kraft_version.unwrap_or(0),
-            voters: head.voters.clone(),
-        };
-        source
-    }
-
-    /// Encodes it again, with lists of the given lengths and Kafka's times.
-    fn encode(&self, bytes_max: usize, mut list_len: impl FnMut(usize) -> usize) -> Vec<u8> {
-        let mut out = Vec::new();
-        let encoder = SnapshotEncoder::new(self.epoch, &self.head, self.times[0], &mut out);
-        let mut encoder = encoder.with_batch_bytes_max(bytes_max);
-        let opened = Cell::new(0);
-        let now = || {
-            opened.set(opened.get() + 1);
-            self.times[opened.get()]
-        };
-        let (mut rest, mut list) = (&self.values[..], 0);
-        while !rest.is_empty() {
-            let (records, others) = rest.split_at(list_len(list).min(rest.len()));
-            let completes = encoder.completes_batch(records);
-            let complete = encoder.append(records, now).unwrap();
-            assert_eq!(complete.is_some(), completes, "list {list}");
-            out.extend(complete.unwrap_or_default());
-            (rest, list) = (others, list + 1);
-        }
-        out.extend(encoder.finish(*self.times.last().unwrap()));
-        out
-    }
-}
-
-/// Reports the first difference, without printing megabytes.
-fn assert_same(ours: &[u8], kafkas: &[u8]) {
-    let differs = ours.iter().zip(kafkas).position(|(ours, kafkas)| ours != kafkas);
-    assert_eq!((differs, ours.len()), (None, kafkas.len()), "first difference, length");
-}
-
-#[test]
-fn records_are_put_into_the_same_batches_as_by_kafkas_writer() {
-    let kafka =
-        Source::read(&fixtures().join("snapshot-writer-4.4.0/00000000000000000020-0000000003.checkpoint"));
-    assert_eq!(kafka.values.len(), 155);
-    assert_eq!(kafka.head.last_contained_log_timestamp, 1_699_999_999_123);
-    assert!(kafka.times.len() > 8, "several data batches, not {}", kafka.times.len());
-    assert_same(&kafka.encode(1500, |list| 1 + list % 7), &kafka.bytes);
-}
+use kraftlog::snapshot::{Head, SnapshotEncoder, SnapshotFile};
 
 #[test]
 fn a_large_snapshot_has_the_same_bytes_as_that_of_a_running_kafka() {
-    use std::io::Read;
     let packed = fixtures().join("large-checkpoint-4.4.0/00000000000000055949-0000000003.checkpoint.gz");
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("00000000000000055949-0000000003.checkpoint");
-    let mut bytes = Vec::new();
-    flate2::read::GzDecoder::new(std::fs::File::open(packed).unwrap()).read_to_end(&mut bytes).unwrap();
-    std::fs::OpenOptions::new()
-        .create_new(true)
-        .write(true)
-        .open(&path)
-        .and_then(|mut file| std::io::Write::write_all(&mut file, &bytes))
+    let mut kafkas = tempfile::NamedTempFile::new().unwrap();
+    std::io::copy(&mut flate2::read::GzDecoder::new(std::fs::File::open(packed).unwrap()), &mut kafkas)
         .unwrap();
-    let kafka = Source::read(&path);
+    let (mut file, mut times, mut values) =
+        (SnapshotFile::open(kafkas.path()).unwrap(), Vec::new(), Vec::new());
+    while let Some(batch) = file.next_batch().unwrap() {
+        times.push(batch.header().base_timestamp);
+        if !batch.header().is_control() {
+            values.extend(batch.records().unwrap().map(|record| record.unwrap().payload().to_vec()));
+        }
+    }
+    let found = file.head().unwrap().clone();
+    let (kraft_version, voters) = (found.kraft_version.unwrap_or(0), found.voters);
+    let head =
+        Head { last_contained_log_timestamp: found.last_contained_log_timestamp, kraft_version, voters };
+
+    let (mut ours, times) = (Vec::new(), std::cell::RefCell::new(times.into_iter()));
+    let now = || times.borrow_mut().next().unwrap();
+    let mut encoder = SnapshotEncoder::new(Epoch(3), &head, now(), &mut ours);
     // Kafka's image writer passes lists of 1024 records.
-    assert_same(&kafka.encode(BATCH_BYTES_MAX, |_| 1024), &kafka.bytes);
-}
-
-#[test]
-fn at_kraft_version_0_the_header_batch_has_one_record() {
-    let mut out = Vec::new();
-    let voters = Some(VoterSet::default());
-    let head = Head { last_contained_log_timestamp: 7, kraft_version: 0, voters };
-    let encoder = SnapshotEncoder::new(Epoch(2), &head, 5, &mut out);
-    assert_eq!(encoder.next_offset, 1);
-}
-
-#[test]
-fn records_that_do_not_fit_into_one_batch_are_refused_and_change_nothing() {
-    let mut out = Vec::new();
-    let head = Head { last_contained_log_timestamp: 0, kraft_version: 0, voters: None };
-    let mut encoder = SnapshotEncoder::new(Epoch(1), &head, 0, &mut out).with_batch_bytes_max(200);
-    assert_eq!(encoder.append(&[[1u8; 50]], || 1), Ok(None));
-    let too_large = encoder.append(&[vec![1u8; 60], vec![2; 80]], || 2);
-    assert!(
-        matches!(too_large, Err(EncodeRefusal::BatchTooLarge { bytes: 218, bytes_max: 200 })),
-        "{too_large:?}"
-    );
-    assert_eq!(encoder.append(&[&b"x"[..], b""], || 2), Err(EncodeRefusal::EmptyRecord { index: 1 }));
-    assert_eq!(encoder.append::<&[u8]>(&[], || 2), Ok(None));
-    assert_eq!((encoder.count, encoder.open.len()), (1, HEADER_BYTES + 57));
+    for records in values.chunks(1024) {
+        let completes = encoder.completes_batch(records);
+        let complete = encoder.append(records, now).unwrap();
+        assert_eq!(complete.is_some(), completes);
+        ours.extend(complete.unwrap_or_default());
+    }
+    ours.extend(encoder.finish(now()));
+    assert!(ours == std::fs::read(kafkas.path()).unwrap());
 }

@@ -200,3 +200,7 @@ fn varint_bytes(length_value: usize) -> usize {
 fn length(bytes: usize) -> i32 {
     i32::try_from(bytes).unwrap_or(i32::MAX)
 }
+
+#[cfg(test)]
+#[path = "encode_tests.rs"]
+mod tests;
