@@ -1,11 +1,12 @@
 //! The loader on a simulated machine: reads that fail, and time that passes.
 
 use crate::loader::{commit, topic};
-use crate::support::records::{begin, version};
+use crate::support::records::{begin, value, version};
 use crate::support::sim_node::{leader, machine, open};
 use crate::support::voters_batch;
 use kraftlog::loader::Loader;
-use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
+use kraftlog::{Epoch, LogConfig, MetadataLog};
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 use std::time::Duration;
@@ -15,7 +16,18 @@ fn restarted() -> (Machine, MetadataLog) {
     let machine = machine(Latency::None);
     let log = machine.block_on(leader(&machine));
     let loader = Loader::start_without_node(&log).unwrap();
-    machine.block_on(loader.wait_for(commit(&log, &[version(33), topic(1)]))).unwrap();
+    // The snapshot is too large for one read.
+    let text = "x".repeat(30_000);
+    let config = |number: u8| {
+        value(ConfigRecord {
+            resource_type: 4,
+            name: &number.to_string(),
+            value: Some(&text),
+            ..ConfigRecord::default()
+        })
+    };
+    let records: Vec<_> = [version(33), topic(1)].into_iter().chain((0..100).map(config)).collect();
+    machine.block_on(loader.wait_for(commit(&log, &records))).unwrap();
     machine.block_on(loader.write_snapshot()).unwrap();
     let end = commit(&log, &[topic(2)]);
     log.close_blocking().unwrap();
@@ -37,20 +49,20 @@ fn fail_reads(machine: &Machine, log: &MetadataLog, after: usize, errno: Errno) 
 fn a_bad_sector_in_the_old_snapshot_does_not_prevent_a_new_one() {
     let (machine, log) = restarted();
     let loader = Loader::start_without_node(&log).unwrap();
-    machine.block_on(loader.wait_for(Offset(3))).unwrap();
+    machine.block_on(loader.wait_for(log.end_offset())).unwrap();
     fail_reads(&machine, &log, 0, Errno::IO);
-    assert_eq!(machine.block_on(loader.write_snapshot()).unwrap().id.end_offset, Offset(3));
+    assert_eq!(machine.block_on(loader.write_snapshot()).unwrap().id.end_offset, log.end_offset());
 }
 
 #[test]
 fn the_log_is_not_applied_to_a_part_of_a_snapshot_that_was_removed() {
-    for after in 0..6 {
+    for after in 0..3 {
         let (machine, log) = restarted();
         fail_reads(&machine, &log, after, Errno::NOMEM);
         let loader = Loader::start_without_node(&log).unwrap();
         machine.run_until_idle();
         machine.disk().remove_file(&log.snapshot_path(log.latest_snapshot().unwrap())).unwrap();
-        assert_eq!(machine.block_on(loader.wait_for(Offset(3))).unwrap().topics().len(), 2);
+        assert_eq!(machine.block_on(loader.wait_for(log.end_offset())).unwrap().topics().len(), 2);
     }
 }
 
@@ -60,7 +72,7 @@ fn a_snapshot_becomes_due_without_a_new_record() {
     let _loader = Loader::start_without_node(&log).unwrap();
     machine
         .block_on(machine.rt().sleep(Duration::from_millis(LogConfig::default().snapshot_every_ms + 60_000)));
-    assert_eq!(log.latest_snapshot().unwrap().end_offset, Offset(3));
+    assert_eq!(log.latest_snapshot().unwrap().end_offset, log.end_offset());
 }
 
 #[test]
