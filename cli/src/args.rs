@@ -9,9 +9,11 @@
 mod files;
 mod kafka_usage;
 
+use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::restore::RestoreArgs;
+use crate::commands::shell::ShellArgs;
 use crate::exit::Exit;
 use crate::output::{OutputFormat, say};
 use clap::builder::ValueParser;
@@ -72,6 +74,10 @@ pub(crate) enum Command {
     CheckStart(CheckStartArgs),
     /// Show the content of segments, snapshots, indexes, and the other files of a log directory.
     Dump(DumpArgs),
+    /// Explore the state of the cluster: topics, brokers, configs, and more. Also beside a running node.
+    Shell(ShellArgs),
+    /// Show what differs between two snapshots or directories, or between two points of one log.
+    Diff(DiffArgs),
     /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
     Restore(RestoreArgs),
     /// Measure whether a disk is good enough for a controller.

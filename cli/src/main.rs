@@ -11,13 +11,15 @@ mod input;
 mod log_report;
 mod output;
 mod restore;
+mod secrets;
+mod shell;
+mod state;
 mod temporary_dir;
 
 use args::{Cli, Command};
 use clap::CommandFactory;
 use exit::{Exit, Failure};
 use output::Output;
-use serde_json::json;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
@@ -37,7 +39,7 @@ fn main() -> ExitCode {
         Err(failure) => {
             let suspects = cli.suspects(failure.value.as_deref());
             let failure = failure.with(suspects);
-            report(&failure, out.is_json());
+            output::report(&failure, out.is_json());
             failure.exit.into()
         }
     }
@@ -52,28 +54,13 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::RandomUuid => commands::random_uuid::run(out),
         Command::CheckStart(args) => commands::check_start::run(args, out),
         Command::Dump(args) => commands::dump::run(args, out),
+        Command::Shell(args) => commands::shell::run(args, out),
+        Command::Diff(args) => commands::diff::run(args, out),
         Command::Restore(args) => commands::restore::run(args, out),
         Command::Bench(args) => commands::bench::run(args, out),
         Command::Demo(args) => commands::demo::run(args, out),
         Command::Completions(args) => commands::manual::completions(args, &Cli::command(), out),
         Command::Man(args) => commands::manual::man(args, Cli::command(), out),
         Command::DemoChild(args) => commands::demo::run_child(args),
-    }
-}
-
-/// Prints a failure on standard error: the text alone on the first line, so that it can be compared with
-/// Kafka's, then the details. With `--output json`, prints one object.
-fn report(failure: &Failure, is_json: bool) {
-    if failure.exit == Exit::SOUND {
-        return;
-    }
-    if is_json {
-        let error = json!({ "name": failure.name, "text": failure.sentence, "details": failure.details });
-        output::say(json!({ "error": error }));
-        return;
-    }
-    output::say(&failure.sentence);
-    for line in &failure.details {
-        output::say(format_args!("  {line}"));
     }
 }

@@ -26,6 +26,9 @@ pub(crate) struct DumpArgs {
     /// For directories: also show the indexes, and compare them with their segments.
     #[arg(long)]
     index: bool,
+    /// Leave out passwords, keys, and all values that are not decoded.
+    #[arg(long)]
+    hide_secrets: bool,
     #[command(flatten, next_help_heading = "Options of kafka-dump-log")]
     kafka: KafkaArgs,
 }
@@ -95,6 +98,7 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
         index_work: kafka.index_work(),
         like_kafka: !kafka.files.is_empty(),
         records: kafka.records(),
+        hide_secrets: args.hide_secrets,
         payload_only: kafka.skip_record_metadata,
         // For Kafka, its default value means no limit.
         bytes_max: kafka.max_bytes.filter(|&bytes| bytes != i32::MAX as u64),

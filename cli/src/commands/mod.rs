@@ -3,6 +3,7 @@
 pub(crate) mod bench;
 pub(crate) mod check_start;
 pub(crate) mod demo;
+pub(crate) mod diff;
 pub(crate) mod dump;
 pub(crate) mod feature_dependencies;
 pub(crate) mod format;
@@ -10,6 +11,7 @@ pub(crate) mod info;
 pub(crate) mod manual;
 pub(crate) mod random_uuid;
 pub(crate) mod restore;
+pub(crate) mod shell;
 pub(crate) mod version_mapping;
 
 use crate::exit::{Exit, Failure};

@@ -8,7 +8,7 @@ use super::printer::Printer;
 use super::source::{Source, Step};
 use super::{json, text};
 use crate::exit::Failure;
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::ProgressBar;
 use kraftlog_codecs::batch::{Batch, BatchHeader, GeneralRecord};
 use kraftlog_codecs::compress::{Compression, decompress};
 use kraftlog_codecs::names::{PARTITION_METADATA, PartitionDir};
@@ -231,7 +231,10 @@ impl Batches<'_, '_> {
         if like_kafka {
             self.note_gap(offset);
         }
-        let content = self.content(header, general);
+        let mut content = self.content(header, general);
+        if self.printer.options.hide_secrets {
+            content.hide_secrets();
+        }
         if self.printer.options.json {
             json::record(&mut self.printer.out, header, general, &content);
         } else if self.printer.options.payload_only {
@@ -239,7 +242,7 @@ impl Batches<'_, '_> {
         } else {
             text::record(&mut self.printer.out, header, general, &content, like_kafka);
         }
-        if let Content::Bad(error) = content {
+        if let Content::Bad(error, _) = content {
             self.printer.finding(format_args!(
                 "{}: offset {offset}, in the batch at position {position}: the value cannot be decoded: {error}",
                 self.path.display()
@@ -254,7 +257,7 @@ impl Batches<'_, '_> {
             Records::WithoutPayload if !header.is_control() => Content::NotShown,
             Records::MetadataOrText if !header.is_control() => {
                 // The first value decides for the whole file.
-                let is_text = matches!(Content::of(header, &general.record), Content::Bad(_));
+                let is_text = matches!(Content::of(header, &general.record), Content::Bad(..));
                 self.records = if is_text { Records::Text } else { Records::Metadata };
                 self.content(header, general)
             }
@@ -280,9 +283,5 @@ fn progress(size: u64) -> ProgressBar {
     if size < PROGRESS_BYTES_MIN || !io::stderr().is_terminal() || io::stdout().is_terminal() {
         return ProgressBar::hidden();
     }
-    let bar = ProgressBar::new(size);
-    if let Ok(style) = ProgressStyle::with_template("{bar:40} {bytes}/{total_bytes} {bytes_per_sec} {eta}") {
-        bar.set_style(style);
-    }
-    bar
+    crate::output::bytes_bar(size)
 }

@@ -39,7 +39,7 @@ fn copy(from: impl Read, to: &mut impl io::Write, bytes_max: u64) -> io::Result<
     Ok(())
 }
 
-pub(super) fn io_failure(path: &Path, what: &str, error: &io::Error) -> Failure {
+pub(crate) fn io_failure(path: &Path, what: &str, error: &io::Error) -> Failure {
     let cause = kraftlog::settings::FileFault::dangling_link(path).map(|fault| fault.to_string());
     Failure::new(Exit::IO, "IoError", format!("could not {what} {}: {error}", path.display())).with(cause)
 }

@@ -94,9 +94,9 @@ pub(super) fn record(
                 }
             }
         }
-        Content::Bad(error) => {
+        Content::Bad(error, value) => {
             json::put_str(line.field("error"), &error.to_string());
-            put_hex(line.field("value"), record.value.unwrap_or_default());
+            put_hex(line.field("value"), value);
         }
     }
     line.end();

@@ -21,12 +21,13 @@ mod small;
 mod source;
 mod text;
 
+pub(crate) use input::io_failure;
+pub(crate) use kind::Kind;
 pub(crate) use options::{IndexWork, Options, Records};
+pub(crate) use source::{Source, Step};
 
 use crate::exit::{Exit, Failure};
 use crate::output::say;
-use input::io_failure;
-use kind::Kind;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_io::DirLock;
 use printer::Printer;

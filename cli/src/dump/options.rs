@@ -16,6 +16,7 @@ pub(crate) struct Options {
     pub(crate) records: Records,
     /// True to leave out offset, time, and sizes of a record in the text.
     pub(crate) payload_only: bool,
+    pub(crate) hide_secrets: bool,
     /// Number of bytes to read from each file with batches.
     pub(crate) bytes_max: Option<u64>,
 }

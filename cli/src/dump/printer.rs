@@ -48,7 +48,7 @@ impl<'o> Printer<'o> {
         }
         self.flush()?;
         self.failed = true;
-        crate::report(&failure, self.options.json);
+        crate::output::report(&failure, self.options.json);
         Ok(())
     }
 

@@ -127,10 +127,10 @@ fn payload(out: &mut Vec<u8>, mut before: &str, record: &Record<'_>, content: &C
             put!(out, before, "payload: ");
             framed_json(out, framed.record, framed.version);
         }
-        Content::Bad(error) => {
+        Content::Bad(error, value) => {
             put!(out, before, "payload: Error at ", record.offset, ", skipping. ", &*error.to_string());
             put!(out, "; value ");
-            put_hex(out, record.value.unwrap_or_default());
+            put_hex(out, value);
         }
         Content::Text => {
             for (name, bytes) in [("key: ", record.key), ("payload: ", record.value)] {

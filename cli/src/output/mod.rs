@@ -3,9 +3,11 @@
 pub(crate) mod kafka_text;
 pub(crate) mod time;
 
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use clap::ValueEnum;
+use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
+use serde_json::json;
 use std::fmt;
 use std::io::{self, Write};
 
@@ -62,4 +64,30 @@ impl Output {
 /// Prints a message on standard error. An error here is ignored.
 pub(crate) fn say(text: impl fmt::Display) {
     let _ = writeln!(anstream::stderr(), "{text}");
+}
+
+/// Prints a failure on standard error: the text alone on the first line, so that it can be compared with
+/// Kafka's, then the details. With `--output json`, prints one object.
+pub(crate) fn report(failure: &Failure, is_json: bool) {
+    if failure.exit == Exit::SOUND {
+        return;
+    }
+    if is_json {
+        let error = json!({ "name": failure.name, "text": failure.sentence, "details": failure.details });
+        say(json!({ "error": error }));
+        return;
+    }
+    say(&failure.sentence);
+    for line in &failure.details {
+        say(format_args!("  {line}"));
+    }
+}
+
+/// A progress bar for this many bytes on standard error, if that is a terminal.
+pub(crate) fn bytes_bar(size: u64) -> ProgressBar {
+    let bar = ProgressBar::new(size);
+    if let Ok(style) = ProgressStyle::with_template("{bar:40} {bytes}/{total_bytes} {bytes_per_sec} {eta}") {
+        bar.set_style(style);
+    }
+    bar
 }

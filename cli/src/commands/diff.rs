@@ -1,0 +1,42 @@
+//! `diff`: prints what differs between two states of a cluster.
+
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::secrets::Secrets;
+use crate::state::change::describe;
+use crate::state::load::load;
+use crate::state::point::{self, Point};
+use clap::Args;
+use std::path::PathBuf;
+
+#[derive(Args)]
+#[command(after_help = point::HELP)]
+pub(crate) struct DiffArgs {
+    /// The state before: a log directory, its __cluster_metadata-0, or a snapshot.
+    a: PathBuf,
+    /// The state after. With --from, the default is A.
+    #[arg(required_unless_present = "from")]
+    b: Option<PathBuf>,
+    /// Read A only up to this point.
+    #[arg(long, value_name = "OFFSET|TIME")]
+    from: Option<Point>,
+    /// Read B only up to this point.
+    #[arg(long, value_name = "OFFSET|TIME")]
+    to: Option<Point>,
+    /// Also print passwords and keys.
+    #[arg(long)]
+    show_secrets: bool,
+}
+
+pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
+    let before = load(&args.a, args.from)?;
+    let after = load(args.b.as_ref().unwrap_or(&args.a), args.to)?;
+    let mut exit = Exit::SOUND;
+    for difference in before.differences(&after) {
+        let (line, object) = describe(&difference, Secrets::shown_if(args.show_secrets));
+        out.line(line)?;
+        out.object(&object)?;
+        exit = Exit::FINDINGS;
+    }
+    Ok(exit)
+}

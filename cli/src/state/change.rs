@@ -1,0 +1,65 @@
+//! A difference between two images, as a line of text and as JSON. Its path is that of the tree.
+
+use super::entry::{self, Entry, scalar, text};
+use super::names::{self, MECHANISMS, printable, word};
+use crate::secrets::Secrets;
+use kraftlog_image::{Change, Difference};
+use serde_json::{Value, json};
+
+/// The line for `Output::line`, with control characters escaped, and the object for `Output::object`.
+pub(crate) fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
+    let (path, change) = locate(difference.clone(), secrets);
+    let (sign, kind, what) = match (&change.before, &change.after) {
+        (Some(before), Some(after)) => ('~', "changed", changed_fields(before, after)),
+        (None, Some(after)) => ('+', "added", after.text.clone()),
+        (Some(before), None) => ('-', "removed", before.text.clone()),
+        (None, None) => ('~', "changed", format!("{difference:?}")),
+    };
+    let (path, Change { before, after }) = (format!("/image/{path}"), change.map(|entry| entry.json));
+    (
+        printable(&format!("{sign} {path}: {what}")),
+        json!({ "kind": kind, "path": path, "before": before, "after": after }),
+    )
+}
+
+/// The fields that differ. Both complete values if they have no fields, or differ only in hidden ones.
+fn changed_fields(before: &Entry, after: &Entry) -> String {
+    let fields = before.json.as_object().into_iter().flatten().filter_map(|(name, old)| {
+        let new = &after.json[name];
+        (old != new).then(|| format!("{name} {old} -> {new}"))
+    });
+    let fields = Vec::from_iter(fields);
+    if fields.is_empty() { format!("{} -> {}", before.text, after.text) } else { fields.join(", ") }
+}
+
+fn locate(difference: Difference<'_>, secrets: Secrets) -> (String, Change<Entry>) {
+    use Difference as D;
+    match difference {
+        D::MetadataVersion(change) => ("features/metadataVersion".into(), change.map(text)),
+        D::Feature(name, change) => (format!("features/{}", names::feature(name)), change.map(scalar)),
+        D::ClusterId(change) => ("cluster/id".into(), change.map(text)),
+        D::Broker(id, change) => (format!("cluster/brokers/{id}"), change.map(entry::broker)),
+        D::Controller(id, change) => (format!("cluster/controllers/{id}"), change.map(entry::controller)),
+        D::Topic(id, change) => (format!("topics/byId/{id}/name"), change.map(|topic| text(topic.name()))),
+        D::Partition(topic, id, change) => {
+            (format!("topics/byName/{}/{id}", topic.name()), change.map(entry::partition))
+        }
+        D::Config(resource, name, change) => (
+            format!("configs/{}/{name}", names::resource(resource)),
+            change.map(|value| text(secrets.config(resource.resource_type, name, value.as_str()))),
+        ),
+        D::Quota(entity, name, change) => {
+            (format!("clientQuotas/{}/{name}", names::entity(entity)), change.map(entry::quota))
+        }
+        D::NextProducerId(change) => ("producerIds/nextProducerId".into(), change.map(scalar)),
+        D::Acl(id, change) => (format!("acls/byId/{id}"), change.map(entry::acl)),
+        D::ScramCredential(user, change) => (
+            format!("scram/{}/{}", word(MECHANISMS, user.mechanism), user.name),
+            change.map(|credential| entry::credential(credential, secrets)),
+        ),
+        D::DelegationToken(id, change) => {
+            (format!("delegationToken/{id}"), change.map(|token| entry::token(id, token)))
+        }
+        _ => (String::new(), Change { before: None, after: None }),
+    }
+}
