@@ -20,6 +20,7 @@ pub(crate) enum Line {
         path: String,
     },
     /// Leave the shell.
+    #[command(alias = "quit")]
     Exit,
     /// List all paths below directories.
     Find {

@@ -30,9 +30,14 @@ pub(crate) fn load(path: &Path, at: Option<Point>) -> Result<Image, Failure> {
             result = attempt(path, at);
         }
     }
-    let Log { replayer, damage, .. } = result?;
+    let Log { replayer, damage, is_after_time, .. } = result?;
     let image = replayer.image();
+    let newest = image.provenance().timestamp_ms;
     let warnings = [
+        // Otherwise a copy that nobody updates would say that nothing has changed.
+        matches!(at, Some(Point::Time(time)) if !is_after_time && (0..time).contains(&newest)).then(|| {
+            format!("the newest record is from {}; later changes are not in these files", utc(newest))
+        }),
         damage.map(|damage| format!("{damage}; the state ends before offset {}", replayer.next_offset())),
         replayer
             .open_transaction()

@@ -50,6 +50,7 @@ fn the_state_at_a_point_is_the_snapshot_that_kafka_wrote_there_and_nothing_is_wr
         );
     }
     expect(&place, &["diff", "d", "log"], 0, "");
+    expect(&place, &["diff", "d", "--from", "2100-01-01"], 0, "the newest record is from 2026-11-30");
     expect(&place, &["diff", "d", "--from", "500 years ago"], 1, "no metadata records up to this point");
     assert_eq!(place.tree(), before);
 }
