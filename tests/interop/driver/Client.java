@@ -37,6 +37,7 @@ import java.util.stream.Stream;
  * The time limits allow for a machine on which many programs run.
  */
 final class Client {
+    static final String PASSWORD = "secret-of-a-test";
     private static final int REQUEST_MS_MAX = 120_000;
     private static final long WAIT_NS_MAX = 600_000_000_000L;
     private static final long LEADER_STABLE_NS = 3_000_000_000L;
@@ -63,6 +64,9 @@ final class Client {
                     case "feature": c.feature(args[++i], Short.parseShort(args[++i])); break;
                     case "add-scram": c.addScram(args[++i]); break;
                     case "scram": c.scram(args[++i], args[++i], Integer.parseInt(args[++i])); break;
+                    case "allow": ClusterView.allow(admin, args[++i], args[++i], args[++i]); break;
+                    case "user-sees": ClusterView.expectTopics(p, args[++i], args[++i], args[++i]); break;
+                    case "view": ClusterView.write(admin, args[++i]); break;
                     case "voters": c.voters(args[++i]); break;
                     case "stable-leader": c.stableLeader(Integer.parseInt(args[++i])); break;
                     case "busy": c.busy(args[++i], Integer.parseInt(args[++i])); break;
@@ -170,7 +174,7 @@ final class Client {
 
     private void addScram(String user) throws Exception {
         admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion(user,
-            new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096), "secret-of-a-test"))).all().get();
+            new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096), PASSWORD))).all().get();
     }
 
     private void scram(String user, String mechanism, int iterations) throws Exception {

@@ -21,8 +21,22 @@ ok() { echo "ok $1: $2"; passed=$((passed + 1)); }
 fail() { echo "FAIL $1: $2 (log: $3)"; failed=$((failed + 1)); }
 skip() { echo "skip $1: not run: $2"; skipped=$((skipped + 1)); }
 
+is_selected() { # CASE
+    case $1 in ${INTEROP_ONLY:-*}) ;; *) return 1 ;; esac
+}
+
+is_left_out() { # CASE
+    local - pattern
+    set -f # The patterns are not for file names.
+    for pattern in ${INTEROP_SKIP:-}; do
+        case $1 in $pattern) return 0 ;; esac
+    done
+    return 1
+}
+
 try() { # CASE FUNCTION [ARGUMENT]...: FUNCTION sets `said`; if it fails, it sets `why`, and `where` to the most useful file, or `missing` if it cannot run here
-    case $1 in ${INTEROP_ONLY:-*}) ;; *) return ;; esac
+    is_selected "$1" || return 0
+    if is_left_out "$1"; then skip "$1" "left out by INTEROP_SKIP"; return; fi
     why=unknown where=$work said= missing= case_name=$1
     if "${@:2}"; then ok "$1" "$said"; elif [ -n "$missing" ]; then skip "$1" "$missing"; else fail "$1" "$why" "$where"; stop_all; fi
 }

@@ -14,13 +14,16 @@ pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Box<dyn Error>> {
     Ok(NodeConfig::from_properties(&Properties::parse(&std::fs::read(path)?)?)?)
 }
 
+pub(crate) fn start_node(config: &Path) -> Result<Node, Box<dyn Error>> {
+    let mut options = StartOptions::default();
+    options.backend = BackendChoice::from_env_or(BackendChoice::Auto)?;
+    Ok(Node::start_with_blocking(read_config(config)?, options)?)
+}
+
 /// Starts a formatted node with this `server.properties`, leads the first epoch, and returns what a Kafka controller
 /// would log.
 pub(crate) fn activate(config: &Path) -> Result<Value, Box<dyn Error>> {
-    let config = read_config(config)?;
-    let mut options = StartOptions::default();
-    options.backend = BackendChoice::from_env_or(BackendChoice::Auto)?;
-    let node = Node::start_with_blocking(config, options)?;
+    let node = start_node(config)?;
     let (log, _report) = node.open_log_blocking()?;
     if log.end_offset() > Offset::ZERO {
         return Err(format!("the cluster is not new: its log ends at offset {}", log.end_offset()).into());

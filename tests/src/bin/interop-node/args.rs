@@ -20,6 +20,10 @@ pub(crate) enum Command {
         /// The `server.properties` of the node.
         config: PathBuf,
     },
+    Compact {
+        /// The `server.properties` of the node.
+        config: PathBuf,
+    },
     Example {
         /// The `server.properties` of the node.
         config: PathBuf,
@@ -80,7 +84,7 @@ pub(crate) struct JoinCommand {
 const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
-    join PROPERTIES CONTROLLER... | example CONFIG | \
+    join PROPERTIES CONTROLLER... | compact CONFIG | example CONFIG | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
 impl Command {
@@ -94,6 +98,7 @@ impl Command {
             "histories" => Ok(Command::Histories { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
             "activate" => Ok(Command::Activate { config: dir }),
+            "compact" => Ok(Command::Compact { config: dir }),
             "example" => Ok(Command::Example { config: dir }),
             "write" => {
                 let (mut node, mut directory, mut topic) = (None, None, None);

@@ -1,8 +1,8 @@
 //! Two nodes of a quorum without a network: one copies the log of the other, or was elected and wrote what nobody copied.
 
+use crate::write::{batch_of, now_ms};
 use kraftlog::{Epoch, FetchOutcome, Leader, MetadataLog, NodeId};
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 use serde_json::{Value, json};
@@ -73,10 +73,5 @@ fn config(value: &str) -> Result<Vec<u8>, Box<dyn Error>> {
         value: Some(value),
         ..ConfigRecord::default()
     };
-    let (mut record, mut bytes) = (Vec::new(), Vec::new());
-    MetadataRecord::Config(config).encode(0, &mut record)?;
-    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, crate::write::now_ms()));
-    batch.append(None, &record)?;
-    batch.finish();
-    Ok(bytes)
+    batch_of(&config.into(), now_ms())
 }

@@ -6,6 +6,7 @@
 //!   writes a snapshot, appends another topic, and closes the log. With `--wait` it prints `{"held":true}` before the
 //!   last append, and continues when standard input ends. With `--abort` it ends without a close, as if killed.
 //! - `activate CONFIG`: starts the only voter of a new, formatted cluster, which writes the bootstrap records.
+//! - `compact CONFIG`: leads the next epoch, writes a snapshot with the loader, and cleans the log.
 //! - `example CONFIG`: runs the leader of the crate's front page.
 //! - `follow DIR ID LEADER-DIR LEADER-ID`: copies the log of another node, and truncates what that node does not have.
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
@@ -18,7 +19,7 @@
 
 mod activate;
 mod args;
-mod fold;
+mod compact;
 mod follow;
 mod histories;
 mod join;
@@ -82,6 +83,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
             Ok(())
         }
         Command::Activate { config } => print(&activate::activate(config)?),
+        Command::Compact { config } => print(&compact::compact(config)?),
         Command::Example { config } => leader::lead(activate::read_config(config)?),
         Command::Follow { log, leader } => {
             with_both(log, leader, |ours, theirs| follow::follow(ours, theirs, NodeId(leader.node)))

@@ -1,6 +1,5 @@
 //! The metadata records of a new topic, as a controller writes them.
 
-use crate::fold::CONFIG_OF_TOPIC;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::error::EncodeError;
 use kraftlog_codecs::features::MetadataVersion;
@@ -8,6 +7,9 @@ use kraftlog_codecs::metadata::{
     Array, ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
+
+/// `ConfigResource.Type.TOPIC`.
+const CONFIG_OF_TOPIC: i8 = 2;
 
 /// A topic whose partitions have one replica, all on the same broker.
 pub(crate) struct Topic<'a> {

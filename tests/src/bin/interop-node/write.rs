@@ -1,28 +1,26 @@
 //! Leads one epoch of a quorum with a single voter, in the steps of a Kafka controller.
 
 use crate::args::WriteCommand;
-use crate::fold::Fold;
 use crate::topic::Topic;
-use kraftlog::{Epoch, MetadataLog, NodeId, Replayed, SnapshotId};
+use kraftlog::loader::Loader;
+use kraftlog::{Epoch, MetadataLog, NodeId};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::rt::block_on;
 use serde_json::{Value, json};
 use std::error::Error;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Number of records in one call of the snapshot writer.
-const SNAPSHOT_RECORDS: usize = 1000;
-
 /// Leads the next epoch and returns a description of what was written.
 pub(crate) fn write(log: &MetadataLog, command: &WriteCommand) -> Result<Value, Box<dyn Error>> {
     let epoch_start = log.end_offset();
-    let epoch = vote_for_itself(log, command)?;
-    let voters = log.voters().ok_or("the log has no voters")?;
-    let voter =
-        voters.voters.iter().find(|voter| voter.id == command.node).ok_or("this node is not a voter")?;
-    commit(log, log.become_leader_blocking(epoch, voter, &[NodeId(command.node)])?)?;
+    let epoch = lead_next_epoch(log, NodeId(command.node), command.directory)?;
+    let loader = Loader::start_without_node(log)?;
+    let catch_up = || block_on(loader.wait_for(log.end_offset()));
 
-    let version = replay(log)?.metadata_version().ok_or("the log has no metadata.version")?;
+    let version = catch_up()?.metadata_version().ok_or("the log has no metadata.version")?;
     let topic = |name: &str| {
         let topic = Topic {
             name,
@@ -36,13 +34,8 @@ pub(crate) fn write(log: &MetadataLog, command: &WriteCommand) -> Result<Value, 
     };
     let topic_id = topic(&command.topic)?;
 
-    let fold = replay(log)?;
-    let id = SnapshotId { end_offset: log.end_offset(), epoch };
-    let mut writer = log.create_snapshot_blocking(id)?;
-    for records in fold.values().chunks(SNAPSHOT_RECORDS) {
-        writer.append_blocking(records)?;
-    }
-    let frozen = writer.freeze_blocking()?;
+    catch_up()?;
+    let frozen = block_on(loader.write_snapshot())?;
 
     if command.wait {
         crate::wait_for_end_of_input()?;
@@ -50,25 +43,32 @@ pub(crate) fn write(log: &MetadataLog, command: &WriteCommand) -> Result<Value, 
     topic(&format!("{}-after", command.topic))?;
     Ok(json!({
         "topicId": topic_id.to_string(),
-        "snapshot": id.to_string(),
+        "snapshot": frozen.id.to_string(),
         "snapshotBytes": frozen.bytes,
         "epochEntry": format!("{epoch} {epoch_start}"),
         "endOffset": log.end_offset().0,
     }))
 }
 
-/// Votes for this node in a new epoch, as Kafka does before it is elected.
-fn vote_for_itself(log: &MetadataLog, command: &WriteCommand) -> Result<Epoch, Box<dyn Error>> {
+/// Votes for this node in a new epoch, as Kafka does before it is elected, and begins that epoch.
+pub(crate) fn lead_next_epoch(
+    log: &MetadataLog,
+    id: NodeId,
+    directory_id: Uuid,
+) -> Result<Epoch, Box<dyn Error>> {
     let file = log.quorum_state();
     let seen = file.read_blocking()?.map_or(0, |state| state.leader_epoch);
     let epoch = Epoch(seen.max(log.last_epoch().0) + 1);
     let candidate = QuorumState {
         leader_id: None,
         leader_epoch: epoch.0,
-        voted: Some(Vote { id: command.node, directory_id: command.directory }),
+        voted: Some(Vote { id: id.0, directory_id }),
         version_data: VersionData::V1,
     };
     file.write_blocking(&candidate)?;
+    let voters = log.voters().ok_or("the log has no voters")?.voters;
+    let voter = voters.iter().find(|voter| voter.id == id.0).ok_or("this node is not a voter")?;
+    commit(log, log.become_leader_blocking(epoch, voter, &[id])?)?;
     Ok(epoch)
 }
 
@@ -79,26 +79,14 @@ pub(crate) fn commit(log: &MetadataLog, ticket: kraftlog::Ticket) -> Result<(), 
     Ok(())
 }
 
-/// Replays the snapshot and the committed log.
-fn replay(log: &MetadataLog) -> Result<Fold, Box<dyn Error>> {
-    let mut fold = Fold::default();
-    let mut replay = log.replay(None);
-    loop {
-        match replay.next_blocking()? {
-            Replayed::Batch(batch) => {
-                for record in batch.records()? {
-                    fold.replay(record?.payload())?;
-                }
-            }
-            Replayed::Snapshot { .. } | Replayed::Restart { .. } => fold = Fold::default(),
-            Replayed::CaughtUp(id) => {
-                let end = id.end_offset;
-                assert!(end == log.end_offset(), "replay ends at {end}, the log at {}", log.end_offset());
-                return Ok(fold);
-            }
-            _ => {}
-        }
-    }
+/// A batch with version 0 of this record.
+pub(crate) fn batch_of(record: &MetadataRecord<'_>, timestamp: i64) -> Result<Vec<u8>, Box<dyn Error>> {
+    let (mut value, mut bytes) = (Vec::new(), Vec::new());
+    record.encode(0, &mut value)?;
+    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, timestamp));
+    batch.append(None, &value)?;
+    batch.finish();
+    Ok(bytes)
 }
 
 pub(crate) fn now_ms() -> i64 {
