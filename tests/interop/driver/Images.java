@@ -105,7 +105,7 @@ final class Images {
     }
 
     /** Kafka writes these lists in hash order. */
-    private static void sortLists(ApiMessage message) {
+    static void sortLists(ApiMessage message) {
         if (message instanceof RegisterBrokerRecord broker) {
             broker.endPoints().sort(Comparator.comparing(point -> point.name()));
             broker.features().sort(Comparator.comparing(feature -> feature.name()));

@@ -238,6 +238,7 @@ final class Load {
         image.write(writer, new ImageWriterOptions.Builder(image).setLossHandler(e -> { throw e; }).build());
         List<String> lines = new ArrayList<>();
         for (ApiMessageAndVersion r : writer.records()) {
+            Images.sortLists(r.message());
             ObjectNode n = Json.object();
             n.put("type", MetadataRecordType.fromId(r.message().apiKey()).name()).put("version", r.version());
             n.set("data", MetadataJsonConverters.writeJson(r.message(), r.version()));
