@@ -191,6 +191,11 @@ final class Load {
                                 open = false;
                                 break;
                             default:
+                                // If one delta creates and removes a topic, Kafka keeps its configs.
+                                if (type == MetadataRecordType.REMOVE_TOPIC_RECORD && !open) {
+                                    image = delta.apply(new MetadataProvenance(offset - 1, b.epoch(), 0, true));
+                                    delta = new MetadataDelta.Builder().setImage(image).build();
+                                }
                                 delta.replay(r.message());
                         }
                     }
