@@ -136,6 +136,7 @@
 #![forbid(unsafe_code)]
 
 pub mod bootstrap;
+#[cfg(feature = "image")]
 pub mod check;
 mod contents;
 pub mod control;

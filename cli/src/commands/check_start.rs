@@ -6,7 +6,7 @@ use super::info::describe;
 use super::{machine_for, read_config};
 use crate::args::{CheckStartArgs, ServerArg};
 use crate::exit::{Exit, Failure, chain};
-use crate::output::{Output, say};
+use crate::output::Output;
 use indicatif::{ProgressBar, ProgressStyle};
 use kraftlog::NodeId;
 use kraftlog::check::{Cause, Effect, Finding, Server, StartCheck};
@@ -38,10 +38,6 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
     let report = Report { check, server: args.server };
     report.print(config.node_id(), out)?;
     out.object(&report.object(config.node_id()))?;
-    if !out.is_json() {
-        out.flush()?;
-        say(format_args!("note: not checked: {}", report.not_checked().join("; ")));
-    }
     Ok(if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
@@ -120,7 +116,7 @@ impl Report {
                 out.line(format_args!("  Apache Kafka {kafka}; a kraftlog node {kraftlog}"))?;
             }
         }
-        Ok(())
+        out.line(format_args!("\nNot checked: {}", self.not_checked().join("; ")))
     }
 
     fn describe(&self, dir: &LogDir) -> String {
@@ -157,7 +153,8 @@ impl Report {
         json!({
             "wouldStart": self.problems().next().is_none(),
             "nodeId": node_id.0,
-            "role": self.role(),
+            "role": self.check.found.role().to_string(),
+            "isVoter": self.check.is_voter,
             "clusterId": self.cluster_id(),
             "directories": self.check.found.ensemble().dirs().iter().map(dir_object).collect::<Vec<_>>(),
             "warnings": self.warnings().map(finding_object).collect::<Vec<_>>(),

@@ -8,7 +8,7 @@ use crate::log_report::LogReport;
 use crate::output::{Output, say};
 use crate::restore::copies::{Copies, KnownCopy};
 use crate::restore::failure::failure;
-use crate::restore::join::newer_own_log;
+use crate::restore::loss::{lost_by_join, missing_json};
 use crate::restore::owner::Owner;
 use crate::restore::progress::Watch;
 use crate::restore::report::{Report, print_copies, print_steps};
@@ -48,6 +48,9 @@ pub(crate) struct RestoreArgs {
     /// For the other controllers of a static quorum: take the log of the restored controller from --from, unchanged.
     #[arg(long, requires = "from", conflicts_with_all = ["older_copy", "quorum"])]
     pub(crate) join: bool,
+    /// Join, although the log of this node is newer than the copy that was restored. What is lost is listed.
+    #[arg(long, requires = "join")]
+    pub(crate) accept_loss: bool,
     /// Restore. Without this option, the plan is printed and nothing is changed.
     #[arg(long)]
     pub(crate) yes: bool,
@@ -125,6 +128,7 @@ fn restore(
         end: plan.chosen().end,
         epoch: plan.chosen().last_epoch,
         copies: &copies.good,
+        accepts_loss: args.older_copy.is_some(),
         has_old_files: plan.is_in_place(),
         belongs_to_root: Owner::new_files_belong_to_root(plan.metadata_dir()),
         command: command(args, out.is_json(), &["--yes".to_owned()]),
@@ -173,7 +177,7 @@ fn join(
     args: &RestoreArgs,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    if let Some(warning) = newer_own_log(request, plan) {
+    if let Some(warning) = lost_by_join(request, plan) {
         say(format_args!("warning: {warning}"));
     }
     let (id, dir) = (plan.voter().id, plan.metadata_dir().display());
@@ -186,7 +190,9 @@ fn join(
     let command = command(args, out.is_json(), &["--yes".to_owned()]);
     out.line(format_args!("Nothing was changed. This command gives node {id} {log}:"))?;
     out.line(&command)?;
-    out.object(&json!({ "restored": false, "command": command }))?;
+    out.object(
+        &json!({ "restored": false, "command": command, "missing": plan.missing().map(missing_json) }),
+    )?;
     Ok(Exit::SOUND)
 }
 
@@ -261,6 +267,7 @@ fn find(
     request.older_copy = older;
     request.quorum = args.quorum;
     request.join = args.join;
+    request.accept_loss = args.accept_loss;
     request.cluster_id = args.cluster_id.clone();
     let copies = Copies::new(&request, elsewhere);
     Ok((request, copies))
@@ -345,6 +352,7 @@ fn steps_left(
         end: restore.map_or(copy.end, |restore| restore.copy_end),
         epoch: restore.map_or(copy.last_epoch, |restore| restore.copy_epoch),
         copies: &copies,
+        accepts_loss: args.older_copy.is_some(),
         has_old_files: !old.is_empty(),
         belongs_to_root: Owner::new_files_belong_to_root(dir),
         command: command(args, out.is_json(), &["--yes".to_owned()]),
@@ -390,6 +398,9 @@ fn command(args: &RestoreArgs, is_json: bool, more: &[String]) -> String {
     }
     if args.join {
         words.push("--join".to_owned());
+    }
+    if args.accept_loss {
+        words.push("--accept-loss".to_owned());
     }
     if is_json {
         words.push("--output json".to_owned());

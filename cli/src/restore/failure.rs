@@ -1,5 +1,6 @@
 //! The exit status and the advice for each error of a restore.
 
+use super::loss::missing_lines;
 use crate::exit::{Exit, Failure, chain, io_cause, next_step};
 use kraftlog::ErrorKind;
 use kraftlog::restore::RestoreError;
@@ -16,7 +17,14 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         error if io_cause(error).is_some() => (Exit::IO, "IoError"),
         _ => (Exit::REFUSED, "Refused"),
     };
-    Failure::new(exit, name, chain(error)).with(advice(error).map(str::to_owned)).with(next_step(error))
+    let lost = match error {
+        RestoreError::NewerOwnLog { missing } => missing_lines(missing),
+        _ => Vec::new(),
+    };
+    Failure::new(exit, name, chain(error))
+        .with(lost)
+        .with(advice(error).map(str::to_owned))
+        .with(next_step(error))
 }
 
 const LOG_MAY_BE_NEWER: &str = "this log may be newer than the copies: copy its files to another place, and name that place with --from, too";
@@ -52,7 +60,10 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
             Some("name the folder with the restored log with --from, and nothing else")
         }
         RestoreError::AlreadyRestored { .. } => Some(
-            "add --join; if the restored quorum is lost, too, and no newer copy exists, name this one with --older-copy instead",
+            "add --join, without --quorum; if the restored quorum is lost, too, or will never start, and no newer copy exists, name this one with --older-copy instead",
+        ),
+        RestoreError::NewerOwnLog { .. } => Some(
+            "to continue without these records, add --accept-loss. To keep them, if no restored controller has started: move __cluster_metadata-0 away on each controller that has the restored log, and begin the restore again on this node",
         ),
         _ => None,
     }

@@ -3,7 +3,6 @@
 use super::shell::{program, quote_absolute};
 use super::situation::Situation;
 use super::step::{Step, nodes, step};
-use kraftlog::restore::{RestorePlan, RestoreRequest};
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 
 /// The first command of a step that is done on several machines.
@@ -29,6 +28,7 @@ impl Situation<'_> {
 
     pub(super) fn give_restored_log(&self) -> Option<Step> {
         let others = self.joining_voters();
+        let accept = if self.accepts_loss { " --accept-loss" } else { "" };
         (!others.is_empty()).then(|| {
             step(
                 format!("Give the restored log to {}.", nodes("controller", &others)),
@@ -38,19 +38,8 @@ impl Situation<'_> {
                     "Do not format a controller, and do not let a start script format it: empty controllers can elect each other, and then the cluster has no topics.",
                     "Do not restore there without --join: a second restored log can replace the first one, with all changes since.",
                 ],
-                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join --yes"#, program())],
+                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept} --yes"#, program())],
             )
         })
     }
-}
-
-/// A warning if the joining node has records that the restored log lacks.
-pub(crate) fn newer_own_log(request: &RestoreRequest, plan: &RestorePlan) -> Option<String> {
-    let (own, restore) = (request.own_copy()?, plan.chosen().last_restore()?);
-    ((own.last_epoch, own.end) > (restore.copy_epoch, restore.copy_end)).then(|| {
-        format!(
-            "The old log of this node is newer than the copy that was restored: it ends at offset {} in epoch {}, and that copy at offset {} in epoch {}. Its files are kept, but the cluster does not get these changes.",
-            own.end, own.last_epoch, restore.copy_end, restore.copy_epoch
-        )
-    })
 }

@@ -13,7 +13,8 @@
 mod configure;
 pub(crate) mod copies;
 pub(crate) mod failure;
-pub(crate) mod join;
+mod join;
+pub(crate) mod loss;
 mod outlook;
 pub(crate) mod owner;
 pub(crate) mod progress;

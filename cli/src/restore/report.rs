@@ -1,17 +1,16 @@
 //! The plan of a restore and its result, as text and as JSON.
 
 use super::copies::{Copies, KnownCopy};
+use super::loss::{missing_json, missing_lines};
 use super::outlook::{self, COSTS_OF_AGE};
 use super::situation::Situation;
 use super::step::{Step, nodes};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::time::time_and_age;
-use kraftlog::restore::{Missing, RestorePlan};
+use kraftlog::restore::RestorePlan;
 use serde_json::{Value, json};
 
-/// Longest list in the text. JSON has everything.
-const NAMES_MAX: usize = 10;
 /// A leader writes records all the time, so a newer one than this means that it may still run.
 const RECENT_MS: i64 = 60_000;
 /// Columns of a line of text. Commands are never broken.
@@ -181,24 +180,12 @@ impl Report<'_> {
     /// The complete report for programs.
     pub(crate) fn json(&self, is_done: bool) -> Value {
         let plan = self.plan;
-        let missing = plan.missing().map(|missing| {
-            json!({
-                "newerCopy": missing.newer.display().to_string(),
-                "fromOffset": missing.from.0,
-                "toOffset": missing.to.0,
-                "epoch": missing.epoch.0,
-                "topics": missing.topics,
-                "deletedTopics": missing.deleted_topics,
-                "changedPartitions": missing.changed_partitions,
-                "settings": missing.settings,
-            })
-        });
         json!({
             "restored": is_done,
             "copies": self.copies.good,
             "unusableCopies": self.copies.bad,
             "chosen": plan.chosen().path.display().to_string(),
-            "missing": missing,
+            "missing": plan.missing().map(missing_json),
             "quorum": plan.quorum().name(),
             "ageMs": self.age_ms(),
             "costsOfAge": if self.is_old() { &COSTS_OF_AGE[..] } else { &[] },
@@ -267,34 +254,4 @@ pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Re
         out.line("")?;
     }
     Ok(())
-}
-
-fn missing_lines(missing: &Missing) -> Vec<String> {
-    let mut lines = vec![format!(
-        "The records from offset {} to {} in {}, which ends in epoch {}. They contain:",
-        missing.from,
-        missing.to.0 - 1,
-        missing.newer.display(),
-        missing.epoch
-    )];
-    let mut add = |what: &str, names: &[String]| {
-        if !names.is_empty() {
-            let more = names.len().saturating_sub(NAMES_MAX);
-            let rest =
-                if more > 0 { format!(", and {more} more (see --output json)") } else { String::new() };
-            let shown: Vec<String> =
-                names.iter().take(NAMES_MAX).map(|name| name.escape_debug().to_string()).collect();
-            lines.push(format!("{what}: {}{rest}", shown.join(", ")));
-        }
-    };
-    add("New topics", &missing.topics);
-    add("Deleted topics, which come back without records", &missing.deleted_topics);
-    add("Settings", &missing.settings);
-    if missing.changed_partitions > 0 {
-        lines.push(format!(
-            "Changes of the replicas or leaders of {} partitions.",
-            missing.changed_partitions
-        ));
-    }
-    lines
 }

@@ -27,6 +27,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) epoch: Epoch,
     /// All known copies that do not follow the restored controller yet.
     pub(crate) copies: &'a [KnownCopy],
+    /// True if the operator has chosen a copy that may be older than the logs of other controllers.
+    pub(crate) accepts_loss: bool,
     /// True if the old files of this node are kept.
     pub(crate) has_old_files: bool,
     /// True if new files belong to root, because the directories do.

@@ -22,8 +22,9 @@ fn a_new_broker_would_start_with_a_warning() {
     let ran = check_start(&place, &[]);
     let root = place.root.path().canonicalize().unwrap();
     let root = root.display();
+    let (report, not_checked) = ran.out.split_once("\nNot checked: ").unwrap();
     assert_eq!(
-        (ran.code, ran.out),
+        (ran.code, report.to_owned(), ran.err.as_str()),
         (
             0,
             format!(
@@ -34,10 +35,11 @@ fn a_new_broker_would_start_with_a_warning() {
                  d2: does not exist; the start would write a meta.properties, with a new directory.id\n\n\
                  Warning: no log directory of node 5 has a meta.properties ({root}/d1, {root}/d2): this is its first start, or a \
                  disk is lost or not mounted\n"
-            )
+            ),
+            ""
         )
     );
-    assert!(ran.err.starts_with("note: not checked: ports"), "{}", ran.err);
+    assert!(not_checked.starts_with("ports") && !not_checked.contains("records"), "{not_checked}");
     let ran = check_start(&place, &["--cluster-id", ID]);
     assert!(ran.out.starts_with(&format!("Node 5 (broker) would start in cluster {ID}.\n")), "{}", ran.out);
     assert!(ran.out.contains(&format!("with a new directory.id and cluster.id {ID}\n")), "{}", ran.out);
@@ -54,7 +56,7 @@ fn a_first_controller_that_is_not_formatted_would_not_start() {
     assert_eq!(place.format(&[]).code, 0);
     let ran = check_start(&place, &[]);
     let complete = "Log directories:\n  d1: has a meta.properties, which is complete\n";
-    assert_eq!((ran.code, ran.out.ends_with(complete)), (0, true), "{}", ran.out);
+    assert_eq!((ran.code, ran.out.contains(&format!("{complete}\nNot checked: "))), (0, true), "{}", ran.out);
     let ran = check_start(&place, &["-t", OTHER_ID]);
     assert_eq!(ran.code, 1);
     assert!(ran.out.contains("Problem: Invalid cluster.id in: d1/meta.properties."), "{}", ran.out);
@@ -97,6 +99,7 @@ fn json_output_says_what_is_done_in_each_directory() {
             ],
             "warnings": null,
             "notChecked": null,
+            "isVoter": false,
             "kafka": "stops",
             "kraftlog": "starts",
             "problems": [],
@@ -120,7 +123,7 @@ fn a_node_that_runs_or_has_a_corrupt_log_would_not_start() {
         let ran = check_start(&place, &[]);
         assert_eq!(ran.code, 1);
         let text = format!("Problem: d2 is in use by process {}; stop that node first\n", std::process::id());
-        assert!(ran.out.ends_with(&text), "{}", ran.out);
+        assert!(ran.out.contains(&format!("{text}\nNot checked: ")), "{}", ran.out);
     }
     place.write("d1/__cluster_metadata-0/quorum-state", "");
     let ran = check_start(&place, &[]);

@@ -8,7 +8,7 @@ const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/start");
 const BINARY: &str = env!("CARGO_BIN_EXE_kraftlog");
 
 /// The configuration `c` and the directory `d` of a real Kafka, after these commands of `tests/start/prepare`.
-fn prepared(commands: &str) -> Place {
+pub(crate) fn prepared(commands: &str) -> Place {
     let place = Place::empty();
     let mut prepare = Command::new(format!("{TABLE}/prepare"));
     prepare.arg(commands).env("KRAFTLOG_BIN", BINARY).current_dir(place.root.path());
@@ -22,6 +22,10 @@ fn check(place: &Place, more: &[&str]) -> Ran {
     let ran = place.run(&[&["check-start", "-c", "c"], more].concat());
     assert!(place.tree() == before, "check-start changed something");
     ran
+}
+
+fn report(place: &Place) -> Value {
+    serde_json::from_str(&check(place, &["--output", "json"]).out).unwrap()
 }
 
 /// Like `check`, but permissions apply to root, too. `None` if that is not possible here.
@@ -90,7 +94,7 @@ fn a_problem_of_kafka_alone_does_not_count_for_a_kraftlog_node() {
         ran.out
     );
     assert!(ran.out.contains("\nProblem: d/lost+found is not a topic partition"), "{}", ran.out);
-    assert!(ran.err.contains("the other settings of the server (1)"), "{}", ran.err);
+    assert!(ran.out.contains("the other settings of the server (1)"), "{}", ran.out);
     assert_eq!(check(&place, &["--for", "kraftlog"]).code, 0);
 }
 
@@ -122,6 +126,8 @@ fn a_restored_controller_is_a_voter_and_all_of_its_closed_log_is_read() {
     let place = prepared("\"$KRAFTLOG_BIN\" restore -c c --yes; dynamic");
     let ran = check(&place, &[]);
     assert!(ran.out.starts_with("Node 1 (voting controller) would start"), "{}", ran.out);
+    let report = report(&place);
+    assert_eq!((&report["role"], &report["isVoter"]), (&"observer controller".into(), &true.into()));
     let segment = "d/__cluster_metadata-0/00000000000000000000.log";
     let mut bytes = place.read(segment);
     bytes[200] ^= 1;
@@ -158,4 +164,42 @@ fn root_is_told_about_files_that_the_owner_of_the_directory_cannot_use() {
     place.shell("chown 0:0 d/orders-0/*.log");
     let ran = check(&place, &[]);
     assert!(ran.out.contains("Warning: user 1234 owns d, but may not use d/orders-0/0"), "{}", ran.out);
+}
+
+#[test]
+fn a_kraftlog_node_is_judged_by_what_its_loader_does() {
+    for (commands, kafka, kraftlog) in [
+        ("add_to_snapshot $BEGIN $END", "stops", "unsafe"),
+        ("append $BEGIN $TOPIC $END", "stops", "starts"),
+        ("broker; append $TOPIC $TOPIC", "unsafe", "unsafe"),
+        // A PartitionRecord with the partition id -1.
+        ("append $TOPIC 010300ffffffff${id}01010101ffffffff000000000000000000", "warning", "unsafe"),
+    ] {
+        let report = report(&prepared(commands));
+        assert!(report["kafka"] == kafka && report["kraftlog"] == kraftlog, "{commands}: {report}");
+    }
+}
+
+#[test]
+fn a_snapshot_before_a_transaction_hides_no_other_finding() {
+    let report = report(&prepared("append $BEGIN $TOPIC $END; dynamic"));
+    assert_eq!(report["problems"][1]["name"], "NoVoters", "{report}");
+}
+
+#[test]
+fn a_snapshot_may_be_moved_away_only_if_recovery_can_do_without_it() {
+    for (commands, is_redundant) in [
+        ("damage $NEWEST 300", true),
+        ("new; damage $ZERO 200", false),
+        (
+            "clean; append $NOOP; cp $NEWEST kept; old=$NEWEST; snapshot_at_end; mv kept $old; damage $NEWEST 300",
+            true,
+        ),
+    ] {
+        let out = check(&prepared(commands), &[]).out;
+        assert!(
+            out.contains("is damaged") && out.contains("move it out") == is_redundant,
+            "{commands}: {out}"
+        );
+    }
 }

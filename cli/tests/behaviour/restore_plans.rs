@@ -1,5 +1,6 @@
 //! The plan of `kraftlog restore` fits the release of the cluster, its configuration file, and the age of the copy.
 
+use super::check_start_table::prepared;
 use super::restore::{json, log_of, restore, survivor, titles};
 use super::support::{DYNAMIC, Place, STATIC};
 use kraftlog_codecs::properties::Properties;
@@ -53,25 +54,97 @@ fn a_cluster_that_is_upgraded_gets_a_dynamic_quorum_on_request() {
     assert_eq!(log_of(&place, "d1")["kraftVersion"], 1);
 }
 
-#[test]
-fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
+fn segment(dir: &str) -> String {
+    format!("{dir}/__cluster_metadata-0/00000000000000000000.log")
+}
+
+/// Controller 1 (`F`) is lost. `copy` is older than the log that controller 2 (`G`) still has.
+fn three_voters() -> Place {
     let config = STATIC.replace(VOTERS, "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093\n");
     let place = Place::new(&config);
     place.write("G", config.replace("node.id=1", "node.id=2").replace("=d1", "=d2"));
     place.unpack(OLD, "copy");
-    // The copy is older than the log that controller 2 still has.
     for name in ["quorum-state", "00000000000000000036.snapshot"] {
         std::fs::remove_file(place.path("copy/__cluster_metadata-0").join(name)).unwrap();
     }
-    let segment = |dir: &str| format!("{dir}/__cluster_metadata-0/00000000000000000000.log");
     place.write(&segment("copy"), &place.read(&segment("copy"))[..2570]);
     place.unpack(OLD, "d2");
     place.write(
         "d2/meta.properties",
         String::from_utf8(place.read("d2/meta.properties")).unwrap().replace("node.id=1", "node.id=2"),
     );
+    place
+}
 
-    let plan = json(&place, &["--from", "copy"]);
+/// The message with which a restore of controller 2 from the log of controller 1 is refused.
+fn refusal(place: &Place, more: &[&str]) -> String {
+    let before = place.tree();
+    let ran = place.run(&[&["restore", "-c", "G", "--from", "d1", "--yes"], more].concat());
+    assert!(ran.code == 5 && place.tree() == before, "{}", ran.err);
+    ran.err
+}
+
+#[test]
+fn a_join_loses_newer_records_only_on_request() {
+    let place = three_voters();
+    assert!(!restore(&place, &["--from", "copy", "--yes"]).out.contains("--accept-loss"));
+    let text = refusal(&place, &["--join"]);
+    assert!(text.contains(" to 35 in d2") && text.contains("add --accept-loss"), "{text}");
+    let shown =
+        place.run(&["restore", "-c", "G", "--from", "d1", "--join", "--accept-loss", "--output", "json"]);
+    assert_eq!(serde_json::from_str::<Value>(&shown.out).unwrap()["missing"]["toOffset"], 36);
+    // A log that equals the copy needs no option.
+    assert_eq!(place.shell("rm -r d2/__cluster* && cp -r copy/__cluster* d2").code, 0);
+    let ran = place.run(&["restore", "-c", "G", "--from", "d1", "--join", "--yes"]);
+    assert!(ran.code == 0 && !ran.err.contains("newer"), "{}", ran.err);
+}
+
+#[test]
+fn a_join_replaces_no_log_whose_epoch_is_unknown() {
+    let place = three_voters();
+    restore(&place, &["--from", "copy", "--yes"]);
+    for damage in [": >quorum-state", "rm quorum-state && echo damaged >partition.metadata"] {
+        assert_eq!(place.shell(&format!("cd d2/__cluster_metadata-0 && {damage}")).code, 0);
+        assert!(
+            refusal(&place, &["--join", "--accept-loss"]).contains("may have records of the restored quorum")
+        );
+    }
+}
+
+#[test]
+fn a_restored_static_log_becomes_dynamic_only_as_an_older_copy() {
+    let place = three_voters();
+    restore(&place, &["--from", "copy", "--yes"]);
+    assert!(refusal(&place, &["--quorum", "dynamic"]).contains("is already restored"));
+    place.write("G", DYNAMIC.replace("node.id=1", "node.id=2").replace("=d1", "=d2"));
+    assert!(refusal(&place, &["--quorum", "dynamic"]).contains("is already restored"));
+    restore(&place, &["--quorum", "dynamic", "--older-copy", "d1", "--yes"]);
+    assert_eq!(log_of(&place, "d1")["kraftVersion"], 1);
+}
+
+#[test]
+fn only_a_committed_metadata_version_counts() {
+    let version = |commands: &str| log_of(&prepared(commands), "d")["metadataVersion"].clone();
+    let before = version(":");
+    for (end, counts) in [("", false), ("$ABORT", false), ("$END", true)] {
+        let after = version(&format!("append $NOOP $BEGIN $(feature metadata.version 21) {end}"));
+        assert_eq!(after != before, counts, "{end}: {after}");
+    }
+}
+
+#[test]
+fn a_copy_with_compressed_batches_is_restored() {
+    let place = prepared("compress; add_to_snapshot $TOPIC; append $REMOVE; cp c F");
+    let before = place.read(&segment("d"));
+    restore(&place, &["--yes"]);
+    assert!(place.read(&segment("d")).starts_with(&before));
+    assert_eq!(log_of(&place, "d")["kraftVersion"], 1);
+}
+
+#[test]
+fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
+    let place = three_voters();
+    let plan = json(&place, &["--from", "d2", "--older-copy", "copy"]);
     assert_eq!((&plan["quorum"], &plan["address"]), (&"static".into(), &"a:9093".into()));
     let first = restore(&place, &["--from", "copy", "--yes"]).out;
     assert_eq!(titles(&restore(&place, &["--from", "copy", "--yes"]).out), titles(&first));
@@ -87,8 +160,8 @@ fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
     let before = place.tree();
     let forgotten = place.run(&["restore", "-c", "G", "--from", "restored-log", "--yes"]);
     assert!(forgotten.code == 5 && forgotten.err.contains("add --join"), "{}", forgotten.err);
-    let shown = place.run(&["restore", "-c", "G", "--from", "restored-log", "--join"]).out;
-    assert!(shown.ends_with("--join --yes\n") && place.tree() == before, "{shown}");
+    let shown = place.run(&["restore", "-c", "G", "--from", "restored-log", "--join", "--accept-loss"]).out;
+    assert!(shown.ends_with("--join --accept-loss --yes\n") && place.tree() == before, "{shown}");
     let joined = follow(&place, steps[1]);
     assert!(
         joined.contains("The old log of this node is newer") && joined.contains("--discard-old"),

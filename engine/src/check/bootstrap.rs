@@ -16,7 +16,7 @@ pub(super) async fn check(
 ) {
     let dir = config.metadata_dir();
     findings.extend(content.features.iter().find_map(|(name, level)| unsupported(config, name, *level)));
-    if config.has_role(ProcessRole::Controller) && content.state.metadata_version().is_none() {
+    if config.has_role(ProcessRole::Controller) && content.image().metadata_version().is_none() {
         match Bootstrap::read(disk, dir).await {
             Ok(bootstrap) => findings.extend(first_leader(config, content, &bootstrap)),
             Err(error) => {
@@ -36,7 +36,7 @@ pub(super) async fn check(
 /// What happens if this node becomes the leader of a log without a metadata.version.
 fn first_leader(config: &NodeConfig, content: &Content, bootstrap: &Bootstrap) -> Option<Finding> {
     let (dir, version) = (config.metadata_dir().to_path_buf(), bootstrap.metadata_version());
-    if content.features.contains_key(METADATA_VERSION) || !content.topics.is_empty() {
+    if content.features.contains_key(METADATA_VERSION) || !content.image().topics().is_empty() {
         return Some(Finding::kafka(Effect::Unsafe, Cause::BootstrapUnfinished { dir }));
     }
     unsupported(config, METADATA_VERSION, version.0).or_else(|| {

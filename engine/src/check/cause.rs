@@ -8,6 +8,7 @@ use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::Conflict;
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 
@@ -105,8 +106,6 @@ pub enum Cause {
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum RecordFault {
-    #[error("it has a transaction marker, which only the log may have")]
-    TransactionMarker,
     #[error("it ends inside the transaction that ends at offset {end}")]
     InsideTransaction { end: Offset },
     #[error("a transaction begins exactly at its end, which a Kafka controller cannot replay")]
@@ -115,8 +114,8 @@ pub enum RecordFault {
     NoMetadataVersion,
     #[error("a record has the unknown type {api_key} version {version}")]
     UnknownType { api_key: i16, version: i16 },
-    #[error("a record refers to the topic {id}, which does not exist")]
-    UnknownTopic { id: Uuid },
+    #[error("the record at offset {at} is wrong, because {conflict}")]
+    Conflict { at: Offset, conflict: Conflict },
     #[error(transparent)]
     History(#[from] HistoryError),
 }

@@ -76,7 +76,7 @@ pub enum NotChecked {
     Network,
     /// The logs, because the node runs, or because of another finding.
     Logs,
-    /// Whether metadata records other than those of features, topics, and transactions fit together.
+    /// Whether the metadata records after one with an unknown field fit together.
     OtherRecords,
     /// Segments and indexes of topics.
     TopicData,
@@ -93,7 +93,7 @@ impl fmt::Display for NotChecked {
             }
             NotChecked::Network => "ports, host names, and other nodes",
             NotChecked::Logs => "the content of the logs",
-            NotChecked::OtherRecords => "whether the records of brokers, ACLs, and configs fit together",
+            NotChecked::OtherRecords => "whether the records after one with an unknown field fit together",
             NotChecked::TopicData => "segments and indexes of topics",
             NotChecked::Permissions => "the permissions of the node's user, because this is root",
         })

@@ -1,8 +1,9 @@
 //! The metadata log: what recovery decides, and where Kafka does something else.
 
 use super::cause::Cause;
-use super::content::{Content, Reading};
+use super::content::Content;
 use super::finding::{Effect, Finding};
+use super::reading::Reading;
 use super::{access, bootstrap, partition_files, snapshots};
 use crate::contents::epochs::epoch_at;
 use crate::node::{NodeConfig, ProcessRole};
@@ -88,7 +89,7 @@ async fn read(
     let is_controller = config.has_role(ProcessRole::Controller);
     let node_id = config.node_id();
     let facts = LogFacts {
-        content: Reading { disk, part_dir, survey, node_id, is_controller, progress }.read().await?,
+        content: Reading { disk, part_dir, survey, is_controller, progress }.read(findings).await?,
         voters: control.last_voters().map(|(_, voters)| voters.clone()),
         vote: found.quorum.clone(),
         end: survey.plan.truncate_fully_to.map_or(survey.gathered.end, |id| id.end_offset),

@@ -1,4 +1,6 @@
-//! What would happen if a node started now, as Apache Kafka 4.4 or with this crate. Nothing is written or locked.
+//! What would happen if a node started now, as Apache Kafka 4.4 or with this crate.
+//!
+//! The code runs on the caller's thread. It writes nothing and holds no lock; it only asks who has `.lock` of each directory.
 //!
 //! [`StartCheck::read`] returns [`Finding`]s. Each has a typed [`Cause`], and an [`Effect`] for each [`Server`].
 //! The rules of this crate are those of [`Node::start`](crate::node::Node::start) and of recovery; the files of this module
@@ -24,6 +26,7 @@ mod identity;
 mod log;
 mod partition_files;
 mod quorum;
+mod reading;
 mod setting_types;
 mod settings;
 mod snapshots;

@@ -4,10 +4,11 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::inspect::inspect_all;
+use crate::recover::choose_snapshot::{LogExtent, is_redundant};
 use crate::recover::found;
 use crate::recover::survey::{Survey, survey};
 use crate::values::config::LogConfig;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::SnapshotId;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::Disk;
@@ -48,11 +49,15 @@ pub(super) fn effect_on_kafka(fault: &SnapshotFault) -> Effect {
     if matches!(fault, SnapshotFault::BadCrc { .. }) { Effect::Stops } else { Effect::Unsafe }
 }
 
-/// True if the log has the records of this snapshot, alone or with an older snapshot.
-pub(super) fn is_redundant(survey: &Survey, id: SnapshotId) -> bool {
+/// True if recovery would not need the snapshot from which the log starts now.
+pub(super) fn can_start_without(survey: &Survey, id: SnapshotId, fault: Option<&SnapshotFault>) -> bool {
     let Some(first) = survey.segments.first() else { return false };
-    let mut usable = survey.inspected.iter().filter(|one| one.content.is_ok());
-    id.end_offset > Offset::ZERO
-        && survey.plan.truncate_fully_to.is_none()
-        && (first.base == Offset::ZERO || usable.any(|one| one.id < id && one.id.end_offset >= first.base))
+    let log = LogExtent {
+        first_base: first.base,
+        end: survey.gathered.end,
+        last_epoch: survey.gathered.last_epoch,
+    };
+    let usable = survey.inspected.iter().filter(|one| one.content.is_ok()).map(|one| one.id);
+    let other = usable.filter(|other| *other != id && log.reaches(*other)).max();
+    survey.plan.truncate_fully_to.is_none() && is_redundant(id, fault, log, other)
 }

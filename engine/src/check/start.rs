@@ -86,9 +86,11 @@ impl StartCheck {
         let findings = &mut self.findings;
         access::check_log_dirs(disk, config, plan, &mut self.offline, findings).await;
         let log = log::check(disk, config, plan.cluster_id(), progress, findings).await;
-        self.not_checked.push(if log.is_some() { NotChecked::OtherRecords } else { NotChecked::Logs });
         if let Some(log) = &log {
             self.is_voter = quorum::check(config, self.found.ensemble(), log, findings);
+            self.not_checked.extend(log.content.image().incomplete().map(|_| NotChecked::OtherRecords));
+        } else {
+            self.not_checked.push(NotChecked::Logs);
         }
         if config.has_role(ProcessRole::Broker) {
             topics::check(disk, config, &self.offline, log.as_ref(), findings).await;

@@ -49,7 +49,7 @@ pub(super) async fn check(
         }
     }
     if let Some(log) = log {
-        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(log));
+        let (lost, missing) = (walk.lost_topics(config, log), walk.missing_partitions(config, log));
         findings.extend(lost.into_iter().chain(missing.filter(|_| is_complete)));
     }
 }
@@ -118,8 +118,8 @@ impl Walk<'_> {
 
     /// A broker compares its partitions with the metadata of the leader, which is this log only if the node can lead.
     fn lost_topics(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
-        let is_new = log.content.state.metadata_version().is_none();
-        let is_lost = |id: &Option<Uuid>| id.map_or(is_new, |id| !log.content.topics.contains_key(&id));
+        let is_new = log.content.image().metadata_version().is_none();
+        let is_lost = |id: &Option<Uuid>| id.map_or(is_new, |id| !log.content.knows_topic(id));
         let mut lost = self.partitions.values().filter(|(_, id)| is_lost(id));
         let cause = Cause::TopicsLost { first: lost.next()?.0.clone(), count: 1 + lost.count() };
         let effect = if log.is_only_voter(config.node_id()) { Effect::Unsafe } else { Effect::Warning };
@@ -127,12 +127,13 @@ impl Walk<'_> {
     }
 
     /// Only a warning: a node that stopped just after the creation of a topic has not created its directories yet.
-    fn missing_partitions(&self, log: &LogFacts) -> Option<Finding> {
-        let topics = log.content.topics.values();
-        let all =
-            topics.flat_map(|topic| topic.only_here.iter().map(|number| format!("{}-{number}", topic.name)));
-        let missing = all.filter(|name| !self.partitions.contains_key(name));
-        let cause = Cause::PartitionsMissing { first: missing.clone().min()?, count: missing.count() };
+    fn missing_partitions(&self, config: &NodeConfig, log: &LogFacts) -> Option<Finding> {
+        let all = log.content.image().topics().iter().flat_map(|topic| {
+            let only_here = topic.partitions().filter(|one| one.replicas.iter().eq([config.node_id().0]));
+            only_here.map(|one| format!("{}-{}", topic.name(), one.id))
+        });
+        let missing: Vec<String> = all.filter(|name| !self.partitions.contains_key(name)).collect();
+        let cause = Cause::PartitionsMissing { count: missing.len(), first: missing.into_iter().min()? };
         Some(Finding::kafka(Effect::Warning, cause))
     }
 }

@@ -19,6 +19,13 @@ pub struct LogExtent {
     pub last_epoch: Epoch,
 }
 
+impl LogExtent {
+    /// True if the log can continue this snapshot.
+    pub(crate) fn reaches(self, id: SnapshotId) -> bool {
+        (self.first_base..=self.end).contains(&id.end_offset)
+    }
+}
+
 /// Reasons why a snapshot that ends above the log end may replace the log. Without one, the log has lost
 /// records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -80,9 +87,8 @@ pub(crate) fn choose(
         return replace_log(id, log, &sorted, truncation);
     }
 
-    let in_log = |id: SnapshotId| (log.first_base..=log.end).contains(&id.end_offset);
     let in_reach: Vec<SnapshotId> =
-        sorted.iter().filter(usable).map(|found| found.id).filter(|id| in_log(*id)).collect();
+        sorted.iter().filter(usable).map(|found| found.id).filter(|id| log.reaches(*id)).collect();
     let latest = in_reach.last().copied();
     let set_aside = unusable(&sorted, log, latest)?;
     let start = match in_reach.iter().map(|id| id.end_offset).min() {
@@ -93,7 +99,7 @@ pub(crate) fn choose(
                 log_start: log.first_base,
                 log_end: log.end,
                 newest,
-                deleted: deleted.iter().rfind(|id| in_log(**id)).copied(),
+                deleted: deleted.iter().rfind(|id| log.reaches(**id)).copied(),
             });
         }
     };
@@ -146,19 +152,29 @@ fn unusable(
     let mut set_aside = Vec::new();
     for found in sorted {
         let Err(fault) = &found.content else { continue };
-        let covered = latest.is_some_and(|latest| latest > found.id && latest.end_offset > Offset(0));
-        // Until there is a newer snapshot, only the zero checkpoint has the first voters and the bootstrap
-        // records. A log that starts at offset 0 does not say whether it contains them.
-        let zero = found.id.end_offset == Offset(0);
-        let reached = found.id.end_offset <= log.end;
-        let from = log.first_base == Offset(0) || latest.is_some();
-        let newer_build = matches!(fault, SnapshotFault::UnsupportedKRaftVersion { .. });
-        if !covered && (newer_build || zero || !reached || !from) {
+        if !is_redundant(found.id, Some(fault), log, latest) {
             return Err(invalid(found.id, fault, log));
         }
         set_aside.push((found.id, fault.clone()));
     }
     Ok(set_aside)
+}
+
+/// True if the log can start without the snapshot `id`. `latest` is the newest other one that is usable and that the log reaches.
+pub(crate) fn is_redundant(
+    id: SnapshotId,
+    fault: Option<&SnapshotFault>,
+    log: LogExtent,
+    latest: Option<SnapshotId>,
+) -> bool {
+    let covered = latest.is_some_and(|latest| latest > id && latest.end_offset > Offset(0));
+    // Until there is a newer snapshot, only the zero checkpoint has the first voters and the bootstrap
+    // records. A log that starts at offset 0 does not say whether it contains them.
+    let zero = id.end_offset == Offset(0);
+    let reached = id.end_offset <= log.end;
+    let from = log.first_base == Offset(0) || latest.is_some();
+    let newer_build = matches!(fault, Some(SnapshotFault::UnsupportedKRaftVersion { .. }));
+    covered || (reached && from && !zero && !newer_build)
 }
 
 fn invalid(id: SnapshotId, fault: &SnapshotFault, log: LogExtent) -> SnapshotRefusal {

@@ -65,7 +65,7 @@ pub struct LogCopy {
     pub voters: Option<VoterSet>,
     /// kraft.version.
     pub kraft_version: i16,
-    /// Level of metadata.version; `None` if no record sets it.
+    /// Level of metadata.version; `None` if no record sets it. Open and aborted transactions do not count.
     pub metadata_version: Option<i16>,
     /// The registered brokers, with their listeners.
     pub brokers: BTreeMap<NodeId, Vec<Endpoint>>,
@@ -147,7 +147,7 @@ impl LogCopy {
             vote: found.quorum,
             voters,
             kraft_version: control.last_kraft_version(),
-            metadata_version: facts.metadata_version,
+            metadata_version: facts.state.metadata_version().map(|version| version.0),
             brokers: facts.brokers,
             controllers: facts.controllers,
             next_producer_id: facts.next_producer_id,

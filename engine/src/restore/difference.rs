@@ -5,37 +5,14 @@
 use super::copy::LogCopy;
 use super::epochs::common_end;
 use super::error::CopyError;
+use super::missing::Missing;
 use super::records;
-use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
 use std::collections::hash_map::DefaultHasher;
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{Hash, Hasher};
-use std::path::PathBuf;
-
-/// What is lost if an older copy is used.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Missing {
-    /// The newer copy.
-    pub newer: PathBuf,
-    /// From this offset on, the copies differ. The older one may have other records there.
-    pub from: Offset,
-    /// Where the newer one ends.
-    pub to: Offset,
-    /// The epoch of its last record.
-    pub epoch: Epoch,
-    /// Topics that only the newer copy has. Brokers rename their partitions to `*-stray`.
-    pub topics: Vec<String>,
-    /// Deleted topics that come back, without their data.
-    pub deleted_topics: Vec<String>,
-    /// Number of partitions whose replicas or leaders changed.
-    pub changed_partitions: usize,
-    /// Configs, users, ACLs, quotas, and other settings that were added, changed, or removed.
-    pub settings: Vec<String>,
-}
 
 /// Compares two copies.
 pub(super) async fn difference(

@@ -18,10 +18,14 @@ pub struct LastRestore {
 impl LogCopy {
     /// The last restore of this log. `None` if there was none, or if its records are in a snapshot by now.
     pub fn last_restore(&self) -> Option<LastRestore> {
+        self.restores().next_back()
+    }
+
+    /// The restores of this log, oldest first.
+    pub(super) fn restores(&self) -> impl DoubleEndedIterator<Item = LastRestore> {
         // Elections do not skip that many epochs.
         let is_restore = |pair: &&[EpochEntry]| pair[1].epoch.saturating_sub(pair[0].epoch) >= EPOCH_DISTANCE;
-        let pair = self.epochs.windows(2).rfind(is_restore)?;
-        Some(LastRestore {
+        self.epochs.windows(2).filter(is_restore).map(|pair| LastRestore {
             epoch: Epoch(pair[1].epoch),
             copy_end: Offset(pair[1].start_offset),
             copy_epoch: Epoch(pair[0].epoch),

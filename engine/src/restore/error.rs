@@ -1,5 +1,6 @@
 //! Why a copy cannot be used, and why a restore was refused or failed.
 
+use super::missing::Missing;
 use crate::files::dir::DirError;
 use crate::node::{IdentityError, LogDirError};
 use crate::values::error::{ErrorKind, io_kind};
@@ -205,6 +206,20 @@ pub enum RestoreError {
         dir.display()
     )]
     LaterEpoch { dir: PathBuf, known: Epoch, restored: Epoch },
+    #[error(
+        "the log in {} cannot be read and no quorum-state shows its epoch, so it may have records of the restored quorum; if this node has not run since the restore, move its __cluster_metadata-0 away and try again. Otherwise repair it",
+        dir.display()
+    )]
+    UnknownEpoch {
+        dir: PathBuf,
+        #[source]
+        cause: Box<CopyError>,
+    },
+    #[error(
+        "the log in {} is newer than the copy that was restored, and a join loses its records from offset {} on; restore the quorum from this log instead, or accept the loss",
+        missing.newer.display(), missing.from
+    )]
+    NewerOwnLog { missing: Box<Missing> },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -1,8 +1,9 @@
 //! What the records of a copy say about its cluster and its owner.
 
 use super::records::Place;
+use crate::bootstrap::ReplayedState;
 use crate::values::ids::{Endpoint, NodeId, Offset, VoterSet};
-use kraftlog_codecs::features::{Feature, METADATA_VERSION};
+use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +48,7 @@ pub(super) struct Facts {
     is_broker: bool,
     is_controller: bool,
     pub(super) newest_ms: Option<i64>,
-    pub(super) metadata_version: Option<i16>,
+    pub(super) state: ReplayedState,
     pub(super) brokers: BTreeMap<NodeId, Vec<Endpoint>>,
     pub(super) controllers: BTreeMap<NodeId, Vec<Endpoint>>,
     pub(super) next_producer_id: i64,
@@ -74,11 +75,10 @@ impl Facts {
         if place.offset.is_some() {
             self.newest_ms = self.newest_ms.max(Some(place.time_ms));
         }
+        // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
+        let _ = self.state.apply_record(Offset(place.offset.unwrap_or_default()), &record);
         let own = |id: i32| self.node_id == Some(NodeId(id));
         match record {
-            MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
-                self.metadata_version = Some(feature.feature_level);
-            }
             MetadataRecord::ProducerIds(ids) => {
                 self.next_producer_id = self.next_producer_id.max(ids.next_producer_id);
                 if ids.broker_id == NO_BROKER {

@@ -9,7 +9,10 @@
 
 use super::copy::{LogCopy, voted_epoch};
 use super::error::RestoreError;
+use super::facts::recorded_voters;
+use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
+use crate::values::ids::{Epoch, Offset};
 use kraftlog_io::Disk;
 
 /// The log that a joining node gets. Its own log is never chosen, and may be damaged.
@@ -29,27 +32,42 @@ pub(super) async fn refuse_repetition(
     disk: &dyn Disk,
     request: &RestoreRequest,
     chosen: &LogCopy,
+    quorum: QuorumKind,
 ) -> Result<(), RestoreError> {
     if !chosen.ends_with_static_restore {
         return Ok(());
     }
     let (dir, node_id) = (request.config.metadata_dir().to_path_buf(), request.config.node_id());
     let (own, restored) = (request.own_copy(), chosen.last_epoch);
+    let is_static = quorum == QuorumKind::Static;
     // The caller knows what this copy is, and wants a new restore from it.
-    if !request.join && request.older_copy.as_ref().is_some_and(|path| *path != dir) {
+    if !request.join && request.older_copy.as_ref().is_some_and(|path| *path != dir || !is_static) {
         return Ok(());
     }
-    if own.is_some_and(|own| own.epochs.iter().any(|entry| entry.epoch == restored.0)) {
+    if is_static && own.is_some_and(|own| own.epochs.iter().any(|entry| entry.epoch == restored.0)) {
         return Err(RestoreError::NotNeeded { node_id, dir });
     }
     if request.join {
         let voted = voted_epoch(disk, &dir).await?;
+        if let Some(cause) = request.own_damage().filter(|_| voted == Epoch::ZERO) {
+            return Err(RestoreError::UnknownEpoch { dir, cause: Box::new(cause.clone()) });
+        }
         let known = own.map_or(voted, LogCopy::known_epoch);
         if known > restored {
             return Err(RestoreError::LaterEpoch { dir, known, restored });
         }
-    } else if request.config.static_voters().len() > 1 {
+    } else if request.config.static_voters().len() > 1 || recorded_voters(chosen.vote.as_ref()).len() > 1 {
         return Err(RestoreError::AlreadyRestored { dir: chosen.path.clone() });
     }
     Ok(())
+}
+
+/// The log of a joining node, if it is newer than a copy from which `restored` was made.
+pub(super) fn newer_own_log<'a>(request: &'a RestoreRequest, restored: &LogCopy) -> Option<&'a LogCopy> {
+    request.own_copy().filter(|own| {
+        // Without such a restore, the copy had no records.
+        let next = restored.restores().find(|restore| restore.epoch > own.last_epoch);
+        let copy = next.map_or((Epoch::ZERO, Offset::ZERO), |restore| (restore.copy_epoch, restore.copy_end));
+        (own.last_epoch, own.end) > copy
+    })
 }

@@ -5,7 +5,7 @@
 //! change: there, every controller gets the same restored log ([`QuorumKind`]).
 //!
 //! - `copy`, `records`, `facts`, `evidence`: what a copy contains ([`LogCopy`]); all of its bytes are checked;
-//! - `difference`: what an older copy lacks ([`Missing`]); `epochs`: from where on two copies differ;
+//! - `difference`, `missing`: what an older copy lacks ([`Missing`]); `epochs`: from where on two copies differ;
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
 //! - `quorum`: dynamic or static voters; `join`: the other controllers of a static quorum;
 //! - `plan`: which copy is used, and everything that can be refused ([`RestorePlan::make`]); nothing is written;
@@ -13,6 +13,7 @@
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later.
 //!
+//! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
 //! The steps and their order are in `docs/durability.md`.
 //!
 //! ```no_run
@@ -54,6 +55,7 @@ mod execute;
 mod facts;
 mod install;
 mod join;
+mod missing;
 mod old_files;
 mod plan;
 mod quorum;
@@ -62,13 +64,13 @@ mod request;
 mod target;
 
 pub use copy::{LogCopy, TornEnd};
-pub use difference::Missing;
 pub use dirs::{is_incomplete, is_interrupted};
 pub use epochs::LastRestore;
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::CopyRole;
 pub use install::{finish_interrupted, finish_interrupted_send};
+pub use missing::Missing;
 pub use old_files::{discard_old_files, old_files};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;

@@ -1,9 +1,10 @@
 //! Which copy is restored, and as what. Everything that can be refused is refused here, before the first write.
 
 use super::copy::LogCopy;
-use super::difference::{Missing, difference};
+use super::difference::difference;
 use super::epochs::EPOCH_DISTANCE;
 use super::error::RestoreError;
+use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::request::{CopyPosition, RestoreRequest};
 use super::target::{check_other_dirs, has_partitions, target};
@@ -78,9 +79,7 @@ impl RestorePlan {
             let metadata_dir = config.metadata_dir().to_path_buf();
             return Err(RestoreError::MisplacedLog { found, metadata_dir });
         }
-        if quorum == QuorumKind::Static {
-            join::refuse_repetition(disk, request, chosen).await?;
-        }
+        join::refuse_repetition(disk, request, chosen, quorum).await?;
         if let Some(own) = &own {
             refuse_only_voter(request, chosen, own)?;
             install::refuse_other_mount(disk, config.metadata_dir()).await?;
@@ -90,12 +89,7 @@ impl RestorePlan {
         }
         let cluster_id = cluster_id(request, chosen, own.as_ref())?;
         check_other_dirs(disk, config, &ensemble, &cluster_id).await?;
-        let missing = match request.usable().first() {
-            Some(newest) if (newest.last_epoch, newest.end) > (chosen.last_epoch, chosen.end) => {
-                Some(difference(disk, newest, chosen).await?)
-            }
-            _ => None,
-        };
+        let missing = loss(disk, request, chosen).await?;
         let (epoch, next_producer_id) = if request.join {
             (chosen.last_epoch, chosen.next_producer_id)
         } else {
@@ -178,6 +172,28 @@ impl RestorePlan {
     pub fn is_host_guessed(&self) -> bool {
         self.is_host_guessed
     }
+}
+
+/// What the chosen copy lacks. Refuses a join that loses records, unless the caller accepts that.
+async fn loss(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    chosen: &LogCopy,
+) -> Result<Option<Missing>, RestoreError> {
+    let newer = if request.join {
+        join::newer_own_log(request, chosen)
+    } else {
+        request
+            .usable()
+            .into_iter()
+            .find(|copy| (copy.last_epoch, copy.end) > (chosen.last_epoch, chosen.end))
+    };
+    let Some(newer) = newer else { return Ok(None) };
+    let missing = difference(disk, newer, chosen).await?;
+    if request.join && !request.accept_loss {
+        return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
+    }
+    Ok(Some(missing))
 }
 
 /// Above every epoch that is known, or `None` if none is left.

@@ -4,6 +4,7 @@
 
 use super::error::CopyError;
 use crate::recover::batch_reader::BatchReader;
+use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
@@ -56,15 +57,18 @@ async fn read(
         let header = header.map_err(damaged)?;
         let batch = Batch::check(batches.bytes(&header)).map_err(damaged)?;
         if !header.is_control() {
-            for (offset, record) in (header.base_offset..).zip(batch.records().map_err(damaged)?) {
-                if log_from.is_some_and(|from| offset < from) {
-                    continue;
+            with_decompressed(&batch, |batch| {
+                for (offset, record) in (header.base_offset..).zip(batch.records()?) {
+                    if log_from.is_some_and(|from| offset < from) {
+                        continue;
+                    }
+                    let framed = MetadataRecord::decode(record?.payload())?;
+                    let place = Place { offset: log_from.map(|_| offset), time_ms: header.max_timestamp };
+                    visit(place, framed.record);
                 }
-                let record = record.map_err(damaged)?;
-                let framed = MetadataRecord::decode(record.payload()).map_err(damaged)?;
-                let place = Place { offset: log_from.map(|_| offset), time_ms: header.max_timestamp };
-                visit(place, framed.record);
-            }
+                Ok(())
+            })
+            .map_err(damaged)?;
         }
         batches.advance(&header);
     }

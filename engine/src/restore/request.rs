@@ -61,6 +61,8 @@ pub struct RestoreRequest {
     pub quorum: Option<QuorumKind>,
     /// Another controller of this static quorum was restored, and the copy is its log. This node gets the same log, unchanged.
     pub join: bool,
+    /// Join, although the log of this node is newer than the copy that was restored.
+    pub accept_loss: bool,
 }
 
 impl RestoreRequest {
@@ -103,12 +105,18 @@ impl RestoreRequest {
             advertised_host: None,
             quorum: None,
             join: false,
+            accept_loss: false,
         })
     }
 
     /// The log in the metadata directory of the node, if it can be used.
     pub fn own_copy(&self) -> Option<&LogCopy> {
         self.usable().into_iter().find(|copy| copy.path == self.config.metadata_dir())
+    }
+
+    /// Why the log in the metadata directory of the node cannot be used. `None` if it can, or if there is none.
+    pub fn own_damage(&self) -> Option<&CopyError> {
+        self.copies.iter().find(|found| found.path == self.config.metadata_dir())?.copy.as_ref().err()
     }
 
     /// The copies that can be used, newest first.

@@ -83,4 +83,5 @@ mod snapshot_of_kafka;
 mod snapshot_order;
 mod snapshot_receive;
 mod snapshot_received_content;
+#[cfg(feature = "image")]
 mod start_check;

@@ -1,11 +1,11 @@
 # Sourced by ../restore: the cases in which the restored quorum is static.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
-restore_static() { # restores controller 1 from the broker, and saves its log for the others
+restore_static() { # [OPTION...]: restores controller 1 from the broker, and saves its log for the others
     local option=(--quorum static)
     # Here kraftlog must find that out.
     [ "$version" != 3.7.2 ] || option=()
-    restore_log 1 --from "$cluster/$broker" ${option[@]+"${option[@]}"} && follow_in_cluster '. Save the restored log' 1
+    restore_log 1 --from "$cluster/$broker" "$@" ${option[@]+"${option[@]}"} && follow_in_cluster '. Save the restored log' 1
 }
 
 follow_in_cluster() { # TITLE ID...: for the steps that use a folder in the current directory
@@ -35,7 +35,8 @@ empty_voter() { # controller 2 survives; 3 is formatted against the plan; contro
     start_cluster empty-voter 3 static --release-version 3.6 || return 1
     kill_node old
     lose 1 3
-    restore_static && follow_in_cluster '. Give the restored log' 2 && format_nodes 3 || return 1
+    # Controller 2 may have a record more than the broker.
+    restore_static --older-copy "$cluster/$broker" && follow_in_cluster '. Give the restored log' 2 && format_nodes 3 || return 1
     start_node voter-3 "$cluster/3.properties"
     wait_log voter-3 'transition to (Candidate|Prospective)' || return 1
     follow '. Start controllers' 2 && wait_active voter-2 && change_cluster restored || return 1
