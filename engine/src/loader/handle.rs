@@ -111,6 +111,13 @@ impl Loader {
         }
     }
 
+    /// Waits for a snapshot that is due or being written, which a close of the log would discard. A program that runs only for a short time
+    /// calls this before its end. [`snapshot_failure`](Loader::snapshot_failure) has the result.
+    pub async fn finish_snapshots(&self) {
+        snapshots::begin_if_due(&self.log, &self.published);
+        let _ = self.wait(|published| !published.is_writing).await;
+    }
+
     /// Why the last snapshot was not written, for example because the image is [incomplete](Image::incomplete). `None` if it was
     /// written. Without snapshots, the log only grows.
     pub fn snapshot_failure(&self) -> Option<LoadError> {

@@ -5,6 +5,7 @@
 pub(crate) mod append;
 pub(crate) mod append_until_durable;
 pub(crate) mod close;
+mod committed;
 pub(crate) mod conflict;
 pub(crate) mod delete;
 pub(crate) mod election;

@@ -58,4 +58,4 @@ fn entry_before(epochs: &[EpochEntry], end: Offset) -> Option<&EpochEntry> {
 
 /// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
 /// reach the epoch of the restored quorum.
-pub(super) const EPOCH_DISTANCE: i32 = 1_000_000;
+pub const EPOCH_DISTANCE: i32 = 1_000_000;

@@ -65,7 +65,7 @@ mod target;
 
 pub use copy::{LogCopy, TornEnd};
 pub use dirs::{is_incomplete, is_interrupted};
-pub use epochs::LastRestore;
+pub use epochs::{EPOCH_DISTANCE, LastRestore};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::CopyRole;

@@ -131,6 +131,11 @@ impl LogLane {
                 self.record_damage(offset).await;
                 answer.send(());
             }
+            Some(LogOp::RenewState) => {
+                if self.shared.fenced().is_none() {
+                    self.renew_state().await;
+                }
+            }
             Some(LogOp::Flush { answer }) => {
                 answer.send(self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone())));
             }

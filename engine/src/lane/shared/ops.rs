@@ -43,6 +43,8 @@ pub(crate) enum LogOp {
     Flush {
         answer: Sender<Result<(), Fenced>>,
     },
+    /// Replaces `kraftlog.state` before it is due.
+    RenewState,
     /// Closes the log. Nothing is queued after it.
     Close {
         answer: Sender<Result<CloseReport, CloseError>>,

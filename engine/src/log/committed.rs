@@ -1,0 +1,28 @@
+//! What the log knows as committed across restarts.
+
+use crate::lane::shared::ops::LogOp;
+use crate::log::handle::MetadataLog;
+use crate::values::ids::Offset;
+use crate::values::outcome::close::WaitError;
+
+impl MetadataLog {
+    /// Everything below is known to be committed, and is never truncated. Unlike the [high watermark](MetadataLog::high_watermark), this
+    /// includes what the log has recorded before a restart.
+    pub fn committed_end(&self) -> Offset {
+        self.shared().contents.with(|contents| contents.lowest_end())
+    }
+
+    /// Records [`committed_end`](MetadataLog::committed_end) now. Otherwise the log does so at close, and after 30 seconds or 64 MiB of appends.
+    ///
+    /// It is durable on return, unless the file could not be written, for example on a full disk. Then the log tries again at its usual time.
+    ///
+    /// # Errors
+    /// [`WaitError`].
+    ///
+    /// # Cancel safety
+    /// It may be recorded anyway.
+    pub async fn record_committed(&self) -> Result<(), WaitError> {
+        self.shared().log_queue.push(LogOp::RenewState)?;
+        self.flush().await
+    }
+}
