@@ -80,6 +80,9 @@ pub(crate) enum Command {
     Diff(DiffArgs),
     /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
     Restore(RestoreArgs),
+    /// Keep a live copy of a cluster's metadata, as an observer of its quorum.
+    #[cfg(feature = "observe")]
+    Observe(crate::observe::args::ObserveArgs),
     /// Measure whether a disk is good enough for a controller.
     #[command(after_long_help = crate::bench::help())]
     Bench(BenchArgs),

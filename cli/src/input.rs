@@ -8,12 +8,17 @@ use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names::META_PROPERTIES;
 use std::path::{Path, PathBuf};
 
-/// Reads a server.properties file. Warns where Kafka accepts it, but reads something else than its author meant.
-pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
-    let settings = Settings::read(path).map_err(|error| match error.fault {
+/// Reads a properties file.
+pub(crate) fn read_settings(path: &Path) -> Result<Settings, Failure> {
+    Settings::read(path).map_err(|error| match error.fault {
         FileFault::Syntax(_) => Failure::new(Exit::USAGE, "UsageError", error),
         _ => Failure::new(Exit::IO, "IoError", format!("could not open the configuration file {error}")),
-    })?;
+    })
+}
+
+/// Reads a server.properties file. Warns where Kafka accepts it, but reads something else than its author meant.
+pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
+    let settings = read_settings(path)?;
     let config = NodeConfig::from_settings(&settings)
         .map_err(|error| Failure::new(Exit::USAGE, "UsageError", &error).with(error.details(&settings)))?;
     for remark in config.remarks().iter().filter(|remark| !is_doubled(remark)) {

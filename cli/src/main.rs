@@ -9,6 +9,8 @@ mod dump;
 mod exit;
 mod input;
 mod log_report;
+#[cfg(feature = "observe")]
+mod observe;
 mod output;
 mod restore;
 mod secrets;
@@ -57,6 +59,8 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Shell(args) => commands::shell::run(args, out),
         Command::Diff(args) => commands::diff::run(args, out),
         Command::Restore(args) => commands::restore::run(args, out),
+        #[cfg(feature = "observe")]
+        Command::Observe(args) => commands::observe::run(args, out),
         Command::Bench(args) => commands::bench::run(args, out),
         Command::Demo(args) => commands::demo::run(args, out),
         Command::Completions(args) => commands::manual::completions(args, &Cli::command(), out),

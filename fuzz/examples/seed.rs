@@ -95,6 +95,7 @@ fn main() {
     compressed(&mut seeds);
     names(&mut seeds);
     our_own(&mut seeds);
+    responses(&mut seeds);
     for program in program::examples() {
         seeds.add("operations", &program);
     }
@@ -290,5 +291,14 @@ fn keep(seeds: &mut Seeds, machine: &Machine) {
     }
     for choices in [0, 1, 8 | 16] {
         seeds.add("open_dir", &Dir::encode(Choices(choices), &small));
+    }
+}
+
+fn responses(seeds: &mut Seeds) {
+    for line in include_str!("../../replica/exchanges/4.4.0.jsonl").lines() {
+        let exchange: serde_json::Value = serde_json::from_str(line).expect("a line of JSON");
+        let hex = exchange["responseHex"].as_str().expect("a response");
+        let byte = |at: usize| u8::from_str_radix(&hex[2 * at..][..2], 16).expect("two digits");
+        seeds.add("responses", &Vec::from_iter((0..hex.len() / 2).map(byte)));
     }
 }

@@ -3,6 +3,7 @@
 pub mod crash;
 pub mod fixtures;
 pub mod image;
+pub mod leader;
 pub mod without_uring;
 
 /// The examples of the README, so that they compile.

@@ -8,12 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 7] = [
+const ALLOWED: [(&str, &[&str]); 8] = [
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
     ("kraftlog-io", &[]),
     ("kraftlog", &["kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
-    ("kraftlog-cli", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-replica", &["kraftlog"]),
+    ("kraftlog-cli", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io", "kraftlog-replica"]),
     ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];

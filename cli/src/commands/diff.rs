@@ -3,7 +3,7 @@
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::secrets::Secrets;
-use crate::state::change::describe;
+use crate::state::change::print_changes;
 use crate::state::load::load;
 use crate::state::point::{self, Point};
 use clap::Args;
@@ -31,12 +31,6 @@ pub(crate) struct DiffArgs {
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
     let before = load(&args.a, args.from)?;
     let after = load(args.b.as_ref().unwrap_or(&args.a), args.to)?;
-    let mut exit = Exit::SOUND;
-    for difference in before.differences(&after) {
-        let (line, object) = describe(&difference, Secrets::shown_if(args.show_secrets));
-        out.line(line)?;
-        out.object(&object)?;
-        exit = Exit::FINDINGS;
-    }
-    Ok(exit)
+    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), out)?;
+    Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

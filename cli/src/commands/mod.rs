@@ -9,6 +9,8 @@ pub(crate) mod feature_dependencies;
 pub(crate) mod format;
 pub(crate) mod info;
 pub(crate) mod manual;
+#[cfg(feature = "observe")]
+pub(crate) mod observe;
 pub(crate) mod random_uuid;
 pub(crate) mod restore;
 pub(crate) mod shell;

@@ -2,12 +2,31 @@
 
 use super::entry::{self, Entry, scalar, text};
 use super::names::{self, MECHANISMS, printable, word};
+use crate::exit::Failure;
+use crate::output::Output;
 use crate::secrets::Secrets;
-use kraftlog_image::{Change, Difference};
+use kraftlog_image::{Change, Difference, Image};
 use serde_json::{Value, json};
 
+/// Prints all differences. True if there is one.
+pub(crate) fn print_changes(
+    before: &Image,
+    after: &Image,
+    secrets: Secrets,
+    out: &mut Output,
+) -> Result<bool, Failure> {
+    let mut differs = false;
+    for difference in before.differences(after) {
+        let (line, object) = describe(&difference, secrets);
+        out.line(line)?;
+        out.object(&object)?;
+        differs = true;
+    }
+    Ok(differs)
+}
+
 /// The line for `Output::line`, with control characters escaped, and the object for `Output::object`.
-pub(crate) fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
+fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
     let (path, change) = locate(difference.clone(), secrets);
     let (sign, kind, what) = match (&change.before, &change.after) {
         (Some(before), Some(after)) => ('~', "changed", changed_fields(before, after)),

@@ -22,6 +22,8 @@ mod format_order;
 mod info;
 mod kafka_storage_texts;
 mod manual;
+#[cfg(feature = "observe")]
+mod observe;
 mod restore;
 mod restore_plans;
 mod restore_refusals;

@@ -22,6 +22,8 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.quota.ClientQuotaAlteration;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -70,6 +72,7 @@ final class Client {
                     case "voters": c.voters(args[++i]); break;
                     case "stable-leader": c.stableLeader(Integer.parseInt(args[++i])); break;
                     case "busy": c.busy(args[++i], Integer.parseInt(args[++i])); break;
+                    case "change-until": c.changeUntil(Path.of(args[++i])); break;
                     case "produce": Data.produce(p, args[++i], args[++i], Integer.parseInt(args[++i]), Optional.empty()); break;
                     case "transact": Data.produce(p, args[++i], args[++i], Integer.parseInt(args[++i]), Optional.of(args[++i])); break;
                     case "records": Data.expect(p, args[++i], args[++i], Integer.parseInt(args[++i])); break;
@@ -211,6 +214,21 @@ final class Client {
             boolean stable = System.nanoTime() - since[0] >= LEADER_STABLE_NS && now.highWatermark() > committed && following == replicas;
             return stable ? Optional.of(now) : Optional.empty();
         });
+    }
+
+    /** Creates and deletes topics until the file exists. Prints those that stay, after Kafka has acknowledged them. The last one stays. */
+    private void changeUntil(Path file) throws Exception {
+        boolean last = false;
+        for (int i = 0; !last; i++) {
+            Thread.sleep(400);
+            last = Files.exists(file);
+            String name = "changed-" + i;
+            boolean stays = last || i % 5 == 0;
+            // If Kafka replays the creation and the deletion of a topic in one step, its image keeps the configs of the topic.
+            createTopics(List.of(new NewTopic(name, 2, (short) 1).configs(stays ? Map.of("retention.ms", "8640000" + i) : Map.of())));
+            if (stays) System.out.println("kept " + name);
+            else change("topic deleted", () -> admin.deleteTopics(List.of(name)).all(), UnknownTopicOrPartitionException.class);
+        }
     }
 
     /** Causes many types of metadata records: topics, more partitions, deletions, configs, quotas, SCRAM. */

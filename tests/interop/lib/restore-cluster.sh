@@ -10,7 +10,17 @@ restored_id=     # the node of the last one
 
 start_cluster() { # NAME CONTROLLERS dynamic|static|combined [--FORMAT-OPTION...]: controllers 1 to CONTROLLERS share the process `old`; node 9 is the broker, with
     # the process `broker`. In a combined cluster, node 1 is the broker, too.
-    local id initial= static= arguments=("${@:4}") configs=()
+    local id configs=()
+    format_cluster "$@" || return 1
+    for id in "${!endpoints[@]}"; do configs+=("$cluster/$id.properties"); done
+    start_node old "${configs[@]}"
+    # A broker that starts during the first election can send its registration to the old leader forever.
+    wait_log old 'Kafka Server started' "$2" || return 1
+    start_broker && change_cluster first
+}
+
+format_cluster() { # ARGUMENT...: the first half of `start_cluster`
+    local id initial= static= arguments=("${@:4}")
     cluster=$work/$1 endpoints=() states=() restores=0 broker=9
     [ "$3" != combined ] || broker=1
     mkdir -p "$cluster"
@@ -28,14 +38,8 @@ start_cluster() { # NAME CONTROLLERS dynamic|static|combined [--FORMAT-OPTION...
         configure "$(bootstrap_servers)"
         arguments+=(--initial-controllers "$initial")
     fi
-    for id in "${!endpoints[@]}"; do configs+=("$cluster/$id.properties"); done
     format_nodes "${!endpoints[@]}" ${arguments[@]+"${arguments[@]}"} || return 1
-    is_combined || format_nodes "$broker" || return 1
-
-    start_node old "${configs[@]}"
-    # A broker that starts during the first election can send its registration to the old leader forever.
-    wait_log old 'Kafka Server started' "$2" || return 1
-    start_broker && change_cluster first
+    is_combined || format_nodes "$broker"
 }
 
 is_combined() { # true if the broker is also a controller

@@ -40,6 +40,15 @@ pub(crate) enum Command {
     },
     Judge(JudgeCommand),
     Join(JoinCommand),
+    Lead {
+        config: PathBuf,
+        steps: Vec<String>,
+    },
+    SameBytes {
+        dir: PathBuf,
+        other: PathBuf,
+        end: i64,
+    },
 }
 
 /// A node of a quorum, and its directory.
@@ -85,6 +94,7 @@ const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
     join PROPERTIES CONTROLLER... | compact CONFIG | example CONFIG | \
+    lead CONFIG STEP... | same-bytes DIR DIR END | \
     judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...";
 
 impl Command {
@@ -97,6 +107,12 @@ impl Command {
             "hold" => Ok(Command::Hold { dir }),
             "histories" => Ok(Command::Histories { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
+            "lead" => Ok(Command::Lead { config: dir, steps: args.collect() }),
+            "same-bytes" => {
+                let (other, end) =
+                    args.next().zip(args.next().and_then(|text| text.parse().ok())).ok_or_else(usage)?;
+                Ok(Command::SameBytes { dir, other: other.into(), end })
+            }
             "activate" => Ok(Command::Activate { config: dir }),
             "compact" => Ok(Command::Compact { config: dir }),
             "example" => Ok(Command::Example { config: dir }),

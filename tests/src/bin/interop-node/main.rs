@@ -12,6 +12,9 @@
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
 //! - `histories DIR`: writes random histories into DIR, and prints the digests of their images.
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
+//! - `lead CONFIG STEP...`: leads the next epoch as the only voter, prints its log end, and holds the directory. A step is a number of new
+//!   topics with 100 partitions, `clean` (a snapshot replaces the log), or `serve` (answers observers from now on).
+//! - `same-bytes DIR DIR END`: compares the batches of two logs up to this offset, and prints the number of equal bytes.
 //! - `judge DIR --differences FILE --seeds FIRST..END --operations COUNT -- KAFKA...`: runs random operations through
 //!   kraftlog and through Kafka's log class, which the command KAFKA drives, and compares them.
 //!
@@ -24,6 +27,7 @@ mod follow;
 mod histories;
 mod join;
 mod judge;
+mod lead;
 #[expect(dead_code, reason = "its `main` uses a temporary directory")]
 #[path = "../../../../engine/examples/leader.rs"]
 mod leader;
@@ -92,6 +96,14 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
             follow::diverge((ours, NodeId(log.node)), (theirs, NodeId(voter.node)))
         }),
         Command::Histories { dir } => Ok(histories::write(dir)?),
+        Command::Lead { config, steps } => {
+            let leader = lead::lead(config, steps)?;
+            print(&leader.log().end_offset().0.into())?;
+            wait_for_end_of_input()?;
+            leader.log().clone().close_blocking()?;
+            Ok(())
+        }
+        Command::SameBytes { dir, other, end } => print(&lead::same_bytes([dir, other], *end)?),
         Command::Join(command) => print(&join::join(command)?),
         Command::Judge(command) => print(&judge::judge(command)?),
     }

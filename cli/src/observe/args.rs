@@ -1,0 +1,88 @@
+//! The command line of `observe`, and the files that it names.
+
+use crate::exit::{Exit, Failure};
+use crate::input::read_settings;
+use crate::output::say;
+use clap::{Args, value_parser};
+use kraftlog::settings::Settings;
+use kraftlog::{LogConfig, NodeId};
+use kraftlog_replica::{Address, ConnectionConfig, ObserverConfig};
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub(crate) struct ObserveArgs {
+    /// Controllers of the quorum, separated by commas. One is enough to find the others.
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required_unless_present_any = ["config", "command_config"])]
+    bootstrap_controller: Vec<Address>,
+    /// The directory of the copy. It is created with mode 0700.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
+    /// Settings for TLS and SASL, with the keys of a Kafka client.
+    #[arg(long, value_name = "FILE", conflicts_with = "config")]
+    command_config: Option<PathBuf>,
+    /// Connect as the node with this server.properties does. Its id and its directories are not used.
+    #[arg(long, short, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Exit when the copy has everything that is committed. Only then is the status 0.
+    #[arg(long)]
+    pub(crate) once: bool,
+    /// With --once: give up after this time.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300, requires = "once", value_parser = value_parser!(u32).range(1..))]
+    pub(crate) timeout: u32,
+    /// The expected cluster id. Default: that of the copy; a new copy asks a controller.
+    #[arg(long, short = 't', value_name = "ID", allow_hyphen_values = true)]
+    cluster_id: Option<String>,
+    /// The node id of a new copy. Default: a free one.
+    #[arg(long, value_name = "ID", value_parser = value_parser!(i32).range(0..))]
+    node_id: Option<i32>,
+    /// Print committed changes as `diff` does. A new copy begins with this when it has caught up.
+    #[arg(long)]
+    pub(crate) print_changes: bool,
+    /// With --print-changes: also print passwords and keys.
+    #[arg(long, requires = "print_changes")]
+    pub(crate) show_secrets: bool,
+    /// Serve /metrics for Prometheus and /ready over HTTP, for example on 127.0.0.1:9404.
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) status_listener: Option<String>,
+}
+
+impl ObserveArgs {
+    pub(crate) fn observer_config(&self) -> Result<ObserverConfig, Failure> {
+        let file = self.config.as_ref().or(self.command_config.as_ref());
+        let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
+        let read =
+            if self.config.is_some() { ConnectionConfig::of_node } else { ConnectionConfig::of_client };
+        let remarks = |key: &str| settings.remarks(key).into_iter().map(|remark| remark.to_string());
+        // If this key is not read, the observer connects without TLS.
+        remarks("security.protocol").for_each(|remark| say(format_args!("warning: {remark}")));
+        let mut connection = read(&settings).map_err(|error| usage(&error).with(remarks(error.key())))?;
+        if !self.bootstrap_controller.is_empty() {
+            connection.controllers.clone_from(&self.bootstrap_controller);
+        }
+        if connection.controllers.is_empty() {
+            return Err(Failure::new(
+                Exit::USAGE,
+                "UsageError",
+                "the configuration names no controller; add --bootstrap-controller HOST:PORT",
+            ));
+        }
+        let mut config = ObserverConfig::new(&self.dir, connection);
+        config.log = log_config(&settings, &config.log)?;
+        config.cluster_id.clone_from(&self.cluster_id);
+        (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
+        Ok(config)
+    }
+}
+
+fn log_config(settings: &Settings, default: &LogConfig) -> Result<LogConfig, Failure> {
+    let properties = settings.resolve(LogConfig::KEYS.iter().copied()).map_err(|error| usage(&error))?;
+    let (mut log, _) = LogConfig::from_properties(&properties)
+        .map_err(|error| usage(&error).with(error.details(settings)))?;
+    log.segment_bytes_max = log.segment_bytes_max.min(default.segment_bytes_max);
+    log.tail_cache_bytes_max = default.tail_cache_bytes_max;
+    Ok(log)
+}
+
+fn usage(error: &dyn std::error::Error) -> Failure {
+    Failure::of(Exit::USAGE, "UsageError", error)
+}

@@ -1,0 +1,82 @@
+//! Metrics and readiness of an observer. Times are those of a monotonic clock.
+
+use kraftlog_replica::Status;
+use prometheus_client::metrics::{counter::ConstCounter, gauge::ConstGauge};
+use prometheus_client::registry::Registry;
+use std::time::Duration;
+
+/// A copy stays ready during an election.
+const READY_FOR: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy)]
+pub(crate) struct Health {
+    status: Status,
+    /// Before the first Fetch, the time of the start.
+    fetched_at: Duration,
+    caught_up_at: Option<Duration>,
+}
+
+impl Health {
+    pub(crate) fn new(now: Duration) -> Health {
+        Health { status: Status::default(), fetched_at: now, caught_up_at: None }
+    }
+
+    pub(crate) fn update(&mut self, status: Status, now: Duration) {
+        if status.fetches > self.status.fetches {
+            self.fetched_at = now;
+        }
+        if status.is_caught_up {
+            self.caught_up_at = Some(now);
+        }
+        self.status = status;
+    }
+
+    pub(super) fn is_ready(&self, now: Duration) -> bool {
+        self.caught_up_at.is_some_and(|then| now <= then + READY_FOR)
+    }
+
+    /// In the text format of OpenMetrics.
+    pub(super) fn metrics(&self, now: Duration) -> String {
+        let (status, mut registry) = (&self.status, Registry::with_prefix("kraftlog_observer"));
+        let (leader, epoch) = status.leader.map_or((-1, -1), |leader| (leader.node.0, leader.epoch.0));
+        for (name, help, value) in [
+            ("ready", "1 if the copy was complete in the last 10 seconds", self.is_ready(now).into()),
+            ("lag_records", "Committed records that the copy is known to lack", status.lag()),
+            ("committed_offset", "The end of the committed records in the copy", status.committed.0),
+            ("leader_id", "The leader that the observer follows, or -1", leader.into()),
+            ("leader_epoch", "The epoch of that leader, or -1", epoch.into()),
+        ] {
+            registry.register(name, help, ConstGauge::<i64>::new(value));
+        }
+        let age = ConstGauge::new(now.saturating_sub(self.fetched_at).as_secs_f64());
+        registry.register(
+            "last_fetch_age_seconds",
+            "Time since the last accepted answer, or since the start",
+            age,
+        );
+        registry.register("fetches", "Accepted answers", ConstCounter::new(status.fetches));
+        registry.register("failures", "Failed attempts", ConstCounter::new(status.failures));
+        let mut text = String::new();
+        // Writing to a string cannot fail.
+        let _ = prometheus_client::encoding::text::encode(&mut text, &registry);
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_observer_whose_fetches_fail_gets_old_and_is_not_ready() {
+        let at = Duration::from_secs;
+        let (mut health, mut status) = (Health::new(at(100)), Status::default());
+        assert!(!health.is_ready(at(100)));
+        (status.fetches, status.is_caught_up) = (1, true);
+        health.update(status, at(101));
+        (status.failures, status.is_caught_up) = (1, false);
+        health.update(status, at(110));
+        assert!(health.is_ready(at(111)) && !health.is_ready(at(112)));
+        assert!(health.metrics(at(131)).contains("\nkraftlog_observer_last_fetch_age_seconds 30.0\n"));
+    }
+}

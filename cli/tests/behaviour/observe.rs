@@ -1,0 +1,159 @@
+//! `observe`, with a leader on the engine. Real Kafkas are in `tests/interop/observe`.
+
+use crate::support::{ID, Place, Ran};
+use kraftlog::node::NodeConfig;
+use kraftlog_codecs::properties::Properties;
+use kraftlog_tests::leader::OnlyVoter;
+use rustix::process::{Pid, Signal, kill_process};
+use std::io::{BufRead, BufReader, Lines, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::process::{Child, ChildStderr, Stdio};
+
+fn listen() -> (TcpListener, String) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    (listener, address)
+}
+
+/// Formats and starts a quorum in `dir`. The file `F` is its configuration.
+fn quorum(place: &Place, dir: &str) -> OnlyVoter {
+    let (listener, address) = listen();
+    let config = format!(
+        "process.roles=controller\nnode.id=1\nlisteners=C://{address}\ncontroller.listener.names=C\n\
+        controller.quorum.bootstrap.servers={address}\nlog.dirs={}\n",
+        place.path(dir).display()
+    );
+    place.write("F", &config);
+    assert_eq!(place.format(&["--standalone"]).code, 0);
+    let config = NodeConfig::from_properties(&Properties::parse(config.as_bytes()).unwrap()).unwrap();
+    let leader = OnlyVoter::start(config).unwrap();
+    leader.create_topic(dir).unwrap();
+    leader.serve(listener);
+    leader
+}
+
+fn once(place: &Place, more: &[&str]) -> Ran {
+    place.run(&[&["observe", "-c", "F", "--dir", "copy", "--once"], more].concat())
+}
+
+struct Observing(Child, Lines<BufReader<ChildStderr>>);
+
+impl Observing {
+    /// Also returns the address of its status listener.
+    fn start(place: &Place, more: &[&str]) -> (Observing, String) {
+        let mut command = place.command(&["observe", "--dir", "copy", "--status-listener", "127.0.0.1:0"]);
+        let mut child = command.args(more).stderr(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stderr.take().unwrap()).lines();
+        let mut observing = Observing(child, lines);
+        let address = observing.wait_for("serving /metrics and /ready on ");
+        (observing, address)
+    }
+
+    /// Returns the rest of the line.
+    fn wait_for(&mut self, start: &str) -> String {
+        self.1.find_map(|line| line.unwrap().strip_prefix(start).map(str::to_owned)).expect(start)
+    }
+
+    fn terminate(mut self) -> Option<i32> {
+        kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
+        self.0.wait().unwrap().code()
+    }
+}
+
+impl Drop for Observing {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+fn get(address: &str, path: &str) -> String {
+    let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
+    write!(stream, "GET {path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
+    stream.read_to_string(&mut response).unwrap();
+    response
+}
+
+#[test]
+fn once_makes_a_private_copy_and_the_next_run_prints_what_diff_prints() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    leader.clean().unwrap();
+    let first = once(&place, &["--output", "json"]);
+    assert_eq!(first.code, 0, "{}", first.err);
+    assert_eq!(first.lines("caughtUp")[0]["offset"], leader.log().end_offset().0);
+    assert_eq!(["snapshot", "metadataVersion"].map(|kind| first.lines(kind).len()), [1, 1]);
+    assert_eq!(place.tree()["copy"].0 & 0o777, 0o700);
+    assert_eq!(place.meta("copy", "cluster.id").unwrap(), ID);
+
+    assert_eq!(once(&place, &["--dir", "before", "--print-changes"]).out, "");
+    leader.create_topic("orders").unwrap();
+    let changes = once(&place, &["--print-changes"]).out;
+    assert!(changes.contains("orders"), "{changes}");
+    assert_eq!(changes, place.run(&["diff", "before", "copy"]).out);
+}
+
+#[test]
+fn a_running_observer_has_a_status_and_a_lock_and_closes_its_log_at_sigterm() {
+    let place = Place::empty();
+    let _leader = quorum(&place, "leader");
+    let (mut observer, status) = Observing::start(&place, &["-c", "F"]);
+    let offset = observer.wait_for("caught up at offset ");
+    assert!(get(&status, "/ready").starts_with("HTTP/1.1 200"));
+    assert!(get(&status, "/metrics").contains(&format!("\nkraftlog_observer_committed_offset {offset}\n")));
+    assert_eq!(once(&place, &[]).code, 4);
+    assert_eq!(observer.terminate(), Some(0));
+    let state = String::from_utf8(place.read("copy/__cluster_metadata-0/kraftlog.state")).unwrap();
+    assert!(state.contains("clean true"), "{state}");
+}
+
+#[test]
+fn once_fails_at_its_timeout_and_at_a_signal() {
+    let (place, (_silent, address)) = (Place::empty(), listen());
+    let ran = place.run(&[
+        "observe",
+        "--dir",
+        "copy",
+        "--bootstrap-controller",
+        &address,
+        "--once",
+        "--timeout",
+        "1",
+    ]);
+    assert!(ran.code == 1 && ran.err.contains("has not caught up"), "{}", ran.err);
+    let (observer, status) = Observing::start(&place, &["--bootstrap-controller", &address, "--once"]);
+    assert!(get(&status, "/ready").starts_with("HTTP/1.1 503"));
+    assert_eq!(observer.terminate(), Some(1));
+}
+
+#[test]
+fn another_history_another_identity_and_the_directory_of_a_node_are_refused() {
+    let place = Place::empty();
+    let _old = quorum(&place, "old");
+    assert_eq!(once(&place, &[]).code, 0);
+    let _new = quorum(&place, "new");
+    let segment = || place.read("copy/__cluster_metadata-0/00000000000000000000.log");
+    let before = segment();
+    for (more, text) in [
+        (&[][..], "formatted again"),
+        (&["--dir", "old"], "belongs to a broker or a controller"),
+        (&["--node-id", "77"], "77"),
+        (&["--cluster-id", "elsewhere"], "elsewhere"),
+    ] {
+        let ran = once(&place, more);
+        assert!(ran.code == 5 && ran.err.contains(text), "{}: {}", ran.code, ran.err);
+    }
+    assert_eq!(segment(), before);
+}
+
+#[test]
+fn a_jks_file_is_refused_with_the_command_that_converts_it() {
+    let place = Place::new("security.protocol=SSL\nssl.truststore.location=it's.jks\n");
+    place.write("it's.jks", [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]);
+    let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]);
+    assert!(
+        ran.code == 2 && ran.err.contains(r"keytool -importkeystore -srckeystore 'it'\''s.jks'"),
+        "{}",
+        ran.err
+    );
+    assert!(ran.err.contains("F, line 2") && !place.path("copy").exists());
+}

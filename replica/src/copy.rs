@@ -1,0 +1,173 @@
+//! The open copy: does the [`Operation`]s of the protocol with the engine. Each one is durable when it ends.
+
+use crate::error::{ControllerFault, ObserveError};
+use crate::protocol::{CopyState, Event, Operation};
+use crate::wire::Replica;
+use kraftlog::codecs::batch::BatchHeader;
+use kraftlog::codecs::uuid::Uuid;
+use kraftlog::node::Node;
+use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
+use kraftlog::{
+    AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
+    LogConfig, MetadataLog, NodeId, Offset, OpenReport, Role, TruncateError,
+};
+
+pub(crate) struct MetadataCopy {
+    pub(crate) log: MetadataLog,
+    pub(crate) node: Node,
+    cluster_id: String,
+    replica: Replica,
+    followed: Option<Leader>,
+    /// Also after a crash, everything below is known to be committed.
+    recorded: Offset,
+    receiver: Option<SnapshotReceiver>,
+}
+
+impl MetadataCopy {
+    pub(crate) async fn open(
+        node: Node,
+        mut config: LogConfig,
+    ) -> Result<(MetadataCopy, OpenReport), ObserveError> {
+        let identity = node.identity();
+        let (Some(cluster_id), Some((_, directory))) =
+            (node.log_config().cluster_id, identity.directories().next())
+        else {
+            unreachable!("a copy has a cluster id and a directory")
+        };
+        let replica = Replica { node: identity.node_id(), directory };
+        // The role of a broker would let open truncate a damaged log. This one may be the last that exists.
+        config.role = Role::Voter;
+        // The cluster may be newer than this build.
+        config.check_records = false;
+        (config.node_id, config.cluster_id) = (Some(replica.node), Some(cluster_id.clone()));
+        let (log, report) = MetadataLog::open(node.metadata_dir(), config)
+            .await
+            .map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
+        let state =
+            log.quorum_state().read().await.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
+        let followed = state.and_then(|state| {
+            Some(Leader { node: NodeId(state.leader_id?), epoch: Epoch(state.leader_epoch) })
+        });
+        let recorded = log.update_high_watermark(log.committed_end());
+        Ok((MetadataCopy { log, node, cluster_id, replica, followed, recorded, receiver: None }, report))
+    }
+
+    pub(crate) fn state(&self) -> CopyState {
+        let voters = self.log.voters().into_iter().flat_map(|set| set.voters);
+        CopyState {
+            cluster_id: self.cluster_id.clone(),
+            replica: self.replica,
+            start: self.log.start_offset(),
+            position: self.log.durable_position(),
+            committed: self.log.high_watermark(),
+            snapshot: self.log.latest_snapshot(),
+            followed: self.followed,
+            voters: voters.map(|voter| voter.directory_id).filter(|id| *id != Uuid::ZERO).collect(),
+        }
+    }
+
+    pub(crate) async fn run(&mut self, operation: Operation) -> Event {
+        let (Ok(event) | Err(event)) = match operation {
+            Operation::Read(offset) => self.read(offset).await,
+            Operation::Apply { leader, asked, answer } => self.apply(leader, asked, answer).await,
+            Operation::Write(part) => self.write(part).await,
+        };
+        event
+    }
+
+    /// Removes the file of an unfinished snapshot.
+    pub(crate) fn end_transfer(&mut self) {
+        self.receiver = None;
+    }
+
+    pub(crate) async fn close(mut self) -> Result<(), ObserveError> {
+        self.end_transfer();
+        self.log.close().await.map(drop).map_err(|cause| ObserveError::storage(cause.kind(), cause))
+    }
+
+    async fn read(&self, offset: Offset) -> Result<Event, Event> {
+        let read = self.log.read(offset, Isolation::Uncommitted, 1).await.map_err(|cause| {
+            let was_cleaned = offset < self.log.start_offset();
+            failed(if was_cleaned { ErrorKind::Retry } else { cause.kind() }, cause)
+        })?;
+        BatchHeader::parse(&read.bytes).map(Event::Batch).map_err(|cause| failed(ErrorKind::Corrupt, cause))
+    }
+
+    async fn apply(&mut self, leader: Leader, asked: EpochEnd, answer: FetchAnswer) -> Result<Event, Event> {
+        if self.followed != Some(leader) {
+            self.log.follow(leader.epoch, leader.node).await.map_err(|cause| failed(cause.kind(), cause))?;
+            self.followed = Some(leader);
+        }
+        let outcome = match (self.log.apply_fetch(leader, asked, answer.clone()).await, answer) {
+            // The batches before a damaged one are good.
+            (
+                Err(FetchError::Append(AppendError::BadBatch { position: good @ 1.., .. })),
+                FetchAnswer::Records { bytes, high_watermark },
+            ) => {
+                self.log
+                    .apply_fetch(
+                        leader,
+                        asked,
+                        FetchAnswer::Records { bytes: bytes.slice(..good), high_watermark },
+                    )
+                    .await
+            }
+            (outcome, _) => outcome,
+        };
+        match outcome.map_err(refused)? {
+            FetchOutcome::Queued(ticket) => drop(ticket.durable().await.map_err(refused)?),
+            FetchOutcome::Snapshot(receiver) => return Ok(self.continue_transfer(receiver)),
+            FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
+        }
+        // The log records this every 30 seconds. But without one committed batch, the next run could not recognize its quorum.
+        let ends = self.log.ends();
+        if self.recorded <= ends.start && ends.high_watermark > ends.start {
+            self.log.record_committed().await.map_err(|cause| failed(cause.kind(), cause))?;
+            self.recorded = ends.high_watermark;
+        }
+        Ok(Event::Done)
+    }
+
+    async fn write(&mut self, part: SnapshotBytes) -> Result<Event, Event> {
+        let Some(mut receiver) = self.receiver.take() else {
+            unreachable!("a part is fetched only during a transfer")
+        };
+        receiver.write(receiver.leader(), part).await.map_err(refused)?;
+        if !receiver.is_complete() {
+            return Ok(self.continue_transfer(receiver));
+        }
+        let stored = receiver.finish().await.map_err(refused)?;
+        if !stored.has_replaced_log && self.log.conflict().is_none() {
+            // It was fetched because the log is too large. After a conflict, the log keeps its records until the next start.
+            self.log.update_high_watermark(stored.id.end_offset);
+            self.log.delete_before(stored.id).await.map_err(|cause| failed(cause.kind(), cause))?;
+        }
+        Ok(Event::Done)
+    }
+
+    fn continue_transfer(&mut self, receiver: SnapshotReceiver) -> Event {
+        let receiver = self.receiver.insert(receiver);
+        Event::NeedsPart { id: receiver.id(), position: receiver.position() }
+    }
+}
+
+fn failed(kind: ErrorKind, cause: impl std::error::Error + Send + Sync + 'static) -> Event {
+    Event::StorageFailed(ObserveError::storage(kind, cause))
+}
+
+/// Tells a failure of the disk from an answer that does not fit the log.
+fn refused(cause: impl Into<FetchError>) -> Event {
+    let cause = cause.into();
+    let is_of_disk = matches!(cause.kind(), ErrorKind::Retry | ErrorKind::Fenced)
+        || matches!(
+            cause,
+            FetchError::Append(AppendError::Io(_))
+                | FetchError::Truncate(TruncateError::Io(_) | TruncateError::Damaged(_))
+                | FetchError::Snapshot(SnapshotReceiveError::Write(SnapshotWriteError::Io(_)))
+        );
+    if is_of_disk {
+        failed(cause.kind(), cause)
+    } else {
+        Event::ControllerFailed(ControllerFault::invalid(cause))
+    }
+}

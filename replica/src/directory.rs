@@ -1,0 +1,146 @@
+//! The directory of a copy, and the start of a node in it.
+//!
+//! It is the metadata directory of a broker, with one more file: the empty `kraftlog.observer`. That file is durable before
+//! `meta.properties` exists. So a directory with an identity and without it belongs to another node, whose id the observer must not use.
+
+use crate::config::ObserverConfig;
+use crate::error::ObserveError;
+use kraftlog::codecs::meta_properties::MetaProperties;
+use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
+use kraftlog::codecs::properties::Properties;
+use kraftlog::io::{
+    BackendChoice, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
+};
+use kraftlog::node::{Node, NodeConfig, StartOptions};
+use kraftlog::{ErrorKind, NodeId};
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+const MARKER: &str = "kraftlog.observer";
+const META_BYTES_MAX: usize = 1 << 20;
+
+pub(crate) struct Directory {
+    pub(crate) path: PathBuf,
+    pub(crate) rt: Arc<dyn Rt>,
+    pub(crate) backend: BackendReport,
+}
+
+pub(crate) enum Restarted {
+    Copy(Box<Node>),
+    /// It needs a first start, with this node id. One that was interrupted may have stored the id already.
+    New(Option<NodeId>),
+}
+
+impl Directory {
+    /// A directory of this machine. Only its owner can read a new one, because the metadata contains credentials.
+    pub(crate) async fn create(path: &Path) -> Result<Directory, ObserveError> {
+        let failed = |cause| io_failed(IoError::new(Op::CreateDir, path, cause));
+        let no_backend = |cause| ObserveError::storage(ErrorKind::Unsupported, cause);
+        node_config(path, NodeId(0))?;
+        let parent = disk::parent(path);
+        if !parent.exists() {
+            let (rt, _) =
+                ThreadRt::from_env_or_portable(path, BackendChoice::Portable).map_err(no_backend)?;
+            atomic::create_dir_all_durably(&*rt.disk(), &parent).await.map_err(io_failed)?;
+        }
+        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(failed)?;
+        let path = path.canonicalize().map_err(failed)?;
+        let opened =
+            BackendChoice::from_env_or(BackendChoice::Auto).and_then(|choice| ThreadRt::open(&path, choice));
+        let (rt, backend) = opened.map_err(no_backend)?;
+        Ok(Directory { path, rt, backend })
+    }
+
+    /// Starts the node of an earlier run, if there was one.
+    pub(crate) async fn restart(&self, config: &ObserverConfig) -> Result<Restarted, ObserveError> {
+        let (meta, has_log, is_marked) = self
+            .on_disk(async |disk, dir| {
+                let meta = disk::read_file(disk, &dir.join(META_PROPERTIES), META_BYTES_MAX).await?;
+                let has_log = disk.stat(&dir.join(METADATA_PARTITION_DIR)).await?.is_some();
+                Ok((meta, has_log, disk.stat(&dir.join(MARKER)).await?.is_some()))
+            })
+            .await?;
+        if !is_marked && (meta.is_some() || has_log) {
+            return Err(ObserveError::NotACopy(self.path.clone()));
+        }
+        let Some(meta) = meta else { return Ok(Restarted::New(config.node_id)) };
+        // The start explains a file that has no valid id.
+        let stored = MetaProperties::parse(&meta).ok().and_then(|meta| meta.node_id).unwrap_or(0).max(0);
+        let id = config.node_id.unwrap_or(NodeId(stored));
+        let node = self.start(id, config.cluster_id.clone()).await?;
+        Ok(if node.cluster_id().get().is_some() {
+            Restarted::Copy(Box::new(node))
+        } else {
+            Restarted::New(Some(id))
+        })
+    }
+
+    /// Gives the directory its identity, durably.
+    pub(crate) async fn first_start(&self, node: NodeId, cluster_id: String) -> Result<Node, ObserveError> {
+        self.on_disk(async |disk, dir| {
+            atomic::create_dir_durably(disk, dir).await?;
+            atomic::replace(disk, &dir.join(MARKER), b"", 0o644).await
+        })
+        .await?;
+        self.start(node, Some(cluster_id)).await
+    }
+
+    /// The size of all segments.
+    pub(crate) async fn log_bytes(&self) -> Result<u64, ObserveError> {
+        let files =
+            self.on_disk(async |disk, dir| disk.list(&dir.join(METADATA_PARTITION_DIR)).await).await?;
+        Ok(files
+            .iter()
+            .filter(|file| matches!(Name::parse(&file.name), Name::Segment(_)))
+            .map(|file| file.len)
+            .sum())
+    }
+
+    async fn start(&self, node: NodeId, cluster_id: Option<String>) -> Result<Node, ObserveError> {
+        let mut options = StartOptions::default();
+        options.cluster_id = cluster_id;
+        Node::start_with_rt(
+            node_config(&self.path, node)?,
+            options,
+            Arc::clone(&self.rt),
+            self.backend.clone(),
+        )
+        .await
+        .map_err(|cause| ObserveError::storage(cause.kind(), cause))
+    }
+
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl AsyncFnOnce(&dyn Disk, &Path) -> Result<T, IoError> + Send + 'static,
+    ) -> Result<T, ObserveError> {
+        let ((answer, done), dir) = (tokio::sync::oneshot::channel(), self.path.clone());
+        self.rt
+            .spawn_lane(
+                "kraftlog-copy",
+                &self.path,
+                Box::new(|disk| Box::pin(async move { drop(answer.send(work(&*disk, &dir).await)) })),
+            )
+            .map_err(io_failed)?;
+        done.await.map_err(|cause| ObserveError::storage(ErrorKind::Fenced, cause))?.map_err(io_failed)
+    }
+}
+
+/// For its storage, an observer is a broker without partitions. Nothing connects to the address.
+fn node_config(dir: &Path, node: NodeId) -> Result<NodeConfig, ObserveError> {
+    let path = dir.to_str().filter(|path| !path.contains(',') && path.trim_end() == *path);
+    let properties = Properties::from_iter([
+        ("process.roles", "broker"),
+        ("node.id", &node.to_string()),
+        ("log.dirs", path.ok_or_else(|| ObserveError::BadPath(dir.to_owned()))?),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.bootstrap.servers", "unused.invalid:9093"),
+    ]);
+    NodeConfig::from_properties(&properties).map_err(|cause| ObserveError::storage(ErrorKind::Invalid, cause))
+}
+
+fn io_failed(cause: IoError) -> ObserveError {
+    let kind = if cause.kind() == IoErrorKind::NoSpace { ErrorKind::Retry } else { ErrorKind::Invalid };
+    ObserveError::storage(kind, cause)
+}

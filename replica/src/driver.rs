@@ -1,0 +1,167 @@
+//! The loop of an observer: asks the protocol what to do, does it, and reports it. The simulation runs the same loop.
+
+use crate::config::ObserverConfig;
+use crate::copy::MetadataCopy;
+use crate::directory::{Directory, Restarted};
+use crate::error::ObserveError;
+use crate::images::Images;
+use crate::net::Network;
+use crate::protocol::{Action, Event, Operation, Protocol, Wishes};
+use crate::status::{Ended, Notice, Status};
+use futures_util::future::{Either, select};
+use kraftlog::node::Node;
+use std::pin::pin;
+use std::time::Duration;
+
+/// How often a copy without snapshots of its own compares its size with the retention.
+const SIZE_CHECK_EVERY: Duration = Duration::from_secs(60);
+
+pub(crate) struct Driver<N, F> {
+    config: ObserverConfig,
+    directory: Directory,
+    network: N,
+    notify: F,
+    open: Option<(MetadataCopy, Images)>,
+    status: Status,
+    next_size_check: Duration,
+}
+
+impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
+    pub(crate) fn new(config: ObserverConfig, directory: Directory, network: N, notify: F) -> Self {
+        Driver {
+            config,
+            directory,
+            network,
+            notify,
+            open: None,
+            status: Status::default(),
+            next_size_check: Duration::ZERO,
+        }
+    }
+
+    /// Closes the log in every case.
+    pub(crate) async fn run(mut self, stop: impl Future<Output = ()>) -> Result<Ended, ObserveError> {
+        let ended = match select(pin!(stop), pin!(self.follow())).await {
+            Either::Left(_) => Ok(Ended::Stopped),
+            Either::Right((followed, _)) => followed.map(|()| Ended::CaughtUp),
+        };
+        let Some((copy, images)) = self.open else { return ended };
+        drop(images);
+        let closed = copy.close().await;
+        ended.and_then(|ended| closed.map(|()| ended))
+    }
+
+    async fn follow(&mut self) -> Result<(), ObserveError> {
+        let mut wishes = Wishes {
+            cluster_id: self.config.cluster_id.clone(),
+            node: None,
+            seed: self.directory.rt.random(),
+        };
+        match self.directory.restart(&self.config).await? {
+            Restarted::Copy(node) => self.open(*node).await?,
+            Restarted::New(node) => wishes.node = node,
+        }
+        let mut protocol = Protocol::new(self.config.connection.controllers.clone(), wishes);
+        let mut event = Event::Done;
+        loop {
+            let state = self.open.as_ref().map(|(copy, _)| copy.state());
+            let action = protocol.next(event, state.as_ref());
+            if self.after_answer(&mut protocol).await? {
+                return Ok(());
+            }
+            event = match action {
+                Action::Ask(to, request) => self
+                    .network
+                    .ask(&to, &request)
+                    .await
+                    .map_or_else(Event::ControllerFailed, Event::Answered),
+                Action::Create { cluster_id, node } => {
+                    let node = self.directory.first_start(node, cluster_id).await?;
+                    self.open(node).await?;
+                    Event::Done
+                }
+                Action::Copy(operation) => self.operate(operation).await,
+                Action::Pause(time, error) => {
+                    self.after_failure(&error);
+                    self.directory.rt.sleep(time).await;
+                    Event::Done
+                }
+                Action::Stop(error) => return Err(error),
+            };
+        }
+    }
+
+    async fn open(&mut self, node: Node) -> Result<(), ObserveError> {
+        let (copy, report) = MetadataCopy::open(node, self.config.log.clone()).await?;
+        let state = copy.state();
+        (self.notify)(Notice::Opened {
+            cluster_id: &state.cluster_id,
+            node_id: state.replica.node,
+            report: &report,
+        });
+        (self.status.committed, self.status.high_watermark) = (state.committed, state.committed);
+        (self.notify)(Notice::Status(&self.status));
+        let images = Images::start(&copy.node, &copy.log)?;
+        let (_, images) = self.open.insert((copy, images));
+        images.update(state.committed.0 > 0, &mut self.notify).await
+    }
+
+    async fn operate(&mut self, operation: Operation) -> Event {
+        let Some((copy, _)) = &mut self.open else { unreachable!("the protocol creates the copy first") };
+        let snapshot = if let Operation::Write(part) = &operation { Some((part.id, part.len)) } else { None };
+        let event = copy.run(operation).await;
+        self.status.transfer = None;
+        match (snapshot, &event) {
+            (Some((_, len)), Event::NeedsPart { position, .. }) => {
+                self.status.transfer = Some((*position, len))
+            }
+            (Some((id, _)), Event::Done) => (self.notify)(Notice::Snapshot(id)),
+            _ => {}
+        }
+        event
+    }
+
+    /// If the copy has just accepted an answer, updates image and status. True if the run is complete.
+    async fn after_answer(&mut self, protocol: &mut Protocol) -> Result<bool, ObserveError> {
+        let session = protocol.session().filter(|session| session.has_stored());
+        let (Some(session), Some((copy, images))) = (session, &mut self.open) else { return Ok(false) };
+        let ((leader, address), state) = (session.leader(), copy.state());
+        if self.status.leader.is_none() {
+            (self.notify)(Notice::Following(leader, address));
+        }
+        let is_caught_up = session.is_caught_up(&state);
+        images.update(is_caught_up, &mut self.notify).await?;
+        self.status = Status {
+            leader: Some(leader),
+            committed: state.committed,
+            high_watermark: session.high_watermark().max(state.committed),
+            is_caught_up,
+            fetches: self.status.fetches + 1,
+            ..self.status
+        };
+        (self.notify)(Notice::Status(&self.status));
+
+        let now = self.directory.rt.monotonic();
+        if is_caught_up && !images.writes_snapshots() && now >= self.next_size_check {
+            self.next_size_check = now + SIZE_CHECK_EVERY;
+            if self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX) {
+                session.want_snapshot();
+            }
+        }
+        if !(self.config.once && is_caught_up && session.is_idle()) {
+            return Ok(false);
+        }
+        images.finish(&mut self.notify).await?;
+        Ok(true)
+    }
+
+    fn after_failure(&mut self, error: &ObserveError) {
+        if let Some((copy, _)) = &mut self.open {
+            copy.end_transfer();
+        }
+        let failures = self.status.failures + 1;
+        self.status = Status { leader: None, is_caught_up: false, transfer: None, failures, ..self.status };
+        (self.notify)(Notice::Retrying(error));
+        (self.notify)(Notice::Status(&self.status));
+    }
+}

@@ -1,0 +1,101 @@
+//! The loader of the engine, which writes the snapshots of the copy, and what the observer reports of its images.
+//!
+//! A record that this build cannot apply never stops the copy. A file that cannot be read does, because the copy is then no backup.
+
+use crate::error::ObserveError;
+use crate::status::Notice;
+use kraftlog::codecs::features::MetadataVersion;
+use kraftlog::image::Image;
+use kraftlog::loader::{LoadError, Loader};
+use kraftlog::node::Node;
+use kraftlog::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
+use std::error::Error;
+
+pub(crate) struct Images {
+    log: MetadataLog,
+    loader: Loader,
+    node: NodeId,
+    version: Option<MetadataVersion>,
+    /// Changes are reported from this image on.
+    reported: Option<Image>,
+    writes_snapshots: bool,
+}
+
+impl Images {
+    pub(crate) fn start(node: &Node, log: &MetadataLog) -> Result<Images, ObserveError> {
+        let (loader, node) = (Loader::start(node, log).map_err(failed)?, node.identity().node_id());
+        Ok(Images { log: log.clone(), loader, node, version: None, reported: None, writes_snapshots: true })
+    }
+
+    pub(crate) fn writes_snapshots(&self) -> bool {
+        self.writes_snapshots
+    }
+
+    /// Waits for the image of all committed records. Changes are reported after the first call with `begins_changes`.
+    pub(crate) async fn update(
+        &mut self,
+        begins_changes: bool,
+        notify: &mut impl FnMut(Notice<'_>),
+    ) -> Result<(), ObserveError> {
+        let stopped = self.loader.replayed(self.committed_batches_end().await).await.err();
+        if let Some(error) = &stopped
+            && !matches!(error, LoadError::Conflict { .. } | LoadError::History(_))
+            && error.kind() != ErrorKind::Unsupported
+        {
+            return Err(failed(error.clone()));
+        }
+        let image = self.loader.image();
+        // The leader lists only the members that run.
+        if image.brokers().get(&self.node.0).is_some() || image.controllers().get(&self.node.0).is_some() {
+            return Err(ObserveError::NodeIdInUse(self.node));
+        }
+        if let Some(version) = image.metadata_version()
+            && self.version.replace(version) != Some(version)
+        {
+            notify(Notice::MetadataVersion(version));
+        }
+        match (stopped, image.incomplete(), self.loader.snapshot_failure()) {
+            (_, Some(incomplete), _) => self.without_snapshots(&incomplete, notify),
+            (Some(error), _, _) => self.without_snapshots(&error, notify),
+            // A snapshot of the leader has overtaken it.
+            (_, _, Some(LoadError::Snapshot(error))) if error.kind() == ErrorKind::Refused => {}
+            (_, _, Some(error)) => self.without_snapshots(&error, notify),
+            (None, None, None) => self.writes_snapshots = true,
+        }
+        match &self.reported {
+            Some(before) if before.provenance() != image.provenance() => {
+                notify(Notice::Changed(before, &image))
+            }
+            None if begins_changes => {}
+            _ => return Ok(()),
+        }
+        self.reported = Some(image);
+        Ok(())
+    }
+
+    /// Does what would happen in the background of a longer run.
+    pub(crate) async fn finish(&mut self, notify: &mut impl FnMut(Notice<'_>)) -> Result<(), ObserveError> {
+        // In this order, the newest batches usually stay in the log, and the next run can compare them.
+        if self.log.conflict().is_none() {
+            self.log.clean().await.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
+        }
+        self.loader.finish_snapshots().await;
+        self.update(false, notify).await
+    }
+
+    /// The loader would never reach a high watermark that a faulty leader has put inside a batch.
+    async fn committed_batches_end(&self) -> Offset {
+        let end = self.log.high_watermark();
+        self.log.read(end, Isolation::Uncommitted, 1).await.map_or(end, |next| next.start.min(end))
+    }
+
+    fn without_snapshots(&mut self, cause: &(dyn Error + 'static), notify: &mut impl FnMut(Notice<'_>)) {
+        if std::mem::take(&mut self.writes_snapshots) {
+            notify(Notice::NoSnapshots(cause));
+        }
+    }
+}
+
+fn failed(cause: LoadError) -> ObserveError {
+    ObserveError::storage(cause.kind(), cause)
+}

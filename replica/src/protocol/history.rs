@@ -1,0 +1,87 @@
+//! Does the log of a leader continue the copy?
+//!
+//! Raft compares offsets and epochs only. A quorum that was formatted again with the same cluster id uses both a second time. So the
+//! observer fetches one batch that it already has, and compares it. If the logs have no batch in common, only the epoch and the voters can
+//! show that the quorum is another one.
+
+use super::steps::CopyState;
+use crate::error::Evidence;
+use crate::wire::Quorum;
+use kraftlog::codecs::batch::BatchHeader;
+use kraftlog::restore::EPOCH_DISTANCE;
+use kraftlog::{FetchAnswer, Leader, Offset};
+
+/// The copy must keep everything below this offset.
+///
+/// Raft removes only records that were never committed, but a restore may lose others too. So for a restored quorum the copy also keeps
+/// records of whose commit it has not heard.
+pub(super) fn kept_end(copy: &CopyState, leader: Leader) -> Offset {
+    if is_restored(copy, leader) { copy.position.end_offset } else { copy.committed }
+}
+
+fn is_restored(copy: &CopyState, leader: Leader) -> bool {
+    leader.epoch.0.saturating_sub(copy.position.epoch.0) >= EPOCH_DISTANCE
+}
+
+/// Judges the answer to a Fetch of the batch `own`. False if the leader has removed this part of its log.
+pub(super) fn has_batch(own: &BatchHeader, answer: &FetchAnswer) -> Result<bool, Evidence> {
+    match answer {
+        // The header contains the time of the append and the checksum of the records.
+        FetchAnswer::Records { bytes, .. } if bytes.starts_with(&own.encode()) => Ok(true),
+        FetchAnswer::Snapshot(_) => Ok(false),
+        _ => Err(Evidence::Lacks(Offset(own.last_offset()))),
+    }
+}
+
+/// Checks an answer before it changes the copy. `has_common_batch` is the result of [`has_batch`].
+pub(super) fn check(
+    copy: &CopyState,
+    quorum: &Quorum,
+    has_common_batch: bool,
+    answer: &FetchAnswer,
+) -> Result<(), Evidence> {
+    let kept = kept_end(copy, quorum.leader);
+    if kept == Offset::ZERO {
+        return Ok(());
+    }
+    let leaders_end = match answer {
+        FetchAnswer::Records { .. } => copy.position.end_offset,
+        FetchAnswer::Diverging(end) => end.end_offset,
+        FetchAnswer::Snapshot(id) => id.end_offset,
+    };
+    if leaders_end < kept {
+        return Err(Evidence::Lacks(kept - 1));
+    }
+    let is_doubtful = if is_restored(copy, quorum.leader) {
+        !matches!(answer, FetchAnswer::Records { .. })
+    } else {
+        !copy.voters.is_empty()
+            && !quorum.members().any(|member| copy.voters.contains(&member.replica.directory))
+    };
+    if is_doubtful && !has_common_batch { Err(Evidence::NothingInCommon) } else { Ok(()) }
+}
+
+/// Tells a leader that was replaced and does not know it yet from the leader of another quorum. Only the second one can commit.
+#[derive(Default)]
+pub(super) struct OldLeader {
+    /// With the end of its log when it was first seen.
+    seen: Option<(Leader, Offset)>,
+}
+
+impl OldLeader {
+    /// False if the copy knows a newer epoch, and this leader may still learn of it.
+    pub(super) fn may_follow(&mut self, copy: &CopyState, quorum: &Quorum) -> Result<bool, Evidence> {
+        let leader = quorum.leader;
+        let known = copy.followed.map_or(copy.position.epoch, |followed| followed.epoch);
+        if leader.epoch >= known {
+            let is_second =
+                copy.followed.is_some_and(|followed| followed.epoch == leader.epoch && followed != leader);
+            return if is_second { Err(Evidence::Epoch(known)) } else { Ok(true) };
+        }
+        let end = quorum.members().map(|member| member.end).fold(quorum.high_watermark, Offset::max);
+        self.seen.take_if(|(seen, _)| *seen != leader);
+        let (_, first_end) = *self.seen.get_or_insert((leader, end));
+        let has_majority = quorum.voters.len() == 1 || quorum.high_watermark > first_end;
+        if has_majority { Err(Evidence::Epoch(known)) } else { Ok(false) }
+    }
+}

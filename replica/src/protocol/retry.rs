@@ -1,0 +1,95 @@
+//! After a failure: whom to ask next, how long to wait, and when to stop.
+//!
+//! One answer never stops an observer. After it has followed, wrong credentials do not stop it either: a controller that has just started
+//! does not know its users and ACLs yet.
+
+use crate::error::{ControllerFault, ObserveError};
+use crate::wire::{Address, Quorum};
+use kraftlog::ErrorKind;
+use std::time::Duration;
+
+/// The pause doubles between Kafka's limits for a reconnect.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// After a full disk. The next attempt may fetch a complete snapshot again.
+const PAUSE_FOR_SPACE: Duration = Duration::from_secs(5);
+const REFUSALS_MAX: usize = 3;
+const LEARNED_ADDRESSES_MAX: usize = 32;
+
+pub(super) struct Retry {
+    /// First those of the configuration, then those of the voters.
+    addresses: Vec<Address>,
+    configured: usize,
+    turn: usize,
+    pause: Duration,
+    /// Refusals since the copy has accepted an answer.
+    by_quorum: usize,
+    /// Refusals since any controller has accepted the connection and the cluster id.
+    by_controllers: usize,
+    has_followed: bool,
+}
+
+impl Retry {
+    pub(super) fn new(addresses: Vec<Address>) -> Retry {
+        assert!(!addresses.is_empty(), "an observer needs the address of a controller");
+        let configured = addresses.len();
+        Retry {
+            addresses,
+            configured,
+            turn: 0,
+            pause: PAUSE_MIN,
+            by_quorum: 0,
+            by_controllers: 0,
+            has_followed: false,
+        }
+    }
+
+    pub(super) fn address(&self) -> Address {
+        self.addresses[self.turn % self.addresses.len()].clone()
+    }
+
+    /// Remembers the voters, on the listener that has the address `leader`, or else on their first one.
+    pub(super) fn learn(&mut self, quorum: &Quorum, leader: Option<&Address>) {
+        let used = quorum.listeners.iter().find(|(_, address)| Some(address) == leader);
+        let Some((used, _)) = used.or(quorum.listeners.first()) else { return };
+        self.addresses.truncate(self.configured);
+        for (_, address) in
+            quorum.listeners.iter().filter(|(name, _)| name == used).take(LEARNED_ADDRESSES_MAX)
+        {
+            if !self.addresses.contains(address) {
+                self.addresses.push(address.clone());
+            }
+        }
+    }
+
+    pub(super) fn accepted(&mut self) {
+        self.by_controllers = 0;
+    }
+
+    pub(super) fn stored(&mut self) {
+        (self.pause, self.by_quorum, self.has_followed) = (PAUSE_MIN, 0, true);
+    }
+
+    /// The pause before the next attempt, or `None` to stop.
+    pub(super) fn failed(&mut self, error: &ObserveError) -> Option<Duration> {
+        match error {
+            ObserveError::Storage { kind, .. } => {
+                return (*kind == ErrorKind::Retry).then_some(PAUSE_FOR_SPACE);
+            }
+            ObserveError::Controller { .. } if self.has_followed || error.kind() == ErrorKind::Retry => {}
+            ObserveError::Controller {
+                fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
+                ..
+            } => self.by_quorum += 1,
+            ObserveError::Controller { .. } | ObserveError::OtherCluster { .. } => self.by_controllers += 1,
+            _ => self.by_quorum += 1,
+        }
+        if self.by_quorum >= REFUSALS_MAX || self.by_controllers >= REFUSALS_MAX.max(self.addresses.len()) {
+            return None;
+        }
+        self.turn += 1;
+        let pause = self.pause;
+        self.pause = (pause * 2).min(PAUSE_MAX);
+        Some(pause)
+    }
+}

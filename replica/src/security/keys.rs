@@ -1,0 +1,60 @@
+//! Finds the value of a key. In a `server.properties`, the key of a listener comes before the general one.
+
+use crate::error::Cause;
+use kraftlog::settings::{Location, Settings};
+use std::error::Error;
+
+/// A setting that cannot be used. Its source says why, without a secret.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{location}: cannot use {}", key.escape_debug())]
+pub struct SettingError {
+    location: Location,
+    key: String,
+    #[source]
+    cause: Cause,
+}
+
+impl SettingError {
+    /// The key that is wrong or missing.
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+}
+
+pub(super) struct Keys<'a> {
+    pub(super) settings: &'a Settings,
+    /// Empty, or `listener.name.NAME.`
+    pub(super) prefix: String,
+}
+
+impl<'a> Keys<'a> {
+    /// The trimmed value.
+    pub(super) fn get(&self, key: &str) -> Result<Option<&'a str>, SettingError> {
+        let value = self.settings.get(&self.name(key)).map_err(|cause| self.error(key, cause))?;
+        Ok(value.map(str::trim_ascii))
+    }
+
+    pub(super) fn require(&self, key: &str) -> Result<&'a str, SettingError> {
+        self.get(key)?.ok_or_else(|| self.error(key, "it is not set"))
+    }
+
+    pub(super) fn list(&self, key: &str) -> Result<Vec<&'a str>, SettingError> {
+        Ok(self
+            .get(key)?
+            .unwrap_or_default()
+            .split(',')
+            .map(str::trim)
+            .filter(|item| !item.is_empty())
+            .collect())
+    }
+
+    pub(super) fn error(&self, key: &str, cause: impl Into<Box<dyn Error + Send + Sync>>) -> SettingError {
+        let key = self.name(key);
+        SettingError { location: self.settings.location(&key), key, cause: Cause::from(cause.into()) }
+    }
+
+    fn name(&self, key: &str) -> String {
+        let of_listener = format!("{}{key}", self.prefix);
+        if self.settings.written().get(&of_listener).is_some() { of_listener } else { key.to_owned() }
+    }
+}

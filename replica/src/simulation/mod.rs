@@ -1,0 +1,8 @@
+//! The real driver, protocol, and engine on a simulated machine, with a model of a Kafka quorum.
+
+mod faulty_answers;
+mod histories;
+mod other_quorum;
+mod quorum;
+mod snapshots;
+mod world;

@@ -1,0 +1,13 @@
+//! The requests of an observer and their responses, as values and as bytes. Without I/O.
+//!
+//! A response is untrusted. No count in it decides the size of an allocation, and records are not copied.
+
+mod address;
+mod decode;
+mod encode;
+mod messages;
+
+pub use address::{Address, AddressError};
+pub(crate) use decode::decode;
+pub(crate) use encode::{Header, encode};
+pub(crate) use messages::*;

@@ -1,0 +1,101 @@
+//! The only voter of a quorum, on the engine. Observers of Kafka and of kraftlog can follow it over TCP.
+
+mod requests;
+
+use kraftlog::bootstrap::ReplayedState;
+use kraftlog::node::{Node, NodeConfig};
+use kraftlog::{Epoch, MetadataLog, Offset, Replayed, Ticket};
+use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
+use kraftlog_codecs::uuid::Uuid;
+use requests::Server;
+use std::error::Error;
+use std::net::TcpListener;
+use std::sync::Arc;
+
+/// Leads one epoch.
+pub struct OnlyVoter {
+    server: Arc<Server>,
+    _node: Node,
+}
+
+impl OnlyVoter {
+    /// Starts a node that was formatted as standalone, and begins the next epoch.
+    pub fn start(config: NodeConfig) -> Result<OnlyVoter, Box<dyn Error>> {
+        let node = Node::start_blocking(config)?;
+        let (log, _) = node.open_log_blocking()?;
+        let epoch = Epoch(log.quorum_state().read_blocking()?.map_or(0, |state| state.leader_epoch) + 1);
+        let voter = log.voters().and_then(|mut set| set.voters.pop()).ok_or("the log has no voter")?;
+        let first =
+            log.become_leader_blocking(epoch, &voter, &[node.identity().node_id()])?.durable_blocking()?;
+        log.update_high_watermark(first.end());
+        if first.first == Offset::ZERO {
+            log.update_high_watermark(log.activate_blocking(epoch, &ReplayedState::new(), 1)?.end_offset);
+        }
+        let cluster_id = node.log_config().cluster_id.ok_or("the node has no cluster id")?;
+        Ok(OnlyVoter { server: Arc::new(Server { log, epoch, voter, cluster_id }), _node: node })
+    }
+
+    /// Answers requests in the background, until the process ends.
+    pub fn serve(&self, listener: TcpListener) {
+        let server = Arc::clone(&self.server);
+        std::thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                let server = Arc::clone(&server);
+                std::thread::spawn(move || {
+                    server.serve(stream).map_err(|error| eprintln!("a connection ended: {error}"))
+                });
+            }
+        });
+    }
+
+    /// Its log.
+    pub fn log(&self) -> &MetadataLog {
+        &self.server.log
+    }
+
+    /// Commits a batch.
+    pub fn append(&self, batch: Vec<u8>) -> Result<(), Box<dyn Error>> {
+        self.commit(&self.log().append_as_leader(self.server.epoch, batch)?)
+    }
+
+    /// Commits a topic without partitions.
+    pub fn create_topic(&self, name: &str) -> Result<(), Box<dyn Error>> {
+        let (topic_id, mut record) = (Uuid::random(|| self.log().rt().random()), Vec::new());
+        MetadataRecord::Topic(TopicRecord { name, topic_id, ..TopicRecord::default() })
+            .encode(0, &mut record)?;
+        self.commit(&self.log().append_records(self.server.epoch, [record])?)
+    }
+
+    /// Replaces the log by a snapshot. No record of this leader changes an earlier one, so the snapshot has them all.
+    pub fn clean(&self) -> Result<(), Box<dyn Error>> {
+        let (mut records, mut replay) = (Vec::new(), self.log().replay(None));
+        let id = loop {
+            match replay.next_blocking()? {
+                Replayed::Batch(batch) => {
+                    for record in batch.records()? {
+                        let value = record?.payload();
+                        let record = MetadataRecord::decode(value)?.record;
+                        if !matches!(
+                            record,
+                            MetadataRecord::BeginTransaction(_) | MetadataRecord::EndTransaction(_)
+                        ) {
+                            records.push(value.to_vec());
+                        }
+                    }
+                }
+                Replayed::CaughtUp(id) => break id,
+                _ => {}
+            }
+        };
+        let mut writer = self.log().create_snapshot_blocking(id)?;
+        records.chunks(1000).try_for_each(|records| writer.append_blocking(records))?;
+        writer.freeze_blocking()?;
+        self.log().delete_before_blocking(id)?;
+        Ok(())
+    }
+
+    fn commit(&self, ticket: &Ticket) -> Result<(), Box<dyn Error>> {
+        self.log().update_high_watermark(ticket.durable_blocking()?.end());
+        Ok(())
+    }
+}
