@@ -98,7 +98,12 @@ lose_quorum() { # the image of each copy, from a snapshot of its own, must be th
 same_image() { # DIR DIR: by Kafka's own classes, where the driver compiles with them
     [ "$line" != 3 ] || { "$kraftlog" diff "$1" "$2"; return; }
     [ -s "$2.image" ] || driver image "$2" >"$2.image" || return 1
-    driver image "$1" >"$1.image" && grep -q TOPIC_RECORD "$1.image" && diff "$1.image" "$2.image"
+    driver image "$1" >"$1.image" && grep -q TOPIC_RECORD "$1.image" && diff <(sorted_image "$1.image") <(sorted_image "$2.image")
+}
+
+sorted_image() { # FILE: Kafka prints the features of a node in hash order, so each gets a line, with the number of its record
+    awk '{ while (match($0, /[{]"name":"[^"]*","minSupportedVersion[^}]*[}]/)) {
+        print NR, substr($0, RSTART, RLENGTH); $0 = substr($0, 1, RSTART - 1) substr($0, RSTART + RLENGTH) } print }' "$1" | sort
 }
 
 restore_from_copy() {

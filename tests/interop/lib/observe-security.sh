@@ -111,7 +111,7 @@ missing_acls() { # with the cluster id, two ACLs are enough
 }
 
 formatted_again() { # with the same cluster id; open and close may write the state file and the indexes
-    local before
+    local before compared # the new cluster must not reset the count of the case
     kill_node secure
     lose 1
     start_secure_node || return 1
