@@ -12,8 +12,10 @@ mod kafka_usage;
 use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
+use crate::commands::repair::RepairArgs;
 use crate::commands::restore::RestoreArgs;
 use crate::commands::shell::ShellArgs;
+use crate::commands::verify::VerifyArgs;
 use crate::exit::Exit;
 use crate::output::{OutputFormat, say};
 use clap::builder::ValueParser;
@@ -45,6 +47,8 @@ impl Cli {
             Command::Info(args) => (args.config.as_deref(), args.dir.as_slice()),
             Command::Format(args) => (Some(&*args.config), &[]),
             Command::CheckStart(args) => (Some(&*args.config), &[]),
+            Command::Verify(args) => (args.config.as_deref(), &args.dirs),
+            Command::Repair(args) => (args.config.as_deref(), args.dir.as_slice()),
             Command::Restore(args) => (Some(&*args.config), &args.from),
             _ => (None, &[]),
         };
@@ -68,10 +72,11 @@ pub(crate) enum Command {
     /// Print a random id for a new cluster.
     RandomUuid,
     /// Show what a start of the node would find and do, and whether it would succeed. Run it as the user of the node.
-    ///
-    /// This is about the identity of the node and its metadata. The partitions of a broker are not checked: Kafka also refuses to
-    /// start if a log directory contains a directory whose name is not that of a partition.
     CheckStart(CheckStartArgs),
+    /// Read every byte of metadata directories, and say what is wrong and whether their logs agree. Writes nothing.
+    Verify(VerifyArgs),
+    /// Repair a metadata directory where that loses nothing, with an undo. Only prints a plan without --yes.
+    Repair(RepairArgs),
     /// Show the content of segments, snapshots, indexes, and the other files of a log directory.
     Dump(DumpArgs),
     /// Explore the state of the cluster: topics, brokers, configs, and more. Also beside a running node.

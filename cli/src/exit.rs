@@ -1,7 +1,7 @@
 //! Exit statuses, and the errors that lead to them.
 //!
 //! The five commands of `kafka-storage` exit with 0 or 1, as in Kafka; the others use all statuses below.
-//! If the reader of standard output closes the pipe, the command has succeeded.
+//! If the reader of standard output closes the pipe, the command has succeeded, unless it has a verdict.
 
 use std::fmt;
 use std::io;
@@ -25,6 +25,17 @@ impl Exit {
     pub(crate) const LOCKED: Exit = Exit(4);
     /// The command would be unsafe.
     pub(crate) const REFUSED: Exit = Exit(5);
+
+    /// For a status that is a verdict: a closed pipe must not turn it into success.
+    pub(crate) fn after(self, printed: Result<(), Failure>) -> Result<Exit, Failure> {
+        match printed {
+            Ok(()) => Ok(self),
+            Err(closed) if closed.exit == Exit::SOUND => {
+                Err(Failure::new(self, closed.name, "the output was closed before its end"))
+            }
+            Err(failure) => Err(failure),
+        }
+    }
 }
 
 impl From<Exit> for ExitCode {

@@ -17,6 +17,7 @@ mod secrets;
 mod shell;
 mod state;
 mod temporary_dir;
+mod verify;
 
 use args::{Cli, Command};
 use clap::CommandFactory;
@@ -55,6 +56,8 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::FeatureDependencies(args) => commands::feature_dependencies::run(args, out),
         Command::RandomUuid => commands::random_uuid::run(out),
         Command::CheckStart(args) => commands::check_start::run(args, out),
+        Command::Verify(args) => commands::verify::run(args, out),
+        Command::Repair(args) => commands::repair::run(args, out),
         Command::Dump(args) => commands::dump::run(args, out),
         Command::Shell(args) => commands::shell::run(args, out),
         Command::Diff(args) => commands::diff::run(args, out),

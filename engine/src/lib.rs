@@ -129,7 +129,8 @@
 //!
 //! # Features
 //!
-//! - `image` (default): the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots.
+//! - `image` (default): the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots;
+//!   also `check`, `verify`, and `repair`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
@@ -155,12 +156,16 @@ mod loom_models;
 mod metrics;
 pub mod node;
 mod recover;
+#[cfg(feature = "image")]
+pub mod repair;
 pub mod restore;
 pub mod scram;
 pub mod settings;
 pub mod snapshot;
 mod sync;
 mod values;
+#[cfg(feature = "image")]
+pub mod verify;
 
 pub use contents::log::Ends;
 pub use contents::observed::Watch;

@@ -46,6 +46,41 @@ impl Need {
     }
 }
 
+/// Owner and permissions of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Ownership {
+    /// The id of the user.
+    pub user: u32,
+    /// The id of the group.
+    pub group: u32,
+    /// The nine permission bits.
+    pub mode: u32,
+}
+
+impl Ownership {
+    /// Takes the ids as `(user, group)`. Other bits of `mode` than the nine are ignored.
+    pub fn new((user, group): (u32, u32), mode: u32) -> Ownership {
+        Ownership { user, group, mode: mode & 0o777 }
+    }
+
+    pub(crate) fn of(path: &Path) -> std::io::Result<Ownership> {
+        path.metadata().map(|about| Ownership::new((about.uid(), about.gid()), about.mode()))
+    }
+
+    pub(crate) fn give(self, path: &Path) -> std::io::Result<()> {
+        let about = path.symlink_metadata()?;
+        if (about.uid(), about.gid()) == (self.user, self.group) {
+            return Ok(());
+        }
+        match std::os::unix::fs::lchown(path, Some(self.user), Some(self.group)) {
+            // Only root can give files away. In a container, the node often shares only a group with its volume.
+            Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied && !is_root() => Ok(()),
+            changed => changed,
+        }
+    }
+}
+
 /// Returns true if this process runs as root, for which [`Need::check`] says little.
 pub fn is_root() -> bool {
     rustix::process::getuid().is_root()

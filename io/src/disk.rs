@@ -13,6 +13,7 @@
 //! [`atomic`](crate::atomic) combines these steps to replace or publish a file. So every back end has the
 //! same order of syncs, and a simulated disk can crash between any two steps.
 
+use crate::access::Ownership;
 use crate::error::{IoError, IoErrorKind, Op, Result};
 use bytes::{Bytes, BytesMut};
 use std::future::Future;
@@ -109,6 +110,16 @@ pub trait Disk: Send + Sync {
 
     /// How many bytes the file system of an existing `path` can still store; `u64::MAX` if it has no limit.
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>>;
+
+    /// Owner and permissions of an existing `path`, following links; `None` if the disk has no owners, which is the default.
+    fn ownership<'a>(&'a self, _path: &'a Path) -> BoxFuture<'a, Result<Option<Ownership>>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Gives `path` to the user and the group of `owner`, if this process may. Links are not followed. The default does nothing.
+    fn set_owner<'a>(&'a self, _path: &'a Path, _owner: Ownership) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Creates one directory (mode 0777 before the umask). Its parent must exist.
     fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>>;

@@ -12,8 +12,10 @@ pub(crate) mod manual;
 #[cfg(feature = "observe")]
 pub(crate) mod observe;
 pub(crate) mod random_uuid;
+pub(crate) mod repair;
 pub(crate) mod restore;
 pub(crate) mod shell;
+pub(crate) mod verify;
 pub(crate) mod version_mapping;
 
 use crate::exit::{Exit, Failure};

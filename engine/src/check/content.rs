@@ -10,28 +10,32 @@ use kraftlog_image::{Image, ReplayError, Replayer, SnapshotLoader};
 use std::collections::{BTreeMap, HashSet};
 
 #[derive(Default)]
-pub(super) struct Content {
+pub(crate) struct Content {
     replayer: Replayer,
     /// It has the rules for the ClusterIdRecord, which the image does not check.
     state: ReplayedState,
     /// The highest level that each feature had. A node must support it to replay the records.
-    pub(super) features: BTreeMap<String, i16>,
+    pub(crate) features: BTreeMap<String, i16>,
     removed_topics: HashSet<Uuid>,
     /// Where the first transaction after the snapshot begins.
-    pub(super) first_transaction: Option<Offset>,
+    pub(crate) first_transaction: Option<Offset>,
 }
 
 impl Content {
-    pub(super) fn image(&self) -> &Image {
+    pub(crate) fn image(&self) -> &Image {
         self.replayer.image()
     }
 
+    pub(crate) fn open_transaction(&self) -> Option<Offset> {
+        self.state.open_transaction()
+    }
+
     /// Also true for a removed topic, whose directories may still exist.
-    pub(super) fn knows_topic(&self, id: Uuid) -> bool {
+    pub(crate) fn knows_topic(&self, id: Uuid) -> bool {
         self.image().topics().by_id(id).is_some() || self.removed_topics.contains(&id)
     }
 
-    pub(super) fn add_snapshot_batch(
+    pub(crate) fn add_snapshot_batch(
         &mut self,
         loader: &mut SnapshotLoader,
         batch: &Batch<'_>,
@@ -40,14 +44,14 @@ impl Content {
         self.add_history(batch)
     }
 
-    pub(super) fn end_snapshot(&mut self, loader: SnapshotLoader, end: Offset) -> Result<(), RecordFault> {
+    pub(crate) fn end_snapshot(&mut self, loader: SnapshotLoader, end: Offset) -> Result<(), RecordFault> {
         self.replayer = Replayer::new(loader.finish().map_err(conflict)?);
         self.image().metadata_version().ok_or(RecordFault::NoMetadataVersion)?;
         Ok(self.state.check(end)?)
     }
 
     /// Records that the snapshot contains are ignored.
-    pub(super) fn add_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
+    pub(crate) fn add_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
         self.add_history(batch)?;
         self.state.check(Offset(batch.header().base_offset))?;
         self.replayer.apply_batch(batch).map_err(conflict)

@@ -81,8 +81,11 @@ async fn read(
     let survey = &survey(disk, part_dir, &options, &found).await.map_err(refusal)?;
     let control = control_history(&options, survey).map_err(refusal)?;
     findings.extend(denied.map(|cause| Finding::both(Effect::Stops, cause)));
-    findings
-        .extend(check_static_voters(&options, part_dir, &found, &control).err().map(|error| *refusal(error)));
+    findings.extend(
+        check_static_voters(&options, part_dir, &found, control.last_kraft_version())
+            .err()
+            .map(|error| *refusal(error)),
+    );
     findings.extend(snapshots::set_aside(part_dir, survey));
     findings.extend(wrong_epochs(part_dir, &found, survey));
     findings.extend(torn_end(disk, survey).await.map_err(refusal)?);

@@ -20,11 +20,11 @@
 mod access;
 mod bootstrap;
 mod cause;
-mod content;
+pub(crate) mod content;
 mod finding;
 mod identity;
 mod log;
-mod partition_files;
+pub(crate) mod partition_files;
 mod quorum;
 mod reading;
 mod setting_types;

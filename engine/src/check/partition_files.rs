@@ -8,7 +8,7 @@ use kraftlog_io::{Entry, EntryKind};
 use std::path::Path;
 
 /// Kafka recognizes its files by their suffix, and then expects a number at the beginning of the name.
-pub(super) fn check_names(part_dir: &Path, entries: &[Entry], findings: &mut Vec<Finding>) {
+pub(crate) fn check_names(part_dir: &Path, entries: &[Entry], findings: &mut Vec<Finding>) {
     let is_metadata = part_dir.ends_with(names::METADATA_PARTITION_DIR);
     let is_number = |text: Option<&str>| text.is_some_and(|text| text.parse::<i64>().is_ok());
     for Entry { name, .. } in entries.iter().filter(|entry| entry.kind != EntryKind::Dir) {

@@ -127,7 +127,7 @@ impl Damage<'_> {
         Ok(found.0 == kept && following::sector_is_zero_from(self.file, self.position).await?)
     }
 
-    fn refusal(&self, valid_after: Option<ValidAfter>) -> OpenError {
+    pub(crate) fn refusal(&self, valid_after: Option<ValidAfter>) -> OpenError {
         let (path, position, expected) = (self.path.to_path_buf(), self.position, self.gathered.end);
         match self.fault {
             Fault::BadBatch { cause, crcs } => OpenError::CorruptBatch {

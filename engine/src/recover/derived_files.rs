@@ -9,11 +9,13 @@ use crate::recover::known_segment::KnownSegment;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::Survey;
 use crate::values::ids::{Epoch, Offset};
+use crate::values::snapshot::head::Inspected;
 use bytes::Bytes;
 use kraftlog_codecs::epochs::{self, EpochEntry};
 use kraftlog_codecs::names;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_io::{Disk, IoError, OpenHow};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// Whether the segment still grows. The log lane writes the missing entries of its index files.
@@ -86,7 +88,16 @@ impl Apply<'_> {
         let derived = starting_at(survey.gathered.epochs.clone(), survey.plan.start);
         if self.found.epochs_exist {
             self.report.epochs_rebuilt = match &self.found.epochs {
-                Ok(entries) if agrees(survey, &derived, entries) => return Ok(derived),
+                Ok(entries)
+                    if agrees(
+                        survey.plan.start..survey.gathered.end,
+                        &survey.inspected,
+                        &derived,
+                        entries,
+                    ) =>
+                {
+                    return Ok(derived);
+                }
                 Ok(entries) => Some(difference(entries, &derived)),
                 Err(fault) => Some(fault.to_string()),
             };
@@ -128,23 +139,28 @@ async fn write_new_file(disk: &dyn Disk, path: &Path, bytes: Vec<u8>) -> Result<
 }
 
 /// True if the entries of the file are those of the batches.
-fn agrees(survey: &Survey, derived: &[EpochEntry], file: &[EpochEntry]) -> bool {
+pub(crate) fn agrees(
+    log: Range<Offset>,
+    snapshots: &[Inspected],
+    derived: &[EpochEntry],
+    file: &[EpochEntry],
+) -> bool {
     // Like Kafka, ignore an epoch that has begun and has no batch.
-    let end = survey.gathered.end.0;
+    let end = log.end.0;
     let entries: Vec<EpochEntry> = file.iter().copied().filter(|entry| entry.start_offset < end).collect();
-    if entries == derived || starting_at(entries.clone(), survey.plan.start) == derived {
+    if entries == derived || starting_at(entries.clone(), log.start) == derived {
         return true;
     }
     // Kafka forgets its log start at a restart, but not that it removed the epochs below it. What the file lacks
     // then is below a snapshot.
     let Some(first) = entries.first() else { return false };
     let start = Offset(first.start_offset);
-    survey.inspected.iter().any(|snapshot| snapshot.id.end_offset == start)
+    snapshots.iter().any(|snapshot| snapshot.id.end_offset == start)
         && starting_at(derived.to_vec(), start) == entries
 }
 
 /// The entries of a log that starts at `start`.
-fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochEntry> {
+pub(crate) fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochEntry> {
     let mut cache = EpochCache::new(entries);
     cache.cut_before(start);
     cache.entries().to_vec()
@@ -152,7 +168,7 @@ fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochEntry> {
 
 /// The first offset for which file and batches have different epochs. One of them is damaged: neither has a
 /// checksum for the epoch.
-fn difference(file: &[EpochEntry], derived: &[EpochEntry]) -> String {
+pub(crate) fn difference(file: &[EpochEntry], derived: &[EpochEntry]) -> String {
     let mut offsets: Vec<i64> = file.iter().chain(derived).map(|entry| entry.start_offset).collect();
     offsets.sort_unstable();
     let text = |epoch: Option<Epoch>| epoch.map_or("no epoch".to_string(), |epoch| epoch.to_string());

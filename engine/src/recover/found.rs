@@ -7,7 +7,7 @@ use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
 use crate::values::config::LogConfig;
 use crate::values::error::not_a_file;
-use crate::values::ids::Offset;
+use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
@@ -16,7 +16,7 @@ use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumState, QuorumStateError, VersionData};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{epochs, names};
-use kraftlog_io::{Disk, EntryKind, IoError, IoErrorKind, Op, disk};
+use kraftlog_io::{Disk, Entry, EntryKind, IoError, IoErrorKind, Op, disk};
 use std::path::{Path, PathBuf};
 
 /// A restore writes the new log here until it is complete.
@@ -36,6 +36,13 @@ pub(crate) struct FoundSegment {
     pub(crate) base: Offset,
     pub(crate) path: PathBuf,
     pub(crate) len: u64,
+}
+
+impl FoundSegment {
+    /// True if it is empty and begins inside of the log that ends at `end`: a roll failed, and the log continued.
+    pub(crate) fn is_failed_roll(&self, end: Offset) -> bool {
+        self.len == 0 && self.base < end
+    }
 }
 
 /// The directory as it was found.
@@ -77,6 +84,16 @@ impl FoundDir {
         producers.chain(indexes).chain(epochs).chain(state).max()
     }
 
+    /// The state file, unless Kafka has used the directory since it was written.
+    pub(crate) fn current_state(&self) -> Option<&State> {
+        self.state.as_ref().filter(|_| !self.kafka_was_here())
+    }
+
+    /// The snapshot that was replacing the log. Without its file, the replacement has not removed anything.
+    pub(crate) fn intent(&self) -> Option<SnapshotId> {
+        self.state.as_ref()?.intent.filter(|id| self.catalog.len_of(*id).is_some())
+    }
+
     pub(crate) fn kafka_was_here(&self) -> bool {
         self.kafka_sign.is_some()
     }
@@ -89,7 +106,18 @@ pub(crate) async fn look(
     config: &LogConfig,
 ) -> Result<FoundDir, OpenError> {
     let entries = list_through_links(disk, part_dir).await?;
-    let catalog = Catalog::from_listing(part_dir, &entries)?;
+    let (found, refusals) = look_at_all(disk, part_dir, &entries, config).await?;
+    refusals.into_iter().next().map_or(Ok(found), Err)
+}
+
+/// As [`look`], but continues after a small file that cannot be used.
+pub(crate) async fn look_at_all(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    entries: &[Entry],
+    config: &LogConfig,
+) -> Result<(FoundDir, Vec<OpenError>), OpenError> {
+    let catalog = Catalog::from_listing(part_dir, entries)?;
     let mut found = FoundDir {
         segments: Vec::new(),
         catalog,
@@ -139,11 +167,13 @@ pub(crate) async fn look(
     found.segments.sort_by_key(|segment| segment.base);
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
-    found.kafka_sign = kafka_signs::find(&entries, &found.catalog, found.state.as_ref());
-    read_quorum(disk, part_dir, config, &mut found).await?;
-    read_epochs(disk, part_dir, &mut found).await?;
-    found.partition_metadata_exists = check_partition_metadata(disk, part_dir).await?;
-    Ok(found)
+    found.kafka_sign = kafka_signs::find(entries, &found.catalog, found.state.as_ref());
+    let results = [
+        read_quorum(disk, part_dir, config, &mut found).await,
+        read_epochs(disk, part_dir, &mut found).await,
+        check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
+    ];
+    Ok((found, results.into_iter().filter_map(Result::err).collect()))
 }
 
 async fn read_state(disk: &dyn Disk, part_dir: &Path, found: &mut FoundDir) -> Result<(), OpenError> {

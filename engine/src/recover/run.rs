@@ -37,7 +37,7 @@ pub(crate) async fn recover(
     let mut survey = survey(disk, part_dir, config, &found).await?;
     // Also a check: a refusal changes nothing.
     let control = control_history(config, &survey)?;
-    check_static_voters(config, part_dir, &found, &control)?;
+    check_static_voters(config, part_dir, &found, control.last_kraft_version())?;
     let mut report = report(dir, part_dir, &found, &survey);
     let span = Span::current();
     span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);

@@ -117,12 +117,13 @@ pub(crate) struct Expected<'a> {
     pub(crate) state: Option<&'a State>,
 }
 
-/// Reads one segment from `start` to its end or the first fault.
+/// Reads one segment from `start` to its end or the first fault. `visit` gets each valid batch with its position.
 pub(crate) async fn scan(
     file: &dyn File,
     start: SegmentStart,
     expected: &Expected<'_>,
     gathered: &mut Gathered,
+    mut visit: impl FnMut(u64, &Batch<'_>),
 ) -> Result<Scanned, IoError> {
     let file_len = file.len().await?;
     let mut batches = BatchReader::new(file, file_len, start.position, CHUNK_BYTES);
@@ -139,17 +140,20 @@ pub(crate) async fn scan(
         index_differs: false,
     };
     while let Some(next) = batches.next().await? {
+        let position = batches.position;
         let taken = next
             .map_err(|cause| Fault::BadBatch { cause, crcs: batches.bad_crcs })
-            .and_then(|header| take(batches.bytes(&header), &header, gathered, expected).map(|()| header));
+            .and_then(|header| take(batches.bytes(&header), &header, gathered, expected));
         let header = match taken {
-            Ok(header) => header,
+            Ok(batch) => {
+                visit(position, &batch);
+                *batch.header()
+            }
             Err(fault) => {
                 scanned.fault = Some(fault);
                 break;
             }
         };
-        let position = batches.position;
         index_file.compare(position, header.last_offset() - expected.base.0);
         if let Some(entry) = scanned.indexer.add(&header, position) {
             scanned.index.push(entry);
@@ -198,12 +202,12 @@ impl IndexCheck<'_> {
 }
 
 /// Checks one complete batch and adds it to what was gathered.
-fn take(
-    bytes: &[u8],
+fn take<'b>(
+    bytes: &'b [u8],
     header: &BatchHeader,
     gathered: &mut Gathered,
     expected: &Expected<'_>,
-) -> Result<(), Fault> {
+) -> Result<Batch<'b>, Fault> {
     let batch = Batch::parse(bytes).map_err(|cause| Fault::BadBatch { cause, crcs: None })?;
     let (base, epoch) = (Offset(header.base_offset), Epoch(header.leader_epoch));
     let crcs = Crcs { stored: header.crc, computed: batch.computed_crc() };
@@ -240,7 +244,7 @@ fn take(
     });
     gathered.end = Offset(header.next_offset());
     gathered.last_epoch = epoch;
-    Ok(())
+    Ok(batch)
 }
 
 /// Notes marks, records that only a newer build understands, and the state of a migration from ZooKeeper.

@@ -57,7 +57,7 @@ pub(crate) async fn survey(
 ) -> Result<Survey, OpenError> {
     let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
     let kafka_was_here = found.kafka_was_here();
-    let state = found.state.as_ref().filter(|_| !kafka_was_here);
+    let state = found.current_state();
     let begin = match state {
         // The state file knows nothing of the records before its log start.
         Some(state) if starts_before(state, &found.segments, &inspected) => None,
@@ -70,9 +70,7 @@ pub(crate) async fn survey(
     let resumed = begin.is_some();
     let begin = begin.unwrap_or_else(|| from_scratch(&found.segments));
     let begun_at = (begin.segment, begin.start.position);
-    // Without its snapshot, a replacement of the log has not removed anything.
-    let intent = found.state.as_ref().and_then(|state| state.intent);
-    let intent = intent.filter(|id| found.catalog.len_of(*id).is_some());
+    let intent = found.intent();
     let complete = inspected.iter().filter(|snapshot| snapshot.content.is_ok());
     let snapshot_end = match intent {
         // Everything before the snapshot is being removed, perhaps also by a cleaning that began earlier.
@@ -99,7 +97,7 @@ pub(crate) async fn survey(
     // A follower that copies the history of a migrated cluster passes through the states of the migration.
     let was_accepted = state.is_some_and(|state| state.checked_level > 0 || intent.is_some());
     if !was_accepted {
-        refuse_migration(&gathered)?;
+        refuse_migration(gathered.migration)?;
     }
     if config.role == Role::Voter && intent.is_none() {
         let (path, position) =
@@ -206,7 +204,7 @@ struct Pass<'a> {
 enum Join {
     /// It begins at the end.
     Continues,
-    /// It is empty and begins inside of the segment before it: a roll failed, and the log continued there.
+    /// See [`FoundSegment::is_failed_roll`].
     FailedRoll,
     /// Offsets are missing, and a snapshot has them: an unfinished delete.
     UnfinishedDelete,
@@ -259,7 +257,7 @@ impl Pass<'_> {
         if segment.base == end || start.is_some_and(|start| start.position > 0) {
             return Join::Continues;
         }
-        if segment.len == 0 && segment.base < end {
+        if segment.is_failed_roll(end) {
             return Join::FailedRoll;
         }
         match segment.base > end && self.snapshot_end.is_some_and(|covered| covered >= segment.base) {
@@ -282,7 +280,7 @@ impl Pass<'_> {
             check_records: self.config.check_records,
             state: self.state,
         };
-        let scanned = scan::scan(file, start, &expected, &mut self.gathered).await?;
+        let scanned = scan::scan(file, start, &expected, &mut self.gathered, |_, _| {}).await?;
         self.batches += scanned.batches;
         let fault = scanned.fault;
         self.known.push(KnownSegment::scanned(segment, scanned, files, self.gathered.end));
@@ -328,8 +326,8 @@ fn refuse_newer(part_dir: &Path, gathered: &Gathered) -> Result<(), OpenError> {
 }
 
 /// Refuses a log in which a migration from ZooKeeper is not finished.
-fn refuse_migration(gathered: &Gathered) -> Result<(), OpenError> {
-    match gathered.migration {
+pub(crate) fn refuse_migration(last_state: Option<(Offset, i8)>) -> Result<(), OpenError> {
+    match last_state {
         // None, and post-migration: there is nothing to finish.
         None | Some((_, 0 | 3)) => Ok(()),
         Some((offset, state)) => Err(OpenError::MigrationUnfinished { offset, state }),

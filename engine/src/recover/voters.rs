@@ -38,14 +38,14 @@ pub(crate) fn check_static_voters(
     config: &LogConfig,
     part_dir: &Path,
     found: &FoundDir,
-    control: &ControlHistory,
+    kraft_version: i16,
 ) -> Result<(), OpenError> {
     let recorded = found.quorum.as_ref().map(|state| &state.version_data);
     let (Some(set), Some(VersionData::V0 { current_voters, .. })) = (&config.static_voters, recorded) else {
         return Ok(());
     };
     // An observer does not vote, and since kraft.version 1 the voters are in the log.
-    if config.role == Role::Observer || control.last_kraft_version() > 0 || current_voters.is_empty() {
+    if config.role == Role::Observer || kraft_version > 0 || current_voters.is_empty() {
         return Ok(());
     }
     let recorded: BTreeSet<i32> = current_voters.iter().copied().collect();
@@ -70,7 +70,7 @@ pub(crate) async fn recorded_voters(
     let found = found::look(disk, &part_dir, config).await?;
     let survey = survey(disk, &part_dir, config, &found).await?;
     let control = control_history(config, &survey)?;
-    check_static_voters(config, &part_dir, &found, &control)?;
+    check_static_voters(config, &part_dir, &found, control.last_kraft_version())?;
     // The static voters have no offset.
     Ok(control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters.clone())))
 }

@@ -14,8 +14,9 @@ mod zeros;
 
 pub(crate) use route::Route;
 
+use crate::access::Ownership;
 use crate::disk::{BoxFuture, Disk, Entry, File, OpenHow};
-use crate::error::Result;
+use crate::error::{IoError, Op, Result};
 use file::SystemFile;
 use kept_dirs::KeptDirs;
 use std::path::Path;
@@ -62,6 +63,16 @@ impl Disk for SystemDisk {
 
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move { plain::free_bytes(path) })
+    }
+
+    fn ownership<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Ownership>>> {
+        Box::pin(
+            async move { Ownership::of(path).map(Some).map_err(|cause| IoError::new(Op::Stat, path, cause)) },
+        )
+    }
+
+    fn set_owner<'a>(&'a self, path: &'a Path, owner: Ownership) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { owner.give(path).map_err(|cause| IoError::new(Op::SetMode, path, cause)) })
     }
 
     fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {

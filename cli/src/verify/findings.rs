@@ -1,0 +1,126 @@
+//! The report of one node, as text and as JSON.
+
+use crate::exit::Failure;
+use crate::output::Output;
+use crate::state::names::printable;
+use indicatif::HumanBytes;
+use kraftlog::verify::{Finding, NodeReport, Remedy};
+use serde_json::{Value, json};
+use std::fmt::Display;
+
+/// Text shows this many of one kind. JSON has all.
+const SHOWN_MAX: usize = 5;
+
+/// Prints a line that contains names from files.
+pub(crate) fn line(out: &mut Output, text: impl Display) -> Result<(), Failure> {
+    out.line(printable(&text.to_string()))
+}
+
+pub(crate) fn print_summary(out: &mut Output, node: &NodeReport) -> Result<(), Failure> {
+    line(out, format_args!("{}: {}", node.path.display(), node.verdict()))?;
+    if let (Some(id), Some(cluster)) = (node.node_id, &node.cluster_id) {
+        let role =
+            node.is_voter().map_or("", |is_voter| if is_voter { ", a voter" } else { ", not a voter" });
+        line(out, format_args!("  node {id} of cluster {cluster}{role}"))?;
+    }
+    let Some(log) = &node.log else { return Ok(()) };
+    let (start, end, epoch, size) = (log.start, log.end, log.last_epoch, HumanBytes(log.bytes));
+    let files = format!("{} segment(s) and {} snapshot(s)", log.segments, log.snapshots.len());
+    out.line(format_args!("  log from offset {start} to {end}, epoch {epoch}; {size} in {files}"))
+}
+
+/// `has_next_step` says for which findings the next step is printed.
+pub(crate) fn print_findings(
+    out: &mut Output,
+    findings: &[Finding],
+    has_next_step: impl Fn(&Finding) -> bool,
+) -> Result<(), Failure> {
+    print_some(out, findings, |out, finding| {
+        out.line("")?;
+        line(out, format_args!("{} ({}): {}", finding.kind.name(), finding.verdict, place(finding)))?;
+        line(out, format_args!("  expected:  {}", finding.expected))?;
+        line(out, format_args!("  found:     {}", finding.found))?;
+        if has_next_step(finding) {
+            out.line(format_args!("  next step: {}", finding.remedy))
+        } else {
+            Ok(())
+        }
+    })
+}
+
+pub(crate) fn print_notes(out: &mut Output, notes: &[Finding]) -> Result<(), Failure> {
+    if !notes.is_empty() {
+        out.line("")?;
+    }
+    print_some(out, notes, |out, note| {
+        let what = match note.remedy {
+            Remedy::Nothing => note.found.clone(),
+            advice => format!("expected {}, found {}; {advice}", note.expected, note.found),
+        };
+        line(out, format_args!("Note ({}): {}: {what}", note.kind.name(), place(note)))
+    })
+}
+
+pub(crate) fn node_object(node: &NodeReport) -> Value {
+    let log = node.log.as_ref().map(|log| {
+        json!({
+            "startOffset": log.start.0,
+            "endOffset": log.end.0,
+            "lastEpoch": log.last_epoch.0,
+            "segments": log.segments,
+            "snapshots": Vec::from_iter(log.snapshots.iter().map(ToString::to_string)),
+            "bytes": log.bytes,
+        })
+    });
+    json!({
+        "path": node.path.to_string_lossy(),
+        "verdict": node.verdict().to_string(),
+        "clusterId": node.cluster_id,
+        "nodeId": node.node_id.map(|id| id.0),
+        "directoryId": node.directory_id.map(|id| id.to_string()),
+        "isVoter": node.is_voter(),
+        "log": log,
+        "findings": Vec::from_iter(node.findings.iter().map(finding_object)),
+        "notes": Vec::from_iter(node.notes.iter().map(finding_object)),
+    })
+}
+
+fn finding_object(finding: &Finding) -> Value {
+    json!({
+        "name": finding.kind.name(),
+        "verdict": finding.verdict.to_string(),
+        "file": finding.path.to_string_lossy(),
+        "position": finding.position,
+        "offset": finding.offset.map(|offset| offset.0),
+        "expected": finding.expected,
+        "found": finding.found,
+        "nextStep": finding.remedy.to_string(),
+    })
+}
+
+fn print_some(
+    out: &mut Output,
+    all: &[Finding],
+    print: impl Fn(&mut Output, &Finding) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    for same in all.chunk_by(|one, next| one.kind == next.kind) {
+        same.iter().take(SHOWN_MAX).try_for_each(|finding| print(out, finding))?;
+        if let Some(more @ [first, ..]) = same.get(SHOWN_MAX..) {
+            out.line(format_args!(
+                "... and {} more of {}; --output json has all",
+                more.len(),
+                first.kind.name()
+            ))?;
+        }
+    }
+    Ok(())
+}
+
+fn place(finding: &Finding) -> String {
+    let path = finding.path.display();
+    match (finding.position, finding.offset) {
+        (0, None) => path.to_string(),
+        (position, None) => format!("{path}, byte {position}"),
+        (position, Some(offset)) => format!("{path}, byte {position}, offset {offset}"),
+    }
+}

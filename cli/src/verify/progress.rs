@@ -1,0 +1,30 @@
+//! One progress bar for tasks that follow each other.
+
+use indicatif::{ProgressBar, ProgressStyle};
+use kraftlog::verify::{Progress, Task};
+
+/// Shows a bar on standard error while `work` runs, if that is a terminal.
+pub(crate) fn with_bar<T>(work: impl FnOnce(&(dyn Fn(Progress) + Sync)) -> T) -> T {
+    let bar = ProgressBar::no_length();
+    if let Ok(style) =
+        ProgressStyle::with_template("{msg:9} {bar:30} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
+    {
+        bar.set_style(style);
+    }
+    let result = work(&|progress| match progress {
+        Progress::Begin(task, bytes) => {
+            bar.reset();
+            bar.set_length(bytes);
+            bar.set_message(match task {
+                Task::Replay => "replaying",
+                Task::Compare => "comparing",
+                Task::Write => "writing",
+                _ => "reading",
+            });
+        }
+        Progress::Bytes(bytes) => bar.inc(bytes),
+        _ => {}
+    });
+    bar.finish_and_clear();
+    result
+}

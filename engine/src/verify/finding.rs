@@ -1,0 +1,103 @@
+//! One finding, with the changes of files that remove it without a loss.
+
+use super::kind::{Kind, Remedy, Verdict};
+use crate::values::ids::Offset;
+use bytes::Bytes;
+use std::fmt;
+use std::path::PathBuf;
+
+/// Something that is wrong with a file. With the verdict [`Sound`](Verdict::Sound), it is only a note.
+///
+/// The texts contain no values of records. Names and ids in them come from files: escape them for a terminal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// What it is.
+    pub kind: Kind,
+    /// What it means for the directory.
+    pub verdict: Verdict,
+    /// The file or directory.
+    pub path: PathBuf,
+    /// The byte at which it begins; 0 if it is about the complete file.
+    pub position: u64,
+    /// The offset in the log, if it has one.
+    pub offset: Option<Offset>,
+    /// What belongs there.
+    pub expected: String,
+    /// What is there.
+    pub found: String,
+    /// The next step.
+    pub remedy: Remedy,
+    pub(crate) fix: Option<Fix>,
+}
+
+/// A change of the file of a finding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Fix {
+    /// It ends at the position of the finding.
+    Cut,
+    Write(Bytes),
+    Remove,
+}
+
+impl Finding {
+    pub(super) fn new(
+        kind: Kind,
+        path: impl Into<PathBuf>,
+        expected: impl fmt::Display,
+        found: impl fmt::Display,
+    ) -> Finding {
+        let (verdict, remedy) = kind.usual();
+        let (expected, found) = (expected.to_string(), found.to_string());
+        Finding {
+            kind,
+            verdict,
+            path: path.into(),
+            position: 0,
+            offset: None,
+            expected,
+            found,
+            remedy,
+            fix: None,
+        }
+    }
+
+    pub(super) fn at(self, position: u64, offset: impl Into<Option<Offset>>) -> Finding {
+        Finding { position, offset: offset.into(), ..self }
+    }
+
+    pub(super) fn fixed_by(self, fix: Fix) -> Finding {
+        let remedy = if self.is_note() { self.remedy } else { Remedy::Repair };
+        Finding { fix: Some(fix), remedy, ..self }
+    }
+
+    /// Makes it a note with this next step.
+    pub(super) fn as_note(&self, advice: &'static str) -> Finding {
+        Finding { verdict: Verdict::Sound, remedy: Remedy::Advice(advice), fix: None, ..self.clone() }
+    }
+
+    pub(super) fn is_note(&self) -> bool {
+        self.verdict == Verdict::Sound
+    }
+
+    pub(super) fn is_same_as(&self, other: &Finding) -> bool {
+        (self.kind, &self.path, self.position) == (other.kind, &other.path, other.position)
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Finding { path, position, expected, found, remedy, .. } = self;
+        write!(
+            f,
+            "{}, byte {position}: expected {expected}, found {found}; next step: {remedy}",
+            path.display()
+        )
+    }
+}
+
+/// An error and its causes in one line.
+pub(super) fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
+    let all = std::iter::successors(Some(error), |error| error.source());
+    all.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

@@ -1,0 +1,225 @@
+//! The table of findings: what each kind means for the verdict, and what helps.
+
+use std::fmt;
+
+/// The state of a directory. Of several findings, the greatest value counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Verdict {
+    /// There is no finding.
+    Sound,
+    /// A write was interrupted.
+    Torn,
+    /// The files disagree with each other.
+    Inconsistent,
+    /// A newer release wrote it.
+    Newer,
+    /// Bytes are damaged or missing.
+    Corrupt,
+    /// It belongs to another node, cluster, or program.
+    Foreign,
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Verdict::Sound => "sound",
+            Verdict::Torn => "torn",
+            Verdict::Inconsistent => "inconsistent",
+            Verdict::Newer => "newer",
+            Verdict::Corrupt => "corrupt",
+            Verdict::Foreign => "foreign",
+        })
+    }
+}
+
+/// What helps against a finding. `Display` is the next step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Remedy {
+    /// A repair without any option.
+    Repair,
+    /// A repair from another copy of the log.
+    Copy,
+    /// The same, or a repair that starts the log at its newest snapshot.
+    CopyOrSnapshot,
+    /// A repair that rebuilds `meta.properties`.
+    Identity,
+    /// The node must get a new directory.
+    Replace,
+    /// The operator must do this before any repair.
+    Operator(&'static str),
+    /// The operator should know this. It does not prevent a repair.
+    Advice(&'static str),
+    /// There is nothing to do. Only notes have this.
+    Nothing,
+}
+
+impl fmt::Display for Remedy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Remedy::Repair => "run `kraftlog repair`; it loses nothing",
+            Remedy::Copy => "do not start the node; run `kraftlog repair --from COPY`, or `kraftlog repair` to see the other ways",
+            Remedy::CopyOrSnapshot => {
+                "do not start the node; run `kraftlog repair --from COPY`, or with --start-at-snapshot, because a snapshot has \
+                 the result of these records"
+            }
+            Remedy::Identity => "do not format; get the file from a backup, or run `kraftlog repair -c FILE --rebuild-identity`",
+            Remedy::Replace => "replace the directory of this node; `kraftlog repair` prints the steps",
+            Remedy::Operator(step) | Remedy::Advice(step) => step,
+            Remedy::Nothing => "none",
+        })
+    }
+}
+
+const NEWER: Remedy = Remedy::Operator("use a newer kraftlog, and start only the release that wrote this");
+const WRONG_DISK: Remedy = Remedy::Operator("check the configuration, and which disk is mounted here");
+const AT_START: Remedy = Remedy::Advice("the next start or repair corrects this");
+const WITH_LEADER: Remedy = Remedy::Advice(
+    "this voter could vote twice in one epoch; start it only while the other voters have a leader",
+);
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $kind:ident: $verdict:ident, $remedy:expr;)*) => {
+        /// What was found.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        #[non_exhaustive]
+        pub enum Kind {
+            $($(#[$doc])* $kind,)*
+        }
+
+        impl Kind {
+            /// All kinds.
+            pub const ALL: &[Kind] = &[$(Kind::$kind),*];
+
+            /// Returns the name of the variant, for programs.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Kind::$kind => stringify!($kind),)*
+                }
+            }
+
+            /// What it means and what helps, unless the other files say more.
+            pub(super) fn usual(self) -> (Verdict, Remedy) {
+                use Remedy::{Advice, Copy, Identity, Nothing, Operator, Repair, Replace};
+                match self {
+                    $(Kind::$kind => (Verdict::$verdict, $remedy),)*
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    /// The directory has neither an identity nor a metadata log.
+    NotFormatted: Foreign, WRONG_DISK;
+    /// A metadata log has no KRaft identity, or is outside of the metadata directory.
+    DirectoryHasData: Foreign, Operator("if a migration or another configuration left this log, move it away");
+    /// `meta.properties` has no entries.
+    EmptyMetaProperties: Corrupt, Identity;
+    /// `meta.properties` cannot be read.
+    MetaPropertiesInvalid: Corrupt, Identity;
+    /// `meta.properties` has an unknown version.
+    UnsupportedMetaVersion: Newer, NEWER;
+    /// Two files name different clusters.
+    ClusterIdMismatch: Foreign, WRONG_DISK;
+    /// The directory belongs to another node.
+    NodeIdMismatch: Foreign, WRONG_DISK;
+    /// Two directories have one id.
+    DuplicateDirectoryId: Inconsistent, Operator("one is a copy of the other; let a node use only one of them");
+    /// The voter with this node id has another directory id.
+    OtherDirectoryId: Inconsistent, Advice("the node does not vote; if this is the same disk, correct the id, otherwise replace the voter");
+    /// A format or a restore has not ended.
+    Interrupted: Torn, Operator("run the same command again");
+    /// `bootstrap.checkpoint` cannot be read.
+    BootstrapInvalid: Corrupt, Operator("copy the file from another controller");
+
+    /// `quorum-state` cannot be read.
+    QuorumStateInvalid: Corrupt, Replace;
+    /// `quorum-state` has an unknown version.
+    UnsupportedQuorumStateVersion: Newer, NEWER;
+    /// There are records, but no `quorum-state`.
+    VoteMissing: Inconsistent, WITH_LEADER;
+    /// `quorum-state` is older than the log.
+    VoteBehindLog: Inconsistent, WITH_LEADER;
+    /// The static voters are not those of `quorum-state`.
+    VoterSetMismatch: Inconsistent,
+        Advice("set controller.quorum.voters to the old voters; do not delete the file, or this node could vote twice in one epoch");
+    /// The other voters cannot reach this address.
+    VoterAddress: Inconsistent,
+        Advice("correct advertised.listeners of that voter and restart it; if no leader can be elected, use `kraftlog restore`");
+    /// More than one voter changed in one step.
+    VoterSetJump: Sound, Advice("after a restore this is normal; the old voters must never start again");
+
+    /// The log ends with an interrupted write.
+    TornTail: Torn, Repair;
+    /// A batch is damaged, and may be committed.
+    CorruptBatch: Corrupt, Copy;
+    /// A batch has another base offset than its place.
+    MisplacedBatch: Corrupt, Copy;
+    /// The leader epoch of a batch does not fit its neighbours or the other files.
+    WrongEpoch: Corrupt, Copy;
+    /// Offsets are missing between two segments.
+    SegmentGap: Corrupt, Copy;
+    /// Two segments have the same offsets.
+    SegmentOverlap: Corrupt, Operator("move the file away that does not belong to this log");
+    /// Other files prove that the log was longer.
+    LostRecords: Corrupt, Copy;
+    /// The last durable batch is not the one in `kraftlog.state`.
+    OtherBatch: Corrupt, Replace;
+    /// A record with a right checksum cannot be decoded.
+    BadRecord: Corrupt, Replace;
+    /// A record has an unknown type or version.
+    UnknownRecordType: Newer, NEWER;
+    /// A record sets an unknown metadata.version.
+    UnsupportedMetadataVersion: Newer, NEWER;
+    /// A record sets an unknown kraft.version.
+    UnsupportedKRaftVersion: Newer, NEWER;
+    /// A migration from ZooKeeper has not ended.
+    MigrationUnfinished: Inconsistent, Advice("finish it with the Kafka release that began it");
+    /// A record does not fit the state before it.
+    ReplayConflict: Inconsistent, Replace;
+
+    /// A snapshot is damaged or incomplete.
+    SnapshotInvalid: Corrupt, Copy;
+    /// No snapshot has the state before the log.
+    MissingSnapshot: Corrupt, Copy;
+    /// A node cannot continue from the records of a snapshot.
+    SnapshotContent: Inconsistent, Copy;
+    /// The epoch, the voters, or the state of a snapshot are not those of the log.
+    SnapshotDiffers: Inconsistent,
+        Operator("compare with another node by `kraftlog verify` and `kraftlog diff`; if the log is right, move the snapshot away");
+
+    /// An index is damaged, or does not fit its segment.
+    IndexInvalid: Inconsistent, Repair;
+    /// `leader-epoch-checkpoint` is damaged, or does not fit the log.
+    EpochCacheInvalid: Inconsistent, Repair;
+    /// `partition.metadata` cannot be read.
+    PartitionMetadataInvalid: Inconsistent, Repair;
+    /// `partition.metadata` names another topic.
+    OtherTopic: Foreign, Operator("if this is the metadata log, remove the file; otherwise name another directory");
+    /// `kraftlog.state` cannot be read.
+    StateInvalid: Inconsistent, NEWER;
+    /// Kafka takes another file for one of the log.
+    MisleadingName: Inconsistent, Operator("move the file out of the directory");
+
+    /// Two logs have different batches at one offset.
+    LogsDiffer: Inconsistent, Operator("do not let both join one quorum; `kraftlog diff` shows what each has");
+
+    /// A file that a start derives from the log is missing or not complete.
+    DerivedFileOutdated: Sound, AT_START;
+    /// The log ends with space that was prepared for appends.
+    ZeroTail: Sound, AT_START;
+    /// A snapshot replaces the log.
+    SnapshotAhead: Sound, Advice("if the node did not stop while it fetched this snapshot, compare its log with another one");
+    /// Files that can be ahead of the log after a power cut name later offsets.
+    LogMayBeShort: Sound, Advice("unless the machine lost power, compare this log with another one before a start");
+    /// A file that no node reads.
+    LeftOver: Sound, Nothing;
+    /// A directory that is not a partition.
+    UnknownDirectory: Sound, Advice("move it away if a Kafka broker uses this log directory");
+    /// The disk is nearly full.
+    LittleSpace: Sound, Advice("delete no file of the node; `kraftlog repair --keep-in DIR` moves old files to another disk");
+    /// A part of the checks was not possible.
+    NotChecked: Sound, Nothing;
+}

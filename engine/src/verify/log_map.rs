@@ -1,0 +1,97 @@
+//! Which bytes of a log are sound and which are not. Comparisons and repairs use only the sound ones.
+
+use crate::contents::epochs::epoch_at;
+use crate::recover::found::FoundSegment;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use kraftlog_codecs::epochs::EpochEntry;
+use std::ops::Range;
+use std::path::PathBuf;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LogMap {
+    /// The segments that were read, each with the end of its data.
+    pub(crate) segments: Vec<(FoundSegment, u64)>,
+    /// In the order of the log. They do not touch each other.
+    pub(crate) gaps: Vec<Gap>,
+    /// The snapshots without a finding, oldest first.
+    pub(crate) snapshots: Vec<SnapshotId>,
+    /// The epochs of the batches.
+    pub(crate) epochs: Vec<EpochEntry>,
+    /// The epochs that a file beside the log has recorded, and the offset up to which that file is complete.
+    pub(super) recorded: (Vec<EpochEntry>, Offset),
+    /// Everything below is known to be committed.
+    pub(super) committed: Offset,
+}
+
+/// A place where batches are damaged or missing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Gap {
+    /// Base offset of the segment, whose file may be missing.
+    pub(crate) segment: Offset,
+    /// The bytes that are there instead.
+    pub(crate) bytes: Range<u64>,
+    /// The first offset that belongs there.
+    pub(crate) from: Offset,
+    /// The CRCs of batches in these bytes of which only the base offset or the epoch is in doubt.
+    pub(crate) intact: Vec<u32>,
+    /// If the end of the log is lost: an offset that it had reached. It may have been longer.
+    pub(crate) reached: Option<Offset>,
+}
+
+/// Sound batches that follow each other in one segment.
+#[derive(Debug, Clone)]
+pub(crate) struct Run {
+    pub(crate) segment: Offset,
+    pub(crate) path: PathBuf,
+    pub(crate) bytes: Range<u64>,
+}
+
+impl LogMap {
+    pub(super) fn add_gap(&mut self, gap: Gap) {
+        self.gaps.push(gap);
+        self.gaps.sort_by_key(|gap| (gap.segment, gap.bytes.start));
+        self.gaps.dedup_by(|later, earlier| {
+            let touches = later.segment == earlier.segment && later.bytes.start <= earlier.bytes.end;
+            if touches {
+                earlier.bytes.end = earlier.bytes.end.max(later.bytes.end);
+                earlier.intact.append(&mut later.intact);
+                earlier.reached = earlier.reached.max(later.reached);
+            }
+            touches
+        });
+    }
+
+    pub(crate) fn runs(&self) -> Vec<Run> {
+        let mut runs = Vec::new();
+        for (segment, data_end) in &self.segments {
+            let gaps =
+                self.gaps.iter().filter(|gap| gap.segment == segment.base).map(|gap| gap.bytes.clone());
+            let mut start = 0;
+            for left_out in gaps.chain(std::iter::once(*data_end..*data_end)) {
+                if start < left_out.start {
+                    runs.push(Run {
+                        segment: segment.base,
+                        path: segment.path.clone(),
+                        bytes: start..left_out.start,
+                    });
+                }
+                start = left_out.end;
+            }
+        }
+        runs
+    }
+
+    /// The epoch that the other files have for the record at `offset`.
+    pub(crate) fn recorded_epoch(&self, offset: Offset) -> Option<Epoch> {
+        let of_snapshot = self.snapshots.iter().find(|id| id.end_offset - 1 == offset).map(|id| id.epoch);
+        let (entries, end) = &self.recorded;
+        of_snapshot.or_else(|| epoch_at(entries, offset).filter(|_| offset < *end))
+    }
+
+    /// The newest snapshot, if all gaps begin before its end.
+    pub(crate) fn snapshot_after_gaps(&self) -> Option<SnapshotId> {
+        let is_before = |gap: &Gap, id: &SnapshotId| gap.reached.is_none() && gap.from < id.end_offset;
+        let newest = self.snapshots.last().copied().filter(|id| id.end_offset > Offset::ZERO);
+        newest.filter(|id| self.gaps.iter().all(|gap| is_before(gap, id)))
+    }
+}

@@ -1,0 +1,107 @@
+//! The order of the checks of one node.
+
+use super::kind::Remedy;
+use super::report::{LogSummary, NodeReport};
+use super::request::{Job, Progress, Task};
+use super::{deep, epochs, identity, listing, log_end, refusal, segments, snapshots, voters};
+use crate::files::steps::list_through_links;
+use crate::node::NodeConfig;
+use crate::recover::found::{FoundDir, look_at_all};
+use crate::recover::voters::check_static_voters;
+use crate::values::config::LogConfig;
+use crate::values::ids::{Offset, SnapshotId};
+use kraftlog_io::IoError;
+
+pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
+    let Job { disk, place, .. } = job;
+    let mut report = NodeReport { path: place.home.clone(), ..NodeReport::default() };
+    let has_log = disk.stat(&place.part_dir).await?.is_some();
+    identity::check(job, has_log, &mut report).await?;
+    let mut is_bootstrapped = false;
+    if has_log {
+        let config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
+        let config = LogConfig { cluster_id: report.cluster_id.clone(), ..config };
+        let entries = list_through_links(disk, &place.part_dir).await?;
+        match look_at_all(disk, &place.part_dir, &entries, &config).await {
+            Ok((found, refusals)) => {
+                for error in refusals {
+                    report.add_all(refusal::finding(&place.part_dir, error)?);
+                }
+                listing::check_partition(job, &entries, &found, &config, &mut report).await?;
+                is_bootstrapped = check_log(job, &found, &config, &mut report).await?;
+            }
+            // Everything else is a result of the interrupted restore.
+            Err(error) => report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?),
+        }
+    }
+    listing::check_home(job, is_bootstrapped, &mut report).await?;
+    Ok(report)
+}
+
+/// Returns true if the log or a snapshot has the bootstrap records.
+async fn check_log(
+    job: Job<'_>,
+    found: &FoundDir,
+    config: &LogConfig,
+    report: &mut NodeReport,
+) -> Result<bool, IoError> {
+    let part_dir = &job.place.part_dir;
+    let lengths =
+        found.segments.iter().map(|segment| segment.len).chain(found.catalog.known().map(|(_, len)| len));
+    let bytes = lengths.fold(0, u64::saturating_add);
+    (job.progress)(Progress::Begin(Task::Read, bytes));
+    let mut log = segments::read(job, found, report).await?;
+    let snapshots = snapshots::read_all(job, found, &mut log.records, report).await?;
+    let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
+    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    if let (true, Some(plan)) = (log.is_whole, &plan) {
+        log.derived.extend(epochs::check_file(job, found, &snapshots, &log.gathered, plan));
+        if found.intent().is_none() {
+            snapshots::compare_heads(part_dir, &snapshots, &log, report);
+        }
+        log.report_derived(report);
+    }
+
+    let newest = report.map.snapshots.last().copied();
+    let last = SnapshotId { end_offset: log.gathered.end, epoch: log.gathered.last_epoch };
+    let last = replacement.or(newest.filter(|_| log.gathered.last.is_none())).unwrap_or(last);
+    report.log = Some(LogSummary {
+        start: log.extent(found).first_base,
+        end: last.end_offset,
+        last_epoch: last.epoch,
+        segments: found.segments.len(),
+        snapshots: found.catalog.known().map(|(id, _)| id).collect(),
+        bytes,
+    });
+    report.map.epochs = log.gathered.epochs.clone();
+    report.map.recorded = match found.current_state() {
+        Some(state) => (state.epochs.clone(), state.durable_end),
+        None => (found.epochs.clone().unwrap_or_default(), Offset(i64::MAX)),
+    };
+    let committed = found.state.as_ref().map(|state| state.committed).max(newest.map(|id| id.end_offset));
+    // A log that a snapshot replaces may have diverged before the end of that snapshot.
+    report.map.committed = committed.filter(|_| replacement.is_none()).unwrap_or_default();
+
+    voters::check(part_dir, found, config, &snapshots, &log.records, report);
+    if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
+        report.add_all(refusal::finding(part_dir, error)?);
+    }
+    report.add_all(log.records.unfinished_migration());
+    if job.options.deep {
+        deep::check(job, &log, replacement, report).await?;
+    }
+    if log.is_whole {
+        snapshots::offer_redundant(part_dir, found, log.extent(found), report);
+    } else if report
+        .map
+        .snapshot_after_gaps()
+        .is_some_and(|id| (log.whole_from..=log.gathered.end).contains(&id.end_offset))
+    {
+        let in_log = report
+            .findings
+            .iter_mut()
+            .filter(|finding| finding.remedy == Remedy::Copy && finding.offset.is_some());
+        in_log.for_each(|finding| finding.remedy = Remedy::CopyOrSnapshot);
+    }
+    Ok(log.records.is_bootstrapped)
+}

@@ -1,0 +1,49 @@
+//! The one rule that is stricter than recovery: a last batch that was written completely is not torn.
+//!
+//! An interrupted write leaves a short file or sectors of zeros. A batch with all its sectors and a wrong bit was damaged later, so it
+//! may be committed. A node removes it, as Kafka does. A repair must not.
+
+use crate::files::steps::SECTOR_BYTES;
+use crate::recover::following::DataEnd;
+use crate::values::ids::Offset;
+use bytes::{Buf, BytesMut};
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
+use kraftlog_codecs::crc;
+use kraftlog_io::{File, IoError};
+
+const SECTOR: usize = SECTOR_BYTES as usize;
+/// Every batch ends with two zeros: the numbers of tagged fields and of headers.
+const ZEROS_AT_END: usize = 2;
+
+/// True if the bad batch at `position`, where `offset` belongs, has all its bytes.
+pub(super) async fn was_complete(
+    file: &dyn File,
+    position: u64,
+    offset: Offset,
+    end: DataEnd,
+) -> Result<bool, IoError> {
+    let data_len = usize::try_from(end.last_byte - position).unwrap_or(usize::MAX).min(BATCH_BYTES_MAX);
+    let bytes = file.read_at(position, data_len + SECTOR, BytesMut::new()).await?;
+    if data_len < HEADER_BYTES || bytes.len() < data_len {
+        return Ok(false);
+    }
+    let has_base = (&bytes[..]).get_i64() == offset.0;
+    let first_sector = SECTOR - (position % SECTOR_BYTES) as usize;
+    let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
+    if is_zero(&bytes[..first_sector.min(bytes.len())]) && (!has_base || first_sector >= LENGTH_OVERHEAD) {
+        return Ok(false);
+    }
+    // If the CRC is right for some length, only a field before it is damaged. The batch may end with zeros.
+    let stored = (&bytes[CRC_FROM - 4..]).get_u32();
+    let of_data = crc::crc32c(&bytes[CRC_FROM..data_len]);
+    if (0..=bytes.len() - data_len).any(|zeros| crc::extend_zeros(of_data, zeros) == stored) {
+        return Ok(true);
+    }
+    let Some(batch) = BatchHeader::frame(&bytes)
+        .ok()
+        .and_then(|size| bytes.get(..size - ZEROS_AT_END).filter(|_| size <= bytes.len()))
+    else {
+        return Ok(false);
+    };
+    Ok(has_base && !batch.get(first_sector..).unwrap_or_default().chunks(SECTOR).any(is_zero))
+}
