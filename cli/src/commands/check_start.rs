@@ -13,6 +13,7 @@ use kraftlog::check::{Cause, Effect, Finding, Server, StartCheck};
 use kraftlog::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, StartRole};
 use kraftlog_io::{PortableDisk, rt};
 use serde_json::{Value, json};
+use std::io::IsTerminal;
 use std::path::Path;
 use std::time::Duration;
 
@@ -115,6 +116,10 @@ impl Report {
             if kafka != kraftlog {
                 out.line(format_args!("  Apache Kafka {kafka}; a kraftlog node {kraftlog}"))?;
             }
+        }
+        // Scripts of earlier releases read the last line.
+        if self.server.is_none() && !std::io::stdout().is_terminal() {
+            return Ok(());
         }
         out.line(format_args!("\nNot checked: {}", self.not_checked().join("; ")))
     }

@@ -22,9 +22,8 @@ fn a_new_broker_would_start_with_a_warning() {
     let ran = check_start(&place, &[]);
     let root = place.root.path().canonicalize().unwrap();
     let root = root.display();
-    let (report, not_checked) = ran.out.split_once("\nNot checked: ").unwrap();
     assert_eq!(
-        (ran.code, report.to_owned(), ran.err.as_str()),
+        (ran.code, ran.out, ran.err.as_str()),
         (
             0,
             format!(
@@ -39,6 +38,8 @@ fn a_new_broker_would_start_with_a_warning() {
             ""
         )
     );
+    let ran = check_start(&place, &["--for", "kraftlog"]);
+    let (_, not_checked) = ran.out.split_once("\nNot checked: ").unwrap();
     assert!(not_checked.starts_with("ports") && !not_checked.contains("records"), "{not_checked}");
     let ran = check_start(&place, &["--cluster-id", ID]);
     assert!(ran.out.starts_with(&format!("Node 5 (broker) would start in cluster {ID}.\n")), "{}", ran.out);
@@ -56,7 +57,7 @@ fn a_first_controller_that_is_not_formatted_would_not_start() {
     assert_eq!(place.format(&[]).code, 0);
     let ran = check_start(&place, &[]);
     let complete = "Log directories:\n  d1: has a meta.properties, which is complete\n";
-    assert_eq!((ran.code, ran.out.contains(&format!("{complete}\nNot checked: "))), (0, true), "{}", ran.out);
+    assert_eq!((ran.code, ran.out.ends_with(complete)), (0, true), "{}", ran.out);
     let ran = check_start(&place, &["-t", OTHER_ID]);
     assert_eq!(ran.code, 1);
     assert!(ran.out.contains("Problem: Invalid cluster.id in: d1/meta.properties."), "{}", ran.out);
@@ -123,7 +124,7 @@ fn a_node_that_runs_or_has_a_corrupt_log_would_not_start() {
         let ran = check_start(&place, &[]);
         assert_eq!(ran.code, 1);
         let text = format!("Problem: d2 is in use by process {}; stop that node first\n", std::process::id());
-        assert!(ran.out.contains(&format!("{text}\nNot checked: ")), "{}", ran.out);
+        assert!(ran.out.ends_with(&text), "{}", ran.out);
     }
     place.write("d1/__cluster_metadata-0/quorum-state", "");
     let ran = check_start(&place, &[]);
