@@ -8,6 +8,10 @@ const SECRET_PARTS: &str = "passw passphrase secret jaas credential certificate 
 /// The first words of Kafka's dynamic broker configs. Other configs belong to plugins and can contain anything.
 const BROKER_WORDS: &str = "advertised background compression cordoned follower group leader listener listeners log max message \
     metric min num principal producer remote replica sasl share ssl transaction unclean";
+/// Their last words. A plugin can use one of the first words, as in `remote.storage.pin`.
+const BROKER_ENDINGS: &str = "algorithm bytes class connections dir dirs enable enabled factor fetchers hours ip jitter level \
+    listeners location map mechanisms messages minutes ms name overrides policy preallocate protocol protocols provider rate ratio \
+    replicas reporters rules second seconds size suites threads type";
 const BROKER: i8 = 4;
 
 /// Whether secrets are printed.
@@ -24,7 +28,8 @@ impl Secrets {
 
     /// What is printed for the value of a config.
     pub(crate) fn config<'v>(self, resource_type: i8, name: &str, value: &'v str) -> &'v str {
-        if self == Secrets::Hidden && is_secret(resource_type, &name.to_lowercase()) {
+        let has_login = value.split_once("://").is_some_and(|(_, address)| address.contains('@'));
+        if self == Secrets::Hidden && (has_login || is_secret(resource_type, &name.to_lowercase())) {
             REDACTED
         } else {
             value
@@ -34,7 +39,21 @@ impl Secrets {
 
 fn is_secret(resource_type: i8, name: &str) -> bool {
     let first_word = name.split('.').nth(if name.starts_with("listener.name.") { 3 } else { 0 });
+    let has = |words: &str, found: Option<&str>| words.split(' ').any(|word| Some(word) == found);
+    let is_of_kafka = has(BROKER_WORDS, first_word) && has(BROKER_ENDINGS, name.rsplit('.').next());
     name.ends_with("key")
         || SECRET_PARTS.split(' ').any(|part| name.contains(part))
-        || (resource_type == BROKER && !BROKER_WORDS.split(' ').any(|word| Some(word) == first_word))
+        || (resource_type == BROKER && !is_of_kafka)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn configs_of_plugins_and_addresses_with_a_login_are_hidden() {
+        assert_eq!(Secrets::Hidden.config(BROKER, "log.retention.ms", "5"), "5");
+        assert_eq!(Secrets::Hidden.config(BROKER, "remote.storage.pin", "1234"), REDACTED);
+        assert_eq!(Secrets::Hidden.config(2, "mirror", "https://me:word@host"), REDACTED);
+    }
 }
