@@ -45,7 +45,8 @@ impl Draft {
     }
 
     /// Applies an encoded record. A marker is returned to the caller.
-    #[inline(always)]
+    // With only one caller, the decoder is inlined here, and the fields of a partition are not written to memory first.
+    #[inline(never)]
     pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);

@@ -14,6 +14,7 @@ mod new_topics;
 mod nodes;
 mod page;
 mod partition;
+mod placements;
 mod records;
 mod replay;
 mod security;

@@ -15,18 +15,17 @@ pub(crate) struct NewTopics {
     /// Each with the place of its name in `names`.
     topics: Vec<(Uuid, Range<usize>, Pages)>,
     names: String,
-    /// Of all ids and names.
+    /// Of all ids and names, also of refused topics.
     hashes: HashSet<u64>,
 }
 
 impl NewTopics {
-    /// False if no topic here has this id or this name.
-    pub(crate) fn may_have(&self, id: Uuid, name: &str) -> bool {
-        self.hashes_of(id, name).iter().any(|hash| self.hashes.contains(hash))
+    /// Must come before `push`. False if a topic here may have this id or this name.
+    pub(crate) fn claim(&mut self, id: Uuid, name: &str) -> bool {
+        self.hashes_of(id, name).map(|hash| self.hashes.insert(hash)) == [true; 2]
     }
 
     pub(crate) fn push(&mut self, id: Uuid, name: &str) {
-        self.hashes.extend(self.hashes_of(id, name));
         let start = self.names.len();
         self.names.push_str(name);
         self.topics.push((id, start..self.names.len(), Pages::default()));
@@ -38,7 +37,7 @@ impl NewTopics {
     }
 
     pub(crate) fn move_to(&mut self, trees: &mut Topics) {
-        if self.topics.is_empty() {
+        if self.hashes.is_empty() {
             return;
         }
         let NewTopics { mut topics, names, .. } = std::mem::take(self);

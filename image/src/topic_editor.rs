@@ -6,7 +6,8 @@ use crate::error::Conflict;
 use crate::new_topics::NewTopics;
 use crate::page::{Page, PageEditor, SLOTS};
 use crate::partition::Partition;
-use crate::topics::{Pages, Topic, Topics};
+use crate::placements::Placements;
+use crate::topics::{Topic, Topics};
 use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
@@ -22,12 +23,14 @@ pub(crate) struct TopicEditor {
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
         self.close_page(topics);
-        if self.new.may_have(id, name) {
+        if !self.new.claim(id, name) {
             self.new.move_to(topics);
+            self.new.claim(id, name);
         }
         if let Some(topic) = topics.by_id(id).or_else(|| topics.by_name(name)) {
             return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id });
         }
+        topics.placements.get_or_insert_default();
         self.new.push(id, name);
         Ok(())
     }
@@ -43,12 +46,8 @@ impl TopicEditor {
 
     #[inline(always)]
     pub(crate) fn set(&mut self, topics: &mut Topics, record: &PartitionRecord<'_>) -> Result<(), Conflict> {
-        let slot = self.seek(topics, record.topic_id, record.partition_id)?;
-        self.page.set(
-            slot,
-            #[inline(always)]
-            |_, out| Partition::of(record).pack(out),
-        )
+        self.seek(topics, record.topic_id, record.partition_id)?;
+        self.page.set(&Partition::of(record), placements(topics))
     }
 
     pub(crate) fn change(
@@ -56,12 +55,8 @@ impl TopicEditor {
         topics: &mut Topics,
         record: &PartitionChangeRecord<'_>,
     ) -> Result<(), Conflict> {
-        let PartitionChangeRecord { topic_id, partition_id, .. } = *record;
-        let slot = self.seek(topics, topic_id, partition_id)?;
-        self.page.set(slot, |packed, out| {
-            let packed = packed.ok_or(Conflict::UnknownPartition { topic_id, partition_id })?;
-            Partition::unpack(partition_id, packed).changed(record).pack(out)
-        })
+        self.seek(topics, record.topic_id, record.partition_id)?;
+        self.page.change(record, placements(topics))
     }
 
     /// Removes the eligible leader replicas of one topic, or of all if the name is empty. For a partition that has any, this
@@ -99,38 +94,42 @@ impl TopicEditor {
         (self.open, self.new) = (None, NewTopics::default());
     }
 
-    /// Opens the page of a partition, and returns its slot.
+    /// Opens the page of a partition.
     #[inline(always)]
-    fn seek(&mut self, topics: &mut Topics, topic_id: Uuid, partition_id: i32) -> Result<i32, Conflict> {
+    fn seek(&mut self, topics: &mut Topics, topic_id: Uuid, partition_id: i32) -> Result<(), Conflict> {
         let number = partition_id.div_euclid(SLOTS);
         if self.open != Some((topic_id, number)) {
             self.open_page(topics, topic_id, number)?;
         }
-        Ok(partition_id.rem_euclid(SLOTS))
+        Ok(())
     }
 
     fn open_page(&mut self, topics: &mut Topics, topic_id: Uuid, number: i32) -> Result<(), Conflict> {
         self.close_page(topics);
-        let pages = self.pages(topics, topic_id).ok_or(Conflict::UnknownTopic(topic_id))?;
-        let page = pages.get(number).cloned().unwrap_or_default();
-        self.page.begin(page);
+        let pages = match self.new.last(topic_id) {
+            Some(pages) => &*pages,
+            None => {
+                self.new.move_to(topics);
+                &topics.by_id(topic_id).ok_or(Conflict::UnknownTopic(topic_id))?.pages
+            }
+        };
+        self.page.begin(pages.get(number));
         self.open = Some((topic_id, number));
         Ok(())
     }
 
     fn close_page(&mut self, topics: &mut Topics) {
         let Some((id, number)) = self.open.take() else { return };
-        let Some(page) = self.page.finish() else { return };
-        let pages = self.pages(topics, id).expect("the topic of an open page exists");
+        let Some(page) = self.page.finish(placements(topics)) else { return };
+        let pages = self.new.last(id).or_else(|| topics.by_id.get_mut(&id).map(|topic| &mut topic.pages));
+        let pages = pages.expect("the topic of an open page exists");
         let added = page.len() - pages.get(number).map_or(0, Page::len);
         pages.set(number, page);
         topics.partition_count += added;
     }
+}
 
-    fn pages<'a>(&'a mut self, topics: &'a mut Topics, id: Uuid) -> Option<&'a mut Pages> {
-        if self.new.last(id).is_none() {
-            self.new.move_to(topics);
-        }
-        self.new.last(id).or_else(|| topics.by_id.get_mut(&id).map(|topic| &mut topic.pages))
-    }
+#[inline]
+fn placements(topics: &Topics) -> &Arc<Placements> {
+    topics.placements.as_ref().expect("the first topic has created the table")
 }

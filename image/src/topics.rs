@@ -5,17 +5,20 @@
 use crate::map::{Change, Map};
 use crate::page::{Page, SLOTS};
 use crate::partition::Partition;
+use crate::placements::Placements;
 use imbl::OrdMap;
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 use std::sync::Arc;
 
 /// The topics of an image.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default)]
 pub struct Topics {
     pub(crate) by_id: Map<Uuid, Topic>,
     pub(crate) ids: OrdMap<Arc<str>, Uuid>,
     pub(crate) partition_count: usize,
+    /// The table of all pages. An image that never had a topic needs none.
+    pub(crate) placements: Option<Arc<Placements>>,
 }
 
 /// A topic and its partitions.
@@ -30,7 +33,7 @@ pub struct Topic {
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Pages {
     /// Page 0. Most topics have no other, and so need no tree.
-    first: Page,
+    first: Option<Page>,
     later: Map<i32, Page>,
 }
 
@@ -84,15 +87,12 @@ impl Topic {
 
     /// The partition with this number.
     pub fn partition(&self, id: i32) -> Option<Partition<'_>> {
-        let packed = self.pages.get(id.div_euclid(SLOTS))?.get(id.rem_euclid(SLOTS))?;
-        Some(Partition::unpack(id, packed))
+        self.pages.get(id.div_euclid(SLOTS))?.get(id)
     }
 
     /// The partitions in the order of their numbers.
     pub fn partitions(&self) -> impl Iterator<Item = Partition<'_>> {
-        self.pages.iter().flat_map(|(number, page)| {
-            page.iter().map(move |(slot, packed)| Partition::unpack(number * SLOTS + slot, packed))
-        })
+        self.pages.iter().flat_map(|(number, page)| page.iter(*number))
     }
 
     /// The number of partitions.
@@ -103,30 +103,38 @@ impl Topic {
 
 impl Pages {
     pub(crate) fn get(&self, number: i32) -> Option<&Page> {
-        if number == 0 { Some(&self.first) } else { self.later.get(&number) }
+        if number == 0 { self.first.as_ref() } else { self.later.get(&number) }
     }
 
     pub(crate) fn set(&mut self, number: i32, page: Page) {
-        if number == 0 { self.first = page } else { self.later.insert(number, page) }
+        if number == 0 { self.first = Some(page) } else { self.later.insert(number, page) }
     }
 
     fn iter(&self) -> impl Iterator<Item = (&i32, &Page)> {
-        std::iter::once((&0, &self.first)).chain(self.later.iter())
+        self.first.iter().map(|page| (&0, page)).chain(self.later.iter())
     }
 }
 
 impl<'a> Change<&'a Topic> {
     /// The partitions that differ, with their numbers.
     pub(crate) fn partitions(self) -> impl Iterator<Item = (i32, Change<Partition<'a>>)> {
-        let first = std::iter::once((&0, self.map(|topic| &topic.pages.first)));
-        first.chain(self.map(|topic| &topic.pages.later).entries()).flat_map(|(number, pages)| {
+        let first = self.and_then(|topic| topic.pages.first.as_ref()).if_different().map(|pages| (&0, pages));
+        first.into_iter().chain(self.map(|topic| &topic.pages.later).entries()).flat_map(|(number, pages)| {
             (0..SLOTS).filter_map(move |slot| {
-                let (id, packed) = (number * SLOTS + slot, pages.and_then(|page| page.get(slot)));
-                Some((id, packed.if_different()?.map(|packed| Partition::unpack(id, packed))))
+                let id = number * SLOTS + slot;
+                Some((id, pages.and_then(|page| page.get(id)).if_different()?))
             })
         })
     }
 }
+
+impl PartialEq for Topics {
+    fn eq(&self, other: &Topics) -> bool {
+        self.partition_count == other.partition_count && self.by_id == other.by_id && self.ids == other.ids
+    }
+}
+
+impl Eq for Topics {}
 
 impl fmt::Debug for Topics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -4,6 +4,7 @@
 mod conflicts;
 mod incomplete;
 mod memory;
+mod placements;
 mod reading;
 mod support;
 mod transactions;

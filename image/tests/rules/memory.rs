@@ -11,11 +11,21 @@ fn with_partitions(topics: u64, partitions: i32) -> Image {
 }
 
 #[test]
-fn a_partition_needs_less_than_100_bytes() {
+fn a_partition_with_a_common_placement_needs_less_than_40_bytes() {
     let mut image = Image::default();
     let bytes = measure(|| image = with_partitions(200, 50)).bytes_current;
     assert_eq!(image.topics().partition_count(), 10_000);
-    assert!(bytes < 100 * 10_000, "{bytes}");
+    assert!(bytes < 40 * 10_000, "{bytes}");
+}
+
+#[test]
+fn a_partition_with_its_own_placement_needs_less_than_100_bytes() {
+    let own = |number, id| placed(number, id, &[number as i32, id, 1], &[1, 2, 3]);
+    let records = |number| [topic(number)].into_iter().chain((0..50).map(move |id| own(number, id)));
+    let mut image = Image::default();
+    let bytes = measure(|| image = loaded((0..400).flat_map(records))).bytes_current;
+    assert_eq!(image.topics().partition_count(), 20_000);
+    assert!(bytes < 100 * 20_000, "{bytes}");
 }
 
 #[test]

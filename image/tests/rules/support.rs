@@ -35,7 +35,12 @@ pub(crate) fn topic(number: u64) -> Vec<u8> {
 
 /// Has three replicas with directories, and the leader 1.
 pub(crate) fn partition(topic: u64, partition_id: i32) -> Vec<u8> {
-    let (nodes, directories) = (ArrayBuf::of([1, 2, 3]).unwrap(), ArrayBuf::of([1, 2, 3].map(id)).unwrap());
+    placed(topic, partition_id, &[1, 2, 3], &[1, 2, 3])
+}
+
+pub(crate) fn placed(topic: u64, partition_id: i32, nodes: &[i32], directories: &[u64]) -> Vec<u8> {
+    let nodes = ArrayBuf::of(nodes.iter().copied()).unwrap();
+    let directories = ArrayBuf::of(directories.iter().copied().map(id)).unwrap();
     let (topic_id, replicas, directories) = (id(topic), nodes.array(), directories.array());
     record!(PartitionRecord, topic_id, partition_id, replicas, isr: replicas, directories, leader: 1)
 }
