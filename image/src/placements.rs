@@ -45,7 +45,7 @@ impl Placements {
     fn find(&self, ids: &[[u8; 4]], directories: &[[u8; 16]]) -> u16 {
         let (cell, length) = (cell_of(ids, directories), ids.len() as u8 + 1);
         let place = &self.0[usize::from(cell)];
-        let found = place.get().map_or_else(|| fill(place, ids, directories), |found| found);
+        let found = place.get().map_or_else(|| fill(place, ids, directories), Box::as_ref);
         let middle = 1 + size_of_val(ids);
         let is_same =
             found[0] == length && same(ids, &found[1..middle]) && same(directories, &found[middle + 1..]);
