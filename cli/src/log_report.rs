@@ -4,8 +4,9 @@
 //! numbers are checked.
 
 use crate::output::time::time_and_age;
+use crate::restore::role::Role;
 use crate::restore::shell::absolute;
-use kraftlog::restore::{CopyRole, LogCopy};
+use kraftlog::restore::LogCopy;
 use kraftlog::{Endpoint, Epoch, Offset};
 use kraftlog_codecs::features::MetadataVersion;
 use serde::{Deserialize, Serialize};
@@ -22,8 +23,7 @@ pub(crate) struct LogReport {
     pub(crate) cluster_id: Option<String>,
     pub(crate) node_id: Option<i32>,
     pub(crate) directory_id: Option<String>,
-    #[serde(with = "RoleName")]
-    pub(crate) role: CopyRole,
+    pub(crate) role: Role,
     /// True if a process uses the directory.
     pub(crate) running: bool,
     pub(crate) start_offset: i64,
@@ -46,16 +46,6 @@ pub(crate) struct LogReport {
     pub(crate) open_transaction_offset: Option<i64>,
     /// An incomplete write at the end, which recovery removes.
     pub(crate) torn_end: Option<TornReport>,
-}
-
-/// The names of the roles in JSON.
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "CopyRole", rename_all = "lowercase")]
-enum RoleName {
-    Controller,
-    Broker,
-    Combined,
-    Unknown,
 }
 
 /// The newest snapshot.
@@ -120,7 +110,7 @@ impl LogReport {
             cluster_id: identity.and_then(|props| props.cluster_id.clone()),
             node_id: identity.and_then(|props| props.node_id),
             directory_id: identity.and_then(|props| props.directory_id).map(|id| id.to_string()),
-            role: copy.role,
+            role: Role::of(copy),
             running: copy.running.is_some(),
             start_offset: copy.start.0,
             end_offset: copy.end.0,

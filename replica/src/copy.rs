@@ -5,11 +5,12 @@ use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
 use kraftlog::codecs::batch::BatchHeader;
 use kraftlog::codecs::uuid::Uuid;
+use kraftlog::image::Image;
 use kraftlog::node::Node;
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
 use kraftlog::{
     AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
-    LogConfig, MetadataLog, NodeId, Offset, OpenReport, Role, TruncateError,
+    LogConfig, MetadataLog, NodeId, Offset, OpenReport, TruncateError,
 };
 
 pub(crate) struct MetadataCopy {
@@ -35,8 +36,7 @@ impl MetadataCopy {
             unreachable!("a copy has a cluster id and a directory")
         };
         let replica = Replica { node: identity.node_id(), directory };
-        // The role of a broker would let open truncate a damaged log. This one may be the last that exists.
-        config.role = Role::Voter;
+        config.role = node.log_config().role;
         // The cluster may be newer than this build.
         config.check_records = false;
         (config.node_id, config.cluster_id) = (Some(replica.node), Some(cluster_id.clone()));
@@ -52,7 +52,7 @@ impl MetadataCopy {
         Ok((MetadataCopy { log, node, cluster_id, replica, followed, recorded, receiver: None }, report))
     }
 
-    pub(crate) fn state(&self) -> CopyState {
+    pub(crate) fn state(&self, image: Image) -> CopyState {
         let voters = self.log.voters().into_iter().flat_map(|set| set.voters);
         CopyState {
             cluster_id: self.cluster_id.clone(),
@@ -62,6 +62,7 @@ impl MetadataCopy {
             committed: self.log.high_watermark(),
             snapshot: self.log.latest_snapshot(),
             followed: self.followed,
+            image,
             voters: voters.map(|voter| voter.directory_id).filter(|id| *id != Uuid::ZERO).collect(),
         }
     }
@@ -136,7 +137,12 @@ impl MetadataCopy {
         if !receiver.is_complete() {
             return Ok(self.continue_transfer(receiver));
         }
-        let stored = receiver.finish().await.map_err(refused)?;
+        let stored = receiver.finish().await.map_err(|cause| match refused(cause) {
+            Event::ControllerFailed(ControllerFault::Invalid(cause)) => {
+                Event::ControllerFailed(ControllerFault::Snapshot(cause))
+            }
+            event => event,
+        })?;
         if !stored.has_replaced_log && self.log.conflict().is_none() {
             // It was fetched because the log is too large. After a conflict, the log keeps its records until the next start.
             self.log.update_high_watermark(stored.id.end_offset);

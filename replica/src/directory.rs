@@ -7,19 +7,18 @@ use crate::config::ObserverConfig;
 use crate::error::ObserveError;
 use kraftlog::codecs::meta_properties::MetaProperties;
 use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
-use kraftlog::codecs::properties::Properties;
 use kraftlog::io::{
     BackendChoice, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
 };
 use kraftlog::node::{Node, NodeConfig, StartOptions};
+use kraftlog::restore::OBSERVER_MARKER;
 use kraftlog::{ErrorKind, NodeId};
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const MARKER: &str = "kraftlog.observer";
-const META_BYTES_MAX: usize = 1 << 20;
+pub(crate) const SMALL_FILE_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) struct Directory {
     pub(crate) path: PathBuf,
@@ -38,7 +37,6 @@ impl Directory {
     pub(crate) async fn create(path: &Path) -> Result<Directory, ObserveError> {
         let failed = |cause| io_failed(IoError::new(Op::CreateDir, path, cause));
         let no_backend = |cause| ObserveError::storage(ErrorKind::Unsupported, cause);
-        node_config(path, NodeId(0))?;
         let parent = disk::parent(path);
         if !parent.exists() {
             let (rt, _) =
@@ -57,9 +55,9 @@ impl Directory {
     pub(crate) async fn restart(&self, config: &ObserverConfig) -> Result<Restarted, ObserveError> {
         let (meta, has_log, is_marked) = self
             .on_disk(async |disk, dir| {
-                let meta = disk::read_file(disk, &dir.join(META_PROPERTIES), META_BYTES_MAX).await?;
+                let meta = disk::read_file(disk, &dir.join(META_PROPERTIES), SMALL_FILE_BYTES_MAX).await?;
                 let has_log = disk.stat(&dir.join(METADATA_PARTITION_DIR)).await?.is_some();
-                Ok((meta, has_log, disk.stat(&dir.join(MARKER)).await?.is_some()))
+                Ok((meta, has_log, disk.stat(&dir.join(OBSERVER_MARKER)).await?.is_some()))
             })
             .await?;
         if !is_marked && (meta.is_some() || has_log) {
@@ -81,7 +79,7 @@ impl Directory {
     pub(crate) async fn first_start(&self, node: NodeId, cluster_id: String) -> Result<Node, ObserveError> {
         self.on_disk(async |disk, dir| {
             atomic::create_dir_durably(disk, dir).await?;
-            atomic::replace(disk, &dir.join(MARKER), b"", 0o644).await
+            atomic::replace(disk, &dir.join(OBSERVER_MARKER), b"", 0o644).await
         })
         .await?;
         self.start(node, Some(cluster_id)).await
@@ -99,21 +97,26 @@ impl Directory {
     }
 
     async fn start(&self, node: NodeId, cluster_id: Option<String>) -> Result<Node, ObserveError> {
+        let config = NodeConfig::of_copy(node, &self.path)
+            .map_err(|cause| ObserveError::storage(ErrorKind::Invalid, cause))?;
         let mut options = StartOptions::default();
         options.cluster_id = cluster_id;
-        Node::start_with_rt(
-            node_config(&self.path, node)?,
-            options,
-            Arc::clone(&self.rt),
-            self.backend.clone(),
-        )
-        .await
-        .map_err(|cause| ObserveError::storage(cause.kind(), cause))
+        Node::start_with_rt(config, options, Arc::clone(&self.rt), self.backend.clone())
+            .await
+            .map_err(|cause| ObserveError::storage(cause.kind(), cause))
     }
 
-    async fn on_disk<T: Send + 'static>(
+    pub(crate) async fn on_disk<T: Send + 'static>(
         &self,
         work: impl AsyncFnOnce(&dyn Disk, &Path) -> Result<T, IoError> + Send + 'static,
+    ) -> Result<T, ObserveError> {
+        self.on_lane(async |disk, dir| work(disk, dir).await.map_err(io_failed)).await
+    }
+
+    /// Runs `work` on a thread that may block.
+    pub(crate) async fn on_lane<T: Send + 'static>(
+        &self,
+        work: impl AsyncFnOnce(&dyn Disk, &Path) -> Result<T, ObserveError> + Send + 'static,
     ) -> Result<T, ObserveError> {
         let ((answer, done), dir) = (tokio::sync::oneshot::channel(), self.path.clone());
         self.rt
@@ -123,24 +126,11 @@ impl Directory {
                 Box::new(|disk| Box::pin(async move { drop(answer.send(work(&*disk, &dir).await)) })),
             )
             .map_err(io_failed)?;
-        done.await.map_err(|cause| ObserveError::storage(ErrorKind::Fenced, cause))?.map_err(io_failed)
+        done.await.map_err(|cause| ObserveError::storage(ErrorKind::Fenced, cause))?
     }
 }
 
-/// For its storage, an observer is a broker without partitions. Nothing connects to the address.
-fn node_config(dir: &Path, node: NodeId) -> Result<NodeConfig, ObserveError> {
-    let path = dir.to_str().filter(|path| !path.contains(',') && path.trim_end() == *path);
-    let properties = Properties::from_iter([
-        ("process.roles", "broker"),
-        ("node.id", &node.to_string()),
-        ("log.dirs", path.ok_or_else(|| ObserveError::BadPath(dir.to_owned()))?),
-        ("controller.listener.names", "CONTROLLER"),
-        ("controller.quorum.bootstrap.servers", "unused.invalid:9093"),
-    ]);
-    NodeConfig::from_properties(&properties).map_err(|cause| ObserveError::storage(ErrorKind::Invalid, cause))
-}
-
-fn io_failed(cause: IoError) -> ObserveError {
+pub(crate) fn io_failed(cause: IoError) -> ObserveError {
     let kind = if cause.kind() == IoErrorKind::NoSpace { ErrorKind::Retry } else { ErrorKind::Invalid };
     ObserveError::storage(kind, cause)
 }

@@ -6,8 +6,9 @@ use crate::directory::{Directory, Restarted};
 use crate::error::ObserveError;
 use crate::images::Images;
 use crate::net::Network;
-use crate::protocol::{Action, Event, Operation, Protocol, Wishes};
-use crate::status::{Ended, Notice, Status};
+use crate::protocol::{Action, Event, Operation, Protocol, Session, Wishes};
+use crate::status::{Ended, Notice, Status, Transfer};
+use crate::{checksums, earlier};
 use futures_util::future::{Either, select};
 use kraftlog::node::Node;
 use std::pin::pin;
@@ -64,10 +65,16 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         let mut protocol = Protocol::new(self.config.connection.controllers.clone(), wishes);
         let mut event = Event::Done;
         loop {
-            let state = self.open.as_ref().map(|(copy, _)| copy.state());
+            let state = self.open.as_ref().map(|(copy, images)| copy.state(images.newest()));
             let action = protocol.next(event, state.as_ref());
-            if self.after_answer(&mut protocol).await? {
-                return Ok(());
+            if let Some(session) = protocol.session().filter(|session| session.has_stored()) {
+                self.report_answer(session).await?;
+                if self.needs_leaders_snapshot().await? {
+                    session.want_snapshot();
+                }
+                if self.config.once && self.status.is_caught_up && session.is_idle() {
+                    return opened(&mut self.open).1.finish(&mut self.notify).await;
+                }
             }
             event = match action {
                 Action::Ask(to, request) => self
@@ -81,6 +88,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
                     Event::Done
                 }
                 Action::Copy(operation) => self.operate(operation).await,
+                Action::Save => self.save().await.map_or_else(Event::StorageFailed, |()| Event::Done),
                 Action::Pause(time, error) => {
                     self.after_failure(&error);
                     self.directory.rt.sleep(time).await;
@@ -93,7 +101,10 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
 
     async fn open(&mut self, node: Node) -> Result<(), ObserveError> {
         let (copy, report) = MetadataCopy::open(node, self.config.log.clone()).await?;
-        let state = copy.state();
+        let log = copy.log.clone();
+        let images = Images::start(&copy.node, &copy.log)?;
+        let state = copy.state(images.newest());
+        let (_, images) = self.open.insert((copy, images));
         (self.notify)(Notice::Opened {
             cluster_id: &state.cluster_id,
             node_id: state.replica.node,
@@ -101,19 +112,18 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         });
         (self.status.committed, self.status.high_watermark) = (state.committed, state.committed);
         (self.notify)(Notice::Status(&self.status));
-        let images = Images::start(&copy.node, &copy.log)?;
-        let (_, images) = self.open.insert((copy, images));
+        self.directory.on_lane(async move |disk, dir| checksums::check(disk, dir, &log).await).await?;
         images.update(state.committed.0 > 0, &mut self.notify).await
     }
 
     async fn operate(&mut self, operation: Operation) -> Event {
-        let Some((copy, _)) = &mut self.open else { unreachable!("the protocol creates the copy first") };
+        let (copy, _) = opened(&mut self.open);
         let snapshot = if let Operation::Write(part) = &operation { Some((part.id, part.len)) } else { None };
         let event = copy.run(operation).await;
         self.status.transfer = None;
         match (snapshot, &event) {
             (Some((_, len)), Event::NeedsPart { position, .. }) => {
-                self.status.transfer = Some((*position, len))
+                self.status.transfer = Some(Transfer { bytes_received: *position, bytes: len })
             }
             (Some((id, _)), Event::Done) => (self.notify)(Notice::Snapshot(id)),
             _ => {}
@@ -121,13 +131,24 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         event
     }
 
-    /// If the copy has just accepted an answer, updates image and status. True if the run is complete.
-    async fn after_answer(&mut self, protocol: &mut Protocol) -> Result<bool, ObserveError> {
-        let session = protocol.session().filter(|session| session.has_stored());
-        let (Some(session), Some((copy, images))) = (session, &mut self.open) else { return Ok(false) };
-        let ((leader, address), state) = (session.leader(), copy.state());
+    async fn save(&mut self) -> Result<(), ObserveError> {
+        let log = opened(&mut self.open).0.log.clone();
+        let saved =
+            self.directory.on_lane(async move |disk, dir| earlier::save(disk, dir, &log).await).await?;
+        (self.notify)(Notice::Saved { path: &saved.path });
+        for path in saved.surplus {
+            (self.notify)(Notice::Removing { path: &path });
+            self.directory.on_disk(async move |disk, _| earlier::remove(disk, &path).await).await?;
+        }
+        Ok(())
+    }
+
+    /// Updates image and status, after the copy has accepted an answer.
+    async fn report_answer(&mut self, session: &Session) -> Result<(), ObserveError> {
+        let (copy, images) = opened(&mut self.open);
+        let ((leader, address), state) = (session.leader(), copy.state(images.newest()));
         if self.status.leader.is_none() {
-            (self.notify)(Notice::Following(leader, address));
+            (self.notify)(Notice::Following { leader, address });
         }
         let is_caught_up = session.is_caught_up(&state);
         images.update(is_caught_up, &mut self.notify).await?;
@@ -140,19 +161,17 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             ..self.status
         };
         (self.notify)(Notice::Status(&self.status));
+        Ok(())
+    }
 
-        let now = self.directory.rt.monotonic();
-        if is_caught_up && !images.writes_snapshots() && now >= self.next_size_check {
-            self.next_size_check = now + SIZE_CHECK_EVERY;
-            if self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX) {
-                session.want_snapshot();
-            }
-        }
-        if !(self.config.once && is_caught_up && session.is_idle()) {
+    /// True if the copy writes no snapshots, and its log is larger than the retention.
+    async fn needs_leaders_snapshot(&mut self) -> Result<bool, ObserveError> {
+        let ((_, images), now) = (opened(&mut self.open), self.directory.rt.monotonic());
+        if !self.status.is_caught_up || images.writes_snapshots() || now < self.next_size_check {
             return Ok(false);
         }
-        images.finish(&mut self.notify).await?;
-        Ok(true)
+        self.next_size_check = now + SIZE_CHECK_EVERY;
+        Ok(self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX))
     }
 
     fn after_failure(&mut self, error: &ObserveError) {
@@ -164,4 +183,8 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         (self.notify)(Notice::Retrying(error));
         (self.notify)(Notice::Status(&self.status));
     }
+}
+
+fn opened(open: &mut Option<(MetadataCopy, Images)>) -> &mut (MetadataCopy, Images) {
+    open.as_mut().expect("the protocol creates the copy first")
 }

@@ -52,9 +52,6 @@ pub enum ObserveError {
     /// The directory is that of a broker or a controller. It is unchanged.
     #[error("{} belongs to a broker or a controller; give the observer an empty directory of its own", .0.display())]
     NotACopy(PathBuf),
-    /// The path could not be a value of Kafka's `log.dirs`.
-    #[error("{} cannot be a log directory; use a path in UTF-8, without a comma or a space at its end", .0.display())]
-    BadPath(PathBuf),
     /// The directory could not be opened, read, or written.
     #[error("cannot use the directory of the copy")]
     Storage {
@@ -79,6 +76,9 @@ pub enum Evidence {
     /// The logs have no records in common, and the quorum was restored or has only new voters.
     #[error("they have no records in common, and the quorum was restored or has only new voters")]
     NothingInCommon,
+    /// The logs have no records in common, and the snapshot of the leader has no topic id of the copy.
+    #[error("its snapshot has none of the topics of the copy")]
+    OtherTopics,
 }
 
 /// What went wrong with one controller. No variant contains a secret.
@@ -110,6 +110,9 @@ pub enum ControllerFault {
     /// Its answer could not be decoded, or does not fit the log.
     #[error("its answer is not valid")]
     Invalid(#[source] Arc<dyn Error + Send + Sync>),
+    /// Its snapshot has arrived completely, and the log has refused it.
+    #[error("its snapshot is not valid; check the metadata directory of that controller")]
+    Snapshot(#[source] Arc<dyn Error + Send + Sync>),
     /// Its answer is larger than the limit.
     #[error(
         "its answer has {bytes} bytes, and the limit is {bytes_max}; check that this is the port of a Kafka controller"
@@ -172,7 +175,7 @@ impl ObserveError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             ObserveError::Controller { fault, .. } if !fault.needs_operator() => ErrorKind::Retry,
-            ObserveError::Controller { .. } | ObserveError::BadPath(_) => ErrorKind::Invalid,
+            ObserveError::Controller { .. } => ErrorKind::Invalid,
             ObserveError::Storage { kind, .. } => *kind,
             ObserveError::OtherCluster { .. }
             | ObserveError::OtherHistory { .. }
@@ -193,7 +196,17 @@ impl ControllerFault {
 
     /// True if it stays until somebody changes a setting.
     fn needs_operator(&self) -> bool {
-        use ControllerFault::{Closed, Code, Invalid, Io, NotLeader, Timeout, TooLarge};
-        !matches!(self, Io(_) | Timeout(_) | Closed | NotLeader | Code { .. } | Invalid(_) | TooLarge { .. })
+        use ControllerFault::{Closed, Code, Invalid, Io, NotLeader, Snapshot, Timeout, TooLarge};
+        !matches!(
+            self,
+            Io(_)
+                | Timeout(_)
+                | Closed
+                | NotLeader
+                | Code { .. }
+                | Invalid(_)
+                | Snapshot(_)
+                | TooLarge { .. }
+        )
     }
 }

@@ -27,6 +27,10 @@ impl Images {
         Ok(Images { log: log.clone(), loader, node, version: None, reported: None, writes_snapshots: true })
     }
 
+    pub(crate) fn newest(&self) -> Image {
+        self.loader.image()
+    }
+
     pub(crate) fn writes_snapshots(&self) -> bool {
         self.writes_snapshots
     }
@@ -64,7 +68,7 @@ impl Images {
         }
         match &self.reported {
             Some(before) if before.provenance() != image.provenance() => {
-                notify(Notice::Changed(before, &image))
+                notify(Notice::Changed { before, after: &image })
             }
             None if begins_changes => {}
             _ => return Ok(()),

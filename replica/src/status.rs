@@ -6,6 +6,7 @@ use kraftlog::codecs::features::MetadataVersion;
 use kraftlog::image::Image;
 use kraftlog::{Leader, NodeId, Offset, OpenReport, SnapshotId};
 use std::error::Error;
+use std::path::Path;
 
 /// The state of an observer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -19,12 +20,22 @@ pub struct Status {
     pub high_watermark: Offset,
     /// The copy has everything that was committed at the last answer of `leader`.
     pub is_caught_up: bool,
-    /// During the transfer of a snapshot: the bytes that were received, and all its bytes.
-    pub transfer: Option<(u64, u64)>,
+    /// The snapshot that is on its way.
+    pub transfer: Option<Transfer>,
     /// Answers that the copy has accepted since the start.
     pub fetches: u64,
     /// Failed attempts since the start.
     pub failures: u64,
+}
+
+/// The progress of the transfer of a snapshot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// What has arrived.
+    pub bytes_received: u64,
+    /// The size of the snapshot.
+    pub bytes: u64,
 }
 
 impl Status {
@@ -51,13 +62,37 @@ pub enum Notice<'a> {
     /// The state has changed.
     Status(&'a Status),
     /// The observer follows this leader, for the first time or after a failure.
-    Following(Leader, &'a Address),
+    #[non_exhaustive]
+    Following {
+        /// Its id and epoch.
+        leader: Leader,
+        /// Where the observer reaches it.
+        address: &'a Address,
+    },
+    /// The copy has no batch in common with the leader, so the observer has saved its state before it follows.
+    #[non_exhaustive]
+    Saved {
+        /// A log directory that a restore can use.
+        path: &'a Path,
+    },
+    /// There are more than three saved states, and the observer now removes the oldest one.
+    #[non_exhaustive]
+    Removing {
+        /// Its directory.
+        path: &'a Path,
+    },
     /// A snapshot of the leader is durable in the copy.
     Snapshot(SnapshotId),
     /// The first metadata.version of this run, or a new one.
     MetadataVersion(MetadataVersion),
-    /// The image before and after newly committed records. A new copy reports them only after it has caught up.
-    Changed(&'a Image, &'a Image),
+    /// Records were committed. A new copy reports them only after it has caught up.
+    #[non_exhaustive]
+    Changed {
+        /// The image without them.
+        before: &'a Image,
+        /// The image with them.
+        after: &'a Image,
+    },
     /// A record cannot be applied, or a snapshot was not written. The copy stays complete, but takes snapshots from the leader instead of writing them.
     NoSnapshots(&'a (dyn Error + 'static)),
     /// An attempt has failed, and the observer tries again.

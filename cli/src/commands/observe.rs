@@ -3,6 +3,7 @@
 use crate::exit::{Exit, Failure, io_cause, next_step};
 use crate::observe::{args::ObserveArgs, health::Health, listener, report::Report};
 use crate::output::{Output, say};
+use crate::restore::shell::quote_path;
 use kraftlog::ErrorKind;
 use kraftlog_replica::{Ended, Notice, ObserveError, Observer};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -65,18 +66,22 @@ async fn observe(
             stop.notify_one();
         }
     });
-    if run.await.map_err(|error| failure(&error))? != Ended::CaughtUp && args.once {
-        let text = if is_late {
-            format!(
-                "the copy has not caught up in {} seconds; run the command again, or raise --timeout",
-                args.timeout
-            )
-        } else {
-            "stopped before the copy has caught up; run the command again".to_owned()
-        };
-        return Err(Failure::new(Exit::FINDINGS, "NotCaughtUp", text).with(report.failures));
+    let ended = run.await;
+    let printed = printed.and_then(|()| report.print_held(ended.as_ref().err()));
+    if ended.map_err(|error| failure(&error, args))? == Ended::CaughtUp || !args.once {
+        return printed.map(|()| Exit::SOUND);
     }
-    printed.map(|()| Exit::SOUND)
+    let text = match printed {
+        Err(failure) if failure.exit != Exit::SOUND => return Err(failure),
+        // For other commands, a closed pipe is a success.
+        Err(_) => "standard output was closed before the copy has caught up; read all of it",
+        Ok(()) if is_late => &format!(
+            "the copy has not caught up in {} seconds; run the command again, or raise --timeout",
+            args.timeout
+        ),
+        Ok(()) => "stopped before the copy has caught up; run the command again",
+    };
+    Err(Failure::new(Exit::FINDINGS, "NotCaughtUp", text).with(report.failures))
 }
 
 /// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
@@ -94,17 +99,20 @@ fn stop_at_signal() -> io::Result<Arc<Notify>> {
     Ok(stop)
 }
 
-fn failure(error: &ObserveError) -> Failure {
+fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
     let (exit, name) = match (error, error.kind()) {
         (ObserveError::Controller { .. }, _) => (Exit::USAGE, "NoAccess"),
-        (ObserveError::BadPath(_), _) => (Exit::USAGE, "UsageError"),
         (_, ErrorKind::Locked) => (Exit::LOCKED, "Locked"),
         (_, ErrorKind::Refused | ErrorKind::Corrupt) if io_cause(error).is_none() => {
             (Exit::REFUSED, "Refused")
         }
         _ => (Exit::IO, "IoError"),
     };
-    let damaged = (error.kind() == ErrorKind::Corrupt)
-        .then(|| "if the quorum runs, make a new copy in another directory".to_owned());
+    let damaged = (error.kind() == ErrorKind::Corrupt).then(|| {
+        let dir = quote_path(&args.dir);
+        format!(
+            "if the quorum runs, make a new copy in another directory; otherwise run: kraftlog verify {dir}"
+        )
+    });
     Failure::of(exit, name, error).with(next_step(error).or(damaged))
 }

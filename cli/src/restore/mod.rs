@@ -19,6 +19,7 @@ mod outlook;
 pub(crate) mod owner;
 pub(crate) mod progress;
 pub(crate) mod report;
+pub(crate) mod role;
 pub(crate) mod shell;
 pub(crate) mod situation;
 pub(crate) mod step;

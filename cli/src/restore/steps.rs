@@ -55,7 +55,7 @@ impl Situation<'_> {
     fn longer_brokers(&self) -> BTreeMap<i32, &KnownCopy> {
         let is_longer = |copy: &&KnownCopy| {
             let (epoch, end) = copy.report.position();
-            !copy.report.role.is_controller() && (end > self.end || epoch > self.epoch)
+            copy.report.role.may_be_plain_broker() && (end > self.end || epoch > self.epoch)
         };
         let mut longer = BTreeMap::new();
         for copy in self.copies.iter().filter(is_longer) {

@@ -2,12 +2,18 @@
 
 use crate::support::{ID, Place, Ran};
 use kraftlog::node::NodeConfig;
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::{Pid, Signal, kill_process};
-use std::io::{BufRead, BufReader, Lines, Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::process::{Child, ChildStderr, Stdio};
+use std::process::{Child, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+
+/// Only a test that fails waits this long.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
 
 fn listen() -> (TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -36,7 +42,7 @@ fn once(place: &Place, more: &[&str]) -> Ran {
     place.run(&[&["observe", "-c", "F", "--dir", "copy", "--once"], more].concat())
 }
 
-struct Observing(Child, Lines<BufReader<ChildStderr>>);
+struct Observing(Child, Receiver<String>);
 
 impl Observing {
     /// Also returns the address of its status listener.
@@ -44,14 +50,17 @@ impl Observing {
         let mut command = place.command(&["observe", "--dir", "copy", "--status-listener", "127.0.0.1:0"]);
         let mut child = command.args(more).stderr(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        let mut observing = Observing(child, lines);
+        let (sender, receiver) = channel();
+        std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
+        let mut observing = Observing(child, receiver);
         let address = observing.wait_for("serving /metrics and /ready on ");
         (observing, address)
     }
 
     /// Returns the rest of the line.
     fn wait_for(&mut self, start: &str) -> String {
-        self.1.find_map(|line| line.unwrap().strip_prefix(start).map(str::to_owned)).expect(start)
+        let mut lines = std::iter::from_fn(|| self.1.recv_timeout(SILENCE_MAX).ok());
+        lines.find_map(|line| line.strip_prefix(start).map(str::to_owned)).expect(start)
     }
 
     fn terminate(mut self) -> Option<i32> {
@@ -136,11 +145,11 @@ fn another_history_another_identity_and_the_directory_of_a_node_are_refused() {
     for (more, text) in [
         (&[][..], "formatted again"),
         (&["--dir", "old"], "belongs to a broker or a controller"),
-        (&["--node-id", "77"], "77"),
+        (&["--node-id", "77"], "previous node id 77 in"),
         (&["--cluster-id", "elsewhere"], "elsewhere"),
     ] {
         let ran = once(&place, more);
-        assert!(ran.code == 5 && ran.err.contains(text), "{}: {}", ran.code, ran.err);
+        assert!(ran.code == 5 && ran.err.matches(text).count() == 1, "{}: {}", ran.code, ran.err);
     }
     assert_eq!(segment(), before);
 }
@@ -156,4 +165,71 @@ fn a_jks_file_is_refused_with_the_command_that_converts_it() {
         ran.err
     );
     assert!(ran.err.contains("F, line 2") && !place.path("copy").exists());
+}
+
+#[test]
+fn changes_show_secrets_only_on_request() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    assert_eq!(once(&place, &[]).code, 0);
+    for (secret, more) in
+        [("secret-1", "--output=text"), ("secret-2", "--output=json"), ("secret-3", "--show-secrets")]
+    {
+        let name = "listener.name.a.ssl.key.password";
+        let config = ConfigRecord {
+            resource_type: 4,
+            resource_name: "1",
+            name,
+            value: Some(secret),
+            ..ConfigRecord::default()
+        };
+        leader.append_record(&config.into()).unwrap();
+        let ran = once(&place, &["--print-changes", more]);
+        assert!(ran.out.contains(name) && !ran.err.contains("secret-"), "{}{}", ran.out, ran.err);
+        assert_eq!(ran.out.contains("secret-"), more == "--show-secrets", "{}", ran.out);
+    }
+}
+
+#[test]
+fn once_names_a_closed_output_and_a_damaged_copy() {
+    let place = Place::empty();
+    let _leader = quorum(&place, "leader");
+    // A socket, because the child of another test could keep a pipe open.
+    let (closed, _other_end) = std::os::unix::net::UnixStream::pair().unwrap();
+    closed.shutdown(std::net::Shutdown::Write).unwrap();
+    let mut command = place.command(&["observe", "-c", "F", "--dir", "copy", "--once", "--output", "json"]);
+    let ran = Ran::from(command.stdout(std::os::fd::OwnedFd::from(closed)).output().unwrap());
+    assert!(ran.code == 1 && ran.err.contains("standard output was closed"), "{}: {}", ran.code, ran.err);
+
+    assert_eq!(once(&place, &[]).code, 0);
+    let segment = "copy/__cluster_metadata-0/00000000000000000000.log";
+    let mut bytes = place.read(segment);
+    let middle = bytes.len() / 2;
+    bytes[middle..middle + 30].fill(0x55);
+    place.write(segment, &bytes);
+    let ran = once(&place, &[]);
+    assert!(ran.code == 5 && ran.err.contains("kraftlog verify copy"), "{}: {}", ran.code, ran.err);
+    assert_eq!(place.read(segment), bytes);
+}
+
+#[test]
+fn a_saved_state_can_be_restored_and_no_plan_takes_the_copy_for_a_broker() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    assert_eq!([once(&place, &[]).code, once(&place, &["--dir", "before"]).code], [0, 0]);
+    leader.create_topic("orders").unwrap();
+    leader.clean().unwrap();
+    let saved = once(&place, &["--output", "json"]).lines("saved");
+    let saved = saved[0]["path"].as_str().unwrap();
+    assert_eq!(place.run(&["diff", "before", saved]).code, 0);
+    for dir in ["copy", saved] {
+        let ran = place.run(&["info", dir]);
+        assert!(ran.code == 0 && ran.out.contains("role: observer"), "{}{}", ran.out, ran.err);
+    }
+    place.write("F", [&place.read("F")[..], b"log.dirs=restored\n"].concat());
+    let ran = place.run(&["restore", "-c", "F", "--from", "copy", "--from", saved, "--older-copy", saved]);
+    assert!(ran.code == 0 && ran.out.contains(" observer "), "{}{}", ran.out, ran.err);
+    assert!(!ran.out.contains(&format!("broker {}", place.meta("copy", "node.id").unwrap())), "{}", ran.out);
+    let ran = place.run(&["restore", "-c", "F", "--from", saved, "--yes"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
 }

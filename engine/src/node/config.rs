@@ -96,6 +96,31 @@ impl NodeConfig {
         NodeConfig::from_resolved(&properties, settings).map_err(|error| error.without_secrets(settings))
     }
 
+    /// The settings of a node that only keeps a copy of the metadata log in `dir`. It has no role, no listener, and no address of a
+    /// controller. Like a broker, it need not be formatted. Like a voter, it refuses a damaged log, which may be the last one that exists.
+    ///
+    /// # Errors
+    /// The node id is negative.
+    pub fn of_copy(node_id: NodeId, dir: &Path) -> Result<NodeConfig, ConfigError> {
+        check_node_id(node_id.0)?;
+        Ok(NodeConfig {
+            roles: BTreeSet::new(),
+            node_id,
+            log_dirs: vec![dir.to_owned()],
+            metadata_dir: dir.to_owned(),
+            controller_listener_names: Vec::new(),
+            controller_listeners: Vec::new(),
+            voters: Vec::new(),
+            bootstrap_servers: Vec::new(),
+            unstable_features: false,
+            min_insync_replicas: 1,
+            idle_interval_ms: 0,
+            log: LogConfig::default(),
+            other_keys: Vec::new(),
+            settings: Arc::default(),
+        })
+    }
+
     fn from_resolved(properties: &Properties, settings: &Settings) -> Result<NodeConfig, ConfigError> {
         let get = |key: &str| properties.get(key);
         let roles = roles(list(get("process.roles")).ok_or(ConfigError::Missing { key: "process.roles" })?)?;
@@ -106,13 +131,7 @@ impl NodeConfig {
         if controller_listener_names.is_empty() {
             return Err(ConfigError::Empty { key: "controller.listener.names" });
         }
-        if node_id < 0 {
-            return Err(ConfigError::Invalid {
-                key: "node.id",
-                value: node_id.to_string(),
-                reason: "Value must be at least 0",
-            });
-        }
+        check_node_id(node_id)?;
         let (log_dirs, metadata_dir) = directories(properties)?;
         let unstable_features = boolean(properties, "unstable.feature.versions.enable")?;
         let min_insync_replicas = match get("min.insync.replicas") {
@@ -180,7 +199,7 @@ impl NodeConfig {
         dirs
     }
 
-    /// Returns `controller.listener.names` as configured. There is at least one.
+    /// Returns `controller.listener.names` as configured. There is at least one, except for a [copy](NodeConfig::of_copy).
     pub fn controller_listener_names(&self) -> &[String] {
         &self.controller_listener_names
     }
@@ -239,7 +258,7 @@ impl NodeConfig {
     /// Returns the options of the metadata log that follow from this configuration.
     pub(crate) fn log_config(&self) -> LogConfig {
         LogConfig {
-            role: if self.has_role(ProcessRole::Controller) { Role::Voter } else { Role::Observer },
+            role: if self.roles.iter().eq([&ProcessRole::Broker]) { Role::Observer } else { Role::Voter },
             node_id: Some(self.node_id),
             static_voters: self.static_voter_set(),
             ..self.log.clone()
@@ -263,6 +282,17 @@ impl NodeConfig {
         let voters: Vec<Voter> = voters.collect();
         (!voters.is_empty()).then(|| VoterSet { voters, ..VoterSet::default() })
     }
+}
+
+fn check_node_id(id: i32) -> Result<(), ConfigError> {
+    if id < 0 {
+        return Err(ConfigError::Invalid {
+            key: "node.id",
+            value: id.to_string(),
+            reason: "Value must be at least 0",
+        });
+    }
+    Ok(())
 }
 
 /// Checks the rules between roles, voters, and listeners, in Kafka's order.

@@ -28,6 +28,9 @@ use kraftlog_io::{DirLock, Disk, EntryKind, File, IoError, LockHolder, OpenHow};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+/// An empty file beside `meta.properties`. It marks the directory of a node that only keeps a copy, such as `kraftlog observe`.
+pub const OBSERVER_MARKER: &str = "kraftlog.observer";
+
 /// A torn write at the end of a copy. It is not copied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TornEnd {
@@ -49,6 +52,8 @@ pub struct LogCopy {
     pub identity: Option<MetaProperties>,
     /// What its owner does.
     pub role: CopyRole,
+    /// True if its owner only keeps a copy: the directory has the [`OBSERVER_MARKER`], and the records name no `role`.
+    pub is_observer: bool,
     /// The process that uses the directory now.
     pub running: Option<LockHolder>,
     /// First offset.
@@ -126,6 +131,8 @@ impl LogCopy {
         records::for_each(disk, &files, &mut |place, record| facts.add(place, record)).await?;
         let voters = control.last_voters().map(|(_, voters)| voters.clone());
         let role = facts.role(voters.as_ref(), found.quorum.as_ref());
+        let is_observer =
+            role == CopyRole::Unknown && disk.stat(&home.join(OBSERVER_MARKER)).await?.is_some();
         // The time in the snapshot of format is not that of a record.
         let snapshot = files.snapshot.as_ref().filter(|snapshot| snapshot.id.end_offset > Offset::ZERO);
         let snapshot_ms = snapshot.map(|snapshot| snapshot.last_contained_log_timestamp);
@@ -134,6 +141,7 @@ impl LogCopy {
             path: path.to_path_buf(),
             identity,
             role,
+            is_observer,
             // If the lock cannot be checked, a node may use the directory.
             may_be_in_use: !matches!(holder, Ok(None)),
             running: holder.ok().flatten(),

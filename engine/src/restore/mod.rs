@@ -63,7 +63,7 @@ mod records;
 mod request;
 mod target;
 
-pub use copy::{LogCopy, TornEnd};
+pub use copy::{LogCopy, OBSERVER_MARKER, TornEnd};
 pub use dirs::{is_incomplete, is_interrupted};
 pub use epochs::{EPOCH_DISTANCE, LastRestore};
 pub use error::{CopyError, RestoreError};

@@ -1,15 +1,20 @@
 //! Does the log of a leader continue the copy?
 //!
 //! Raft compares offsets and epochs only. A quorum that was formatted again with the same cluster id uses both a second time. So the
-//! observer fetches one batch that it already has, and compares it. If the logs have no batch in common, only the epoch and the voters can
-//! show that the quorum is another one.
+//! observer fetches one batch that it already has, and compares it. If the logs have no batch in common, only epochs, voters, and topic
+//! ids can show that the quorum is another one. They cannot prove the opposite, so the copy is then saved before it changes.
 
 use super::steps::CopyState;
 use crate::error::Evidence;
 use crate::wire::Quorum;
 use kraftlog::codecs::batch::BatchHeader;
+use kraftlog::codecs::uuid::Uuid;
 use kraftlog::restore::EPOCH_DISTANCE;
 use kraftlog::{FetchAnswer, Leader, Offset};
+
+/// A restore counts its distance from the copy that it uses, which may be many elections older than ours. But without pre-votes, a voter that
+/// is cut off also skips tens of thousands of epochs in a day.
+const RESTORE_EPOCHS_MIN: i32 = EPOCH_DISTANCE / 2;
 
 /// The copy must keep everything below this offset.
 ///
@@ -20,7 +25,7 @@ pub(super) fn kept_end(copy: &CopyState, leader: Leader) -> Offset {
 }
 
 fn is_restored(copy: &CopyState, leader: Leader) -> bool {
-    leader.epoch.0.saturating_sub(copy.position.epoch.0) >= EPOCH_DISTANCE
+    leader.epoch.0.saturating_sub(copy.position.epoch.0) >= RESTORE_EPOCHS_MIN
 }
 
 /// Judges the answer to a Fetch of the batch `own`. False if the leader has removed this part of its log.
@@ -28,7 +33,12 @@ pub(super) fn has_batch(own: &BatchHeader, answer: &FetchAnswer) -> Result<bool,
     match answer {
         // The header contains the time of the append and the checksum of the records.
         FetchAnswer::Records { bytes, .. } if bytes.starts_with(&own.encode()) => Ok(true),
-        FetchAnswer::Snapshot(_) => Ok(false),
+        // Epochs never fall, so a snapshot that contains the batch has at least its epoch.
+        FetchAnswer::Snapshot(id)
+            if id.epoch.0 >= own.leader_epoch || id.end_offset.0 <= own.last_offset() =>
+        {
+            Ok(false)
+        }
         _ => Err(Evidence::Lacks(Offset(own.last_offset()))),
     }
 }
@@ -49,7 +59,9 @@ pub(super) fn check(
         FetchAnswer::Diverging(end) => end.end_offset,
         FetchAnswer::Snapshot(id) => id.end_offset,
     };
-    if leaders_end < kept {
+    let is_older =
+        matches!((answer, copy.snapshot), (FetchAnswer::Snapshot(id), Some(own)) if id.epoch < own.epoch);
+    if leaders_end < kept || is_older {
         return Err(Evidence::Lacks(kept - 1));
     }
     let is_doubtful = if is_restored(copy, quorum.leader) {
@@ -59,6 +71,24 @@ pub(super) fn check(
             && !quorum.members().any(|member| copy.voters.contains(&member.replica.directory))
     };
     if is_doubtful && !has_common_batch { Err(Evidence::NothingInCommon) } else { Ok(()) }
+}
+
+/// Looks for a topic of the copy in the parts of a snapshot. Topic ids are random, so a quorum that was formatted again has none.
+///
+/// It compares bytes, because this build may not know the versions of the records. Kafka does not compress snapshots.
+#[derive(Default)]
+pub(super) struct TopicSearch {
+    /// The last 16 bytes, also across parts.
+    window: u128,
+}
+
+impl TopicSearch {
+    pub(super) fn finds(&mut self, copy: &CopyState, part: &[u8]) -> bool {
+        part.iter().any(|byte| {
+            self.window = self.window << 8 | u128::from(*byte);
+            copy.image.topics().by_id(Uuid(self.window.to_be_bytes())).is_some()
+        })
+    }
 }
 
 /// Tells a leader that was replaced and does not know it yet from the leader of another quorum. Only the second one can commit.

@@ -3,6 +3,7 @@
 //! ```text
 //! search:   any controller -> cluster id -> the leader -> is the node id free?
 //! session:  does the leader have the last committed batch of the copy? -> Fetch, store, Fetch, ...
+//!           if it was removed: does the snapshot have a topic of the copy? -> save the copy -> store, Fetch, ...
 //! ```
 //!
 //! Every failure ends the session and begins a new search. So each new connection is checked before it changes the copy.
@@ -17,4 +18,5 @@ mod steps;
 
 pub(crate) use machine::Protocol;
 pub(crate) use search::Wishes;
+pub(crate) use session::Session;
 pub(crate) use steps::{Action, CopyState, Event, Operation};

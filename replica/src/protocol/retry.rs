@@ -11,8 +11,8 @@ use std::time::Duration;
 /// The pause doubles between Kafka's limits for a reconnect.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// After a full disk. The next attempt may fetch a complete snapshot again.
-const PAUSE_FOR_SPACE: Duration = Duration::from_secs(5);
+/// After a full disk or a damaged snapshot. The next attempt may fetch a complete snapshot again.
+const PAUSE_LONG: Duration = Duration::from_secs(5);
 const REFUSALS_MAX: usize = 3;
 const LEARNED_ADDRESSES_MAX: usize = 32;
 
@@ -74,9 +74,12 @@ impl Retry {
     pub(super) fn failed(&mut self, error: &ObserveError) -> Option<Duration> {
         match error {
             ObserveError::Storage { kind, .. } => {
-                return (*kind == ErrorKind::Retry).then_some(PAUSE_FOR_SPACE);
+                return (*kind == ErrorKind::Retry).then_some(PAUSE_LONG);
             }
-            ObserveError::Controller { .. } if self.has_followed || error.kind() == ErrorKind::Retry => {}
+            ObserveError::Controller { fault: ControllerFault::Snapshot(_), .. } => return Some(PAUSE_LONG),
+            // This one may be of our cluster and come back, also if another address now belongs to another cluster.
+            ObserveError::Controller { .. } if self.has_followed => self.by_controllers = 0,
+            ObserveError::Controller { .. } if error.kind() == ErrorKind::Retry => {}
             ObserveError::Controller {
                 fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
                 ..

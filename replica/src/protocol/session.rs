@@ -1,12 +1,13 @@
 //! Follows one leader on one connection.
 
-use super::history;
+use super::history::{self, TopicSearch};
 use super::search::EMPTY_LOG;
 use super::steps::{Action, CopyState, Event, Operation};
 use crate::error::{ControllerFault, Evidence, ObserveError};
 use crate::wire::{Address, FETCH_BYTES, Quorum, Request, Response, Sender};
 use kraftlog::codecs::batch::BatchHeader;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, Offset};
+use kraftlog::snapshot::SnapshotBytes;
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, Offset, SnapshotId};
 
 pub(crate) struct Session {
     address: Address,
@@ -18,15 +19,23 @@ pub(crate) struct Session {
     high_watermark: Offset,
     has_stored: bool,
     wants_snapshot: bool,
+    topic_search: TopicSearch,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 enum WaitsFor {
     Start,
     OwnBatch,
     SameBatch(BatchHeader),
     Records,
     SnapshotId,
+    /// A part of a snapshot that is only searched, not stored.
+    CommonTopic {
+        id: SnapshotId,
+        position: u64,
+    },
+    /// The answer is applied when the copy is saved.
+    Saved(FetchAnswer),
     Part,
     /// The answer was useless if the log is still at `must_leave` afterwards.
     Storage {
@@ -44,6 +53,7 @@ impl Session {
             high_watermark: FetchAnswer::NO_HIGH_WATERMARK,
             has_stored: false,
             wants_snapshot: false,
+            topic_search: TopicSearch::default(),
         }
     }
 
@@ -78,7 +88,7 @@ impl Session {
 
     pub(super) fn next(&mut self, event: Event, copy: &CopyState) -> Result<Action, ObserveError> {
         self.has_stored = false;
-        let (waits_for, action) = match (self.waits_for, event) {
+        let (waits_for, action) = match (self.waits_for.clone(), event) {
             (WaitsFor::Start, _) => {
                 let kept = history::kept_end(copy, self.quorum.leader);
                 if kept > copy.start {
@@ -97,9 +107,15 @@ impl Session {
                 self.fetched(answer, copy)
                     .map_err(|evidence| ObserveError::OtherHistory { leader, evidence })?
             }
+            (WaitsFor::CommonTopic { id, position }, Event::Answered(Response::SnapshotPart(part))) => {
+                if (part.id, part.position) != (id, position) || part.bytes.is_empty() {
+                    return Err(self.invalid("it is not the requested part of the snapshot"));
+                }
+                self.search_topics(&part, copy)?
+            }
+            (WaitsFor::Saved(answer), Event::Done) => self.apply(answer, copy),
             (WaitsFor::Storage { must_leave }, Event::Done) if must_leave == Some(copy.position) => {
-                let fault = ControllerFault::invalid("it neither continues nor truncates the log");
-                return Err(ObserveError::Controller { address: self.address.clone(), fault });
+                return Err(self.invalid("it neither continues nor truncates the log"));
             }
             (WaitsFor::Storage { .. }, Event::Done) => {
                 (self.has_stored, self.has_common_batch) = (true, true);
@@ -107,8 +123,7 @@ impl Session {
             }
             (WaitsFor::Storage { .. }, Event::NeedsPart { id, position }) => {
                 self.has_stored = position > 0;
-                let request = Request::FetchSnapshot { sender: self.sender(copy), id, position };
-                (WaitsFor::Part, Action::Ask(self.address.clone(), request))
+                (WaitsFor::Part, self.fetch_part(id, position, copy))
             }
             (WaitsFor::Part, Event::Answered(Response::SnapshotPart(part))) => {
                 (WaitsFor::Storage { must_leave: None }, Action::Copy(Operation::Write(part)))
@@ -120,22 +135,46 @@ impl Session {
     }
 
     fn fetched(&mut self, answer: FetchAnswer, copy: &CopyState) -> Result<(WaitsFor, Action), Evidence> {
-        match (self.waits_for, &answer) {
+        match (&self.waits_for, &answer) {
             (WaitsFor::Records, _) => {
                 history::check(copy, &self.quorum, self.has_common_batch, &answer)?;
-                self.high_watermark = FetchAnswer::NO_HIGH_WATERMARK;
-                return Ok(self.apply(answer, copy));
+                let is_safe =
+                    self.has_common_batch || history::kept_end(copy, self.quorum.leader) == Offset::ZERO;
+                return Ok(match answer {
+                    _ if is_safe => self.apply(answer, copy),
+                    FetchAnswer::Snapshot(id) if !copy.image.topics().is_empty() => {
+                        (WaitsFor::CommonTopic { id, position: 0 }, self.fetch_part(id, 0, copy))
+                    }
+                    _ => (WaitsFor::Saved(answer), Action::Save),
+                });
             }
             (WaitsFor::SnapshotId, FetchAnswer::Snapshot(id)) if Some(*id) > copy.snapshot => {
                 return Ok(self.apply(answer, copy));
             }
-            (WaitsFor::SameBatch(own), _) => self.has_common_batch = history::has_batch(&own, &answer)?,
+            (WaitsFor::SameBatch(own), _) => self.has_common_batch = history::has_batch(own, &answer)?,
             _ => {}
         }
         Ok(self.fetch_next(copy))
     }
 
+    fn search_topics(
+        &mut self,
+        part: &SnapshotBytes,
+        copy: &CopyState,
+    ) -> Result<(WaitsFor, Action), ObserveError> {
+        let (id, position) = (part.id, part.position + part.bytes.len() as u64);
+        if self.topic_search.finds(copy, &part.bytes) {
+            Ok((WaitsFor::Saved(FetchAnswer::Snapshot(id)), Action::Save))
+        } else if position < part.len {
+            Ok((WaitsFor::CommonTopic { id, position }, self.fetch_part(id, position, copy)))
+        } else {
+            Err(ObserveError::OtherHistory { leader: self.quorum.leader, evidence: Evidence::OtherTopics })
+        }
+    }
+
     fn apply(&mut self, mut answer: FetchAnswer, copy: &CopyState) -> (WaitsFor, Action) {
+        // The quorum continues during a transfer, so only a later answer can show that the copy has caught up.
+        self.high_watermark = FetchAnswer::NO_HIGH_WATERMARK;
         let asked = copy.position;
         let mut must_leave = Some(asked);
         if let FetchAnswer::Records { bytes, high_watermark } = &mut answer {
@@ -172,6 +211,14 @@ impl Session {
             self.address.clone(),
             Request::Fetch { sender, position, high_watermark: self.high_watermark, bytes_max },
         )
+    }
+
+    fn fetch_part(&self, id: SnapshotId, position: u64, copy: &CopyState) -> Action {
+        Action::Ask(self.address.clone(), Request::FetchSnapshot { sender: self.sender(copy), id, position })
+    }
+
+    fn invalid(&self, reason: &str) -> ObserveError {
+        ObserveError::Controller { address: self.address.clone(), fault: ControllerFault::invalid(reason) }
     }
 
     fn sender(&self, copy: &CopyState) -> Sender {

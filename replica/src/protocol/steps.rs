@@ -4,6 +4,7 @@ use crate::error::{ControllerFault, ObserveError};
 use crate::wire::{Address, Api, Replica, Request, Response, code};
 use kraftlog::codecs::batch::BatchHeader;
 use kraftlog::codecs::uuid::Uuid;
+use kraftlog::image::Image;
 use kraftlog::snapshot::SnapshotBytes;
 use kraftlog::{EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::time::Duration;
@@ -17,6 +18,8 @@ pub(crate) enum Action {
         node: NodeId,
     },
     Copy(Operation),
+    /// Saves the present state of the copy beside it. Leads to [`Event::Done`] when that is durable.
+    Save,
     /// Reports the error and waits. Leads to [`Event::Done`].
     Pause(Duration, ObserveError),
     Stop(ObserveError),
@@ -59,6 +62,8 @@ pub(crate) struct CopyState {
     pub(crate) followed: Option<Leader>,
     /// The directories of the voters. A static quorum records none.
     pub(crate) voters: Vec<Uuid>,
+    /// The committed state, as far as this build can read it.
+    pub(crate) image: Image,
 }
 
 impl Event {

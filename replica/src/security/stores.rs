@@ -9,6 +9,9 @@ use std::path::Path;
 
 pub(super) const TRUSTSTORE: &str = "ssl.truststore.location";
 pub(super) const KEYSTORE: &str = "ssl.keystore.location";
+pub(super) const INLINE_TRUSTED: &str = "ssl.truststore.certificates";
+pub(super) const INLINE_KEY: &str = "ssl.keystore.key";
+const INLINE_CHAIN: &str = "ssl.keystore.certificate.chain";
 const JKS_MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 
 type Certificates = Vec<CertificateDer<'static>>;
@@ -20,7 +23,7 @@ enum Store {
 
 /// The trusted certificates, if they are configured.
 pub(super) fn trusted(keys: &Keys<'_>) -> Result<Option<Certificates>, SettingError> {
-    if let Some(text) = keys.get("ssl.truststore.certificates")? {
+    if let Some(text) = keys.get(INLINE_TRUSTED)? {
         return Ok(Some(certificates(text)));
     }
     Ok(open(keys, TRUSTSTORE, "ssl.truststore.password")?.map(|store| match store {
@@ -38,11 +41,8 @@ pub(super) fn trusted(keys: &Keys<'_>) -> Result<Option<Certificates>, SettingEr
 
 /// The client certificate with its chain and its key, if they are configured.
 pub(super) fn own(keys: &Keys<'_>) -> Result<Option<(Certificates, PrivateKeyDer<'static>)>, SettingError> {
-    let (source, store) = match keys.get("ssl.keystore.key")? {
-        Some(key) => (
-            "ssl.keystore.key",
-            Some(Store::Pem([key, keys.require("ssl.keystore.certificate.chain")?].concat())),
-        ),
+    let (source, store) = match keys.get(INLINE_KEY)? {
+        Some(key) => (INLINE_KEY, Some(Store::Pem([key, keys.require(INLINE_CHAIN)?].concat()))),
         None => (KEYSTORE, open(keys, KEYSTORE, "ssl.keystore.password")?),
     };
     let found = match store {
@@ -56,6 +56,10 @@ pub(super) fn own(keys: &Keys<'_>) -> Result<Option<(Certificates, PrivateKeyDer
         }),
     };
     let (chain, key) = found.ok_or_else(|| keys.error(source, "it contains no private key"))?;
+    if chain.is_empty() {
+        let source = if source == INLINE_KEY { INLINE_CHAIN } else { source };
+        return Err(keys.error(source, "it contains no certificate"));
+    }
     Ok(Some((chain, PrivateKeyDer::try_from(key).map_err(|cause| keys.error(source, cause))?)))
 }
 

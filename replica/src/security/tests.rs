@@ -50,7 +50,7 @@ fn a_refusal_names_the_key_and_no_secret() {
         ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism"),
         ("request.timeout.ms=0", "request.timeout.ms"),
         ("bootstrap.controllers=no-port", "bootstrap.controllers"),
-        ("security.protocol=SSL\nssl.truststore.certificates=hidden", "ssl.truststore.location"),
+        ("security.protocol=SSL\nssl.truststore.certificates=hidden", "ssl.truststore.certificates"),
         (&format!("{SASL} username=me password=\"hidden;"), "sasl.jaas.config"),
         (&format!("{SASL} password=hidden;"), "sasl.jaas.config"),
         (&format!("{SASL} username=me password=hidden tokenauth=true;"), "sasl.jaas.config"),

@@ -1,7 +1,7 @@
 //! The configuration of rustls.
 
 use super::keys::{Keys, SettingError};
-use super::stores::{self, KEYSTORE, TRUSTSTORE};
+use super::stores::{self, INLINE_KEY, INLINE_TRUSTED, KEYSTORE, TRUSTSTORE};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -13,13 +13,15 @@ pub(super) fn read(keys: &Keys<'_>) -> Result<Arc<ClientConfig>, SettingError> {
     const PROTOCOLS: &str = "ssl.enabled.protocols";
     #[allow(deprecated, reason = "it lacks post-quantum key exchange, but aws-lc takes minutes to compile")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let trusted_from = if keys.get(INLINE_TRUSTED)?.is_some() { INLINE_TRUSTED } else { TRUSTSTORE };
+    let own_from = if keys.get(INLINE_KEY)?.is_some() { INLINE_KEY } else { KEYSTORE };
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(
         stores::trusted(keys)?.unwrap_or_else(|| rustls_native_certs::load_native_certs().certs),
     );
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider))
         .build()
-        .map_err(|_| keys.error(TRUSTSTORE, "no trusted certificate was found"))?;
+        .map_err(|_| keys.error(trusted_from, "no trusted certificate was found"))?;
 
     let enabled = keys.list(PROTOCOLS)?;
     let versions = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)].into_iter();
@@ -37,7 +39,7 @@ pub(super) fn read(keys: &Keys<'_>) -> Result<Arc<ClientConfig>, SettingError> {
     };
     Ok(Arc::new(match stores::own(keys)? {
         Some((chain, key)) => {
-            builder.with_client_auth_cert(chain, key).map_err(|cause| keys.error(KEYSTORE, cause))?
+            builder.with_client_auth_cert(chain, key).map_err(|cause| keys.error(own_from, cause))?
         }
         None => builder.with_no_client_auth(),
     }))

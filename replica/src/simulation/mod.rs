@@ -1,5 +1,6 @@
 //! The real driver, protocol, and engine on a simulated machine, with a model of a Kafka quorum.
 
+mod earlier_states;
 mod faulty_answers;
 mod histories;
 mod other_quorum;

@@ -66,6 +66,66 @@ fn a_quorum_that_was_formatted_again_is_refused_whatever_its_length_and_epoch() 
 }
 
 #[test]
+fn a_snapshot_without_a_topic_of_the_copy_is_refused_also_from_the_same_voters() {
+    let mut world = World::with_copy();
+    world.quorum = Model::with_same_voters(2);
+    world.quorum.elect(1, 2);
+    world.quorum.grow(50);
+    world.quorum.clean();
+    assert_eq!(evidence(&mut world), Evidence::OtherTopics);
+}
+
+#[test]
+fn a_topic_of_the_copy_is_found_across_the_parts_of_a_snapshot() {
+    let mut world = World::with_copy();
+    world.quorum.grow(1);
+    world.quorum.clean();
+    world.catch_up_with(|asked| {
+        let mut response = honest(asked)?;
+        if let Response::SnapshotPart(part) = &mut response {
+            part.bytes.truncate(10);
+        }
+        Ok(response)
+    });
+}
+
+#[test]
+fn a_later_snapshot_of_an_older_epoch_is_refused() {
+    for has_only_a_snapshot in [false, true] {
+        let mut world = World::new(1);
+        world.quorum.grow(5);
+        let mut other = world.quorum.clone();
+        world.quorum.elect(2, 7);
+        world.quorum.grow(1);
+        if has_only_a_snapshot {
+            world.quorum.clean();
+        }
+        world.catch_up();
+        other.grow(30);
+        other.clean();
+        other.elect(5, other.committed);
+        world.quorum = other;
+        assert_eq!(evidence(&mut world), Evidence::Lacks(Offset(15)));
+    }
+}
+
+#[test]
+fn a_restore_from_a_copy_of_an_older_epoch_is_recognized() {
+    let mut world = World::with_copy();
+    let older = world.quorum.clone();
+    // So many elections are no restore.
+    world.quorum.elect(50_000, 22);
+    world.quorum.grow(1);
+    world.quorum.clean();
+    world.catch_up();
+    world.quorum = older;
+    world.quorum.elect(RESTORE, 22);
+    world.quorum.grow(30);
+    world.quorum.clean();
+    assert_eq!(evidence(&mut world), Evidence::NothingInCommon);
+}
+
+#[test]
 fn a_new_copy_recognizes_its_quorum_after_a_power_cut() {
     let mut world = World::new(1);
     world.config.once = false;
@@ -171,4 +231,18 @@ fn one_good_address_is_enough() {
         8.. => Err(ControllerFault::Broker),
         _ => honest(asked),
     });
+}
+
+#[test]
+fn another_cluster_stops_a_running_observer_only_if_it_has_all_addresses() {
+    for (taken_ports, stops) in [(1, false), (3, true)] {
+        let (mut world, mut answers) = (World::new(1), 0..);
+        world.config.once = false;
+        let ended = world.run(MINUTE, |asked| match answers.next() {
+            Some(..20) => honest(asked),
+            _ if asked.to.port <= taken_ports => Ok(Response::Error(asked.request.api(), 104)),
+            _ => Err(ControllerFault::Closed),
+        });
+        assert_eq!(ended.is_some(), stops, "{ended:?}");
+    }
 }

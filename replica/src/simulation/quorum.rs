@@ -99,6 +99,11 @@ impl Model {
         model
     }
 
+    /// Formatted with the directory ids of format 1, as by the same `--initial-controllers`.
+    pub(super) fn with_same_voters(format: u64) -> Model {
+        Model { next_topic: format << 32, ..Model::new(1) }
+    }
+
     pub(super) fn end(&self) -> i64 {
         self.log.last().unwrap().end
     }

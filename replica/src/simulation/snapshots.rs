@@ -1,10 +1,11 @@
-//! The copy does not grow without end, also if this build cannot read its records.
+//! The copy does not grow without end, also if this build cannot read its records. Damage in its files, or in a snapshot of the leader, is noticed.
 
 use super::quorum::{encoded, metadata_version};
 use super::world::{MINUTE, World, check, honest};
 use crate::ObserveError;
-use kraftlog::NodeId;
+use crate::wire::{Request, Response};
 use kraftlog::codecs::metadata::{RegisterBrokerRecord, RemoveTopicRecord};
+use kraftlog::{ErrorKind, NodeId};
 
 fn small_retention() -> World {
     let mut world = World::new(1);
@@ -55,4 +56,66 @@ fn the_id_of_a_stopped_broker_is_refused() {
         .append(vec![encoded(RegisterBrokerRecord { broker_id: 9, ..RegisterBrokerRecord::default() })]);
     world.quorum.grow(1);
     assert!(matches!(world.run(MINUTE, honest), Some(Err(ObserveError::NodeIdInUse(NodeId(9))))));
+}
+
+#[test]
+fn once_fetches_what_was_committed_during_a_transfer_for_the_retention() {
+    let mut world = small_retention();
+    world.quorum.append(vec![metadata_version(999)]);
+    world.quorum.grow(50);
+    world.catch_up();
+    world.quorum.clean();
+    world.catch_up_with(|asked| {
+        asked.quorum.grow(usize::from(matches!(asked.request, Request::FetchSnapshot { .. })));
+        honest(asked)
+    });
+    assert_eq!(world.count("snapshot"), 1);
+}
+
+#[test]
+fn a_damaged_snapshot_of_the_leader_is_fetched_again_only_after_a_pause() {
+    let (mut world, mut transfers) = (World::new(1), 0);
+    world.quorum.grow(20);
+    world.quorum.clean();
+    let ended = world.run(MINUTE, |asked| {
+        let mut response = honest(asked)?;
+        if let Response::SnapshotPart(part) = &mut response
+            && part.position == 600
+        {
+            part.bytes = vec![7; part.bytes.len()].into();
+            transfers += 1;
+        }
+        Ok(response)
+    });
+    assert!(ended.is_none() && (2..=12).contains(&transfers), "{transfers} transfers, {ended:?}");
+    world.catch_up();
+}
+
+#[test]
+fn once_does_not_succeed_with_a_damaged_file() {
+    let mut world = small_retention();
+    world.config.log.retention_bytes = Some(20_000);
+    for _ in 0..6 {
+        world.quorum.grow(17);
+        world.catch_up();
+    }
+    world.config.log.retention_bytes = None;
+    let (good, mut files) = (world.disk.fork(0), world.disk.files());
+    files.retain(|path, _| path.extension().is_some_and(|end| end == "log" || end == "checkpoint"));
+    let first = files.keys().find_map(|path| path.file_name()?.to_str()?.strip_suffix(".log"));
+    let first_base: i64 = first.unwrap().parse().unwrap();
+    assert!(files.len() > 4 && first_base < check(&good, &world.quorum).start.0, "{:?}", files.keys());
+    for (path, bytes) in files {
+        for at in [70, bytes.len() - 1] {
+            let mut damaged = bytes.clone();
+            damaged[at] ^= 1;
+            world.disk = good.fork(0);
+            world.disk.write(&path, &damaged).unwrap();
+            match world.run(MINUTE, honest).unwrap() {
+                Err(error) => assert_eq!(error.kind(), ErrorKind::Corrupt, "{error:?}"),
+                // Open sets a damaged snapshot aside if the log can do without it.
+                Ok(_) => assert!(world.disk.read(&path) != Some(damaged), "byte {at} of {}", path.display()),
+            }
+        }
+    }
 }

@@ -9,6 +9,7 @@ use crate::{ConnectionConfig, ControllerFault, Ended, Notice, ObserveError, Obse
 use futures_util::future::{Either, select};
 use kraftlog::codecs::batch::Batches;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
+use kraftlog::restore::{CopyError, LogCopy};
 use kraftlog::{FetchAnswer, Isolation, MetadataDir, MetadataLog, Offset, Preallocation};
 use std::future::pending;
 use std::path::Path;
@@ -128,11 +129,19 @@ impl World {
 fn name(notice: Notice<'_>) -> Option<&'static str> {
     match notice {
         Notice::Snapshot(_) => Some("snapshot"),
+        Notice::Saved { .. } => Some("saved"),
+        Notice::Removing { .. } => Some("removing"),
         Notice::NoSnapshots(_) => Some("no snapshots"),
         Notice::MetadataVersion(_) => Some("metadata.version"),
         Notice::Retrying(ObserveError::Storage { .. }) => Some("full disk"),
         _ => None,
     }
+}
+
+pub(super) fn read_for_restore(disk: &SimDisk, dir: &Path) -> Result<LogCopy, CopyError> {
+    let machine = Machine::with_disk(disk.fork(0), Latency::None, 0);
+    let directory = Directory { path: dir.into(), rt: machine.rt(), backend: machine.backend() };
+    machine.block_on(directory.on_lane(async |disk, dir| Ok(LogCopy::read(disk, dir).await))).unwrap()
 }
 
 pub(super) struct Found {

@@ -21,7 +21,7 @@ follow_quorum() {
     while [ "$changes" -eq 0 ] || [ "$SECONDS" -lt "$end" ]; do
         kill_observers $((observe_seconds < 90 ? observe_seconds / 3 : 30)) && change_leader $((changes++ % 2)) || return 1
         for name in "${observers[@]}"; do
-            wait_log "$name" "^following node $leader, the leader of epoch $leader_epoch," && check_copy "$name" "$leader" "${observe_with[@]}" || return 1
+            until_true follows_or_ended "$name" && check_copy "$name" "$leader" "${observe_with[@]}" || return 1
             start_observer "$name" "${observe_with[@]}"
         done
     done
@@ -55,6 +55,15 @@ agree_on_leader() { # [EPOCH]: all controllers know one leader after this epoch;
     [[ $known =~ ^[^:]*:([0-9]+),[^:]*:([0-9]+)$ ]] && leader=${BASH_REMATCH[1]} leader_epoch=${BASH_REMATCH[2]} && [ "$leader_epoch" -gt "${1:-0}" ]
 }
 
+follows_or_ended() { # NAME: on a busy machine, one change of the leader may take several elections
+    running "${node_pid[$1]}" || return 0
+    agree_on_leader 0 && grep -q "^following node $leader, the leader of epoch $leader_epoch," "${node_log[$1]}"
+}
+
+has_last_change() { # NAME
+    agree_on_leader 0 && "$kraftlog" diff "$cluster/$1" "$cluster/$leader" >"$cluster/$1.difference" 2>&1
+}
+
 kill_observers() { # SECONDS: at random moments, also during their start; the quorum must keep its epoch
     local name before end=$((SECONDS + $1))
     until_true agree_on_leader || return 1
@@ -83,7 +92,7 @@ change_leader() { # KILL: 1 kills the leader, 0 stops it in order; then it start
 
 lose_quorum() { # the image of each copy, from a snapshot of its own, must be that of the last leader
     local name newest
-    for name in "${observers[@]}"; do wait_log "$name" '^caught up' || return 1; done
+    for name in "${observers[@]}"; do wait_log "$name" '^caught up' && until_true has_last_change "$name" || return 1; done
     for name in c1 c2 c3; do kill_node "$name"; done
     for name in "${observers[@]}"; do
         wait_log "$name" '^warning: cannot fetch' && still_runs "$name" && stop_node "$name" || return 1
@@ -98,12 +107,7 @@ lose_quorum() { # the image of each copy, from a snapshot of its own, must be th
 same_image() { # DIR DIR: by Kafka's own classes, where the driver compiles with them
     [ "$line" != 3 ] || { "$kraftlog" diff "$1" "$2"; return; }
     [ -s "$2.image" ] || driver image "$2" >"$2.image" || return 1
-    driver image "$1" >"$1.image" && grep -q TOPIC_RECORD "$1.image" && diff <(sorted_image "$1.image") <(sorted_image "$2.image")
-}
-
-sorted_image() { # FILE: Kafka prints the features of a node in hash order, so each gets a line, with the number of its record
-    awk '{ while (match($0, /[{]"name":"[^"]*","minSupportedVersion[^}]*[}]/)) {
-        print NR, substr($0, RSTART, RLENGTH); $0 = substr($0, 1, RSTART - 1) substr($0, RSTART + RLENGTH) } print }' "$1" | sort
+    driver image "$1" >"$1.image" && grep -q TOPIC_RECORD "$1.image" && diff "$1.image" "$2.image"
 }
 
 restore_from_copy() {

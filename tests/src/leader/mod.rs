@@ -60,10 +60,15 @@ impl OnlyVoter {
 
     /// Commits a topic without partitions.
     pub fn create_topic(&self, name: &str) -> Result<(), Box<dyn Error>> {
-        let (topic_id, mut record) = (Uuid::random(|| self.log().rt().random()), Vec::new());
-        MetadataRecord::Topic(TopicRecord { name, topic_id, ..TopicRecord::default() })
-            .encode(0, &mut record)?;
-        self.commit(&self.log().append_records(self.server.epoch, [record])?)
+        let topic_id = Uuid::random(|| self.log().rt().random());
+        self.append_record(&TopicRecord { name, topic_id, ..TopicRecord::default() }.into())
+    }
+
+    /// Commits a record in its version 0.
+    pub fn append_record(&self, record: &MetadataRecord<'_>) -> Result<(), Box<dyn Error>> {
+        let mut bytes = Vec::new();
+        record.encode(0, &mut bytes)?;
+        self.commit(&self.log().append_records(self.server.epoch, [bytes])?)
     }
 
     /// Replaces the log by a snapshot. No record of this leader changes an earlier one, so the snapshot has them all.
