@@ -4,7 +4,7 @@ use super::support::{Place, Ran};
 use serde_json::Value;
 use std::process::Command;
 
-const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/start");
+pub(crate) const TABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/start");
 const BINARY: &str = env!("CARGO_BIN_EXE_kraftlog");
 
 /// The configuration `c` and the directory `d` of a real Kafka, after these commands of `tests/start/prepare`.
@@ -94,6 +94,7 @@ fn a_problem_of_kafka_alone_does_not_count_for_a_kraftlog_node() {
         ran.out
     );
     assert!(ran.out.contains("\nProblem: d/lost+found is not a topic partition"), "{}", ran.out);
+    let ran = check(&place, &["--for", "kafka"]);
     assert!(ran.out.contains("the other settings of the server (1)"), "{}", ran.out);
     assert_eq!(check(&place, &["--for", "kraftlog"]).code, 0);
 }
