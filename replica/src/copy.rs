@@ -76,6 +76,17 @@ impl MetadataCopy {
         event
     }
 
+    /// Makes the high watermark durable. The log does so only every 30 seconds, and after a crash a quorum that has lost records could
+    /// then remove them from the copy as if they were not committed.
+    pub(crate) async fn record_committed(&mut self) -> Result<(), ObserveError> {
+        let committed = self.log.high_watermark();
+        if self.recorded < committed {
+            self.log.record_committed().await.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
+            self.recorded = committed;
+        }
+        Ok(())
+    }
+
     /// Removes the file of an unfinished snapshot.
     pub(crate) fn end_transfer(&mut self) {
         self.receiver = None;
@@ -119,12 +130,6 @@ impl MetadataCopy {
             FetchOutcome::Queued(ticket) => drop(ticket.durable().await.map_err(refused)?),
             FetchOutcome::Snapshot(receiver) => return Ok(self.continue_transfer(receiver)),
             FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
-        }
-        // The log records this every 30 seconds. But without one committed batch, the next run could not recognize its quorum.
-        let ends = self.log.ends();
-        if self.recorded <= ends.start && ends.high_watermark > ends.start {
-            self.log.record_committed().await.map_err(|cause| failed(cause.kind(), cause))?;
-            self.recorded = ends.high_watermark;
         }
         Ok(Event::Done)
     }

@@ -152,6 +152,8 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         }
         let is_caught_up = session.is_caught_up(&state);
         images.update(is_caught_up, &mut self.notify).await?;
+        // The next run reports the changes from here on, so they are reported first.
+        copy.record_committed().await?;
         self.status = Status {
             leader: Some(leader),
             committed: state.committed,

@@ -53,9 +53,11 @@ impl ObserveArgs {
         let read =
             if self.config.is_some() { ConnectionConfig::of_node } else { ConnectionConfig::of_client };
         let remarks = |key: &str| settings.remarks(key).into_iter().map(|remark| remark.to_string());
-        // If this key is not read, the observer connects without TLS.
-        remarks("security.protocol").for_each(|remark| say(format_args!("warning: {remark}")));
+        if self.config.is_none() && settings.written().get("security.protocol").is_none() {
+            self.refuse_plaintext_by_mistake(&settings)?;
+        }
         let mut connection = read(&settings).map_err(|error| usage(&error).with(remarks(error.key())))?;
+        remarks("security.protocol").for_each(|remark| say(format_args!("warning: {remark}")));
         if !self.bootstrap_controller.is_empty() {
             connection.controllers.clone_from(&self.bootstrap_controller);
         }
@@ -71,6 +73,21 @@ impl ObserveArgs {
         config.cluster_id.clone_from(&self.cluster_id);
         (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
         Ok(config)
+    }
+
+    /// Without `security.protocol`, the observer connects without TLS and without a login.
+    fn refuse_plaintext_by_mistake(&self, settings: &Settings) -> Result<(), Failure> {
+        let remarks = Vec::from_iter(settings.remarks("security.protocol").iter().map(ToString::to_string));
+        let has_security =
+            settings.written().iter().any(|(key, _)| key.starts_with("sasl.") || key.starts_with("ssl."));
+        let Some(path) = self.command_config.as_ref().filter(|_| has_security || !remarks.is_empty()) else {
+            return Ok(());
+        };
+        let sentence = format!(
+            "{} does not set security.protocol; set it, to PLAINTEXT if you want neither TLS nor a login",
+            path.display()
+        );
+        Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(remarks))
     }
 }
 

@@ -168,6 +168,15 @@ fn a_jks_file_is_refused_with_the_command_that_converts_it() {
 }
 
 #[test]
+fn security_settings_without_a_protocol_do_not_lead_to_plaintext() {
+    for text in ["security.protocl=SASL_SSL\nsasl.mechanism=PLAIN\n", "\u{feff}security.protocol=SSL\n"] {
+        let place = Place::new(text);
+        let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]);
+        assert!(ran.code == 2 && ran.err.contains("F does not set security.protocol"), "{}", ran.err);
+    }
+}
+
+#[test]
 fn changes_show_secrets_only_on_request() {
     let place = Place::empty();
     let leader = quorum(&place, "leader");

@@ -135,6 +135,25 @@ fn a_new_copy_recognizes_its_quorum_after_a_power_cut() {
     assert!(matches!(evidence(&mut world), Evidence::Lacks(_)));
 }
 
+/// After a kill, the observer gave up the records of its last 30 seconds for controllers that were set back to old disk images.
+#[test]
+fn a_power_cut_does_not_make_the_copy_forget_what_is_committed() {
+    for (epochs, batches) in [(1, 1), (0, 30)] {
+        let mut world = World::with_copy();
+        let old_image = world.quorum.clone();
+        world.config.once = false;
+        world.quorum.grow(10);
+        assert!(world.run(Duration::from_secs(3), honest).is_none());
+        let last = Offset(world.quorum.end() - 1);
+        world.quorum = old_image;
+        if epochs > 0 {
+            world.quorum.elect(epochs, 22);
+        }
+        (0..batches).for_each(|_| world.quorum.append_topics(1));
+        assert_eq!(evidence(&mut world), Evidence::Lacks(last));
+    }
+}
+
 #[test]
 fn the_leader_of_an_older_epoch_is_refused_only_if_it_commits() {
     let mut world = World::with_copy();

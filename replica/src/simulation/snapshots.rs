@@ -100,6 +100,8 @@ fn once_does_not_succeed_with_a_damaged_file() {
         world.catch_up();
     }
     world.config.log.retention_bytes = None;
+    world.quorum.grow(17);
+    world.catch_up();
     let (good, mut files) = (world.disk.fork(0), world.disk.files());
     files.retain(|path, _| path.extension().is_some_and(|end| end == "log" || end == "checkpoint"));
     let first = files.keys().find_map(|path| path.file_name()?.to_str()?.strip_suffix(".log"));
