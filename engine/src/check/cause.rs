@@ -52,8 +52,10 @@ pub enum Cause {
     Log(#[from] OpenError),
     #[error("the start removes everything from byte {position} of {} on, offset {offset} and later ({reason}); after a crash, this is normal", path.display())]
     TornEnd { path: PathBuf, position: u64, offset: Offset, reason: String },
-    #[error("the batch at byte {position} of {} does not continue the log, but Kafka keeps it because its CRC is right; open the log once with kraftlog, which removes it", path.display())]
+    #[error("the batch at byte {position} of {} does not continue the log, but Kafka keeps it because its CRC is right; `kraftlog repair` removes it", path.display())]
     MisplacedEnd { path: PathBuf, position: u64 },
+    #[error("the empty segment {} begins inside of the log, and Kafka takes its offset for the end of the log; `kraftlog repair` removes it", path.display())]
+    EmptySegment { path: PathBuf },
     #[error("the log in {} ends at offset {end}, but other files there say that it had reached {reached}; unless a leader has the missing records, {FROM_A_COPY}", dir.display())]
     LostEnd { dir: PathBuf, end: Offset, reached: Offset },
     #[error("the snapshot {} is damaged ({fault}); {}", path.display(), way_out(*is_redundant))]
@@ -151,6 +153,7 @@ impl Cause {
             Cause::LittleSpace { .. } => "LittleSpace",
             Cause::TornEnd { .. } => "TornEnd",
             Cause::MisplacedEnd { .. } => "MisplacedEnd",
+            Cause::EmptySegment { .. } => "EmptySegment",
             Cause::LostEnd { .. } => "LostEnd",
             Cause::SnapshotDamaged { .. } => "SnapshotDamaged",
             Cause::SnapshotContent { .. } => "SnapshotContent",

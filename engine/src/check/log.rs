@@ -88,6 +88,12 @@ async fn read(
     );
     findings.extend(snapshots::set_aside(part_dir, survey));
     findings.extend(wrong_epochs(part_dir, &found, survey));
+    let failed_rolls = found.segments.iter().filter(|segment| segment.is_failed_roll(survey.gathered.end));
+    findings.extend(
+        failed_rolls.map(|segment| {
+            Finding::kafka(Effect::Unsafe, Cause::EmptySegment { path: segment.path.clone() })
+        }),
+    );
     findings.extend(torn_end(disk, survey).await.map_err(refusal)?);
     let is_controller = config.has_role(ProcessRole::Controller);
     let node_id = config.node_id();
