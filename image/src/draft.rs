@@ -11,7 +11,7 @@ use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topic_editor::TopicEditor;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
+use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord, PartitionRecord};
 use std::fmt;
 use std::sync::Arc;
 
@@ -45,14 +45,25 @@ impl Draft {
     }
 
     /// Applies an encoded record. A marker is returned to the caller.
-    // With only one caller, the decoder is inlined here, and the fields of a partition are not written to memory first.
-    #[inline(never)]
+    #[inline(always)]
     pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
+        // Most records of a snapshot.
+        let applied = match PartitionRecord::decode_in_sync(value) {
+            // The usual replication factor gets code in which all lengths are constants.
+            Some(record) if record.replicas.as_bytes().len() == 3 * size_of::<i32>() => {
+                self.editor.set(&mut self.state.topics, &record)
+            }
+            _ => return self.decode_and_apply(offset, value),
+        };
+        applied.or_else(|conflict| self.conflict(offset, conflict)).map(|()| None)
+    }
+
+    #[inline(never)]
+    fn decode_and_apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);
         let framed = decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?;
         let applied = match &framed.record {
-            // Most records of a snapshot.
             MetadataRecord::Partition(record) if record.unknown_tags.is_empty() => {
                 self.editor.set(&mut self.state.topics, record).map(|()| None)
             }

@@ -247,6 +247,18 @@ records! {
     cluster_id: ClusterId(ClusterIdRecord);
 }
 
+impl<'a> PartitionRecord<'a> {
+    /// Decodes the value of a record if it is the usual one of a snapshot: a partition with directories, whose replicas are all in sync,
+    /// without a reassignment and without tagged fields. For any other value, use [`MetadataRecord::decode`].
+    ///
+    /// The result is that of `decode`. But the compiler knows which fields are empty, and so leaves out the caller's work for them.
+    #[inline(always)]
+    pub fn decode_in_sync(value: &'a [u8]) -> Option<Self> {
+        let [FRAME_VERSION, PARTITION, 1..=PARTITION_VERSION_MAX, body @ ..] = value else { return None };
+        PartitionRecord::read_in_sync(body)
+    }
+}
+
 impl<'a> MetadataRecord<'a> {
     /// Decodes the value of a record. Frame and body must fill `value`.
     ///
