@@ -26,7 +26,7 @@ use kafka_usage::kafka_sentence;
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 
-/// Formats and inspects the metadata directory of a Kafka controller. Needs no JVM.
+/// Formats, inspects, copies, and repairs the metadata directory of a Kafka node. Needs no JVM.
 #[derive(Parser)]
 #[command(name = "kraftlog", version, args_override_self = true)]
 #[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring")]

@@ -10,11 +10,11 @@ use crate::verify::progress::with_bar;
 use crate::verify::replace::{Way, ways};
 use clap::Args;
 use indicatif::HumanBytes;
-use kraftlog::repair::{Action, Kept, RepairOptions, RepairPlan};
-use kraftlog::verify::{Kind, Remedy, Target};
+use kraftlog::repair::{Action, Change, Kept, RepairOptions, RepairPlan};
+use kraftlog::verify::{Finding, Kind, Remedy, Target};
 use kraftlog_io::{Disk, PortableDisk, rt};
 use serde_json::json;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Args)]
 pub(crate) struct RepairArgs {
@@ -104,12 +104,21 @@ fn repair(disk: &dyn Disk, target: &Target, args: &RepairArgs, out: &mut Output)
     }
     let exit = if !plan.is_possible() {
         Exit::REFUSED
-    } else if plan.after.findings.is_empty() && (plan.removable_bytes == 0 || args.keep_in.is_some()) {
+    } else if plan.after.findings.is_empty() && (little_space(&plan).is_none() || frees_space(&plan, args)) {
         Exit::SOUND
     } else {
         Exit::FINDINGS
     };
-    exit.after(print(&plan, args, out).and_then(|()| out.flush()))
+    let done = (args.yes && plan.kept().is_some()).then(|| "the repair was completed".to_owned());
+    exit.after(print(&plan, args, out).and_then(|()| out.flush()).map_err(|failure| failure.with(done)))
+}
+
+fn little_space(plan: &RepairPlan) -> Option<&Finding> {
+    plan.before.notes.iter().find(|note| note.kind == Kind::LittleSpace)
+}
+
+fn frees_space(plan: &RepairPlan, args: &RepairArgs) -> bool {
+    plan.removable_bytes > 0 && args.keep_in.is_some()
 }
 
 fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<(), Failure> {
@@ -135,7 +144,7 @@ fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<()
     let has_a_way = |remedy| matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace);
     print_findings(out, &plan.after.findings, |finding| !has_a_way(finding.remedy))?;
     for copy in plan.copies.iter().filter(|_| !ways.is_empty()) {
-        out.line("\nThis copy does not have what is needed:")?;
+        out.line("\nThis copy lacks what these findings need, or has it in another epoch:")?;
         print_summary(out, copy)?;
     }
     out.line("\nRefused: a repair removes no record that may be committed, and guesses no vote and no identity. Nothing was changed.")?;
@@ -159,38 +168,21 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
     if repaired.iter().any(|finding| finding.kind == Kind::LostRecords) {
         out.line("\nWarning: the lost end may have been longer than the files show. The copy must be newer than the node's last run.")?;
     }
-    if let Some((folder, bytes)) = plan.kept() {
-        out.line(if args.yes { "\nChanges:" } else { "\nPlan:" })?;
-        for change in plan.changes() {
-            line(
-                out,
-                format_args!(
-                    "  {:9} {} ({})",
-                    change.action.name(),
-                    change.path.display(),
-                    change.reasons.join("; ")
-                ),
-            )?;
-        }
-        line(out, format_args!("  keep      the old bytes in {} ({})", folder.display(), HumanBytes(bytes)))?;
-        args.print_outcome(out, &format!("Repaired. The directory is {}.", plan.after.verdict()))?;
-        if args.yes {
-            line(
-                out,
-                format_args!("  Before the node starts, you can undo this:  {} --undo --yes", args.command()),
-            )?;
-            line(
-                out,
-                format_args!(
-                    "  When the node works, remove the old bytes:  {} --discard --yes",
-                    args.command()
-                ),
-            )?;
-        }
-    } else {
+    if let Some(kept) = plan.kept() {
+        print_changes(plan, kept, args, out)?;
+    }
+    if let Some(note) = little_space(plan) {
+        print_space(plan, note, args, out)?;
+    }
+    let is_sound = plan.before.findings.is_empty() && little_space(plan).is_none();
+    let newest = plan.copies.iter().max_by_key(|copy| copy.position());
+    let newer = newest.filter(|copy| copy.position() > plan.before.position());
+    if is_sound && plan.kept().is_none() {
         out.line("\nThere is nothing to repair. If the node does not start, run `kraftlog check-start`.")?;
+    }
+    if is_sound && (plan.kept().is_none() || newer.is_some()) {
         out.line("If the quorum has lost its majority, use `kraftlog restore`.")?;
-        for copy in plan.copies.iter().filter(|copy| copy.position() > plan.before.position()) {
+        if let Some(copy) = newer {
             line(
                 out,
                 format_args!(
@@ -200,20 +192,48 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
             )?;
         }
     }
-    if plan.removable_bytes > 0 && args.keep_in.is_none() {
-        out.line(format_args!(
-            "\nThe disk is nearly full. To move {} that no start needs to another disk:",
-            HumanBytes(plan.removable_bytes)
-        ))?;
-        line(out, format_args!("  {} --keep-in /PATH/ON/ANOTHER/DISK", args.full_command()))?;
-    } else if plan.removable_bytes == 0 && plan.before.notes.iter().any(|note| note.kind == Kind::LittleSpace)
-    {
-        out.line("\nThe disk is nearly full, and the metadata log has no file that can go. Free other space, or enlarge the disk.")?;
-    }
     if !plan.after.findings.is_empty() {
         out.line("\nA repair does not change this:")?;
     }
     print_findings(out, &plan.after.findings, |_| true)
+}
+
+fn print_changes(
+    plan: &RepairPlan,
+    (folder, bytes): (&Path, u64),
+    args: &RepairArgs,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    out.line(if args.yes { "\nChanges:" } else { "\nPlan:" })?;
+    for Change { action, path, reasons, .. } in plan.changes() {
+        line(out, format_args!("  {:9} {} ({})", action.name(), path.display(), reasons.join("; ")))?;
+    }
+    line(out, format_args!("  keep      the old bytes in {} ({})", folder.display(), HumanBytes(bytes)))?;
+    args.print_outcome(out, &format!("Repaired. The directory is {}.", plan.after.verdict()))?;
+    if args.yes {
+        let command = args.command();
+        line(out, format_args!("  Before the node starts, you can undo this:  {command} --undo --yes"))?;
+        line(out, format_args!("  When the node works, remove the old bytes:  {command} --discard --yes"))?;
+    }
+    Ok(())
+}
+
+fn print_space(
+    plan: &RepairPlan,
+    note: &Finding,
+    args: &RepairArgs,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    let (found, size) = (&note.found, HumanBytes(plan.removable_bytes));
+    if frees_space(plan, args) {
+        return out.line(format_args!("\nThe disk had {found}, and this frees {size}. `kraftlog check-start` says whether that is enough."));
+    }
+    out.line(format_args!("\nThe disk has only {found}. On a full disk, Kafka does not start."))?;
+    if plan.removable_bytes == 0 {
+        return out.line("The metadata log has no file that can go. Free other space, or enlarge the disk.");
+    }
+    out.line(format_args!("To move {size} that no start needs to another disk:"))?;
+    line(out, format_args!("  {} --keep-in /PATH/ON/ANOTHER/DISK", args.full_command()))
 }
 
 fn undo(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Result<(), Failure> {

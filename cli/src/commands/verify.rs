@@ -63,15 +63,14 @@ fn print(report: &Report, is_deep: bool, out: &mut Output) -> Result<(), Failure
         line(
             out,
             format_args!(
-                "No log is newer than that of {path}. If the quorum is lost, give all of them to `kraftlog restore`."
+                "{path} has the newest log. If the quorum is lost, give all of them to `kraftlog restore`."
             ),
         )?;
         out.line("")?;
     }
-    if !is_deep && report.verdict() == Verdict::Sound {
-        out.line(
-            "Not checked: whether the records fit together (--deep); settings and permissions (check-start).",
-        )?;
+    if report.verdict() == Verdict::Sound {
+        let records = if is_deep { "" } else { "whether the records fit together (--deep); " };
+        out.line(format_args!("Not checked: {records}settings and permissions (check-start)."))?;
     }
     out.line(format_args!("Verdict: {}", report.verdict()))?;
     out.object(&json!({

@@ -187,7 +187,7 @@ impl Log {
         if header.base_offset > next {
             let advice = match next {
                 0 => "name a directory with a snapshot that contains them".to_owned(),
-                _ => format!("the state up to offset {} can be shown", next - 1),
+                _ => format!("the state up to offset {} can be shown, with --at or --to", next - 1),
             };
             return Err(damaged(
                 path,
@@ -220,6 +220,6 @@ fn control<'b>(batch: &Batch<'b>) -> Option<ControlRecord<'b>> {
 }
 
 fn damaged(path: &Path, what: impl Display) -> Failure {
-    let next = "`kraftlog dump` shows what the file contains".to_owned();
+    let next = "`kraftlog dump` shows what the file contains, and `kraftlog verify` what helps".to_owned();
     Failure::new(Exit::IO, "StateNotReadable", printable(&format!("{}: {what}", path.display()))).with([next])
 }

@@ -1,7 +1,8 @@
 //! The ways out of damage that a repair must not touch.
 
 use crate::restore::shell::{program, quote, quote_absolute};
-use kraftlog::verify::{NodeReport, Remedy};
+use kraftlog::restore::OBSERVER_MARKER;
+use kraftlog::verify::{Kind, NodeReport, Remedy};
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 use serde::Serialize;
 use std::path::Path;
@@ -39,7 +40,24 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
             });
         }
     }
-    if needs_copy || has(Remedy::Replace) {
+    if node.path.join(OBSERVER_MARKER).exists() && (needs_copy || has(Remedy::Replace)) {
+        let text = vec![
+            "This is the copy of `kraftlog observe`. If the quorum works, move it away and start the observer again.",
+            "Set OLD to a new directory.",
+        ];
+        ways.push(Way { name: "observe", text, commands: vec![move_away(&quote_absolute(&node.path))] });
+    } else if is_only_the_vote_of_no_election(node) {
+        let text = vec![
+            "No election depends on the vote of this node: it is the only voter, or no voter. Move the file away, and start the node.",
+            "Set OLD to a new directory outside of the log directories.",
+        ];
+        let vote = node.findings.iter().find(|finding| finding.kind == Kind::QuorumStateInvalid);
+        ways.extend(vote.map(|vote| Way {
+            name: "forget-vote",
+            text,
+            commands: vec![move_away(&quote_absolute(&vote.path))],
+        }));
+    } else if needs_copy || has(Remedy::Replace) {
         ways.extend(replace(node, &config));
         if node.is_voter() != Some(false) {
             let text = vec![
@@ -55,6 +73,21 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
     ways
 }
 
+fn is_only_the_vote_of_no_election(node: &NodeReport) -> bool {
+    let is_alone = node.is_voter().is_some_and(|is_voter| !is_voter || node.voters.len() == 1);
+    is_alone
+        && node
+            .findings
+            .iter()
+            .all(|finding| finding.kind == Kind::QuorumStateInvalid && finding.remedy == Remedy::Replace)
+}
+
+fn move_away(files: &str) -> String {
+    format!(
+        r#"mkdir -m 700 "${{OLD:?name a new directory outside of the log directories}}" && mv {files} "$OLD""#
+    )
+}
+
 /// `None` if the others are no majority, or if the directory has no identity.
 fn replace(node: &NodeReport, config: &str) -> Option<Way> {
     let (id, cluster_id) = (node.node_id?, quote(node.cluster_id.as_deref()?));
@@ -64,18 +97,21 @@ fn replace(node: &NodeReport, config: &str) -> Option<Way> {
     let file = |name| quote_absolute(&node.path.join(name));
     let mut text = vec![
         "If the other voters have a leader, replace the log of this node. It fetches everything again.",
-        "OTHER is the address of a running controller. OLD is a new directory outside of the log directories.",
-        "Go on only if the second command shows a leader, and no lag for all other voters.",
+        "Set OTHER to the address of a running controller, and OLD to a new directory outside of the log directories.",
+        "Run the commands one by one, as the user of the node. With TLS or SASL, add --command-config.",
+        "Go on only if `describe` shows a leader, and a lag of 0 for every other voter.",
     ];
     let describe = format!("{QUORUM_TOOL} describe --replication");
-    let mut commands = vec!["OTHER=HOST:PORT OLD=/PATH/FOR/OLD/FILES".to_owned(), describe.clone()];
-    let move_away = |files: String| format!(r#"mkdir -m 700 "$OLD" && mv {files} "$OLD""#);
+    let mut commands = vec![describe.clone()];
     let start = format!("kafka-server-start.sh -daemon {config}");
     if let Some(Some(directory_id)) = node.voters.get(&id) {
-        text.push("The node stops being a voter before it forgets its vote. Repeat add-controller until it has caught up.");
+        text.extend([
+            "The node stops being a voter before it forgets its vote. add-controller fails until it has caught up; repeat it.",
+            "You are done when the node is a Follower. The row of its old directory id disappears later.",
+        ]);
         commands.extend([
             format!("{QUORUM_TOOL} remove-controller --controller-id {id} --controller-directory-id={directory_id}"),
-            move_away(format!("{} {}", file(METADATA_PARTITION_DIR), file(META_PROPERTIES))),
+            move_away(&format!("{} {}", file(METADATA_PARTITION_DIR), file(META_PROPERTIES))),
             format!("kafka-storage.sh format -c {config} --cluster-id={cluster_id} --no-initial-controllers --ignore-formatted"),
             start,
             format!("{QUORUM_TOOL} --command-config {config} add-controller"),
@@ -86,7 +122,7 @@ fn replace(node: &NodeReport, config: &str) -> Option<Way> {
                 "A static voter forgets its vote by this. Stop no other voter before this one has caught up.",
             );
         }
-        commands.extend([move_away(file(METADATA_PARTITION_DIR)), start]);
+        commands.extend([move_away(&file(METADATA_PARTITION_DIR)), start]);
     }
     commands.push(describe);
     Some(Way { name: "replace", text, commands })

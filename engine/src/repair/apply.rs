@@ -9,7 +9,7 @@ use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step};
 use super::lock::lock_unchanged;
 use super::store::{JOURNAL, Store, remove_folder, require_regular};
-use super::transfer::{Fingerprint, Transfer};
+use super::transfer::{Fingerprint, PRIVATE_MODE, Transfer};
 use super::view::{Edit, Pieces, View};
 use crate::files::steps::FILE_MODE;
 use crate::recover::full_disk::BLOCK_BYTES;
@@ -19,9 +19,6 @@ use kraftlog_io::access::Ownership;
 use kraftlog_io::{Disk, IoError, OpenHow, Rt, disk};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-/// Snapshots and old bytes contain secrets.
-const PRIVATE_MODE: u32 = 0o600;
 
 pub(super) struct Writes {
     store: Store,
@@ -43,13 +40,7 @@ impl Writes {
             require_regular(transfer.disk, path).await?;
             steps.extend(step(transfer, path, edit.content.as_ref()).await?);
         }
-        // The sort is stable, so the oldest segment is removed first. The snapshots that it needs come after all segments.
-        steps.sort_by_key(|step| match step.action() {
-            Action::SetAside if view.edits[&step.path].is_first => (0, is_snapshot(&step.path)),
-            Action::Cut => (1, false),
-            Action::Create | Action::Replace => (2, false),
-            Action::SetAside => (3, is_snapshot(&step.path)),
-        });
+        steps.sort_by_key(|step| rank(step, &view.edits[&step.path]));
         if steps.is_empty() {
             return Ok(None);
         }
@@ -147,6 +138,20 @@ impl Writes {
     }
 }
 
+/// The place of a step in the order of the writes. Steps of equal rank are in the order of their names.
+fn rank(step: &Step, edit: &Edit) -> (u8, i64) {
+    let is_snapshot = i64::from(is_snapshot(&step.path));
+    match (step.action(), name_of(&step.path)) {
+        (Action::SetAside, _) if edit.is_first => (0, is_snapshot),
+        (Action::Cut, _) => (1, 0),
+        // A node takes a lost end for a torn write. So the end is first, while other damage still keeps a node from starting.
+        (Action::Create | Action::Replace, Name::Segment(base)) => (2, -base),
+        (Action::Create | Action::Replace, _) => (3, 0),
+        // The oldest segment is first. The snapshots that it needs come after all segments.
+        (Action::SetAside, _) => (4, is_snapshot),
+    }
+}
+
 /// `None` if the file has this content now.
 async fn step(transfer: Transfer<'_>, path: &Path, new: Option<&Pieces>) -> Result<Option<Step>, IoError> {
     let disk = transfer.disk;
@@ -179,7 +184,11 @@ async fn owner_of(disk: &dyn Disk, path: &Path, mode: Option<u32>) -> Result<Own
 }
 
 fn is_snapshot(path: &Path) -> bool {
-    matches!(path.file_name().and_then(|name| name.to_str()).map(Name::parse), Some(Name::Checkpoint { .. }))
+    matches!(name_of(path), Name::Checkpoint { .. })
+}
+
+fn name_of(path: &Path) -> Name {
+    path.file_name().and_then(|name| name.to_str()).map_or(Name::Foreign, Name::parse)
 }
 
 pub(super) fn stored(content: Option<Fingerprint>) -> u64 {

@@ -22,7 +22,7 @@ pub enum RepairError {
     NotPossible { dir: PathBuf },
     #[error("{} cannot be used as a copy, because {reason}; name the directory of another node of this cluster", path.display())]
     WrongCopy { path: PathBuf, reason: &'static str },
-    #[error("the {missing} for {} is not known; give the configuration of the node, and a copy if it has no other log directory", path.display())]
+    #[error("the {missing} for {} is not known; get the file from a backup, or give the configuration of the node and a copy", path.display())]
     IdentityUnknown { path: PathBuf, missing: &'static str },
     #[error("this needs {needed} bytes in {}, but only {free} are free; free some space, but delete no file of the node", dir.display())]
     NoSpace { dir: PathBuf, needed: u64, free: u64 },

@@ -8,6 +8,7 @@ use super::view::{Pieces, View};
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::epochs::epoch_at;
 use crate::recover::following::data_end;
+use crate::values::config::SEGMENT_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::verify::log_map::Gap;
 use crate::verify::request::{OnProgress, Progress, Task};
@@ -16,11 +17,8 @@ use crate::verify::{Agreement, Kind, NodeReport, Remedy, compare};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_codecs::names;
-use kraftlog_io::{Disk, IoError, OpenHow};
+use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::path::Path;
-
-/// An index has positions of 31 bits.
-const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 
 /// Refuses a copy unless something shows that it comes from the same quorum, and nothing shows that it does not.
 pub(super) async fn require_same_quorum(
@@ -95,7 +93,7 @@ impl Source<'_> {
         ));
         let mut walk = Walk::new(view.disk, self.copy.map.runs(), self.progress).await?;
         let mut found = Vec::new();
-        for gap in &self.node.map.gaps {
+        for gap in self.node.map.gaps.iter().chain(&self.node.map.short_end) {
             walk.skip_to(gap.from.0).await?;
             if let Some(taken) = self.batches_for(view, gap, &mut walk).await? {
                 found.push((gap, taken));
@@ -121,21 +119,14 @@ impl Source<'_> {
         Ok(!found.is_empty())
     }
 
+    /// `None` if the copy lacks some of them, or if nothing proves that they belong to this log.
     async fn batches_for(
         &self,
         view: &View<'_>,
         gap: &Gap,
         walk: &mut Walk<'_>,
     ) -> Result<Option<Taken>, IoError> {
-        let map = &self.node.map;
-        let mut after = map.runs();
-        after.retain(|run| (run.segment, run.bytes.start) >= (gap.segment, gap.bytes.end));
-        let continues = after.first().is_some_and(|run| run.segment == gap.segment);
-        let next = Walk::new(view, after, &|_| {}).await?.header();
-        let next_segment =
-            map.segments.iter().map(|(segment, _)| segment.base).find(|base| *base > gap.segment);
-        let to = next.filter(|_| continues).map(|header| Offset(header.base_offset)).or(next_segment);
-
+        let (next, to) = self.after(view, gap).await?;
         let path = self.part_dir.join(names::segment_name(gap.segment.0));
         let file = if gap.bytes.is_empty() { None } else { Some(view.open(&path, OpenHow::Read).await?) };
         let mut taken =
@@ -153,26 +144,59 @@ impl Source<'_> {
             };
             taken.take_while(walk, is_short).await?
         };
-        let mut is_proven = next.is_some() && next == walk.header();
-        if let (false, true, Some(last)) = (is_proven, taken.missing.is_empty(), taken.last) {
-            let recorded = map.recorded_epoch(taken.end - 1);
-            is_proven = recorded == Some(Epoch(last.leader_epoch)) || gap.intact.contains(&last.crc);
-            if let (false, None, Some(file)) = (is_proven, recorded, &file) {
+        let has_next_batch = next.is_some() && next == walk.header();
+        let is_usable = is_complete
+            && (has_next_batch || self.proves_last_epoch(gap, &taken, file.as_deref()).await?)
+            && (gap.reached.is_none() || self.extend_lost_end(&mut taken, walk).await?);
+        Ok((is_usable && gap.bytes.start + taken.content.len() <= SEGMENT_BYTES_MAX).then_some(taken))
+    }
+
+    /// The first sound batch after a gap, and the offset at which the gap ends, unless the log ends with it.
+    async fn after(
+        &self,
+        view: &View<'_>,
+        gap: &Gap,
+    ) -> Result<(Option<BatchHeader>, Option<Offset>), IoError> {
+        let map = &self.node.map;
+        let mut after = map.runs();
+        after.retain(|run| (run.segment, run.bytes.start) >= (gap.segment, gap.bytes.end));
+        let continues = after.first().is_some_and(|run| run.segment == gap.segment);
+        let next = Walk::new(view, after, &|_| {}).await?.header();
+        let next_segment =
+            map.segments.iter().map(|(segment, _)| segment.base).find(|base| *base > gap.segment);
+        Ok((next, next.filter(|_| continues).map(|header| Offset(header.base_offset)).or(next_segment)))
+    }
+
+    /// True if the damaged directory shows that its log had the last batch that was taken. `file` is the damaged segment.
+    async fn proves_last_epoch(
+        &self,
+        gap: &Gap,
+        taken: &Taken,
+        file: Option<&dyn File>,
+    ) -> Result<bool, IoError> {
+        let Some(last) = taken.last.filter(|_| taken.missing.is_empty()) else { return Ok(false) };
+        if gap.intact.contains(&last.crc) {
+            return Ok(true);
+        }
+        Ok(match (self.node.map.recorded_epoch(taken.end - 1), file) {
+            (Some(recorded), _) => recorded == Epoch(last.leader_epoch),
+            (None, Some(file)) => {
                 let position = gap.bytes.start + taken.content.len() - last.size() as u64;
-                is_proven = has_header_of(&file.read_at(position, CRC_FROM, BytesMut::new()).await?, &last);
+                has_header_of(&file.read_at(position, CRC_FROM, BytesMut::new()).await?, &last)
             }
-        }
-        if gap.reached.is_some() {
-            // The node may have acknowledged more than its files prove. More records of the same leader do no harm.
-            let epoch = |header: Option<BatchHeader>| header.map(|header| header.leader_epoch);
-            let is_recorded =
-                |taken: &Taken, next| map.recorded_epoch(taken.end).map(|epoch| epoch.0) == epoch(next);
-            taken
-                .take_while(walk, |taken, next| epoch(next) == epoch(taken.last) || is_recorded(taken, next))
-                .await?;
-        }
-        let fits = gap.bytes.start + taken.content.len() <= SEGMENT_BYTES_MAX;
-        Ok((is_complete && is_proven && fits).then_some(taken))
+            (None, None) => false,
+        })
+    }
+
+    /// The node may have acknowledged more than its files prove. More records of the leaders that it had do no harm.
+    /// Returns false if the copy does not reach the last of these leaders.
+    async fn extend_lost_end(&self, taken: &mut Taken, walk: &mut Walk<'_>) -> Result<bool, IoError> {
+        let (map, epoch) =
+            (&self.node.map, |header: Option<BatchHeader>| header.map(|header| Epoch(header.leader_epoch)));
+        let is_of_known_leader =
+            |taken: &Taken, next| epoch(next) == map.recorded_epoch(taken.end).or(epoch(taken.last));
+        taken.take_while(walk, is_of_known_leader).await?;
+        Ok(epoch(taken.last).max(epoch(walk.header())) >= map.last_recorded_epoch())
     }
 
     /// Takes the same snapshot for an unusable one. If the log still cannot start, takes the newest one that it continues.

@@ -29,14 +29,19 @@ pub(super) fn rebuild(
         .find_map(|one| one.cluster_id.clone())
         .ok_or_else(|| unknown("cluster id"))?;
     let of_voter = node.voters.get(&node_id).copied().flatten().filter(|_| path.parent() == Some(&node.path));
-    let directory = of_voter
-        .map_or("a new directory.id".to_owned(), |id| format!("directory.id {id} from the voter set"));
+    // A broker does not serve the partitions of a directory that comes back with another id.
+    let (directory_id, directory) = match (of_voter, &node.lost_directory_ids[..]) {
+        (Some(id), _) => (id, format!("directory.id {id} from the voter set")),
+        (None, [id]) => (*id, format!("directory.id {id} from the registration of the broker")),
+        (None, []) => (Uuid::random(|| rt.random()), "a new directory.id".to_owned()),
+        (None, _) => return Err(unknown("directory id")),
+    };
     let reason = format!("cluster.id {cluster_id:?}, node.id {node_id}, and {directory}");
     let props = MetaProperties {
         version: MetaVersion::V1,
         cluster_id: Some(cluster_id),
         node_id: Some(node_id.0),
-        directory_id: Some(of_voter.unwrap_or_else(|| Uuid::random(|| rt.random()))),
+        directory_id: Some(directory_id),
     };
     view.set(path, Some(Pieces::of_bytes(props.encode(&java_date_utc(now_ms(rt))))), reason);
     Ok(true)

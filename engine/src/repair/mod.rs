@@ -1,22 +1,26 @@
 //! Repairs what [`verify`](crate::verify) has found, if that loses nothing, and keeps all bytes for an undo.
 //!
-//! The code runs on the caller's thread. Plans only ask who has `.lock` of each directory; their `apply` holds these locks.
+//! The code runs on the caller's thread, and blocks it as [`verify`](crate::verify) does. Plans only ask who has `.lock` of each directory; their `apply` holds these locks.
 //!
 //! A plan is made on a view of the disk that shows the files as they would be. That view is verified, with a replay, before anything is
 //! written. If damage remains, the plan has no changes. `docs/durability.md` has the order of the writes.
 //!
 //! ```no_run
-//! use kraftlog::repair::{RepairOptions, RepairPlan};
+//! use kraftlog::io::{BackendChoice, PortableDisk, ThreadRt, rt::block_on};
+//! use kraftlog::repair::{Kept, RepairOptions, RepairPlan};
 //! use kraftlog::verify::Target;
-//! # async fn repair(rt: &kraftlog::io::ThreadRt) -> Result<(), kraftlog::repair::RepairError> {
-//! let (disk, mut options) = (rt.disk(), RepairOptions::default());
+//!
+//! let (rt, _) = ThreadRt::open("/var/lib/kafka".as_ref(), BackendChoice::Portable)?;
+//! let (disk, target, mut options) = (PortableDisk::new(), Target::dir("/var/lib/kafka"), RepairOptions::default());
 //! options.from.push("/backup/copy".into());
-//! let plan = RepairPlan::new(&*disk, rt, &Target::dir("/var/lib/kafka"), &options, &|_| {}).await?;
-//! if plan.is_possible() {
-//!     plan.apply(&*disk, rt, &|_| {}).await?;
-//! }
-//! # Ok(())
-//! # }
+//! let plan = block_on(RepairPlan::new(&*disk, &*rt, &target, &options, &|_| {}))?;
+//! block_on(plan.apply(&*disk, &*rt, &|_| {}))?;
+//!
+//! // Before a node has run, the repair can be undone.
+//! let kept = block_on(Kept::find(&*disk, &target, None))?;
+//! let undo = block_on(kept.plan_undo(&*disk, &|_| {}))?;
+//! block_on(undo.apply(&*disk, &*rt, &|_| {}))?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
 mod apply;

@@ -17,7 +17,7 @@ pub(super) fn removable(view: &View<'_>, part_dir: &Path, node: &NodeReport) -> 
     let mut paths = Vec::from_iter(left_overs.map(|note| note.path.clone()));
     paths.retain(|path| path.file_name().and_then(|name| name.to_str()).is_some_and(is_plain));
     let is_on_disk = |id: &&SnapshotId| !view.edits.contains_key(&checkpoint_path(part_dir, **id));
-    // Records that could not be replayed may be the only truth.
+    // If records could not be replayed, the snapshot after them may be wrong. So they stay.
     if let Some(id) = node.map.snapshots.iter().rfind(is_on_disk)
         && node.findings.iter().all(|finding| finding.kind != Kind::ReplayConflict)
     {

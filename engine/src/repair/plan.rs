@@ -39,12 +39,13 @@ pub struct RepairOptions {
 pub struct RepairPlan {
     /// The directory as it is.
     pub before: NodeReport,
-    /// The directory after everything that a repair can do.
+    /// The directory after everything that a repair can do. Unless the plan [is possible](RepairPlan::is_possible), nothing of that is done.
     pub after: NodeReport,
     /// The copies of [`RepairOptions::from`].
     pub copies: Vec<NodeReport>,
     /// If the disk is nearly full: the size of the files that [`RepairOptions::keep_in`] moves away.
     pub removable_bytes: u64,
+    store: Store,
     writes: Option<Writes>,
 }
 
@@ -74,21 +75,24 @@ impl RepairPlan {
             planner.add_copy(&before, path).await?;
         }
         let (mut after, mut removable_bytes) = (planner.edit_all(before.clone()).await?, 0);
-        if is_repaired(&after) && after.notes.iter().any(|note| note.kind == Kind::LittleSpace) {
+        if only_advice_remains(&after) && after.notes.iter().any(|note| note.kind == Kind::LittleSpace) {
             removable_bytes = planner.free_space(&after).await?;
             if removable_bytes > 0 && options.keep_in.is_some() {
                 after = planner.edit_all(planner.verify().await?).await?;
             }
         }
         let Planner { view, copies, .. } = planner;
-        let writes =
-            if is_repaired(&after) { Writes::of(transfer, view, store.clone(), files).await? } else { None };
-        Ok(RepairPlan { before, after, copies, removable_bytes, writes })
+        let writes = if only_advice_remains(&after) {
+            Writes::of(transfer, view, store.clone(), files).await?
+        } else {
+            None
+        };
+        Ok(RepairPlan { before, after, copies, removable_bytes, store, writes })
     }
 
     /// Returns true if only findings with [`Remedy::Advice`] remain. Otherwise the plan has no changes.
     pub fn is_possible(&self) -> bool {
-        is_repaired(&self.after)
+        only_advice_remains(&self.after)
     }
 
     /// Returns the changes in their order.
@@ -104,7 +108,7 @@ impl RepairPlan {
     /// Locks the directories, keeps the old bytes, and changes the files. All of it is durable on return.
     ///
     /// # Errors
-    /// [`RepairError`]. After [`Interrupted`](RepairError::Interrupted), make and apply a new plan, or [undo](super::Kept::plan_undo).
+    /// [`RepairError`]; [`NotPossible`](RepairError::NotPossible) for a plan that is not possible. After [`Interrupted`](RepairError::Interrupted), make and apply a new plan, or [undo](super::Kept::plan_undo).
     ///
     /// # Cancel safety
     /// Dropping the future is the same as that error.
@@ -114,11 +118,12 @@ impl RepairPlan {
         rt: &dyn Rt,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<(), RepairError> {
-        match &self.writes {
-            Some(writes) => writes.apply(Transfer { disk, progress }, rt).await,
-            None if self.is_possible() => Ok(()),
-            None => Err(RepairError::NotPossible { dir: self.before.path.clone() }),
+        if !self.is_possible() {
+            return Err(RepairError::NotPossible { dir: self.before.path.clone() });
         }
+        self.store.sync_earlier_changes(disk).await?;
+        let Some(writes) = &self.writes else { return Ok(()) };
+        writes.apply(Transfer { disk, progress }, rt).await
     }
 }
 
@@ -131,7 +136,7 @@ impl fmt::Debug for RepairPlan {
     }
 }
 
-fn is_repaired(node: &NodeReport) -> bool {
+fn only_advice_remains(node: &NodeReport) -> bool {
     node.findings.iter().all(|finding| matches!(finding.remedy, Remedy::Advice(_)))
 }
 
@@ -225,7 +230,7 @@ async fn fix(view: &mut View<'_>, finding: &Finding) -> Result<bool, IoError> {
     let (path, name) = (&finding.path, finding.kind.name());
     match &finding.fix {
         None => return Ok(false),
-        // They do no harm, and only leave a full disk.
+        // They do no harm, and are moved only from a disk that is nearly full.
         Some(_) if finding.kind == Kind::LeftOver => return Ok(false),
         Some(Fix::Cut) => {
             let reason = format!("{name}: it ends at byte {}", finding.position);

@@ -68,6 +68,16 @@ impl Store {
         folder.join(format!("{}.bytes", short_name(&self.place, &step.path)))
     }
 
+    /// An interrupted repair may have changed a name without its sync. The next plan sees the new file, and so has no step for it.
+    pub(super) async fn sync_earlier_changes(&self, disk: &dyn Disk) -> Result<(), IoError> {
+        if !self.folders(disk).await?.is_empty() {
+            for dir in self.place.dirs.iter().chain([&self.place.part_dir]) {
+                disk.sync_dir(dir).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes what interrupted work has left. The caller has the locks.
     pub(super) async fn clean_up(&self, transfer: Transfer<'_>) -> Result<(), IoError> {
         for folder in self.folders(transfer.disk).await?.values() {

@@ -17,6 +17,9 @@ pub(super) const CHUNK_BYTES: usize = 1 << 20;
 /// The new content of a file, until it is complete. Kafka ignores this name.
 pub(super) const TEMPORARY: &str = "kraftlog.repair.tmp";
 
+/// Snapshots and old bytes contain secrets.
+pub(super) const PRIVATE_MODE: u32 = 0o600;
+
 /// Identifies a content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Fingerprint {
@@ -35,7 +38,7 @@ pub(super) struct Transfer<'a> {
 impl Transfer<'_> {
     pub(super) async fn measure(self, content: Option<&Pieces>) -> Result<Option<Fingerprint>, IoError> {
         let Some(content) = content else { return Ok(None) };
-        self.pass(content, None).await.map(Some)
+        self.hash_and_copy(content, None).await.map(Some)
     }
 
     /// Writes the end of a file, which ends at `position` now, and syncs it.
@@ -46,7 +49,7 @@ impl Transfer<'_> {
         content: &Pieces,
         expected: Fingerprint,
     ) -> Result<(), IoError> {
-        if self.pass(content, Some((file, position))).await? != expected {
+        if self.hash_and_copy(content, Some((file, position))).await? != expected {
             return Err(changed(file.path()));
         }
         file.set_len(position + expected.len).await?;
@@ -61,7 +64,7 @@ impl Transfer<'_> {
         expected: Fingerprint,
         owner: Ownership,
     ) -> Result<(), IoError> {
-        let file = self.disk.open(path, OpenHow::CreateNew { mode: 0o600 }).await?;
+        let file = self.disk.open(path, OpenHow::CreateNew { mode: PRIVATE_MODE }).await?;
         self.disk.set_owner(path, owner).await?;
         file.set_mode(owner.mode).await?;
         self.append(&*file, 0, content, expected).await
@@ -107,7 +110,11 @@ impl Transfer<'_> {
         }
     }
 
-    async fn pass(self, content: &Pieces, to: Option<(&dyn File, u64)>) -> Result<Fingerprint, IoError> {
+    async fn hash_and_copy(
+        self,
+        content: &Pieces,
+        to: Option<(&dyn File, u64)>,
+    ) -> Result<Fingerprint, IoError> {
         const ZEROS: [u8; BLOCK_BYTES as usize] = [0; _];
         let (source, len) = (content.open(self.disk).await?, content.len());
         let (mut hasher, mut stored, mut buf) = (XxHash64::with_seed(0), 0, BytesMut::new());

@@ -157,7 +157,7 @@ async fn try_undo(
         let is_known = if let (Action::Cut, Some(now), Some(kept)) = (step.action(), &now, &kept) {
             space.push((stored(step.kept).saturating_sub(now.len().saturating_sub(step.kept_from())), 0));
             transfer.measure(front.as_ref()).await? == step.after
-                && is_part_of(transfer.disk, &now.slice(step.kept_from()..u64::MAX), kept).await?
+                && is_zero_or_equal(transfer.disk, &now.slice(step.kept_from()..u64::MAX), kept).await?
         } else {
             let print = transfer.measure(now.as_ref()).await?;
             space.push((stored(step.kept), stored(print)));
@@ -172,7 +172,7 @@ async fn try_undo(
 }
 
 /// True if each byte of `end` is zero or that of `kept`, as after an interrupted cut, or an interrupted undo of one.
-async fn is_part_of(disk: &dyn Disk, end: &Pieces, kept: &Pieces) -> Result<bool, IoError> {
+async fn is_zero_or_equal(disk: &dyn Disk, end: &Pieces, kept: &Pieces) -> Result<bool, IoError> {
     let (end_file, kept_file) = (end.open(disk).await?, kept.open(disk).await?);
     for at in (0..end.len()).step_by(CHUNK_BYTES) {
         let now = end_file.read_at(at, CHUNK_BYTES, BytesMut::new()).await?;

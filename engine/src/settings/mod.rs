@@ -2,7 +2,8 @@
 //!
 //! Kafka replaces `${provider:[path:]key}` in a value if `config.providers` declares the provider. [`Settings`] does the same
 //! for the providers that come with Kafka: environment variables, files, and directories. It resolves a value when it is first
-//! asked for, with blocking calls on the caller's thread, so the secrets of other keys are not read. No error, remark, or
+//! asked for, with blocking calls on the caller's thread, so the secrets of other keys are not read. It takes no lock of a log.
+//! No error, remark, or
 //! `Debug` form of this module contains a value.
 //!
 //! ```no_run

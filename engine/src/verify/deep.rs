@@ -36,10 +36,19 @@ pub(super) async fn check(
         return Ok(());
     }
     let newest = report.map.snapshots.last().filter(|id| id.end_offset > Offset::ZERO);
-    if let (false, Some(id)) = (log.records.is_bootstrapped, newest) {
-        // No file has a metadata.version, so this may be the log of another state machine.
-        let finding = *unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion);
-        report.add(Finding { remedy: Remedy::Advice("do not start Kafka on this directory"), ..finding });
+    if !log.records.is_bootstrapped && (newest.is_some() || log.records.has_data) {
+        // This may be the log of another state machine, or of a first leader that has not written all bootstrap records.
+        let finding = match newest {
+            Some(id) => *unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion),
+            None => Finding::new(
+                Kind::ReplayConflict,
+                part_dir,
+                "the complete bootstrap records",
+                "a log without them",
+            ),
+        };
+        report
+            .add(Finding { remedy: Remedy::Advice("do not let Kafka lead with this directory"), ..finding });
         return Ok(());
     }
     (job.progress)(Progress::Begin(Task::Replay, report.log.as_ref().map_or(0, |log| log.bytes)));

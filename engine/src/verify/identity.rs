@@ -22,6 +22,7 @@ pub(super) async fn check(job: Job<'_>, has_log: bool, report: &mut NodeReport) 
         configured.or_else(|| ensemble.formatted().find_map(|(_, props)| props.node_id.map(NodeId)));
     report.directory_id =
         ensemble.dir(&place.home).and_then(LogDir::props).and_then(|props| props.directory_id);
+    report.directory_ids = ensemble.formatted().filter_map(|(_, props)| props.directory_id).collect();
     for dir in ensemble.dirs() {
         report.add_all(check_dir(job, dir, has_log && dir.path == place.home)?);
     }
@@ -43,6 +44,10 @@ fn check_dir(job: Job<'_>, dir: &LogDir, has_log: bool) -> Result<Option<Finding
     };
     Ok(Some(match &dir.state {
         DirState::Props(props) if props.version != MetaVersion::V0 => return Ok(None),
+        // A file without any known key is read as version 0.
+        DirState::Props(props) if props.node_id.is_none() && props.cluster_id.is_none() => {
+            finding(Kind::MetaPropertiesInvalid, "neither a version nor an id")
+        }
         DirState::Props(_) if has_log => orphan(),
         DirState::Props(_) => {
             finding(Kind::NotFormatted, "version 0, which is that of a broker with ZooKeeper")

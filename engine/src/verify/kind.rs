@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The state of a directory. Of several findings, the greatest value counts.
+/// The state of a directory. Of several findings, the most severe one counts, which is the greatest value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Verdict {
@@ -99,6 +99,11 @@ macro_rules! kinds {
                 }
             }
 
+            /// Returns its usual verdict. That of a finding can differ, because it also depends on the other files.
+            pub fn verdict(self) -> Verdict {
+                self.usual().0
+            }
+
             /// What it means and what helps, unless the other files say more.
             pub(super) fn usual(self) -> (Verdict, Remedy) {
                 use Remedy::{Advice, Copy, Identity, Nothing, Operator, Repair, Replace};
@@ -173,6 +178,8 @@ kinds! {
     UnknownRecordType: Newer, NEWER;
     /// A record sets an unknown metadata.version.
     UnsupportedMetadataVersion: Newer, NEWER;
+    /// A record sets an unknown feature, or an unknown level of one.
+    UnsupportedFeature: Newer, NEWER;
     /// A record sets an unknown kraft.version.
     UnsupportedKRaftVersion: Newer, NEWER;
     /// A migration from ZooKeeper has not ended.
@@ -200,7 +207,7 @@ kinds! {
     OtherTopic: Foreign, Operator("if this is the metadata log, remove the file; otherwise name another directory");
     /// `kraftlog.state` cannot be read.
     StateInvalid: Inconsistent, NEWER;
-    /// Kafka takes another file for one of the log.
+    /// Kafka would read this file as a part of the log.
     MisleadingName: Inconsistent, Operator("move the file out of the directory");
 
     /// Two logs have different batches at one offset.
@@ -219,7 +226,7 @@ kinds! {
     /// A directory that is not a partition.
     UnknownDirectory: Sound, Advice("move it away if a Kafka broker uses this log directory");
     /// The disk is nearly full.
-    LittleSpace: Sound, Advice("delete no file of the node; `kraftlog repair --keep-in DIR` moves old files to another disk");
+    LittleSpace: Sound, Advice("delete no file of the node; `kraftlog repair` says whether old files can move to another disk");
     /// A part of the checks was not possible.
     NotChecked: Sound, Nothing;
 }

@@ -53,12 +53,13 @@ pub(super) async fn check_partition(
         // Kafka replaces a damaged one. It stays, because its name says how long the log was.
         if !matches!(&bytes[..], [0, 1, a, b, c, d, rest @ ..] if u32::from_be_bytes([*a, *b, *c, *d]) == crc32c(rest))
         {
-            report.add(Finding::new(
+            let finding = Finding::new(
                 Kind::DerivedFileOutdated,
                 path,
                 "producer state with a right CRC",
                 "other bytes",
-            ));
+            );
+            report.add(finding.as_note("the next start replaces or removes this file"));
         }
     }
     let mut of_kafka = Vec::new();
@@ -143,9 +144,13 @@ pub(super) async fn check_home(
         let found =
             if has_partitions { "no records, but partitions of topics beside it" } else { "no records" };
         let note = Finding::new(Kind::NotChecked, &job.place.part_dir, "a metadata log", found);
-        report.add(Finding {
-            remedy: Remedy::Advice("if a node has run on this metadata directory, its log is lost"),
-            ..note
+        let remedy = Remedy::Advice("if a node has run on this metadata directory, its log is lost");
+        // Without the configuration, this may be a directory that has only the partitions of topics.
+        let is_lost = has_partitions && job.place.config.is_some() && !job.options.live;
+        report.add(if is_lost {
+            Finding { kind: Kind::LostRecords, verdict: Verdict::Corrupt, remedy, ..note }
+        } else {
+            Finding { remedy, ..note }
         });
     }
     Ok(())

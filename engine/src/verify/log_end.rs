@@ -54,7 +54,7 @@ pub(super) async fn check(
     }
     let plan = plan.ok();
     let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
-    let end = replacement.map_or(extent.end, |id| id.end_offset);
+    let mut end = replacement.map_or(extent.end, |id| id.end_offset);
     let state = found.state.as_ref().filter(|_| found.intent().is_none());
     match check_evidence(state, found.kafka_was_here(), &log.gathered, part_dir.clone(), 0) {
         Ok(()) => {}
@@ -69,6 +69,21 @@ pub(super) async fn check(
             .at(gap.bytes.start, extent.end)
     };
     let named = log.indexed_end.max(found.known_end().unwrap_or_default());
+    let is_torn = log.torn.iter().any(|finding| !finding.is_note());
+    if found.intent().is_none() && !job.options.live {
+        if let Some(id) = replacement.filter(|_| is_torn || log.indexed_end > extent.end) {
+            // A node that fetches a snapshot is not appending. So this one is its own, and the log had its records.
+            proofs.push((id.end_offset, names::checkpoint_name(id.end_offset.0, id.epoch.0)));
+            end = extent.end;
+        }
+        // Each of these files can be ahead of the log after a power cut. But together they show that an epoch is missing.
+        let mut starts = found.epochs.iter().flatten().map(|entry| Offset(entry.start_offset));
+        if found.current_state().is_none()
+            && starts.any(|start| extent.end < start && start < log.indexed_end)
+        {
+            proofs.push((log.indexed_end, "the last index".to_owned()));
+        }
+    }
     if let Some((reached, name)) =
         proofs.into_iter().max().filter(|(reached, _)| *reached > end.max(extent.end))
     {
@@ -78,6 +93,9 @@ pub(super) async fn check(
         return Ok(None);
     }
     report.add_all(log.torn.clone());
+    if replacement.is_none() && (is_torn || named > end) {
+        report.map.short_end = Some(Gap { reached: Some(named.max(end)), ..gap.clone() });
+    }
     if named > end.max(extent.end) && !job.options.live {
         report.add(short(
             Kind::LogMayBeShort,

@@ -13,6 +13,8 @@ pub(crate) struct LogMap {
     pub(crate) segments: Vec<(FoundSegment, u64)>,
     /// In the order of the log. They do not touch each other.
     pub(crate) gaps: Vec<Gap>,
+    /// An end that is torn, or below what other files name. A crash explains it, but a copy may have the records.
+    pub(crate) short_end: Option<Gap>,
     /// The snapshots without a finding, oldest first.
     pub(crate) snapshots: Vec<SnapshotId>,
     /// The epochs of the batches.
@@ -86,6 +88,11 @@ impl LogMap {
         let of_snapshot = self.snapshots.iter().find(|id| id.end_offset - 1 == offset).map(|id| id.epoch);
         let (entries, end) = &self.recorded;
         of_snapshot.or_else(|| epoch_at(entries, offset).filter(|_| offset < *end))
+    }
+
+    /// The highest epoch that the other files have.
+    pub(crate) fn last_recorded_epoch(&self) -> Option<Epoch> {
+        self.recorded.0.last().map(|entry| Epoch(entry.epoch))
     }
 
     /// The newest snapshot, if all gaps begin before its end.

@@ -3,6 +3,7 @@
 use super::kind::Remedy;
 use super::report::{LogSummary, NodeReport};
 use super::request::{Job, Progress, Task};
+use super::segments::Log;
 use super::{deep, epochs, identity, listing, log_end, refusal, segments, snapshots, voters};
 use crate::files::steps::list_through_links;
 use crate::node::NodeConfig;
@@ -62,6 +63,30 @@ async fn check_log(
         log.report_derived(report);
     }
 
+    summarize(found, &log, replacement, bytes, report);
+    voters::check(part_dir, found, config, &snapshots, &log.records, report);
+    if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
+        report.add_all(refusal::finding(part_dir, error)?);
+    }
+    report.add_all(log.records.unfinished_migration());
+    if job.options.deep {
+        deep::check(job, &log, replacement, report).await?;
+    }
+    if log.is_whole {
+        snapshots::offer_redundant(part_dir, found, log.extent(found), report);
+    } else {
+        offer_start_at_snapshot(&log, report);
+    }
+    Ok(log.records.is_bootstrapped)
+}
+
+fn summarize(
+    found: &FoundDir,
+    log: &Log,
+    replacement: Option<SnapshotId>,
+    bytes: u64,
+    report: &mut NodeReport,
+) {
     let newest = report.map.snapshots.last().copied();
     let last = SnapshotId { end_offset: log.gathered.end, epoch: log.gathered.last_epoch };
     let last = replacement.or(newest.filter(|_| log.gathered.last.is_none())).unwrap_or(last);
@@ -81,27 +106,18 @@ async fn check_log(
     let committed = found.state.as_ref().map(|state| state.committed).max(newest.map(|id| id.end_offset));
     // A log that a snapshot replaces may have diverged before the end of that snapshot.
     report.map.committed = committed.filter(|_| replacement.is_none()).unwrap_or_default();
+    let registered = log.records.registered_dirs.iter().flat_map(|dirs| &dirs.value);
+    report.lost_directory_ids = registered.filter(|id| !report.directory_ids.contains(id)).copied().collect();
+}
 
-    voters::check(part_dir, found, config, &snapshots, &log.records, report);
-    if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
-        report.add_all(refusal::finding(part_dir, error)?);
-    }
-    report.add_all(log.records.unfinished_migration());
-    if job.options.deep {
-        deep::check(job, &log, replacement, report).await?;
-    }
-    if log.is_whole {
-        snapshots::offer_redundant(part_dir, found, log.extent(found), report);
-    } else if report
-        .map
-        .snapshot_after_gaps()
-        .is_some_and(|id| (log.whole_from..=log.gathered.end).contains(&id.end_offset))
-    {
+/// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
+fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
+    let sound = log.whole_from..=log.gathered.end;
+    if report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset)) {
         let in_log = report
             .findings
             .iter_mut()
             .filter(|finding| finding.remedy == Remedy::Copy && finding.offset.is_some());
         in_log.for_each(|finding| finding.remedy = Remedy::CopyOrSnapshot);
     }
-    Ok(log.records.is_bootstrapped)
 }

@@ -5,13 +5,14 @@ use super::identity::other_cluster;
 use super::kind::Kind;
 use crate::recover::survey::refuse_migration;
 use crate::values::decompress::with_decompressed;
-use crate::values::ids::{Offset, VoterSet};
+use crate::values::ids::{NodeId, Offset, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
-use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::uuid::Uuid;
 use std::path::{Path, PathBuf};
 
 /// The place of a batch.
@@ -36,20 +37,25 @@ pub(super) struct Located<T> {
 #[derive(Default)]
 pub(super) struct Records {
     cluster_id: Option<String>,
+    node_id: Option<NodeId>,
     /// The first one of each kind since the caller has taken them.
     pub(super) findings: Vec<Finding>,
     /// Those of the log.
     pub(super) voters: Vec<Located<VoterSet>>,
     pub(super) kraft_version: i16,
     migration: Option<Located<i8>>,
+    /// The log directories in the newest registration of this node as a broker.
+    pub(super) registered_dirs: Option<Located<Vec<Uuid>>>,
+    /// The log has metadata records.
+    pub(super) has_data: bool,
     /// A metadata.version has taken effect.
     pub(super) is_bootstrapped: bool,
     in_transaction: bool,
 }
 
 impl Records {
-    pub(super) fn new(cluster_id: Option<String>) -> Records {
-        Records { cluster_id, ..Records::default() }
+    pub(super) fn new(cluster_id: Option<String>, node_id: Option<NodeId>) -> Records {
+        Records { cluster_id, node_id, ..Records::default() }
     }
 
     /// Returns true if the batch has a leader change.
@@ -113,6 +119,7 @@ impl Records {
     }
 
     fn check_data(&mut self, source: Source<'_>, batch: &Batch<'_>) -> Result<(), DecodeError> {
+        self.has_data |= source.snapshot.is_none();
         for record in batch.records()? {
             let record = record?;
             match &MetadataRecord::decode(record.payload()) {
@@ -146,6 +153,16 @@ impl Records {
                     self.add(source, offset, finding);
                 }
             }
+            MetadataRecord::FeatureLevel(feature) => {
+                if let Some(finding) = newer_feature(source.path, feature.name, feature.feature_level) {
+                    self.add(source, offset, finding);
+                }
+            }
+            MetadataRecord::RegisterBroker(broker) if Some(NodeId(broker.broker_id)) == self.node_id => {
+                source
+                    .locate(offset, broker.log_dirs.iter().collect())
+                    .replace_older(&mut self.registered_dirs);
+            }
             MetadataRecord::BeginTransaction(_) => self.in_transaction = true,
             // The first transaction that ends is the bootstrap, or comes after it.
             MetadataRecord::EndTransaction(_) => self.is_bootstrapped = true,
@@ -157,10 +174,7 @@ impl Records {
                 }
             }
             MetadataRecord::ZkMigrationState(record) => {
-                let state = source.locate(offset, record.zk_migration_state);
-                if self.migration.as_ref().is_none_or(|known| known.offset < state.offset) {
-                    self.migration = Some(state);
-                }
+                source.locate(offset, record.zk_migration_state).replace_older(&mut self.migration);
             }
             _ => {}
         }
@@ -170,6 +184,14 @@ impl Records {
         if self.findings.iter().all(|known| known.kind != finding.kind) {
             self.findings
                 .push(finding.at(source.position, source.snapshot.is_none().then_some(Offset(offset))));
+        }
+    }
+}
+
+impl<T> Located<T> {
+    fn replace_older(self, known: &mut Option<Located<T>>) {
+        if known.as_ref().is_none_or(|known| known.offset < self.offset) {
+            *known = Some(self);
         }
     }
 }
@@ -185,7 +207,20 @@ impl Source<'_> {
 pub(super) fn newer_level(path: &Path, level: i16) -> Option<Finding> {
     let (min, max) = (MetadataVersion::MINIMUM.0, MetadataVersion::LATEST_TESTING.0);
     let (expected, found) = (format!("metadata.version {min} to {max}"), format!("metadata.version {level}"));
-    (level > max).then(|| Finding::new(Kind::UnsupportedMetadataVersion, path, expected, found))
+    (level > max && !MetadataVersion(level).is_supported())
+        .then(|| Finding::new(Kind::UnsupportedMetadataVersion, path, expected, found))
+}
+
+fn newer_feature(path: &Path, name: &str, level: i16) -> Option<Finding> {
+    let max = Feature::from_name(name).map_or(0, Feature::level_max);
+    (level > max).then(|| {
+        Finding::new(
+            Kind::UnsupportedFeature,
+            path,
+            format!("{name:?} with at most level {max}"),
+            format!("level {level}"),
+        )
+    })
 }
 
 pub(super) fn newer_kraft_version(path: &Path, found: i16) -> Finding {

@@ -57,6 +57,10 @@ pub struct NodeReport {
     /// What a sound directory can have, too.
     pub notes: Vec<Finding>,
     pub(crate) map: LogMap,
+    /// The ids of its log directories.
+    pub(super) directory_ids: Vec<Uuid>,
+    /// The ids with which it has registered as a broker, and that none of these directories has.
+    pub(crate) lost_directory_ids: Vec<Uuid>,
 }
 
 impl NodeReport {

@@ -64,7 +64,7 @@ impl Log {
 pub(super) async fn read(job: Job<'_>, found: &FoundDir, report: &mut NodeReport) -> Result<Log, IoError> {
     let log = Log {
         gathered: from_scratch(&found.segments).gathered,
-        records: Records::new(report.cluster_id.clone()),
+        records: Records::new(report.cluster_id.clone(), report.node_id),
         is_whole: true,
         whole_from: Offset::ZERO,
         torn: Vec::new(),

@@ -45,5 +45,22 @@ pub(super) async fn was_complete(
     else {
         return Ok(false);
     };
-    Ok(has_base && !batch.get(first_sector..).unwrap_or_default().chunks(SECTOR).any(is_zero))
+    let Some(zero_sector) = batch.get(first_sector..).unwrap_or_default().chunks(SECTOR).position(is_zero)
+    else {
+        return Ok(has_base);
+    };
+    // Records can have zeros, too. The sector was not lost if one bit before it explains the CRC.
+    let covered = &bytes[CRC_FROM..batch.len() + ZEROS_AT_END];
+    let changed = byte_with_one_wrong_bit(covered, stored);
+    Ok(has_base && changed.is_some_and(|byte| CRC_FROM + byte < first_sector + zero_sector * SECTOR))
+}
+
+/// A CRC is linear: the difference of two depends only on the distance of the changed bit from the end.
+fn byte_with_one_wrong_bit(bytes: &[u8], stored: u32) -> Option<usize> {
+    const POLYNOMIAL: u32 = 0x82f6_3b78;
+    let difference = crc::crc32c(bytes) ^ stored;
+    let of_each_bit =
+        std::iter::successors(Some(POLYNOMIAL), |last| Some((last >> 1) ^ ((last & 1) * POLYNOMIAL)));
+    let distance = of_each_bit.take(bytes.len() * 8).position(|one| one == difference)?;
+    Some(bytes.len() - 1 - distance / 8)
 }
