@@ -11,6 +11,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -89,6 +90,7 @@ public final class Starts {
                     admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all().get();
                     boolean hasLost = hasTopic && key.equals("bootstrap.servers")
                         && admin.listOffsets(Map.of(orders, OffsetSpec.latest())).partitionResult(orders).get().offset() != 3;
+                    if (hasTopic && !hasLost) awaitLeaders(admin);
                     verdict.complete(hasLost ? "loses" : "starts");
                 } catch (ExecutionException e) {
                     if (e.getCause() instanceof UnknownTopicOrPartitionException) verdict.complete("loses");
@@ -97,6 +99,17 @@ public final class Starts {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Asks the leader of each partition of the topics in `has-topic`. */
+    private void awaitLeaders(Admin admin) throws ExecutionException, InterruptedException, IOException {
+        for (var topic : admin.describeTopics(Files.readAllLines(folder.resolve("has-topic"))).allTopicNames().get().values()) {
+            for (var partition : topic.partitions()) {
+                admin.listOffsets(Map.of(new TopicPartition(topic.name(), partition.partition()), OffsetSpec.latest())).all().get();
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ follow_quorum() {
     end=$((SECONDS + observe_seconds))
     while [ "$changes" -eq 0 ] || [ "$SECONDS" -lt "$end" ]; do
         kill_observers $((observe_seconds < 90 ? observe_seconds / 3 : 30)) && change_leader $((changes++ % 2)) || return 1
+        verify_live || return 1
         for name in "${observers[@]}"; do
             until_true follows_or_ended "$name" && check_copy "$name" "$leader" "${observe_with[@]}" || return 1
             start_observer "$name" "${observe_with[@]}"
@@ -80,6 +81,14 @@ kill_observers() { # SECONDS: at random moments, also during their start; the qu
     agree_on_leader 0 && [ "$leader_epoch" -eq "$before" ] && return 0
     why="the quorum left epoch $before, although no controller was stopped"
     return 1
+}
+
+verify_live() { # beside the busy nodes and the observers, `verify` has no finding, and all logs agree
+    local dirs=(1 2 3 "$broker" "${observers[@]}") round
+    where=$cluster/verify.out
+    for round in 1 2 3 4 5; do
+        "$kraftlog" verify --live --deep "${dirs[@]/#/$cluster/}" >"$where" 2>&1 || { why="verify --live, round $round: $(tail -1 "$where")"; return 1; }
+    done
 }
 
 change_leader() { # KILL: 1 kills the leader, 0 stops it in order; then it starts again

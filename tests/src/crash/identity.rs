@@ -228,7 +228,7 @@ fn learned() -> LearnedClusterId {
 }
 
 /// Runs work that needs a `Disk`.
-async fn in_lane<T: Send + 'static, F: Future<Output = T>>(
+pub(super) async fn in_lane<T: Send + 'static, F: Future<Output = T>>(
     machine: &Machine,
     work: impl FnOnce(Arc<dyn Disk>) -> F + Send + 'static,
 ) -> T {

@@ -9,6 +9,7 @@
 //! - [`faults`]: every step of every operation fails in every way, then the process or the machine ends.
 //! - [`program`]: histories written as bytes, for a fuzzer.
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
+//! - [`repair`]: a repair and its undo, likewise.
 //! - [`mistakes`]: the same with an injected mistake, to prove that the tests find it.
 //!
 //! Every exploration of one node runs with operations that take no time and with operations that take time (`LATENCIES`).
@@ -29,6 +30,7 @@ mod node;
 pub mod program;
 pub mod quorum;
 pub mod random;
+pub mod repair;
 mod report;
 #[path = "../../../engine/tests/behaviour/support/wrapped.rs"]
 mod wrapped;

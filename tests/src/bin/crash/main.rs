@@ -10,6 +10,7 @@
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
 //! crash --loader                                        a node with a loader
+//! crash --repair                                        repairs and their undo
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
 //! crash --seed N --quorum N                             one history of three logs
@@ -23,7 +24,7 @@
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::mistakes::{self, MISTAKES, Mistake, NO_MISTAKE};
-use kraftlog_tests::crash::{Tally, Violation, faults, identity, loader, quick, quorum, random};
+use kraftlog_tests::crash::{Tally, Violation, faults, identity, loader, quick, quorum, random, repair};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -46,6 +47,7 @@ struct Args {
     quorums: Option<u64>,
     identity: Option<usize>,
     loader: bool,
+    repair: bool,
     save: PathBuf,
 }
 
@@ -54,7 +56,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(message) => {
             eprintln!(
-                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --history N | --quorums N | --quorum N]"
+                "{message}\nusage: crash [--seed N] [--seconds N] [--threads N] [--save DIR] [--exhaustive | --part K/N | --quick | --mistakes | --scenario NAME [--faults] | --identity N | --loader | --repair | --history N | --quorums N | --quorum N]"
             );
             return ExitCode::from(2);
         }
@@ -76,6 +78,8 @@ fn main() -> ExitCode {
         identity::explore(story, &mut tally)
     } else if args.loader {
         loader::explore(&mut tally)
+    } else if args.repair {
+        repair::explore(&mut tally)
     } else if let Some(history) = args.history {
         random::history(args.seed, history, &mut tally)
     } else if let Some(history) = args.quorum {
@@ -155,6 +159,10 @@ fn explore(args: &Args, tally: &mut Tally) -> Option<Violation> {
     if violation.is_none() && !args.quick {
         violation = loader::explore(tally);
         say("a node with a loader", tally);
+    }
+    if violation.is_none() {
+        violation = repair::explore(tally);
+        say("repairs and their undo", tally);
     }
     if violation.is_none() && args.exhaustive {
         let (tried, found) =
@@ -273,6 +281,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
         quorums: None,
         identity: None,
         loader: false,
+        repair: false,
         save: PathBuf::from("target/crash-violation"),
     };
     while let Some(word) = words.next() {
@@ -288,6 +297,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> Result<Args, String> {
                 args.identity = Some(known.ok_or(format!("there are {} stories", identity::STORIES.len()))?);
             }
             "--loader" => args.loader = true,
+            "--repair" => args.repair = true,
             "--history" => args.history = Some(number(value()?)?),
             "--quorum" => args.quorum = Some(number(value()?)?),
             "--quorums" => args.quorums = Some(number(value()?)?),

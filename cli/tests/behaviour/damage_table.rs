@@ -1,0 +1,114 @@
+//! `verify` and `repair` get each damage of `tests/start/damage`. A real Kafka has got the same directories before and after the repair.
+
+use super::check_start_table::{TABLE, prepared};
+use super::support::Place;
+use super::verify::{node_tree, unchanged_json};
+
+struct Row<'a> {
+    name: &'a str,
+    finding: &'a str,
+    repair: &'a str,
+    commands: &'a str,
+}
+
+#[test]
+fn each_damage_is_named_and_then_repaired_with_an_undo_or_refused() {
+    let [table, verdicts] =
+        ["damage", "damage-verdicts"].map(|name| std::fs::read_to_string(format!("{TABLE}/{name}")).unwrap());
+    let kafka = |row: String| {
+        let stored =
+            verdicts.lines().find_map(|line| line.strip_prefix(&row)?.strip_prefix(" | ")?.split(' ').next());
+        stored.unwrap_or_else(|| panic!("run tests/start/renew for {row}"))
+    };
+    let lines = Vec::from_iter(table.lines().filter(|line| line.starts_with(char::is_alphabetic)));
+    assert!(lines.len() >= 40);
+    for line in lines {
+        let [name, finding, repair, commands] = Vec::from_iter(line.splitn(4, " | "))[..] else {
+            panic!("{line}")
+        };
+        let row = Row { name, finding, repair, commands };
+        let place = prepared(&format!("three_runs; {commands}"));
+        row.check_finding(&place);
+        if kafka(format!("damaged/{name} | three_runs; {commands}")) != "starts" {
+            row.check_start_warns(&place);
+        }
+        if let Some(ways) = repair.strip_prefix("refused") {
+            row.check_refusal(&place, ways.trim());
+        } else {
+            row.check_repair(&place);
+            assert_eq!(
+                kafka(format!("repaired/{name} | three_runs; {commands}; {repair}")),
+                "starts",
+                "{name}"
+            );
+        }
+    }
+}
+
+impl Row<'_> {
+    fn check_finding(&self, place: &Place) {
+        let (code, report) = unchanged_json(place, &["verify", "-c", "c", "--deep"]);
+        let [verdict, kind, file, position] = Vec::from_iter(self.finding.split(' '))[..] else { panic!() };
+        let findings = report["directories"][0]["findings"].as_array().unwrap();
+        let found = findings.iter().find(|finding| {
+            finding["name"] == kind
+                && finding["file"].as_str().unwrap().ends_with(file)
+                && finding["position"] == position.parse::<u64>().unwrap()
+        });
+        let found = found.unwrap_or_else(|| panic!("{}: no {} in {findings:#?}", self.name, self.finding));
+        assert_eq!((code, &report["verdict"]), (1, &verdict.into()), "{}", self.name);
+        for key in ["expected", "found", "nextStep"] {
+            assert!(found[key].as_str().unwrap().len() > 3, "{}: {found}", self.name);
+        }
+    }
+
+    fn check_start_warns(&self, place: &Place) {
+        let (_, report) = unchanged_json(place, &["check-start", "-c", "c"]);
+        let effect = report["kafka"].as_str().unwrap_or_default();
+        assert!(
+            ["stops", "unsafe"].contains(&effect),
+            "{}: Kafka fails on {}; {report}",
+            self.name,
+            self.commands
+        );
+    }
+
+    fn check_refusal(&self, place: &Place, expected_ways: &str) {
+        let (code, plan) = unchanged_json(place, &["repair", "-c", "c", "--yes"]);
+        let ways =
+            Vec::from_iter(plan["ways"].as_array().unwrap().iter().map(|way| way["name"].as_str().unwrap()));
+        assert_eq!((code, ways.join(" ").as_str()), (5, expected_ways), "{}", self.name);
+    }
+
+    fn check_repair(&self, place: &Place) {
+        let (name, damaged) = (self.name, place.tree());
+        let args = Vec::from_iter(self.repair.split(' ').chain(["-c", "c"]));
+        let (code, plan) = unchanged_json(place, &args);
+        assert_eq!((code, &plan["applied"]), (0, &false.into()), "{name}: {plan:#}");
+        let ran = place.run(&[&args[..], &["--yes"]].concat());
+        assert_eq!(ran.code, 0, "{name}: {}{}", ran.out, ran.err);
+
+        let (code, report) = unchanged_json(place, &["verify", "-c", "c", "copy", "--deep"]);
+        assert_eq!(code, 0, "{name}: {report:#}");
+        // Kafka's log ends at 195. Only a last batch that was never complete may be missing.
+        let end = report["directories"][0]["log"]["endOffset"].as_i64().unwrap();
+        assert!(end >= if name == "torn/records" { 193 } else { 195 }, "{name}: the log ends at {end}");
+        let last = (end.min(195) - 1).to_string();
+        assert_eq!(place.run(&["diff", "d", "copy", "--from", &last, "--to", &last]).code, 0, "{name}");
+        if self.repair.contains("--from") {
+            let log = |dir| {
+                Vec::from_iter(
+                    node_tree(place, dir)
+                        .into_iter()
+                        .filter(|file| file.0.ends_with(".log"))
+                        .flat_map(|file| file.1),
+                )
+            };
+            assert!(log("copy").ends_with(&log("d")), "{name}: the bytes are not Kafka's");
+        }
+
+        assert_eq!(unchanged_json(place, &["repair", "-c", "c", "--undo"]).0, 0, "{name}");
+        assert_eq!(place.run(&["repair", "-c", "c", "--undo", "--yes"]).code, 0, "{name}");
+        assert!(place.tree() == damaged, "{name}: the undo has left other bytes");
+    }
+}
