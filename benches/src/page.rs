@@ -4,10 +4,11 @@ use crate::place::must;
 use std::path::Path;
 
 /// The sections with their titles. `ratios` writes the page again, and keeps them.
-pub const KEPT: [(&str, &[&str]); 4] = [
+pub const KEPT: [(&str, &[&str]); 5] = [
     ("When the log grows", &["growth logs", "growth checkpoints", "growth listings"]),
     ("Other logs", &["compare"]),
     ("The metadata image", &["image"]),
+    ("Verify", &["verify"]),
     ("File systems", &["file systems"]),
 ];
 
