@@ -33,7 +33,7 @@ pub fn check(dir: &Dir) {
             machine.run_until_idle();
             assert_eq!(files(machine.disk()), found, "a refusal changed the directory: {refusal}");
             let again =
-                machine.block_on(open(&machine, dir)).err().expect("the second open must be refused too");
+                machine.block_on(open(&machine, dir)).expect_err("the second open must be refused too");
             assert_eq!(refusal, again, "the second error is different");
             return;
         }
@@ -114,7 +114,10 @@ async fn read_all(log: &MetadataLog) {
     let ends = log.ends();
     assert!(ends.start <= ends.end, "{ends:?}");
     assert_eq!(ends.durable_end, ends.end, "everything is durable after open");
-    assert!((ends.start..=ends.end).contains(&ends.high_watermark), "the high watermark is outside of the log");
+    assert!(
+        (ends.start..=ends.end).contains(&ends.high_watermark),
+        "the high watermark is outside of the log"
+    );
     let mut next = ends.start;
     while next < ends.end {
         let fetched = match log.read(next, Isolation::Uncommitted, 1 << 20).await {

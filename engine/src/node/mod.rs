@@ -59,6 +59,7 @@ pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::FORMAT_MARKER;
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
+#[cfg(feature = "image")]
 pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 

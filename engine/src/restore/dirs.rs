@@ -31,7 +31,7 @@ impl RestoreDirs {
 }
 
 /// True if a restore of this log directory stopped while it moved files. The directory cannot be used before
-/// [`finish_interrupted`].
+/// [`finish_interrupted`](crate::restore::finish_interrupted).
 ///
 /// # Errors
 /// Those of the disk.

@@ -23,6 +23,7 @@ pub mod exhaustive;
 mod expect;
 pub mod faults;
 pub mod identity;
+#[cfg(feature = "image")]
 pub mod loader;
 pub mod mistakes;
 mod moment;
@@ -30,6 +31,7 @@ mod node;
 pub mod program;
 pub mod quorum;
 pub mod random;
+#[cfg(feature = "image")]
 pub mod repair;
 mod report;
 #[path = "../../../engine/tests/behaviour/support/wrapped.rs"]
