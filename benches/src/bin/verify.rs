@@ -38,7 +38,7 @@ fn main() {
     let memory: u64 = must(String::from_utf8_lossy(&output.stdout).trim().parse(), &part_dir);
     let markdown = format!(
         "`verify` without `--deep`, on a log of 1 GiB (one topic with ten partitions in each batch) and a snapshot of 1 GiB; medians of {ROUNDS} pairs.\n\
-         It checks every CRC and decodes every record. On the disk, the goal is a ratio of at least 0.6, and better 0.9.\n\
+         It checks every CRC and decodes every record, the log on one thread and the snapshot on another. On the disk, the goal is a ratio of at least 0.6, and better 0.9.\n\
          Command: `cargo run --release -p kraftlog-benches --bin verify`.\n\n\
          | files | `verify` | plain read | ratio |\n| --- | ---: | ---: | ---: |\n{}\n\
          The process needs at most {} MiB of memory.\n",
@@ -68,9 +68,11 @@ fn row(place: &str, part_dir: &Path, files: &[PathBuf], is_cold: bool) -> String
 
 fn verify_all(part_dir: &Path) {
     let (machine, _) = must(ThreadRt::open(part_dir, BackendChoice::Portable), part_dir);
-    let (disk, targets) = (PortableDisk::new(), [Target::dir(part_dir)]);
-    let report =
-        must(rt::block_on(verify(&*disk, &*machine, &targets, VerifyOptions::default(), &|_| {})), part_dir);
+    let (disk, targets, mut options) =
+        (PortableDisk::new(), [Target::dir(part_dir)], VerifyOptions::default());
+    // As in the command.
+    options.two_threads = true;
+    let report = must(rt::block_on(verify(&*disk, &*machine, &targets, options, &|_| {})), part_dir);
     assert_eq!(report.verdict(), Verdict::Sound, "{:?}", report.findings().next());
 }
 

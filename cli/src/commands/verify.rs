@@ -32,7 +32,7 @@ pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> 
     let mut targets = Vec::from_iter(args.config.as_deref().map(read_config).transpose()?.map(Target::node));
     targets.extend(args.dirs.iter().map(Target::dir));
     let mut options = VerifyOptions::default();
-    (options.deep, options.live) = (args.deep, args.live);
+    (options.deep, options.live, options.two_threads) = (args.deep, args.live, true);
     if args.live {
         say(
             "warning: beside a running node, the end of the log may look torn; with --live this is no finding",

@@ -153,7 +153,7 @@ struct Planner<'a> {
 
 impl Planner<'_> {
     async fn verify(&self) -> Result<NodeReport, IoError> {
-        let options = VerifyOptions { deep: true, live: false };
+        let options = VerifyOptions { deep: true, ..VerifyOptions::default() };
         node::check(Job { disk: &self.view, place: self.place, options, progress: self.progress }).await
     }
 
@@ -166,7 +166,7 @@ impl Planner<'_> {
                 reason: "it is the directory to repair",
             });
         }
-        let options = VerifyOptions { deep: false, live: true };
+        let options = VerifyOptions { live: true, ..VerifyOptions::default() };
         let copy = verify(disk, self.rt, &targets, options, self.progress).await?.nodes.remove(0);
         require_same_quorum(disk, node, &copy, self.progress).await?;
         self.copies.push(copy);

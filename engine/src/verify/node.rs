@@ -1,6 +1,7 @@
 //! The order of the checks of one node.
 
 use super::kind::Remedy;
+use super::records::Records;
 use super::report::{LogSummary, NodeReport};
 use super::request::{Job, Progress, Task};
 use super::segments::Log;
@@ -11,7 +12,10 @@ use crate::recover::found::{FoundDir, look_at_all};
 use crate::recover::voters::check_static_voters;
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
+use crate::values::snapshot::head::Inspected;
 use kraftlog_io::IoError;
+use kraftlog_io::rt::block_on;
+use std::thread::{self, Scope, ScopedJoinHandle};
 
 pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
     let Job { disk, place, .. } = job;
@@ -51,8 +55,7 @@ async fn check_log(
         found.segments.iter().map(|segment| segment.len).chain(found.catalog.known().map(|(_, len)| len));
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
-    let mut log = segments::read(job, found, report).await?;
-    let snapshots = snapshots::read_all(job, found, &mut log.records, report).await?;
+    let (mut log, snapshots) = read_files(job, found, report).await?;
     let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
     let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
     if let (true, Some(plan)) = (log.is_whole, &plan) {
@@ -78,6 +81,43 @@ async fn check_log(
         offer_start_at_snapshot(&log, report);
     }
     Ok(log.records.is_bootstrapped)
+}
+
+/// Reads all segments and snapshots.
+async fn read_files(
+    job: Job<'_>,
+    found: &FoundDir,
+    report: &mut NodeReport,
+) -> Result<(Log, Vec<Inspected>), IoError> {
+    let (cluster_id, node_id) = (report.cluster_id.clone(), report.node_id);
+    let read_snapshots = || snapshots::read_all(job, found, Records::new(cluster_id.clone(), node_id));
+    let both = job.options.two_threads.then(|| {
+        thread::scope(|scope| {
+            // Without threads, the caller reads one after the other.
+            let snapshots = spawn(scope, read_snapshots)?;
+            let log = spawn(scope, || segments::read(job, found, report))?;
+            Some((join(log), join(snapshots)))
+        })
+    });
+    let (mut log, snapshots) = match both.flatten() {
+        Some((log, snapshots)) => (log?, snapshots?),
+        None => (segments::read(job, found, report).await?, read_snapshots().await?),
+    };
+    log.records.add_snapshots(snapshots.records);
+    report.map.snapshots = snapshots.sound;
+    report.add_all(snapshots.findings);
+    Ok((log, snapshots.inspected))
+}
+
+fn spawn<'scope, F: Future<Output: Send + 'scope>>(
+    scope: &'scope Scope<'scope, '_>,
+    work: impl FnOnce() -> F + Send + 'scope,
+) -> Option<ScopedJoinHandle<'scope, F::Output>> {
+    thread::Builder::new().name("kraftlog-verify".into()).spawn_scoped(scope, || block_on(work())).ok()
+}
+
+fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 fn summarize(

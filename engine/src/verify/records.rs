@@ -11,7 +11,7 @@ use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::metadata::{MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use std::path::{Path, PathBuf};
 
@@ -78,6 +78,14 @@ impl Records {
         })
     }
 
+    /// Adds what the snapshots have shown to what the log has.
+    pub(super) fn add_snapshots(&mut self, other: Records) {
+        self.kraft_version = self.kraft_version.max(other.kraft_version);
+        self.is_bootstrapped |= other.is_bootstrapped;
+        other.migration.into_iter().for_each(|state| state.replace_older(&mut self.migration));
+        other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
+    }
+
     pub(super) fn unfinished_migration(&self) -> Option<Finding> {
         let Located { path, position, offset, value } = self.migration.clone()?;
         refuse_migration(Some((offset, value))).err()?;
@@ -122,6 +130,10 @@ impl Records {
         self.has_data |= source.snapshot.is_none();
         for record in batch.records()? {
             let record = record?;
+            // Most records are such partitions, and no other check needs their fields.
+            if PartitionRecord::decode_in_sync(record.payload()).is_some() {
+                continue;
+            }
             match &MetadataRecord::decode(record.payload()) {
                 Ok(framed) => self.check_record(source, record.offset, &framed.record),
                 Err(cause) => return Err(*cause),

@@ -33,6 +33,9 @@ pub struct VerifyOptions {
     pub deep: bool,
     /// Accepts directories that a node uses. Files that grow or vanish are no findings.
     pub live: bool,
+    /// Reads the log and the snapshots at the same time, on two new threads. The call then blocks until both are read, and the disk must work on any
+    /// thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does.
+    pub two_threads: bool,
 }
 
 /// How far long work has come.

@@ -23,14 +23,19 @@ use std::path::Path;
 
 const CHUNK_BYTES: usize = 256 << 10;
 
+/// What the snapshots contain.
+pub(super) struct Snapshots {
+    pub(super) inspected: Vec<Inspected>,
+    /// Those that can be used, oldest first.
+    pub(super) sound: Vec<SnapshotId>,
+    pub(super) findings: Vec<Finding>,
+    pub(super) records: Records,
+}
+
 /// One file is open at a time.
-pub(super) async fn read_all(
-    job: Job<'_>,
-    found: &FoundDir,
-    records: &mut Records,
-    report: &mut NodeReport,
-) -> Result<Vec<Inspected>, IoError> {
-    let mut all = Vec::new();
+pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -> Result<Snapshots, IoError> {
+    let mut all = Snapshots { inspected: Vec::new(), sound: Vec::new(), findings: Vec::new(), records };
+    let records = &mut all.records;
     for (id, len) in Vec::from_iter(found.catalog.known()) {
         let path = &checkpoint_path(&job.place.part_dir, id);
         let (mut next, mut misplaced) = (0, None);
@@ -50,10 +55,10 @@ pub(super) async fn read_all(
         let mut findings = std::mem::take(&mut records.findings);
         findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
         if content.is_ok() && findings.iter().all(|finding| finding.verdict == Verdict::Newer) {
-            report.map.snapshots.push(id);
+            all.sound.push(id);
         }
-        report.add_all(findings);
-        all.push(Inspected { id, len, content });
+        all.findings.extend(findings);
+        all.inspected.push(Inspected { id, len, content });
     }
     Ok(all)
 }
