@@ -4,6 +4,10 @@
 use kraftlog_fuzz::{checksums, scratch};
 use libfuzzer_sys::fuzz_target;
 
+#[path = "../../cli/src/secrets.rs"]
+#[allow(dead_code)]
+mod secrets;
+
 /// The code of the command: the reader and both outputs.
 #[path = "../../cli/src/dump"]
 #[allow(dead_code)]
