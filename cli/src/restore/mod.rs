@@ -8,12 +8,13 @@
 //! - `report`: the complete result, as text or as JSON;
 //! - `progress`: what happens while the engine writes;
 //! - `owner`: gives new files to the user who runs Kafka;
-//! - `shell`: commands that can be copied into a shell.
+//! - `shell`: commands that can be copied into a shell; `keep`: those that keep files.
 
 mod configure;
 pub(crate) mod copies;
 pub(crate) mod failure;
 mod join;
+mod keep;
 pub(crate) mod loss;
 mod outlook;
 pub(crate) mod owner;

@@ -5,6 +5,7 @@
 
 use super::copies::KnownCopy;
 use super::join::SET_CONFIG;
+use super::keep::{ABOUT_SAVE_IN, SET_SAVE_IN, save};
 use super::shell::{program, quote, quote_path};
 use super::situation::Situation;
 use super::step::{Step, nodes, step};
@@ -37,7 +38,8 @@ pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
         Some(about.start()),
         about.empty_brokers(),
         Some(about.start_brokers()),
-        Some(about.save_stray_partitions()),
+        Some(about.find_stray_partitions()),
+        Some(copy_stray_partitions()),
         (!about.is_static).then(|| about.add_controllers()),
         Some(about.check()),
         about.discard_old_files(),
@@ -207,7 +209,7 @@ impl Situation<'_> {
         )
     }
 
-    fn save_stray_partitions(&self) -> Step {
+    fn find_stray_partitions(&self) -> Step {
         let known = self.copy.brokers.keys().filter_map(|broker| self.dir_of(broker.0));
         let mut dirs: BTreeSet<String> = known.map(|dir| quote_path(&dir)).collect();
         if dirs.is_empty() {
@@ -217,9 +219,7 @@ impl Situation<'_> {
             "Look for lost topics: on each broker, in each directory of log.dirs. No output is good."
                 .to_owned(),
             &[
-                "A broker renames the partitions of topics that the restored log does not know to *-stray. It does so within a minute after it follows the restored controller.",
-                "Their records are still there: move these directories out of log.dirs, to the same disk.",
-                "To get the records back: create the topic again with the same number of partitions, stop the broker, put the directories back in place of the new ones, and write the new topic_id into their partition.metadata.",
+                "A broker renames the partitions that the restored log does not expect there to *-stray. It does so within a minute after it follows the restored controller.",
             ],
             dirs.iter().map(|dir| format!("find {dir} -maxdepth 1 -name '*-stray'")).collect(),
         )
@@ -311,6 +311,21 @@ impl Situation<'_> {
         let is_used = |copy: &&KnownCopy| copy.is_used && copy.report.node_id == Some(id);
         self.copies.iter().find(is_used).map(|copy| log_dir(&copy.report.path))
     }
+}
+
+fn copy_stray_partitions() -> Step {
+    step(
+        "If there was output: stop these brokers, and copy their *-stray directories.".to_owned(),
+        &[
+            "They may have the only records of these partitions. Do not move or delete them, and do not put them in the place of other partitions: a broker can then remove all their records.",
+            "Run the commands for each directory of log.dirs that has some. Then start the broker again.",
+            ABOUT_SAVE_IN,
+        ],
+        vec![
+            format!("LOG_DIR=/PATH/OF/THE/DIRECTORY {SET_SAVE_IN}"),
+            save(r#""${LOG_DIR:?}"/*-stray"#, "stray"),
+        ],
+    )
 }
 
 /// A comment with the name of the machine, if it is another one.

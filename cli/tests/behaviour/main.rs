@@ -29,6 +29,7 @@ mod repair;
 mod restore;
 mod restore_plans;
 mod restore_refusals;
+mod restore_steps;
 mod shell;
 mod shell_terminal;
 mod typed_files;

@@ -9,7 +9,7 @@ use serde_json::Value;
 const OLD: &str = "lived-3.7.2/n1-stopped";
 const VOTERS: &str = "controller.quorum.voters=1@ctrl-1.example:9093\n";
 
-fn step<'a>(plan: &'a Value, title: &str) -> &'a Value {
+pub(crate) fn step<'a>(plan: &'a Value, title: &str) -> &'a Value {
     let mut steps = plan["steps"].as_array().unwrap().iter();
     steps
         .find(|step| step["title"].as_str().unwrap().starts_with(title))
