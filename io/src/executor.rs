@@ -127,6 +127,11 @@ impl<F: Future + Unpin> Future for CatchPanic<F> {
     }
 }
 
+/// Wakes a caller from a thread that serves others. If the waker panics, the panic hook reports it, and the thread continues.
+pub(crate) fn wake_guarded(waker: Waker) {
+    let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
+}
+
 /// The message of a panic.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> &str {
     if let Some(text) = panic.downcast_ref::<&'static str>() {

@@ -3,11 +3,11 @@
 //! The thread starts with the first [`ThreadRt`](crate::ThreadRt), which fails if no thread is available.
 //! Dropping a sleep removes its entry, so there are never more entries than sleeping futures.
 
+use crate::executor::wake_guarded;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::OnceLock;
 use std::task::{Context, Poll, Waker};
@@ -69,12 +69,8 @@ impl Timer {
                 due.push(first.remove());
             }
             if !due.is_empty() {
-                // Wakers are unknown code: never call them with the lock held, and ignore their panics.
-                MutexGuard::unlocked(&mut sleepers, || {
-                    for waker in due.drain(..) {
-                        let _ = catch_unwind(AssertUnwindSafe(|| waker.wake()));
-                    }
-                });
+                // Wakers are unknown code: never call them with the lock held.
+                MutexGuard::unlocked(&mut sleepers, || due.drain(..).for_each(wake_guarded));
                 continue;
             }
             match sleepers.by_deadline.first_key_value() {

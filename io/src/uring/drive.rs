@@ -3,6 +3,9 @@
 //! tokio-uring submits entries just before its thread sleeps, and ignores an error of that system call. So the thread wakes up
 //! every [`TICK`] while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
 //! takes no entries: it ends as soon as it is submitted. If it does not end in [`REFUSED_TICKS_MAX`] ticks, the ring stops.
+//!
+//! The drop of tokio-uring's runtime frees the buffers first, and only then cancels the entries. So the runtime is dropped only if
+//! nothing is in flight. After a panic, or if the ring has stopped, it is leaked with its buffers.
 
 use super::call::Call;
 use super::entry::{InRing, push};
@@ -14,6 +17,7 @@ use crate::timer::Sleep;
 use futures_util::FutureExt;
 use std::future::poll_fn;
 use std::io;
+use std::mem::ManuallyDrop;
 use std::panic::{catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -64,18 +68,20 @@ impl Driver {
         lane: LocalFuture<'static, ()>,
     ) -> Option<LocalFuture<'static, ()>> {
         let Driver { runtime, mut in_flight } = self;
+        let runtime = ManuallyDrop::new(runtime);
         let _inside = Inside::enter();
         let task = async move { (in_flight.drive(lane).await, in_flight) };
         // As a task, because a completion can wake a task without a system call. Unconstrained, because tokio wakes a task that
         // has used its budget only when it runs again, and a parked thread does not run it.
         let ended = runtime.block_on(async { tokio_uring::spawn(unconstrained(task)).await });
         let (lane, in_flight) = ended.unwrap_or_else(|error| resume_unwind(error.into_panic()));
-        if !in_flight.is_empty() {
+        if in_flight.is_empty() {
+            drop(ManuallyDrop::into_inner(runtime));
+        } else {
+            // A drop would also submit the entries after their callers got an error.
             tracing::error!(
                 "the kernel takes no more work from io_uring; plain system calls replace this ring"
             );
-            // Dropping it would submit the entries after their callers got an error. It also keeps their buffers.
-            std::mem::forget(runtime);
         }
         lane
     }
@@ -158,4 +164,29 @@ fn begin(call: Call, context: &mut Context<'_>) -> InRing {
     let mut entry = push(call);
     assert!(entry.poll_unpin(context).is_pending(), "an entry ended before it was submitted");
     entry
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use std::panic::AssertUnwindSafe;
+
+    #[test]
+    fn a_panic_of_the_driver_frees_no_buffer_that_is_in_the_ring() {
+        let Ok(driver) = Driver::new() else { return println!("not run: io_uring is not available") };
+        let (ring, buf) = (driver.ring(), Bytes::from(vec![1; 100]));
+        let file = Arc::new(tempfile::tempfile().unwrap());
+        drop(ring.call(Call::Write { file, position: 0, bufs: vec![buf.clone()], is_synced: false }));
+        // The write enters the ring after the first poll, and a completion can only arrive when the thread sleeps.
+        let mut has_run = false;
+        let lane = poll_fn(move |context| {
+            assert!(!std::mem::replace(&mut has_run, true), "a bug on the thread of the ring");
+            context.waker().wake_by_ref();
+            Poll::Pending
+        });
+        assert!(catch_unwind(AssertUnwindSafe(|| driver.run(Box::pin(lane)))).is_err());
+        assert!(ring.is_closed());
+        assert!(!buf.is_unique(), "the ring has dropped the buffer");
+    }
 }

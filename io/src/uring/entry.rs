@@ -1,7 +1,7 @@
 //! Turns a call into an entry of the ring, and its completion into an answer.
 //!
 //! The entry contains addresses. All of them point into heap memory that [`Held`] owns, so moving it does not move them.
-//! tokio-uring keeps it until the completion, also if the future is dropped.
+//! tokio-uring keeps it until the completion, also if the future is dropped, but not if its runtime is dropped: see `drive.rs`.
 
 use super::call::{Answer, Call, Value};
 use crate::disk::EntryKind;

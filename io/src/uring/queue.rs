@@ -4,6 +4,7 @@
 //! Every call gets exactly one answer, also if the ring stops.
 
 use super::call::{Answer, Call, OutcomeUnknown};
+use crate::executor::wake_guarded;
 use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::io;
@@ -115,7 +116,7 @@ impl Drop for Reply {
         let before =
             std::mem::replace(&mut *self.slot.state.lock(), State { has_ended: true, answer, caller: None });
         self.slot.ended.notify_one();
-        before.caller.into_iter().for_each(Waker::wake);
+        before.caller.into_iter().for_each(wake_guarded);
     }
 }
 
