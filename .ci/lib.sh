@@ -1,8 +1,10 @@
 # shellcheck shell=bash
 # What the checks in this folder share.
 
-# The released commit. Its public API must stay.
-export RELEASED=20c419b5bc393cd1144b3102570425141c86491c
+# The newest released commit. Its public API must stay. It has that of the earlier releases, unless `docs/upgrading.md` says otherwise.
+export RELEASED=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
+# `lint-scripts` leaves out the scripts of this release.
+export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
 NOT_RUN=125
 
 # Ends a check that this machine cannot do.
@@ -23,9 +25,12 @@ need_program() {
         not_run "$0 ($1 is missing; install ${*:2})"
 }
 
-# Fetches the released commit if this checkout does not have it.
+# Fetches the released commits if this checkout does not have them.
 need_released() {
-    git cat-file -e "$RELEASED^{tree}" 2>/dev/null ||
-        GIT_TERMINAL_PROMPT=0 git fetch --quiet origin "$RELEASED" ||
-        not_run "$0 (commit $RELEASED is not in this checkout and cannot be fetched)"
+    local commit
+    for commit in "$RELEASED" "$RELEASED_BEFORE_SHELLCHECK"; do
+        git cat-file -e "$commit^{tree}" 2>/dev/null ||
+            GIT_TERMINAL_PROMPT=0 git fetch --quiet origin "$commit" ||
+            not_run "$0 (commit $commit is not in this checkout and cannot be fetched)"
+    done
 }
