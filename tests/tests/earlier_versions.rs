@@ -10,12 +10,23 @@ use kraftlog::codecs::properties::Properties;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::io::BackendChoice;
 use kraftlog::node::{Node, NodeConfig, StartOptions};
-use kraftlog::{Epoch, Isolation, MetadataLog, NodeId, Offset, SnapshotId, VoterSet};
+use kraftlog::{
+    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, Role, Scanned, SnapshotId,
+    VoterSet,
+};
 use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 4] = ["5798dd5-closed", "5798dd5-killed", "20c419b-closed", "20c419b-killed"];
+const FIXTURES: [&str; 7] = [
+    "5798dd5-closed",
+    "5798dd5-killed",
+    "20c419b-closed",
+    "20c419b-killed",
+    "d5ff223-closed",
+    "d5ff223-killed",
+    "d5ff223-damaged",
+];
 
 /// Epoch and value of records, by offset.
 type Records = BTreeMap<i64, (i32, Vec<u8>)>;
@@ -44,6 +55,20 @@ fn directories_of_earlier_versions_open_and_continue_on_the_portable_back_end() 
 #[test]
 fn directories_of_earlier_versions_open_and_continue_on_io_uring() {
     open_and_continue(BackendChoice::Uring);
+}
+
+#[test]
+fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage() {
+    for (name, scanned) in [("d5ff223-closed", Scanned::Tail), ("d5ff223-damaged", Scanned::All)] {
+        let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
+        let mut config = LogConfig::default();
+        config.role = Role::Observer;
+        let locked = MetadataDir::open_blocking(dir.dir(), BackendChoice::Portable).expect("it is free");
+        let (log, report) = MetadataLog::open_blocking(locked, config).expect("the log opens");
+        assert_eq!(report.scanned, scanned, "{name}: {report}");
+        check_log(&log, &acknowledged(name));
+        log.close_blocking().expect("the log closes");
+    }
 }
 
 fn open_and_continue(backend: BackendChoice) {
@@ -176,6 +201,12 @@ fn check_snapshots(log: &MetadataLog, expected: &Acknowledged) {
                 values.extend(records(batch.bytes()).into_values().map(|(_, value)| value));
             }
         }
+        values.retain(|value| {
+            !matches!(
+                MetadataRecord::decode(value).expect("a record").record,
+                MetadataRecord::FeatureLevel(_)
+            )
+        });
         assert!(values.into_iter().eq((0..count).map(topic)), "snapshot {id} has other records");
     }
 }

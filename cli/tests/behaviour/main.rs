@@ -18,6 +18,7 @@ mod diff;
 mod dump_damage;
 mod dump_of_kafka;
 mod dump_options;
+mod earlier_versions;
 mod format;
 mod format_order;
 mod info;

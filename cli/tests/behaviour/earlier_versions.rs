@@ -1,0 +1,94 @@
+//! What the commands of earlier releases have stored is still read. `tests/fixtures/earlier-versions/ORIGIN.md` describes it.
+
+use super::support::{DYNAMIC, Place};
+use super::verify::unchanged_json;
+use kraftlog::io::BackendChoice;
+use kraftlog::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
+use kraftlog_codecs::crc::crc32c;
+use kraftlog_tests::fixtures;
+
+fn unpacked(name: &str) -> Place {
+    let place = Place::empty();
+    fixtures::capture(&format!("earlier-versions/{name}")).unpack_into(place.root.path()).unwrap();
+    place
+}
+
+fn succeeds(place: &Place, args: &[&str]) -> String {
+    let ran = place.run(args);
+    assert_eq!(ran.code, 0, "{args:?}: {}{}", ran.out, ran.err);
+    ran.out
+}
+
+/// Everything below `dir`, with permissions and bytes.
+fn files(place: &Place, dir: &str) -> Vec<(String, u32, Option<Vec<u8>>)> {
+    let (prefix, tree) = (format!("{dir}/"), place.tree().into_iter());
+    let tree = tree.filter(|(path, _)| !path.ends_with(".lock"));
+    tree.filter_map(|(path, (mode, bytes))| Some((path.strip_prefix(&prefix)?.to_owned(), mode, bytes)))
+        .collect()
+}
+
+#[test]
+fn an_observers_copy_and_its_earlier_state_are_whole_and_can_be_restored() {
+    let earlier = "copy/kraftlog.earlier/00000000000000000014-0000000001";
+    for (dir, end, count) in [("copy", 16, 4), (earlier, 14, 2)] {
+        let place = unpacked("d5ff223-observer");
+        let (code, report) = unchanged_json(&place, &["verify", dir, "--deep"]);
+        assert_eq!((code, &report["directories"][0]["log"]["endOffset"]), (0, &end.into()), "{report:#}");
+        assert!(succeeds(&place, &["info", dir]).contains("role: observer"), "{dir}");
+
+        place.write("F", DYNAMIC);
+        succeeds(&place, &["restore", "-c", "F", "--from", dir, "--yes"]);
+        for dir in [dir, "d1"] {
+            let topics = succeeds(&place, &["shell", dir, "ls", "/image/topics/byName"]);
+            let mut expected = ["first", "second", "third", "fourth"][..count].to_vec();
+            expected.sort_unstable();
+            assert_eq!(Vec::from_iter(topics.lines()), expected, "{dir}");
+        }
+
+        let mut config = LogConfig::default();
+        config.role = Role::Observer;
+        let locked = MetadataDir::open_blocking(&place.path(dir), BackendChoice::Portable).unwrap();
+        let (log, report) = MetadataLog::open_blocking(locked, config).unwrap();
+        assert!(report.torn_tail.is_none() && report.state_fault.is_none(), "{report}");
+        assert_eq!(log.end_offset(), Offset(end));
+        log.close_blocking().unwrap();
+    }
+}
+
+#[test]
+fn a_repair_is_undone_byte_for_byte() {
+    let place = unpacked("d5ff223-repairs");
+    succeeds(&place, &["verify", "inside", "--deep"]);
+    succeeds(&place, &["repair", "inside", "--undo", "--yes"]);
+    assert!(files(&place, "inside") == files(&place, "damaged"), "the undo has left other bytes");
+}
+
+#[test]
+fn a_repair_with_its_old_bytes_on_another_disk_is_undone_byte_for_byte() {
+    let place = unpacked("d5ff223-repairs");
+    // The folder gets the name that it would have if the repair had run here.
+    let folder = |home: &[u8]| place.path(&format!("kept/kraftlog.repair-{:08x}-1", crc32c(home)));
+    let home = place.path("outside").canonicalize().unwrap();
+    std::fs::rename(folder(b"/tmp/kraftlog-fixtures/outside"), folder(home.as_os_str().as_encoded_bytes()))
+        .unwrap();
+    succeeds(&place, &["repair", "outside", "--keep-in", "kept", "--undo", "--yes"]);
+    assert!(files(&place, "outside") == files(&place, "damaged"), "the undo has left other bytes");
+    assert_eq!(files(&place, "kept"), []);
+}
+
+#[test]
+fn restore_compares_a_report_of_info_with_the_copies() {
+    let place = unpacked("d5ff223-info.json");
+    place.write("F", DYNAMIC);
+    place.unpack("single-node-4.4.0/three-runs", "same");
+    place.unpack("single-node-4.4.0/two-runs", "older");
+    let restore = |copy| ["restore", "-c", "F", "--from", copy, "--from", "d5ff223-info.json"];
+    succeeds(&place, &restore("same"));
+    let ran = place.run(&restore("older"));
+    let text = ran.out + &ran.err;
+    assert!(
+        ran.code == 5 && text.contains("d5ff223-info.json") && text.contains("195"),
+        "{}: {text}",
+        ran.code
+    );
+}
