@@ -129,16 +129,14 @@
 //!
 //! # Features
 //!
-//! - `image` (default): the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots;
-//!   also `check`, `verify`, and `repair`.
+//! - `loader`: the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots.
+//! - `image` (default): `loader`, and the tools for operators that replay records: `check`, `verify`, and `repair`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
 #![forbid(unsafe_code)]
 
 pub mod bootstrap;
-#[cfg(feature = "image")]
-pub mod check;
 mod contents;
 pub mod control;
 mod deprecated;
@@ -148,24 +146,21 @@ pub mod format;
 #[doc(hidden)]
 pub mod fuzzing;
 mod lane;
-#[cfg(feature = "image")]
+#[cfg(feature = "loader")]
 pub mod loader;
 mod log;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod metrics;
 pub mod node;
+pub mod offline;
 mod recover;
-#[cfg(feature = "image")]
-pub mod repair;
-pub mod restore;
 pub mod scram;
 pub mod settings;
 pub mod snapshot;
 mod sync;
+mod tools;
 mod values;
-#[cfg(feature = "image")]
-pub mod verify;
 
 pub use contents::log::Ends;
 pub use contents::observed::Watch;
@@ -179,6 +174,9 @@ pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
 pub use log::ticket::Ticket;
 pub use log::vote::QuorumStateFile;
 pub use metrics::{Metrics, latency::LatencyHistogram};
+pub use tools::restore;
+#[cfg(feature = "image")]
+pub use tools::{check, repair, verify};
 pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
 pub use values::conflict::ReplayConflict;
 pub use values::error::{ErrorKind, Fenced};
@@ -202,7 +200,7 @@ pub use bytes::Bytes;
 /// Bytes and values of Kafka's files, for callers that encode and decode records.
 pub use kraftlog_codecs as codecs;
 /// The state of a cluster.
-#[cfg(feature = "image")]
+#[cfg(feature = "loader")]
 pub use kraftlog_image as image;
 /// Disks, back ends and the runtime of lanes.
 pub use kraftlog_io as io;

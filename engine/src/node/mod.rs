@@ -59,7 +59,7 @@ pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::FORMAT_MARKER;
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
-#[cfg(feature = "image")]
+#[cfg(feature = "loader")]
 pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 
@@ -246,7 +246,7 @@ impl Node {
         self.files.cluster_id()
     }
 
-    #[cfg(feature = "image")]
+    #[cfg(feature = "loader")]
     pub(crate) fn identity_files(&self) -> Arc<IdentityFiles> {
         Arc::clone(&self.files)
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// The modules of the crate, the lowest first. The empty name is `lib.rs`.
 const ORDER: &str = "values sync metrics contents files recover lane log snapshot control scram settings bootstrap node \
-                     format restore check verify repair loader deprecated fuzzing loom_models ";
+                     format loader offline tools deprecated fuzzing loom_models ";
 const LOOSE_FILES_MAX: usize = 8;
 
 /// A path from the root of the crate, such as `["log", "append"]`.

@@ -1,0 +1,164 @@
+//! Replays the log, and compares each snapshot with the state at its end. The rules for records are those of the check of a start.
+
+use super::same_state::first_difference;
+use super::segments::Log;
+use super::snapshots::{for_each_batch, reject};
+use crate::contents::catalog::checkpoint_path;
+use crate::offline::content::{Content, RecordFault};
+use crate::offline::finding::{Finding, with_causes};
+use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::progress::{Progress, Task};
+use crate::offline::report::NodeReport;
+use crate::offline::request::Job;
+use crate::offline::walk::{Walk, changed};
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::{Offset, SnapshotId};
+use kraftlog_image::SnapshotLoader;
+use kraftlog_io::IoError;
+use std::path::Path;
+
+/// `replacement` is a snapshot that replaces the log.
+pub(super) async fn check(
+    job: Job<'_>,
+    log: &Log,
+    replacement: Option<SnapshotId>,
+    report: &mut NodeReport,
+) -> Result<(), IoError> {
+    let part_dir = &job.place.part_dir;
+    let is_unreadable =
+        |one: &Finding| one.kind == Kind::BadRecord || (one.verdict == Verdict::Newer && one.fix.is_none());
+    if !log.is_whole || report.findings.iter().any(is_unreadable) {
+        report.add(Finding::new(
+            Kind::NotChecked,
+            part_dir,
+            "a log that can be replayed",
+            "findings that prevent a replay",
+        ));
+        return Ok(());
+    }
+    let newest = report.map.snapshots.last().filter(|id| id.end_offset > Offset::ZERO);
+    if !log.records.is_bootstrapped && (newest.is_some() || log.records.has_data) {
+        // This may be the log of another state machine, or of a first leader that has not written all bootstrap records.
+        let finding = match newest {
+            Some(id) => *unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion),
+            None => Finding::new(
+                Kind::ReplayConflict,
+                part_dir,
+                "the complete bootstrap records",
+                "a log without them",
+            ),
+        };
+        report
+            .add(Finding { remedy: Remedy::Advice("do not let Kafka lead with this directory"), ..finding });
+        return Ok(());
+    }
+    (job.progress)(Progress::Begin(Task::Replay, report.log.as_ref().map_or(0, |log| log.bytes)));
+    let runs = if replacement.is_some() { Vec::new() } else { report.map.runs() };
+    let mut replay = Replay {
+        walk: Walk::new(job.disk, runs, job.progress).await?,
+        state: Some((Content::default(), Offset::ZERO)),
+    };
+    let mut newest = None;
+    // The records of the zero checkpoint count only when a leader has written them to the log.
+    for id in report.map.snapshots.clone().into_iter().skip_while(|id| id.end_offset == Offset::ZERO) {
+        replay.up_to(id.end_offset, report).await?;
+        let path = checkpoint_path(part_dir, id);
+        let replayed =
+            replay.state.as_ref().filter(|(_, end)| *end == id.end_offset).map(|(content, _)| content);
+        match load(job, &path, id).await?.and_then(|loaded| compare(&path, replayed, loaded)) {
+            Ok(loaded) => (replay.state, newest) = (Some((loaded, id.end_offset)), Some(id)),
+            Err(finding) => reject(report, id, *finding),
+        }
+    }
+    replay.up_to(Offset(i64::MAX), report).await?;
+    if let (Some(id), Some((content, _))) = (newest, &replay.state)
+        && content.first_transaction == Some(id.end_offset)
+        && report.is_voter() != Some(false)
+    {
+        reject(report, id, *unusable(&checkpoint_path(part_dir, id), 0, RecordFault::BeforeTransaction));
+    }
+    Ok(())
+}
+
+struct Replay<'a> {
+    walk: Walk<'a>,
+    /// The state and its end offset. `None` from a missing or refused record to the next snapshot.
+    state: Option<(Content, Offset)>,
+}
+
+impl Replay<'_> {
+    /// Applies the batches that end at or before `limit`.
+    async fn up_to(&mut self, limit: Offset, report: &mut NodeReport) -> Result<(), IoError> {
+        while let Some((batch, run)) =
+            self.walk.current().filter(|(batch, _)| batch.header().next_offset() <= limit.0)
+        {
+            let base = Offset(batch.header().base_offset);
+            self.state.take_if(|(_, end)| *end < base);
+            if let Some((content, end)) = &mut self.state {
+                *end = Offset(batch.header().next_offset()).max(*end);
+                if let Err(fault) = with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
+                    let mut finding = Finding::new(
+                        Kind::ReplayConflict,
+                        &run.path,
+                        "records that fit the state before them",
+                        with_causes(&fault),
+                    );
+                    if report.map.snapshots.last().is_some_and(|id| id.end_offset > base) {
+                        finding.remedy = Remedy::Advice(
+                            "keep the newer snapshot; a node that starts from it does not replay this",
+                        );
+                    }
+                    report.add(finding.at(run.bytes.start, base));
+                    self.state = None;
+                }
+            }
+            self.walk.advance().await?;
+        }
+        Ok(())
+    }
+}
+
+async fn load(job: Job<'_>, path: &Path, id: SnapshotId) -> Result<Result<Content, Box<Finding>>, IoError> {
+    let (mut content, mut loader) = (Content::default(), SnapshotLoader::new(id.end_offset.0, id.epoch.0));
+    let mut loaded = Ok(());
+    let read = for_each_batch(job, path, |position, batch| {
+        if loaded.is_ok() {
+            let added = with_decompressed(batch, |batch| content.add_snapshot_batch(&mut loader, batch));
+            loaded = added.map_err(|fault| unusable(path, position, with_causes(&fault)));
+        }
+    });
+    read.await?.map_err(|_| changed(path))?;
+    let ended = loaded
+        .and_then(|()| content.end_snapshot(loader, id.end_offset).map_err(|fault| unusable(path, 0, fault)));
+    Ok(ended.map(|()| content))
+}
+
+fn unusable(path: &Path, position: u64, why: impl std::fmt::Display) -> Box<Finding> {
+    Box::new(
+        Finding::new(Kind::SnapshotContent, path, "a state from which a node can continue", why)
+            .at(position, None),
+    )
+}
+
+fn compare(path: &Path, replayed: Option<&Content>, loaded: Content) -> Result<Content, Box<Finding>> {
+    let Some(replayed) = replayed else { return Ok(loaded) };
+    if let Some(begin) = replayed.open_transaction() {
+        return Err(unusable(
+            path,
+            0,
+            format!("it ends inside the transaction that begins at offset {begin}"),
+        ));
+    }
+    match first_difference(replayed.image(), loaded.image()) {
+        Some(what) => {
+            let found = format!("another state; the first difference is in {what}");
+            Err(Box::new(Finding::new(
+                Kind::SnapshotDiffers,
+                path,
+                "the state that the log has at its end",
+                found,
+            )))
+        }
+        None => Ok(loaded),
+    }
+}

@@ -1,0 +1,149 @@
+//! Leader epochs. No checksum covers them, neither in a batch nor in `leader-epoch-checkpoint`.
+//!
+//! If the two disagree, a repair must not copy a damaged epoch into the file. There is a third witness: Kafka begins each epoch with
+//! a leader change. The batch is suspect if it breaks this rule, or if no other batch confirms its epoch. Otherwise the file is wrong.
+
+use crate::contents::epochs::epoch_at;
+use crate::offline::finding::{Finding, Fix};
+use crate::offline::kind::{Kind, Verdict};
+use crate::offline::log_map::Gap;
+use crate::offline::request::Job;
+use crate::recover::choose_snapshot::SnapshotPlan;
+use crate::recover::derived_files::{agrees, difference, starting_at};
+use crate::recover::found::FoundDir;
+use crate::recover::scan::Gathered;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::snapshot::head::Inspected;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::epochs::{self, EpochsError};
+use kraftlog_codecs::names;
+use std::path::Path;
+
+/// A valid batch.
+#[derive(Clone, Copy)]
+pub(super) struct Seen {
+    pub(super) segment: Offset,
+    pub(super) position: u64,
+    pub(super) header: BatchHeader,
+    pub(super) has_leader_change: bool,
+}
+
+impl Seen {
+    /// The gap that the log has if this batch is not believed.
+    pub(super) fn gap(&self) -> Gap {
+        let (bytes, from) =
+            (self.position..self.position + self.header.size() as u64, Offset(self.header.base_offset));
+        Gap { segment: self.segment, bytes, from, intact: vec![self.header.crc], reached: None }
+    }
+}
+
+/// Follows batches that come directly after each other.
+pub(super) struct EpochCheck<'a> {
+    part_dir: &'a Path,
+    found: &'a FoundDir,
+    pub(super) last: Option<Seen>,
+    /// The last batch is suspect unless the next one has its epoch.
+    is_unconfirmed: bool,
+    /// The first suspect, and the batches that may have the wrong epoch.
+    pub(super) suspect: Option<(Finding, Vec<Gap>)>,
+}
+
+impl<'a> EpochCheck<'a> {
+    pub(super) fn new(part_dir: &'a Path, found: &'a FoundDir) -> EpochCheck<'a> {
+        EpochCheck { part_dir, found, last: None, is_unconfirmed: false, suspect: None }
+    }
+
+    pub(super) fn add(&mut self, batch: Seen) {
+        let continues = self.last.as_ref().map(|last| last.header.leader_epoch == batch.header.leader_epoch);
+        self.is_unconfirmed &= continues != Some(true);
+        // Recovery compares with a current state file, which has a checksum. The epoch checkpoint is written later then.
+        if (continues != Some(true) || batch.has_leader_change) && self.found.current_state().is_none() {
+            let before = self.last;
+            self.end();
+            let (base, recorded) = (batch.header.base_offset, self.recorded(&batch));
+            let differs = recorded.map(|epoch| epoch.0 != batch.header.leader_epoch);
+            // A node that uses this crate need not write leader changes.
+            if continues == Some(batch.has_leader_change) && differs.unwrap_or(self.found.state.is_none()) {
+                self.blame(batch, before.filter(|_| recorded.is_none()));
+            }
+            let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
+            self.is_unconfirmed = differs == Some(true) && (file_has_start || continues.is_none());
+        }
+        self.last = Some(batch);
+    }
+
+    /// No batch follows directly.
+    pub(super) fn end(&mut self) {
+        if let (Some(last), true) = (self.last.take(), std::mem::take(&mut self.is_unconfirmed)) {
+            self.blame(last, None);
+        }
+    }
+
+    fn recorded(&self, batch: &Seen) -> Option<Epoch> {
+        epoch_at(self.found.epochs.as_deref().ok()?, Offset(batch.header.base_offset))
+    }
+
+    fn blame(&mut self, batch: Seen, or_before: Option<Seen>) {
+        let expected = match self.recorded(&batch) {
+            Some(epoch) => format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT),
+            None if batch.has_leader_change => "a new leader epoch, because the leader changes".to_owned(),
+            None => "the leader epoch of the batch before, because the leader does not change".to_owned(),
+        };
+        let path = self.part_dir.join(names::segment_name(batch.segment.0));
+        let finding =
+            Finding::new(Kind::WrongEpoch, path, expected, format!("epoch {}", batch.header.leader_epoch));
+        let gaps = or_before.iter().chain([&batch]).map(Seen::gap).collect();
+        self.suspect.get_or_insert((finding.at(batch.position, Offset(batch.header.base_offset)), gaps));
+    }
+}
+
+/// Compares `leader-epoch-checkpoint` with a log that has no damage.
+pub(super) fn check_file(
+    job: Job<'_>,
+    found: &FoundDir,
+    snapshots: &[Inspected],
+    log: &Gathered,
+    plan: &SnapshotPlan,
+) -> Option<Finding> {
+    let derived = starting_at(log.epochs.clone(), plan.start);
+    let path = job.place.part_dir.join(names::LEADER_EPOCH_CHECKPOINT);
+    let finding = |kind, found: String| {
+        Finding::new(kind, path, "the leader epochs of the batches", found)
+            .fixed_by(Fix::Write(epochs::format(&derived).into()))
+    };
+    let entries = match &found.epochs {
+        Ok(entries) => entries,
+        Err(fault @ EpochsError::UnknownVersion { .. }) => {
+            return Some(Finding {
+                verdict: Verdict::Newer,
+                ..finding(Kind::EpochCacheInvalid, fault.to_string())
+            });
+        }
+        Err(fault) => return Some(finding(Kind::EpochCacheInvalid, fault.to_string())),
+    };
+    let agrees_below = |end: i64| {
+        let known = derived.partition_point(|entry| entry.start_offset < end);
+        agrees(plan.start..Offset(end), snapshots, &derived[..known], entries)
+    };
+    let last_start = entries.last().map_or(-1, |entry| entry.start_offset);
+    // A start forgets the epochs before the log start, and all of a log that it replaces.
+    let is_unused = plan.truncate_fully_to.is_some() || (plan.start == log.end && last_start <= log.end.0);
+    if is_unused || (last_start <= log.end.0 && agrees_below(log.end.0)) {
+        return None;
+    }
+    if !found.epochs_exist {
+        return Some(finding(Kind::DerivedFileOutdated, "no file".to_owned()));
+    }
+    if let Some(entry) = entries.last().filter(|_| last_start > log.end.0) {
+        let (line, end) = (entries.len() + 2, log.end);
+        let text =
+            format!("line {line} is \"{} {last_start}\", but the log ends at offset {end}", entry.epoch);
+        return Some(finding(Kind::EpochCacheInvalid, text));
+    }
+    // This log adds an epoch to the file some time after its first batch, and both servers add what is missing.
+    let may_lag = job.options.live || found.current_state().is_some_and(|state| !state.clean);
+    let only_lags =
+        may_lag && (entries.is_empty() || agrees_below(last_start.max(plan.start.0).saturating_add(1)));
+    let text = difference(&starting_at(entries.clone(), plan.start), &derived);
+    Some(finding(if only_lags { Kind::DerivedFileOutdated } else { Kind::EpochCacheInvalid }, text))
+}

@@ -1,0 +1,115 @@
+//! Compares the index files of a segment with its batches.
+//!
+//! Recovery replaces every index that it would have written in another way. Here only a wrong entry counts.
+
+use crate::contents::segment::encode_time_index;
+use crate::offline::finding::{Finding, Fix};
+use crate::offline::kind::Kind;
+use crate::recover::index_files::IndexFiles;
+use crate::recover::scan::Scanned;
+use crate::values::ids::Offset;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
+use kraftlog_codecs::names;
+use std::path::{Path, PathBuf};
+
+pub(super) struct IndexCheck {
+    base: Offset,
+    files: IndexFiles,
+    /// Numbers of the entries that were right so far.
+    offsets: usize,
+    times: usize,
+    /// The next offset entry points to a batch. Old Kafkas give it the last offset of a later batch of the same append.
+    has_position: bool,
+}
+
+/// What was found in one of the two files.
+struct Checked {
+    path: PathBuf,
+    file_bytes: Option<usize>,
+    fault: Option<String>,
+    /// Size of the entries that are right.
+    right_bytes: usize,
+    rebuilt: Vec<u8>,
+}
+
+impl IndexCheck {
+    pub(super) fn new(base: Offset, files: IndexFiles) -> IndexCheck {
+        IndexCheck { base, files, offsets: 0, times: 0, has_position: false }
+    }
+
+    pub(super) fn add(&mut self, position: u64, header: &BatchHeader) {
+        let (first, last) = (header.base_offset - self.base.0, header.last_offset() - self.base.0);
+        if let Some(entry) = self.files.offsets.as_deref().and_then(|entries| entries.get(self.offsets)) {
+            self.has_position |= u64::try_from(entry.position) == Ok(position);
+            if self.has_position && i64::from(entry.relative_offset) == last {
+                (self.offsets, self.has_position) = (self.offsets + 1, false);
+            }
+        }
+        if let Some(entry) = self.files.times.as_deref().and_then(|entries| entries.get(self.times))
+            && (first..=last).contains(&entry.relative_offset.into())
+            && entry.timestamp == header.max_timestamp
+        {
+            self.times += 1;
+        }
+    }
+
+    /// `scanned` is a pass over the complete segment.
+    pub(super) fn finish(
+        self,
+        part_dir: &Path,
+        mut scanned: Scanned,
+        is_active: bool,
+    ) -> impl Iterator<Item = Finding> + use<> {
+        let IndexCheck { base, files, offsets, times, .. } = self;
+        let offset = |relative: i32| base.0.saturating_add(relative.into());
+        scanned.indexer.add_time();
+        let wrong = files.offsets.as_deref().and_then(|entries| entries.get(offsets));
+        let offsets = Checked {
+            path: part_dir.join(names::offset_index_name(base.0)),
+            file_bytes: files.offset_bytes,
+            fault: files.offset_fault.or(wrong.map(|entry| {
+                format!(
+                    "an entry for offset {} at byte {} of the segment",
+                    offset(entry.relative_offset),
+                    entry.position
+                )
+            })),
+            right_bytes: offsets * OFFSET_ENTRY_BYTES,
+            rebuilt: scanned.index.iter().flat_map(|entry| entry.encode()).collect(),
+        };
+        let wrong = files.times.as_deref().and_then(|entries| entries.get(times));
+        let times = Checked {
+            path: part_dir.join(names::time_index_name(base.0)),
+            file_bytes: files.time_bytes,
+            fault: files.time_fault.or(wrong.map(|entry| {
+                format!("an entry for offset {} with time {}", offset(entry.relative_offset), entry.timestamp)
+            })),
+            right_bytes: times * TIME_ENTRY_BYTES,
+            rebuilt: encode_time_index(&scanned.indexer.time),
+        };
+        [offsets, times].into_iter().filter_map(move |checked| checked.finding(is_active))
+    }
+}
+
+impl Checked {
+    fn finding(self, is_active: bool) -> Option<Finding> {
+        let (kind, found) = match (&self.fault, self.file_bytes) {
+            (Some(fault), _) => (Kind::IndexInvalid, fault.as_str()),
+            (None, None) => (Kind::DerivedFileOutdated, "no file"),
+            (None, Some(bytes)) if bytes > self.right_bytes && !is_active => {
+                (Kind::DerivedFileOutdated, "zeros after the entries")
+            }
+            (None, Some(_)) => return None,
+        };
+        let finding = Finding::new(kind, self.path, "entries that point to batches", found);
+        Some(finding.at(self.right_bytes as u64, None).fixed_by(Fix::Write(self.rebuilt.into())))
+    }
+}
+
+/// The offset after the last one that the index files of a segment name.
+pub(super) fn indexed_end(base: Offset, files: &IndexFiles) -> Offset {
+    let offsets = files.offsets.iter().flatten().next_back().map(|entry| entry.relative_offset);
+    let times = files.times.iter().flatten().next_back().map(|entry| entry.relative_offset);
+    Offset(base.0.saturating_add(offsets.max(times).map_or(0, |last| i64::from(last) + 1)))
+}

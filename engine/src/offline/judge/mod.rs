@@ -1,0 +1,23 @@
+//! The one judgement of a directory. `node` has the order of the checks.
+//!
+//! The rules for torn writes, lost records, and needed snapshots are those of recovery, for a voter. Recovery stops at the first
+//! damage and trusts hints; these checks do neither.
+
+#[cfg(feature = "image")]
+mod deep;
+mod epochs;
+pub(crate) mod identity;
+mod indexes;
+pub(crate) mod kafka_files;
+mod listing;
+mod log_end;
+pub(crate) mod no_log;
+pub(crate) mod node;
+mod records;
+mod refusal;
+#[cfg(feature = "image")]
+mod same_state;
+mod segments;
+mod snapshots;
+mod torn;
+mod voters;

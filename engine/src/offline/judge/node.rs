@@ -1,0 +1,166 @@
+//! The order of the checks of one node.
+
+use super::records::Records;
+use super::segments::Log;
+use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
+use crate::files::steps::list_through_links;
+use crate::node::NodeConfig;
+use crate::offline::kind::Remedy;
+use crate::offline::progress::{Progress, Task};
+use crate::offline::report::{LogSummary, NodeReport};
+use crate::offline::request::Job;
+use crate::recover::found::{FoundDir, look_at_all};
+use crate::recover::voters::check_static_voters;
+use crate::values::config::LogConfig;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::snapshot::head::Inspected;
+use kraftlog_io::IoError;
+use kraftlog_io::rt::block_on;
+use std::thread::{self, Scope, ScopedJoinHandle};
+
+pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
+    let Job { disk, place, .. } = job;
+    let mut report = NodeReport { path: place.home.clone(), ..NodeReport::default() };
+    let has_log = disk.stat(&place.part_dir).await?.is_some();
+    identity::check(job, has_log, &mut report).await?;
+    let mut is_bootstrapped = false;
+    if has_log {
+        let config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
+        let config = LogConfig { cluster_id: report.cluster_id.clone(), ..config };
+        let entries = list_through_links(disk, &place.part_dir).await?;
+        match look_at_all(disk, &place.part_dir, &entries, &config).await {
+            Ok((found, refusals)) => {
+                for error in refusals {
+                    report.add_all(refusal::finding(&place.part_dir, error)?);
+                }
+                listing::check_partition(job, &entries, &found, &config, &mut report).await?;
+                is_bootstrapped = check_log(job, &found, &config, &mut report).await?;
+            }
+            // Everything else is a result of the interrupted restore.
+            Err(error) => report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?),
+        }
+    }
+    listing::check_home(job, is_bootstrapped, &mut report).await?;
+    no_log::check(job, &mut report).await?;
+    Ok(report)
+}
+
+/// Returns true if the log or a snapshot has the bootstrap records.
+async fn check_log(
+    job: Job<'_>,
+    found: &FoundDir,
+    config: &LogConfig,
+    report: &mut NodeReport,
+) -> Result<bool, IoError> {
+    let part_dir = &job.place.part_dir;
+    let lengths =
+        found.segments.iter().map(|segment| segment.len).chain(found.catalog.known().map(|(_, len)| len));
+    let bytes = lengths.fold(0, u64::saturating_add);
+    (job.progress)(Progress::Begin(Task::Read, bytes));
+    let (mut log, snapshots) = read_files(job, found, report).await?;
+    let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
+    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    if let (true, Some(plan)) = (log.is_whole, &plan) {
+        log.derived.extend(epochs::check_file(job, found, &snapshots, &log.gathered, plan));
+        if found.intent().is_none() {
+            snapshots::compare_heads(part_dir, &snapshots, &log, report);
+        }
+        log.report_derived(report);
+    }
+
+    summarize(found, &log, replacement, bytes, report);
+    voters::check(part_dir, found, config, &snapshots, &log.records, report);
+    if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
+        report.add_all(refusal::finding(part_dir, error)?);
+    }
+    report.add_all(log.records.unfinished_migration());
+    #[cfg(feature = "image")]
+    if job.options.deep {
+        super::deep::check(job, &log, replacement, report).await?;
+    }
+    if log.is_whole {
+        snapshots::offer_redundant(part_dir, found, log.extent(found), report);
+    } else {
+        offer_start_at_snapshot(&log, report);
+    }
+    Ok(log.records.is_bootstrapped)
+}
+
+/// Reads all segments and snapshots.
+async fn read_files(
+    job: Job<'_>,
+    found: &FoundDir,
+    report: &mut NodeReport,
+) -> Result<(Log, Vec<Inspected>), IoError> {
+    let (cluster_id, node_id) = (report.cluster_id.clone(), report.node_id);
+    let read_snapshots = || snapshots::read_all(job, found, Records::new(cluster_id.clone(), node_id));
+    let both = job.options.two_threads.then(|| {
+        thread::scope(|scope| {
+            // Without threads, the caller reads one after the other.
+            let snapshots = spawn(scope, read_snapshots)?;
+            let log = spawn(scope, || segments::read(job, found, report))?;
+            Some((join(log), join(snapshots)))
+        })
+    });
+    let (mut log, snapshots) = match both.flatten() {
+        Some((log, snapshots)) => (log?, snapshots?),
+        None => (segments::read(job, found, report).await?, read_snapshots().await?),
+    };
+    log.records.add_snapshots(snapshots.records);
+    report.map.snapshots = snapshots.sound;
+    report.add_all(snapshots.findings);
+    Ok((log, snapshots.inspected))
+}
+
+fn spawn<'scope, F: Future<Output: Send + 'scope>>(
+    scope: &'scope Scope<'scope, '_>,
+    work: impl FnOnce() -> F + Send + 'scope,
+) -> Option<ScopedJoinHandle<'scope, F::Output>> {
+    thread::Builder::new().name("kraftlog-verify".into()).spawn_scoped(scope, || block_on(work())).ok()
+}
+
+fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+fn summarize(
+    found: &FoundDir,
+    log: &Log,
+    replacement: Option<SnapshotId>,
+    bytes: u64,
+    report: &mut NodeReport,
+) {
+    let newest = report.map.snapshots.last().copied();
+    let last = SnapshotId { end_offset: log.gathered.end, epoch: log.gathered.last_epoch };
+    let last = replacement.or(newest.filter(|_| log.gathered.last.is_none())).unwrap_or(last);
+    report.log = Some(LogSummary {
+        start: log.extent(found).first_base,
+        end: last.end_offset,
+        last_epoch: last.epoch,
+        segments: found.segments.len(),
+        snapshots: found.catalog.known().map(|(id, _)| id).collect(),
+        bytes,
+    });
+    report.map.epochs = log.gathered.epochs.clone();
+    report.map.recorded = match found.current_state() {
+        Some(state) => (state.epochs.clone(), state.durable_end),
+        None => (found.epochs.clone().unwrap_or_default(), Offset(i64::MAX)),
+    };
+    let committed = found.state.as_ref().map(|state| state.committed).max(newest.map(|id| id.end_offset));
+    // A log that a snapshot replaces may have diverged before the end of that snapshot.
+    report.map.committed = committed.filter(|_| replacement.is_none()).unwrap_or_default();
+    let registered = log.records.registered_dirs.iter().flat_map(|dirs| &dirs.value);
+    report.lost_directory_ids = registered.filter(|id| !report.directory_ids.contains(id)).copied().collect();
+}
+
+/// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
+fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
+    let sound = log.whole_from..=log.gathered.end;
+    if report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset)) {
+        let in_log = report
+            .findings
+            .iter_mut()
+            .filter(|finding| finding.remedy == Remedy::Copy && finding.offset.is_some());
+        in_log.for_each(|finding| finding.remedy = Remedy::CopyOrSnapshot);
+    }
+}

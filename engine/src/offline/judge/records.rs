@@ -1,0 +1,241 @@
+//! Decodes every record of the log and of the snapshots, and notes what the other checks need.
+
+use super::identity::other_cluster;
+use crate::offline::finding::Finding;
+use crate::offline::kind::Kind;
+use crate::recover::survey::refuse_migration;
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::{NodeId, Offset, VoterSet};
+use crate::values::outcome::control::KRAFT_VERSION_MAX;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::control::ControlRecord;
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::metadata::{MetadataRecord, PartitionRecord};
+use kraftlog_codecs::uuid::Uuid;
+use std::path::{Path, PathBuf};
+
+/// The place of a batch.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub(super) path: &'a Path,
+    pub(super) position: u64,
+    /// The end offset, if the file is a snapshot.
+    pub(super) snapshot: Option<Offset>,
+}
+
+/// A value with the place of its record.
+#[derive(Clone)]
+pub(super) struct Located<T> {
+    pub(super) path: PathBuf,
+    pub(super) position: u64,
+    /// For a snapshot, the last offset that it contains.
+    pub(super) offset: Offset,
+    pub(super) value: T,
+}
+
+#[derive(Default)]
+pub(super) struct Records {
+    cluster_id: Option<String>,
+    node_id: Option<NodeId>,
+    /// The first one of each kind since the caller has taken them.
+    pub(super) findings: Vec<Finding>,
+    /// Those of the log.
+    pub(super) voters: Vec<Located<VoterSet>>,
+    pub(super) kraft_version: i16,
+    migration: Option<Located<i8>>,
+    /// The log directories in the newest registration of this node as a broker.
+    pub(super) registered_dirs: Option<Located<Vec<Uuid>>>,
+    /// The log has metadata records.
+    pub(super) has_data: bool,
+    /// A metadata.version has taken effect.
+    pub(super) is_bootstrapped: bool,
+    in_transaction: bool,
+}
+
+impl Records {
+    pub(super) fn new(cluster_id: Option<String>, node_id: Option<NodeId>) -> Records {
+        Records { cluster_id, node_id, ..Records::default() }
+    }
+
+    /// Returns true if the batch has a leader change.
+    pub(super) fn check(&mut self, source: Source<'_>, batch: &Batch<'_>) -> bool {
+        let checked = with_decompressed(batch, |batch| {
+            if batch.header().is_control() {
+                self.check_control(source, batch)
+            } else {
+                self.check_data(source, batch).map(|()| false)
+            }
+        });
+        checked.unwrap_or_else(|cause| {
+            let kind = if source.snapshot.is_some() { Kind::SnapshotInvalid } else { Kind::BadRecord };
+            self.add(
+                source,
+                batch.header().base_offset,
+                Finding::new(kind, source.path, "records of KRaft", cause),
+            );
+            false
+        })
+    }
+
+    /// Adds what the snapshots have shown to what the log has.
+    pub(super) fn add_snapshots(&mut self, other: Records) {
+        self.kraft_version = self.kraft_version.max(other.kraft_version);
+        self.is_bootstrapped |= other.is_bootstrapped;
+        other.migration.into_iter().for_each(|state| state.replace_older(&mut self.migration));
+        other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
+    }
+
+    pub(super) fn unfinished_migration(&self) -> Option<Finding> {
+        let Located { path, position, offset, value } = self.migration.clone()?;
+        refuse_migration(Some((offset, value))).err()?;
+        let found = format!("state {value}");
+        Some(
+            Finding::new(
+                Kind::MigrationUnfinished,
+                path,
+                "a migration from ZooKeeper in state 0 or 3",
+                found,
+            )
+            .at(position, offset),
+        )
+    }
+
+    fn check_control(&mut self, source: Source<'_>, batch: &Batch<'_>) -> Result<bool, DecodeError> {
+        let mut has_leader_change = false;
+        for record in batch.records()? {
+            let record = record?;
+            match ControlRecord::decode(record.key.unwrap_or_default(), record.payload())? {
+                ControlRecord::LeaderChange(_) => has_leader_change = true,
+                ControlRecord::Voters(voters) if source.snapshot.is_none() => {
+                    self.voters.push(source.locate(record.offset, voters))
+                }
+                ControlRecord::KRaftVersion(version) => {
+                    self.kraft_version = self.kraft_version.max(version.kraft_version);
+                    if !(0..=KRAFT_VERSION_MAX).contains(&version.kraft_version) {
+                        self.add(
+                            source,
+                            record.offset,
+                            newer_kraft_version(source.path, version.kraft_version),
+                        );
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(has_leader_change)
+    }
+
+    fn check_data(&mut self, source: Source<'_>, batch: &Batch<'_>) -> Result<(), DecodeError> {
+        self.has_data |= source.snapshot.is_none();
+        for record in batch.records()? {
+            let record = record?;
+            // Most records are such partitions, and no other check needs their fields.
+            if PartitionRecord::decode_in_sync(record.payload()).is_some() {
+                continue;
+            }
+            match &MetadataRecord::decode(record.payload()) {
+                Ok(framed) => self.check_record(source, record.offset, &framed.record),
+                Err(cause) => return Err(*cause),
+            }
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn check_record(&mut self, source: Source<'_>, offset: i64, record: &MetadataRecord<'_>) {
+        match record {
+            MetadataRecord::Unknown(unknown) => {
+                let found = format!("type {} version {}", unknown.api_key, unknown.version);
+                self.add(
+                    source,
+                    offset,
+                    Finding::new(
+                        Kind::UnknownRecordType,
+                        source.path,
+                        "a record that this build knows",
+                        found,
+                    ),
+                );
+            }
+            MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
+                self.is_bootstrapped |=
+                    source.snapshot.map_or(!self.in_transaction, |end| end > Offset::ZERO);
+                if let Some(finding) = newer_level(source.path, feature.feature_level) {
+                    self.add(source, offset, finding);
+                }
+            }
+            MetadataRecord::FeatureLevel(feature) => {
+                if let Some(finding) = newer_feature(source.path, feature.name, feature.feature_level) {
+                    self.add(source, offset, finding);
+                }
+            }
+            MetadataRecord::RegisterBroker(broker) if Some(NodeId(broker.broker_id)) == self.node_id => {
+                source
+                    .locate(offset, broker.log_dirs.iter().collect())
+                    .replace_older(&mut self.registered_dirs);
+            }
+            MetadataRecord::BeginTransaction(_) => self.in_transaction = true,
+            // The first transaction that ends is the bootstrap, or comes after it.
+            MetadataRecord::EndTransaction(_) => self.is_bootstrapped = true,
+            MetadataRecord::ClusterId(record) => {
+                if let Some(expected) =
+                    self.cluster_id.as_deref().filter(|expected| *expected != record.cluster_id)
+                {
+                    self.add(source, offset, other_cluster(source.path, expected, record.cluster_id));
+                }
+            }
+            MetadataRecord::ZkMigrationState(record) => {
+                source.locate(offset, record.zk_migration_state).replace_older(&mut self.migration);
+            }
+            _ => {}
+        }
+    }
+
+    fn add(&mut self, source: Source<'_>, offset: i64, finding: Finding) {
+        if self.findings.iter().all(|known| known.kind != finding.kind) {
+            self.findings
+                .push(finding.at(source.position, source.snapshot.is_none().then_some(Offset(offset))));
+        }
+    }
+}
+
+impl<T> Located<T> {
+    fn replace_older(self, known: &mut Option<Located<T>>) {
+        if known.as_ref().is_none_or(|known| known.offset < self.offset) {
+            *known = Some(self);
+        }
+    }
+}
+
+impl Source<'_> {
+    fn locate<T>(self, offset: i64, value: T) -> Located<T> {
+        let offset = self.snapshot.map_or(Offset(offset), |end| end - 1);
+        Located { path: self.path.to_path_buf(), position: self.position, offset, value }
+    }
+}
+
+/// Levels below the supported ones are no finding: the logs of old clusters begin with them.
+pub(super) fn newer_level(path: &Path, level: i16) -> Option<Finding> {
+    let (min, max) = (MetadataVersion::MINIMUM.0, MetadataVersion::LATEST_TESTING.0);
+    let (expected, found) = (format!("metadata.version {min} to {max}"), format!("metadata.version {level}"));
+    (level > max && !MetadataVersion(level).is_supported())
+        .then(|| Finding::new(Kind::UnsupportedMetadataVersion, path, expected, found))
+}
+
+fn newer_feature(path: &Path, name: &str, level: i16) -> Option<Finding> {
+    let max = Feature::from_name(name).map_or(0, Feature::level_max);
+    (level > max).then(|| {
+        Finding::new(
+            Kind::UnsupportedFeature,
+            path,
+            format!("{name:?} with at most level {max}"),
+            format!("level {level}"),
+        )
+    })
+}
+
+pub(super) fn newer_kraft_version(path: &Path, found: i16) -> Finding {
+    let expected = format!("kraft.version 0 to {KRAFT_VERSION_MAX}");
+    Finding::new(Kind::UnsupportedKRaftVersion, path, expected, format!("kraft.version {found}"))
+}

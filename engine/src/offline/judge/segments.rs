@@ -1,0 +1,333 @@
+//! Reads all segments with the scan of recovery, and continues at the next valid batch after damage.
+
+use super::epochs::{EpochCheck, Seen};
+use super::indexes::{IndexCheck, indexed_end};
+use super::records::{Records, Source};
+use super::{refusal, torn};
+use crate::offline::finding::{Finding, Fix};
+use crate::offline::kind::{Kind, Verdict};
+use crate::offline::log_map::{Gap, LogMap};
+use crate::offline::progress::Progress;
+use crate::offline::report::NodeReport;
+use crate::offline::request::Job;
+use crate::recover::batch_reader::BatchReader;
+use crate::recover::begin::from_scratch;
+use crate::recover::choose_snapshot::LogExtent;
+use crate::recover::damage::Damage;
+use crate::recover::following::{DataEnd, Following, find_follower};
+use crate::recover::found::{FoundDir, FoundSegment};
+use crate::recover::index_files::IndexFiles;
+use crate::recover::scan::{Expected, Fault, Gathered, Scanned, SegmentStart, scan};
+use crate::values::config::Role;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::open_error::OpenError;
+use kraftlog_codecs::batch::{Batch, BatchHeader};
+use kraftlog_io::{File, IoError, OpenHow};
+
+/// After each damaged place, up to 64 MiB are searched. The rest of a segment with more such places counts as damaged.
+const SEARCHES_MAX: usize = 32;
+const PROGRESS_BYTES: u64 = 1 << 20;
+
+/// What the segments contain.
+pub(super) struct Log {
+    pub(super) gathered: Gathered,
+    pub(super) records: Records,
+    /// Nothing is damaged or missing, except for a torn end.
+    pub(super) is_whole: bool,
+    /// The same holds from this offset on.
+    pub(super) whole_from: Offset,
+    /// The torn end. It is only that if no other file proves that the log was longer.
+    pub(super) torn: Vec<Finding>,
+    /// About derived files. They count only if the log is whole.
+    pub(super) derived: Vec<Finding>,
+    /// The offset after the last one in any index.
+    pub(super) indexed_end: Offset,
+}
+
+impl Log {
+    pub(super) fn extent(&self, found: &FoundDir) -> LogExtent {
+        let first_base = found.segments.first().map_or(Offset::ZERO, |segment| segment.base);
+        LogExtent { first_base, end: self.gathered.end, last_epoch: self.gathered.last_epoch }
+    }
+
+    pub(super) fn report_derived(&mut self, report: &mut NodeReport) {
+        let is_torn = self.torn.iter().any(|finding| !finding.is_note());
+        for mut finding in self.derived.drain(..) {
+            // The same crash has left these files ahead of the log.
+            if is_torn && finding.verdict == Verdict::Inconsistent {
+                finding.verdict = Verdict::Torn;
+            }
+            report.add(finding);
+        }
+    }
+}
+
+pub(super) async fn read(job: Job<'_>, found: &FoundDir, report: &mut NodeReport) -> Result<Log, IoError> {
+    let log = Log {
+        gathered: from_scratch(&found.segments).gathered,
+        records: Records::new(report.cluster_id.clone(), report.node_id),
+        is_whole: true,
+        whole_from: Offset::ZERO,
+        torn: Vec::new(),
+        derived: Vec::new(),
+        indexed_end: Offset::ZERO,
+    };
+    let mut pass = Pass { job, found, report, log, epochs: EpochCheck::new(&job.place.part_dir, found) };
+    for (number, segment) in found.segments.iter().enumerate() {
+        if !pass.log.torn.is_empty() || segment.is_failed_roll(pass.log.gathered.end) {
+            let finding = Finding::new(
+                Kind::TornTail,
+                &segment.path,
+                "no such file",
+                "a new segment without a valid batch",
+            );
+            if pass.log.torn.is_empty() { &mut pass.report.findings } else { &mut pass.log.torn }
+                .push(finding.fixed_by(Fix::Remove));
+            continue;
+        }
+        pass.join(segment);
+        pass.read_segment(segment, &found.segments[number + 1..]).await?;
+    }
+    pass.end_run();
+    pass.report.findings.append(&mut pass.log.records.findings);
+    Ok(pass.log)
+}
+
+/// The gap for records from `from` on that are missing after the segments of `map`.
+pub(super) fn gap_at_end(found: &FoundDir, map: &LogMap, from: Offset) -> Gap {
+    let had_own_segment = found.indexes.iter().any(|(base, _)| *base == from);
+    let (segment, bytes) = match map.segments.last() {
+        Some((last, end)) if last.base == from || *end < last.len || !had_own_segment => {
+            (last.base, *end..last.len.max(*end))
+        }
+        _ => (from, 0..0),
+    };
+    Gap { segment, bytes, from, intact: Vec::new(), reached: None }
+}
+
+struct Pass<'a> {
+    job: Job<'a>,
+    found: &'a FoundDir,
+    report: &'a mut NodeReport,
+    log: Log,
+    epochs: EpochCheck<'a>,
+}
+
+impl Pass<'_> {
+    fn join(&mut self, segment: &FoundSegment) {
+        let end = self.log.gathered.end;
+        if segment.base == end {
+            return;
+        }
+        self.end_run();
+        self.continue_at(segment.base);
+        // Everything before the snapshot of an intent is being removed.
+        if self.found.intent().is_none() {
+            let kind = if segment.base > end { Kind::SegmentGap } else { Kind::SegmentOverlap };
+            let expected = format!("base offset {end}, where the segment before it ends");
+            self.damaged(
+                Finding::new(kind, &segment.path, expected, format!("base offset {}", segment.base))
+                    .at(0, end),
+            );
+            if kind == Kind::SegmentGap {
+                self.report.map.add_gap(gap_at_end(self.found, &self.report.map, end));
+            }
+        }
+    }
+
+    async fn read_segment(&mut self, segment: &FoundSegment, later: &[FoundSegment]) -> Result<(), IoError> {
+        let Job { disk, place, options, .. } = self.job;
+        // Before the segment, so that a running node cannot make them look newer than it.
+        let files = IndexFiles::read(disk, &place.part_dir, segment.base).await?;
+        self.log.indexed_end = indexed_end(segment.base, &files);
+        let mut indexes = IndexCheck::new(segment.base, files);
+        let file = &*disk.open(&segment.path, OpenHow::Read).await?;
+        let (mut position, mut searches) = (0, 0);
+        let scanned = loop {
+            let scanned = self.scan(file, segment, position, &mut indexes).await?;
+            let Some(fault) = scanned.fault else { break scanned };
+            let judged = self.judge(fault, file, &scanned, later).await;
+            let intact = intact_batch(file, scanned.valid).await?;
+            match judged {
+                Err(OpenError::Io(error)) => return Err(error),
+                // The node has written the batch meanwhile.
+                _ if options.live
+                    && later.is_empty()
+                    && intact.is_some()
+                    && matches!(fault, Fault::BadBatch { .. }) => {}
+                Ok(end) => self.torn(segment, fault, scanned.valid, end),
+                Err(error) => {
+                    searches += 1;
+                    self.refused(fault, error)?;
+                    position =
+                        self.skip_damage(file, segment, &scanned, intact, searches < SEARCHES_MAX).await?;
+                    if position < scanned.file_len {
+                        continue;
+                    }
+                    match later.first() {
+                        Some(next) => self.continue_at(next.base),
+                        None => self.log.whole_from = Offset(i64::MAX),
+                    }
+                }
+            }
+            break scanned;
+        };
+        self.report.map.segments.push((segment.clone(), scanned.valid));
+        if self.log.is_whole {
+            self.log.derived.extend(indexes.finish(&place.part_dir, scanned, later.is_empty()));
+        }
+        Ok(())
+    }
+
+    async fn scan(
+        &mut self,
+        file: &dyn File,
+        segment: &FoundSegment,
+        position: u64,
+        indexes: &mut IndexCheck,
+    ) -> Result<Scanned, IoError> {
+        let expected = Expected {
+            base: segment.base,
+            index_file: &[],
+            check_records: false,
+            state: self.found.current_state(),
+        };
+        let start = SegmentStart { position, ..SegmentStart::front(segment.base) };
+        let (Log { gathered, records, .. }, mut reported) = (&mut self.log, position);
+        let visit = |position, batch: &Batch<'_>| {
+            let has_leader_change =
+                records.check(Source { path: &segment.path, position, snapshot: None }, batch);
+            indexes.add(position, batch.header());
+            self.epochs.add(Seen {
+                segment: segment.base,
+                position,
+                header: *batch.header(),
+                has_leader_change,
+            });
+            if position - reported >= PROGRESS_BYTES {
+                (self.job.progress)(Progress::Bytes(position - std::mem::replace(&mut reported, position)));
+            }
+        };
+        let scanned = scan(file, start, &expected, gathered, visit).await?;
+        (self.job.progress)(Progress::Bytes(scanned.valid - reported));
+        Ok(scanned)
+    }
+
+    /// Where the data ends, if the fault is a torn write.
+    async fn judge(
+        &self,
+        fault: Fault,
+        file: &dyn File,
+        scanned: &Scanned,
+        later: &[FoundSegment],
+    ) -> Result<DataEnd, OpenError> {
+        let damage = Damage {
+            fault,
+            disk: self.job.disk,
+            part_dir: &self.job.place.part_dir,
+            role: Role::Voter,
+            path: file.path(),
+            file,
+            file_len: scanned.file_len,
+            later,
+            position: scanned.valid,
+            gathered: &self.log.gathered,
+            state: self.found.current_state(),
+            epochs: self.found.epochs.as_deref().unwrap_or_default(),
+        };
+        let end = damage.judge().await?;
+        let has_later_data = later.iter().any(|segment| segment.len > 0);
+        if has_later_data || torn::was_complete(file, scanned.valid, self.log.gathered.end, end).await? {
+            return Err(damage.refusal(None));
+        }
+        Ok(end)
+    }
+
+    fn torn(&mut self, segment: &FoundSegment, fault: Fault, position: u64, end: DataEnd) {
+        let (kind, found) = match end.last_sector - position {
+            0 => (Kind::ZeroTail, "zeros".to_owned()),
+            bytes => {
+                (Kind::TornTail, format!("{bytes} bytes of an interrupted write ({})", fault.describe()))
+            }
+        };
+        let finding = Finding::new(kind, &segment.path, "a batch or the end of the file", found)
+            .at(position, self.log.gathered.end);
+        let is_live = self.job.options.live;
+        self.log.torn.push(if is_live {
+            finding.as_note("the node may be writing here")
+        } else {
+            finding.fixed_by(Fix::Cut)
+        });
+    }
+
+    fn refused(&mut self, fault: Fault, error: OpenError) -> Result<(), IoError> {
+        if let (Fault::EpochGoesDown { .. }, Some(before)) = (fault, self.epochs.last) {
+            self.report.map.add_gap(before.gap());
+        }
+        self.end_run();
+        if let Some(finding) = refusal::finding(&self.job.place.part_dir, error)? {
+            self.damaged(finding);
+        }
+        Ok(())
+    }
+
+    /// Notes the gap at the end of a scan. Returns the position of the next valid batch, or the length of the file.
+    async fn skip_damage(
+        &mut self,
+        file: &dyn File,
+        segment: &FoundSegment,
+        scanned: &Scanned,
+        intact: Option<BatchHeader>,
+        may_search: bool,
+    ) -> Result<u64, IoError> {
+        let (from, mut end) = (self.log.gathered.end, scanned.file_len);
+        let after = scanned.valid + intact.map_or(1, |header| header.size() as u64);
+        if !may_search {
+            let expected = format!("fewer than {SEARCHES_MAX} damaged places");
+            self.report.add(
+                Finding::new(Kind::NotChecked, &segment.path, expected, "more; the rest was not read")
+                    .at(after, from),
+            );
+        } else if let Following::Valid(next) = find_follower(file, end, after, from, Epoch::ZERO).await? {
+            self.continue_at(next.base);
+            end = next.position;
+        }
+        let intact = Vec::from_iter(intact.map(|header| header.crc));
+        self.report.map.add_gap(Gap {
+            segment: segment.base,
+            bytes: scanned.valid..end,
+            from,
+            intact,
+            reached: None,
+        });
+        Ok(end)
+    }
+
+    /// The batches before the damage say nothing about the next one.
+    fn continue_at(&mut self, offset: Offset) {
+        (self.log.gathered.end, self.log.gathered.last_epoch, self.log.whole_from) =
+            (offset, Epoch::ZERO, offset);
+    }
+
+    fn end_run(&mut self) {
+        self.epochs.end();
+        if let Some((finding, gaps)) = self.epochs.suspect.take() {
+            self.damaged(finding);
+            gaps.into_iter().for_each(|gap| self.report.map.add_gap(gap));
+        }
+    }
+
+    fn damaged(&mut self, finding: Finding) {
+        self.log.is_whole = false;
+        if self.report.findings.last().is_none_or(|last| !last.is_same_as(&finding)) {
+            self.report.add(finding);
+        }
+    }
+}
+
+/// The header at `position`, if its batch has a right CRC.
+async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
+    let mut reader = BatchReader::new(file, file.len().await?, position, 0);
+    let header = reader.next().await?.and_then(Result::ok);
+    Ok(header.filter(|header| Batch::check(reader.bytes(header)).is_ok()))
+}

@@ -1,0 +1,167 @@
+//! Reads every snapshot completely, and decides which of the unusable ones the log does not need.
+
+use super::records::{Records, Source, newer_kraft_version};
+use super::segments::Log;
+use crate::contents::catalog::checkpoint_path;
+use crate::contents::epochs::epoch_at;
+use crate::files::snapshot::complete::{BatchScan, Step};
+use crate::offline::finding::{Finding, Fix, with_causes};
+use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::progress::Progress;
+use crate::offline::report::NodeReport;
+use crate::offline::request::Job;
+use crate::offline::walk::changed;
+use crate::recover::choose_snapshot::{LogExtent, is_redundant};
+use crate::recover::found::FoundDir;
+use crate::values::ids::{SnapshotId, VoterSet};
+use crate::values::snapshot::fault::SnapshotFault;
+use crate::values::snapshot::head::{Inspected, SnapshotHead};
+use bytes::{Buf, BytesMut};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_io::{IoError, OpenHow};
+use std::collections::BTreeSet;
+use std::path::Path;
+
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// What the snapshots contain.
+pub(super) struct Snapshots {
+    pub(super) inspected: Vec<Inspected>,
+    /// Those that can be used, oldest first.
+    pub(super) sound: Vec<SnapshotId>,
+    pub(super) findings: Vec<Finding>,
+    pub(super) records: Records,
+}
+
+/// One file is open at a time.
+pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -> Result<Snapshots, IoError> {
+    let mut all = Snapshots { inspected: Vec::new(), sound: Vec::new(), findings: Vec::new(), records };
+    let records = &mut all.records;
+    for (id, len) in Vec::from_iter(found.catalog.known()) {
+        let path = &checkpoint_path(&job.place.part_dir, id);
+        let (mut next, mut misplaced) = (0, None);
+        let content = for_each_batch(job, path, |position, batch| {
+            records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
+            // No CRC covers these fields. Only they show that a complete batch is missing, or that the file was renamed.
+            let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
+            if (base, epoch) != (next, id.epoch.0) && misplaced.is_none() {
+                let expected = format!("a batch with base offset {next} and epoch {}", id.epoch);
+                let found = format!("base offset {base} and epoch {epoch}");
+                misplaced =
+                    Some(Finding::new(Kind::SnapshotInvalid, path, expected, found).at(position, None));
+            }
+            next = batch.header().next_offset();
+        })
+        .await?;
+        let mut findings = std::mem::take(&mut records.findings);
+        findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
+        if content.is_ok() && findings.iter().all(|finding| finding.verdict == Verdict::Newer) {
+            all.sound.push(id);
+        }
+        all.findings.extend(findings);
+        all.inspected.push(Inspected { id, len, content });
+    }
+    Ok(all)
+}
+
+/// Visits the batches of a snapshot up to its first fault, each with its position.
+pub(super) async fn for_each_batch(
+    job: Job<'_>,
+    path: &Path,
+    mut visit: impl FnMut(u64, &Batch<'_>),
+) -> Result<Result<SnapshotHead, SnapshotFault>, IoError> {
+    let file = job.disk.open(path, OpenHow::Read).await?;
+    let len = file.len().await?;
+    let (mut scan, mut buf) = (BatchScan::new(len), BytesMut::new());
+    loop {
+        let (position, had) = (scan.position(), buf.len());
+        match scan.step(&buf) {
+            Err(fault) => return Ok(Err(fault)),
+            Ok(Step::End(_)) => return Ok(scan.head().cloned().ok_or(SnapshotFault::NoHeader { len })),
+            Ok(Step::Batch(header)) => {
+                visit(position, &Batch::parse(&buf).expect("the scan has checked this batch"));
+                buf.advance(header.size());
+            }
+            Ok(Step::More) => {
+                let at = position + had as u64;
+                buf.reserve(scan.missing(had) + CHUNK_BYTES);
+                buf = file
+                    .read_at(at, CHUNK_BYTES.min(usize::try_from(len - at).unwrap_or(usize::MAX)), buf)
+                    .await?;
+                if buf.len() == had {
+                    return Err(changed(path));
+                }
+                (job.progress)(Progress::Bytes((buf.len() - had) as u64));
+            }
+        }
+    }
+}
+
+fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
+    let position = match fault {
+        SnapshotFault::UnsupportedKRaftVersion { found } => return newer_kraft_version(path, *found),
+        SnapshotFault::NoHeader { .. } | SnapshotFault::Removed => 0,
+        SnapshotFault::NoFooter { len: position }
+        | SnapshotFault::BatchTooLarge { position, .. }
+        | SnapshotFault::Truncated { position, .. }
+        | SnapshotFault::BytesAfterFooter { position, .. }
+        | SnapshotFault::BadCrc { position, .. }
+        | SnapshotFault::BadBatch { position, .. }
+        | SnapshotFault::BadRecord { position, .. } => *position,
+    };
+    Finding::new(Kind::SnapshotInvalid, path, "a header, valid batches, and a footer", with_causes(fault))
+        .at(position, None)
+}
+
+/// Compares the epoch and the voters of each snapshot with those of the log at its end.
+pub(super) fn compare_heads(part_dir: &Path, snapshots: &[Inspected], log: &Log, report: &mut NodeReport) {
+    let ids = |set: &VoterSet| BTreeSet::from_iter(set.voters.iter().map(|voter| voter.id));
+    for Inspected { id, content, .. } in snapshots.iter().filter(|one| one.id.end_offset <= log.gathered.end)
+    {
+        let (Ok(head), true) = (content, report.map.snapshots.contains(id)) else { continue };
+        let epoch = epoch_at(&log.gathered.epochs, id.end_offset - 1).unwrap_or(id.epoch);
+        let next_epoch = epoch_at(&log.gathered.epochs, id.end_offset).unwrap_or(id.epoch);
+        let voters =
+            log.records.voters.iter().rfind(|set| set.offset < id.end_offset).map(|set| ids(&set.value));
+        let own = head.voters.as_ref().map(ids).unwrap_or_default();
+        let (expected, found) = if epoch.min(next_epoch) != id.epoch {
+            (
+                format!("epoch {}, as in the log at its end", epoch.min(next_epoch)),
+                format!("epoch {}", id.epoch),
+            )
+        } else if let Some(voters) = voters.filter(|voters| *voters != own) {
+            (format!("the voters {voters:?}, as in the log at its end"), format!("the voters {own:?}"))
+        } else {
+            continue;
+        };
+        reject(
+            report,
+            *id,
+            Finding::new(Kind::SnapshotDiffers, checkpoint_path(part_dir, *id), expected, found),
+        );
+    }
+}
+
+pub(super) fn reject(report: &mut NodeReport, id: SnapshotId, finding: Finding) {
+    report.map.snapshots.retain(|sound| *sound != id);
+    report.add(finding);
+}
+
+/// Lets a repair set aside each unusable snapshot whose state the other snapshots and the log have.
+pub(super) fn offer_redundant(part_dir: &Path, found: &FoundDir, log: LogExtent, report: &mut NodeReport) {
+    let latest = report.map.snapshots.iter().rfind(|id| log.reaches(**id)).copied();
+    // A snapshot of another epoch was fetched because the log has diverged. The log does not have its state.
+    let fits = |id: SnapshotId| {
+        latest > Some(id) || epoch_at(&report.map.epochs, id.end_offset - 1) == Some(id.epoch)
+    };
+    for (id, _) in found.catalog.known().filter(|(id, _)| is_redundant(*id, None, log, latest) && fits(*id)) {
+        let path = checkpoint_path(part_dir, id);
+        let of_file = |finding: &Finding| finding.path == path;
+        let is_unusable = |finding: &Finding| finding.remedy == Remedy::Copy;
+        if report.findings.iter().all(|finding| !of_file(finding) || is_unusable(finding)) {
+            for finding in report.findings.iter_mut().filter(|finding| of_file(finding)) {
+                *finding = finding.clone().fixed_by(Fix::Remove);
+            }
+        }
+    }
+}

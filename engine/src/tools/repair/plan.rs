@@ -1,0 +1,253 @@
+//! Makes a plan: verifies a view of the disk, edits it for what was found, and repeats that until nothing more helps.
+
+use super::apply::Writes;
+use super::change::Change;
+use super::error::RepairError;
+use super::from_copy::{Source, require_same_quorum};
+use super::journal::node_files;
+use super::store::Store;
+use super::transfer::Transfer;
+use super::view::{Pieces, View};
+use super::{identity, old_files};
+use crate::offline::finding::Fix;
+use crate::offline::judge::node;
+use crate::offline::place::{Place, real_path};
+use crate::offline::progress::OnProgress;
+use crate::offline::request::Job;
+use crate::offline::run::verify;
+use crate::offline::{Finding, Kind, NodeReport, Progress, Remedy, Target, VerifyOptions};
+use kraftlog_io::{Disk, IoError, Rt};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+/// Each round reads the directory. Damage that needs more of them is refused.
+const ROUNDS_MAX: usize = 32;
+
+/// What a repair may use. Without any of it, it rebuilds derived files, cuts a torn end, and sets aside damaged files that no node needs.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct RepairOptions {
+    /// Directories of other nodes of the quorum, or copies of them, for damaged batches and snapshots. They may be in use.
+    pub from: Vec<PathBuf>,
+    /// If the log is damaged only before the end of its newest snapshot, removes that part of the log.
+    pub start_at_snapshot: bool,
+    /// Replaces a damaged or missing `meta.properties`. Use it only if the directory has always belonged to this node.
+    pub rebuild_identity: bool,
+    /// Keeps the old bytes in this directory instead of the partition directory. If the disk of the node is nearly full, leftovers and
+    /// everything before the newest snapshot move there, too.
+    pub keep_in: Option<PathBuf>,
+}
+
+/// What a repair would do.
+#[non_exhaustive]
+pub struct RepairPlan {
+    /// The directory as it is.
+    pub before: NodeReport,
+    /// The directory after everything that a repair can do. Unless the plan [is possible](RepairPlan::is_possible), nothing of that is done.
+    pub after: NodeReport,
+    /// The copies of [`RepairOptions::from`].
+    pub copies: Vec<NodeReport>,
+    /// If the disk is nearly full: the size of the files that [`RepairOptions::keep_in`] moves away.
+    pub removable_bytes: u64,
+    store: Store,
+    writes: Option<Writes>,
+}
+
+impl RepairPlan {
+    /// Reads the directory several times, with a replay. Nothing is written.
+    ///
+    /// # Errors
+    /// [`RepairError`]. Damage that cannot be repaired is no error: see [`is_possible`](RepairPlan::is_possible).
+    ///
+    /// # Cancel safety
+    /// Dropping the future has no effect.
+    pub async fn new(
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        target: &Target,
+        options: &RepairOptions,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<RepairPlan, RepairError> {
+        let store = Store::new(disk, Place::of(disk, target).await?, options.keep_in.as_deref()).await?;
+        let (place, transfer, view) = (&store.place, Transfer { disk, progress }, View::new(disk));
+        place.refuse_if_locked()?;
+        let files = node_files(transfer, &view, place).await?;
+        let mut planner =
+            Planner { view, rt, place, options, progress, copies: Vec::new(), copy_dirs: Vec::new() };
+        let before = planner.verify().await?;
+        for path in &options.from {
+            planner.add_copy(&before, path).await?;
+        }
+        let (mut after, mut removable_bytes) = (planner.edit_all(before.clone()).await?, 0);
+        if only_advice_remains(&after) && after.notes.iter().any(|note| note.kind == Kind::LittleSpace) {
+            removable_bytes = planner.free_space(&after).await?;
+            if removable_bytes > 0 && options.keep_in.is_some() {
+                after = planner.edit_all(planner.verify().await?).await?;
+            }
+        }
+        let Planner { view, copies, .. } = planner;
+        let writes = if only_advice_remains(&after) {
+            Writes::of(transfer, view, store.clone(), files).await?
+        } else {
+            None
+        };
+        Ok(RepairPlan { before, after, copies, removable_bytes, store, writes })
+    }
+
+    /// Returns true if only findings with [`Remedy::Advice`] remain. Otherwise the plan has no changes.
+    pub fn is_possible(&self) -> bool {
+        only_advice_remains(&self.after)
+    }
+
+    /// Returns the changes in their order.
+    pub fn changes(&self) -> Vec<Change> {
+        self.writes.as_ref().map(Writes::changes).unwrap_or_default()
+    }
+
+    /// Returns the folder for the old bytes and the space that they take; `None` without changes.
+    pub fn kept(&self) -> Option<(&Path, u64)> {
+        self.writes.as_ref().map(|writes| (writes.folder.as_path(), writes.kept_bytes()))
+    }
+
+    /// Locks the directories, keeps the old bytes, and changes the files. All of it is durable on return.
+    ///
+    /// # Errors
+    /// [`RepairError`]; [`NotPossible`](RepairError::NotPossible) for a plan that is not possible. After [`Interrupted`](RepairError::Interrupted), make and apply a new plan, or [undo](super::Kept::plan_undo).
+    ///
+    /// # Cancel safety
+    /// Dropping the future is the same as that error.
+    pub async fn apply(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<(), RepairError> {
+        if !self.is_possible() {
+            return Err(RepairError::NotPossible { dir: self.before.path.clone() });
+        }
+        self.store.sync_earlier_changes(disk).await?;
+        let Some(writes) = &self.writes else { return Ok(()) };
+        writes.apply(Transfer { disk, progress }, rt).await
+    }
+}
+
+impl fmt::Debug for RepairPlan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RepairPlan")
+            .field("changes", &self.changes())
+            .field("remaining", &self.after.findings)
+            .finish_non_exhaustive()
+    }
+}
+
+fn only_advice_remains(node: &NodeReport) -> bool {
+    node.findings.iter().all(|finding| matches!(finding.remedy, Remedy::Advice(_)))
+}
+
+struct Planner<'a> {
+    view: View<'a>,
+    rt: &'a dyn Rt,
+    place: &'a Place,
+    options: &'a RepairOptions,
+    progress: OnProgress<'a>,
+    copies: Vec<NodeReport>,
+    /// Their partition directories.
+    copy_dirs: Vec<PathBuf>,
+}
+
+impl Planner<'_> {
+    async fn verify(&self) -> Result<NodeReport, IoError> {
+        let options = VerifyOptions { deep: true, ..VerifyOptions::default() };
+        node::check(Job { disk: &self.view, place: self.place, options, progress: self.progress }).await
+    }
+
+    async fn add_copy(&mut self, node: &NodeReport, path: &Path) -> Result<(), RepairError> {
+        let (disk, targets) = (self.view.disk, [Target::dir(path)]);
+        let part_dir = Place::of(disk, &targets[0]).await?.part_dir;
+        if real_path(&part_dir) == real_path(&self.place.part_dir) {
+            return Err(RepairError::WrongCopy {
+                path: path.to_path_buf(),
+                reason: "it is the directory to repair",
+            });
+        }
+        let options = VerifyOptions { live: true, ..VerifyOptions::default() };
+        let copy = verify(disk, self.rt, &targets, options, self.progress).await?.nodes.remove(0);
+        require_same_quorum(disk, node, &copy, self.progress).await?;
+        self.copies.push(copy);
+        self.copy_dirs.push(part_dir);
+        Ok(())
+    }
+
+    /// `node` is the report of the view. So is the result.
+    async fn edit_all(&mut self, mut node: NodeReport) -> Result<NodeReport, RepairError> {
+        for _ in 0..ROUNDS_MAX {
+            if !self.edit(&node).await? {
+                break;
+            }
+            let earlier = std::mem::replace(&mut node, self.verify().await?);
+            if (&earlier.findings, &earlier.notes) == (&node.findings, &node.notes) {
+                break;
+            }
+        }
+        Ok(node)
+    }
+
+    /// Takes the first way that changes something, because the report is outdated then. Those that remove less come first.
+    async fn edit(&mut self, node: &NodeReport) -> Result<bool, RepairError> {
+        let (part_dir, progress, view) = (&self.place.part_dir, self.progress, &mut self.view);
+        for (copy, copy_dir) in self.copies.iter().zip(&self.copy_dirs) {
+            let source = Source { part_dir, node, copy_dir, copy, progress };
+            if source.fill_gaps(view).await? || source.take_snapshot(view).await? {
+                return Ok(true);
+            }
+        }
+        if (self.options.start_at_snapshot
+            && old_files::start_at_snapshot(view, part_dir, node, progress).await?)
+            || (self.options.rebuild_identity && identity::rebuild(view, self.rt, node, &self.copies)?)
+        {
+            return Ok(true);
+        }
+        let mut has_changed = false;
+        for finding in node.findings.iter().chain(&node.notes) {
+            has_changed |= fix(view, finding).await?;
+        }
+        Ok(has_changed)
+    }
+
+    /// Returns the size of the files that can leave the disk, and removes them from the view if there is a place for them.
+    async fn free_space(&mut self, node: &NodeReport) -> Result<u64, IoError> {
+        let mut bytes = 0;
+        for path in old_files::removable(&self.view, &self.place.part_dir, node) {
+            bytes += self.view.disk.stat(&path).await?.map_or(0, |entry| entry.len);
+            if self.options.keep_in.is_some() {
+                self.view
+                    .set(&path, None, "the disk is nearly full, and no start needs this file")
+                    .is_first = true;
+            }
+        }
+        Ok(bytes)
+    }
+}
+
+/// Returns true if it has changed the view.
+async fn fix(view: &mut View<'_>, finding: &Finding) -> Result<bool, IoError> {
+    let (path, name) = (&finding.path, finding.kind.name());
+    match &finding.fix {
+        None => return Ok(false),
+        // They do no harm, and are moved only from a disk that is nearly full.
+        Some(_) if finding.kind == Kind::LeftOver => return Ok(false),
+        Some(Fix::Cut) => {
+            let reason = format!("{name}: it ends at byte {}", finding.position);
+            view.splice(path, finding.position..u64::MAX, Pieces::default(), reason).await?;
+        }
+        Some(Fix::Write(bytes)) => {
+            view.set(path, Some(Pieces::of_bytes(bytes.clone())), format!("{name}: rebuilt from the log"));
+        }
+        // After the cut of a torn end, an empty segment after it would look like a gap.
+        Some(Fix::Remove) => {
+            view.set(path, None, format!("{name}: no start needs it")).is_first =
+                finding.kind == Kind::TornTail
+        }
+    }
+    Ok(true)
+}

@@ -1,0 +1,198 @@
+//! What can be done with the kept bytes: put them back, or discard them.
+//!
+//! An undo takes the steps of a repair in reverse, each durably, and then removes the journal. It accepts every state that an
+//! interrupted repair or undo leaves, and no other.
+
+use super::apply::stored;
+use super::change::Action;
+use super::error::RepairError;
+use super::journal::{Journal, NodeFiles, Step, node_files};
+use super::lock::lock_unchanged;
+use super::store::{JOURNAL, Store, remove_folder, require_regular};
+use super::transfer::{CHUNK_BYTES, Transfer};
+use super::view::{Pieces, View};
+use crate::offline::place::{Place, Target};
+use crate::offline::progress::{Progress, Task};
+use crate::recover::found::small_file;
+use bytes::BytesMut;
+use kraftlog_io::{Disk, IoError, OpenHow, Rt};
+use std::path::{Path, PathBuf};
+
+/// Enough for 100,000 files.
+const JOURNAL_BYTES_MAX: usize = 32 << 20;
+
+/// The old bytes that the repairs of one node have kept.
+#[derive(Debug)]
+pub struct Kept {
+    store: Store,
+    folders: Vec<PathBuf>,
+}
+
+impl Kept {
+    /// Looks into the partition directory, or into `keep_in` if the repair had [that option](super::RepairOptions::keep_in).
+    ///
+    /// # Errors
+    /// [`RepairError::WrongKeepDir`], and those of the disk.
+    pub async fn find(disk: &dyn Disk, target: &Target, keep_in: Option<&Path>) -> Result<Kept, RepairError> {
+        let store = Store::new(disk, Place::of(disk, target).await?, keep_in).await?;
+        Ok(Kept { folders: store.folders(disk).await?.into_values().collect(), store })
+    }
+
+    /// Returns one folder for each repair, oldest first.
+    pub fn folders(&self) -> &[PathBuf] {
+        &self.folders
+    }
+
+    /// Removes them durably. The node may be running, but no repair or undo.
+    ///
+    /// # Errors
+    /// Those of the disk. Each repair can still be undone completely, or not at all.
+    pub async fn discard(self, disk: &dyn Disk) -> Result<(), RepairError> {
+        for folder in &self.folders {
+            remove_folder(Transfer { disk, progress: &|_| {} }, folder).await?;
+        }
+        Ok(())
+    }
+
+    /// Plans the undo of all repairs since a node, or anything else, has last changed the files. Nothing is written.
+    ///
+    /// # Errors
+    /// [`RepairError::NodeHasRun`] if that was after the newest repair, [`RepairError::NothingToUndo`], and others.
+    pub async fn plan_undo(
+        self,
+        disk: &dyn Disk,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<UndoPlan, RepairError> {
+        let (Kept { store, folders }, transfer, mut view) =
+            (self, Transfer { disk, progress }, View::new(disk));
+        store.place.refuse_if_locked()?;
+        if folders.is_empty() {
+            return Err(RepairError::NothingToUndo { dir: store.dir });
+        }
+        let files = node_files(transfer, &view, &store.place).await?;
+        let (mut repairs, mut space): (Vec<(PathBuf, Journal)>, _) = (Vec::new(), Vec::new());
+        for folder in folders.into_iter().rev() {
+            let path = folder.join(JOURNAL);
+            let Some(bytes) = small_file(disk, &path, JOURNAL_BYTES_MAX).await? else { continue };
+            let journal = Journal::decode(&bytes, &store.place).ok_or(RepairError::KeptInvalid { path })?;
+            let tried = match journal.other_change(repairs.last().map_or(&files, |(_, newer)| &newer.files)) {
+                Some(path) => Err(RepairError::NodeHasRun { path: path.clone(), kept: folder.clone() }),
+                None => try_undo(transfer, &mut view, &store, &folder, &journal).await,
+            };
+            match tried {
+                Err(RepairError::NodeHasRun { .. }) if !repairs.is_empty() => break,
+                tried => space.extend(tried?),
+            }
+            repairs.push((folder, journal));
+        }
+        transfer.require_space(&store.place.home, &space).await?;
+        Ok(UndoPlan { store, files, repairs })
+    }
+}
+
+/// An undo whose kept bytes were checked.
+#[derive(Debug)]
+pub struct UndoPlan {
+    store: Store,
+    files: NodeFiles,
+    /// Newest first.
+    repairs: Vec<(PathBuf, Journal)>,
+}
+
+impl UndoPlan {
+    /// Returns the files in the order of the undo, each with what the repair did to it.
+    pub fn files(&self) -> impl Iterator<Item = (&Path, Action)> {
+        self.repairs
+            .iter()
+            .flat_map(|(_, journal)| journal.steps.iter().rev())
+            .map(|step| (step.path.as_path(), step.action()))
+    }
+
+    /// Gives each file its old bytes, owner, and permissions, and removes the kept bytes. All of it is durable on return.
+    ///
+    /// # Errors
+    /// [`RepairError`]. After [`Interrupted`](RepairError::Interrupted), plan and apply the undo again.
+    ///
+    /// # Cancel safety
+    /// Dropping the future is the same as that error.
+    pub async fn apply(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<(), RepairError> {
+        let transfer = Transfer { disk, progress };
+        let _locks = lock_unchanged(transfer, rt, &self.store.place, &self.files).await?;
+        self.store.clean_up(transfer).await?;
+        for (folder, journal) in &self.repairs {
+            for step in journal.steps.iter().rev() {
+                put_back(transfer, step, &self.store.kept_file(folder, step))
+                    .await
+                    .map_err(RepairError::Interrupted)?;
+            }
+            remove_folder(transfer, folder).await.map_err(RepairError::Interrupted)?;
+        }
+        Ok(())
+    }
+}
+
+/// Undoes one repair in the view. Returns the space that each step takes and frees.
+async fn try_undo(
+    transfer: Transfer<'_>,
+    view: &mut View<'_>,
+    store: &Store,
+    folder: &Path,
+    journal: &Journal,
+) -> Result<Vec<(u64, u64)>, RepairError> {
+    let mut space = Vec::new();
+    for step in journal.steps.iter().rev() {
+        let path = store.kept_file(folder, step);
+        require_regular(transfer.disk, &path).await?;
+        require_regular(transfer.disk, &step.path).await?;
+        let (kept, now) = (view.content(&path).await?, view.content(&step.path).await?);
+        (transfer.progress)(Progress::Begin(Task::Read, kept.iter().chain(&now).map(Pieces::len).sum()));
+        if transfer.measure(kept.as_ref()).await? != step.kept {
+            return Err(RepairError::KeptInvalid { path });
+        }
+        let front = now.as_ref().map(|now| now.slice(0..step.kept_from()));
+        let is_known = if let (Action::Cut, Some(now), Some(kept)) = (step.action(), &now, &kept) {
+            space.push((stored(step.kept).saturating_sub(now.len().saturating_sub(step.kept_from())), 0));
+            transfer.measure(front.as_ref()).await? == step.after
+                && is_zero_or_equal(transfer.disk, &now.slice(step.kept_from()..u64::MAX), kept).await?
+        } else {
+            let print = transfer.measure(now.as_ref()).await?;
+            space.push((stored(step.kept), stored(print)));
+            print == step.before || print == step.after
+        };
+        if !is_known {
+            return Err(RepairError::NodeHasRun { path: step.path.clone(), kept: folder.to_path_buf() });
+        }
+        view.set(&step.path, kept.map(|kept| front.unwrap_or_default().then(kept)), "");
+    }
+    Ok(space)
+}
+
+/// True if each byte of `end` is zero or that of `kept`, as after an interrupted cut, or an interrupted undo of one.
+async fn is_zero_or_equal(disk: &dyn Disk, end: &Pieces, kept: &Pieces) -> Result<bool, IoError> {
+    let (end_file, kept_file) = (end.open(disk).await?, kept.open(disk).await?);
+    for at in (0..end.len()).step_by(CHUNK_BYTES) {
+        let now = end_file.read_at(at, CHUNK_BYTES, BytesMut::new()).await?;
+        let old = kept_file.read_at(at, CHUNK_BYTES, BytesMut::new()).await?;
+        if now.len() > old.len() || now.iter().zip(&old).any(|(now, old)| *now != 0 && now != old) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// A file that looks old already is written again: after a failed sync, only the page cache may have it.
+async fn put_back(transfer: Transfer<'_>, step: &Step, kept_file: &Path) -> Result<(), IoError> {
+    let Some(kept) = step.kept else { return transfer.remove(&step.path).await };
+    let content = Pieces::of_file(kept_file, 0..kept.len);
+    (transfer.progress)(Progress::Begin(Task::Write, kept.len));
+    if step.action() == Action::Cut {
+        let file = transfer.disk.open(&step.path, OpenHow::Write).await?;
+        return transfer.append(&*file, step.kept_from(), &content, kept).await;
+    }
+    transfer.replace(&step.path, &content, kept, step.owner).await
+}
