@@ -76,8 +76,17 @@ fn start_shared() -> io::Result<Arc<Ring>> {
     told.recv().map_err(io::Error::other)?
 }
 
-/// Submits two empty entries to a new ring. This uses no file and does not wait. True if rings may change files.
+/// Tries a new ring. This uses no file and does not wait for the kernel. True if rings may change files.
+///
+/// Some time after a ring is closed, the kernel interrupts each thread that has used it, and a system call there can fail with
+/// `EINTR`. So the test has a thread of its own, which inherits the caller's seccomp filter.
 pub(crate) fn test_kernel() -> Result<bool, UringRefusal> {
+    let started = std::thread::Builder::new().name("kraftlog-probe".into()).spawn(submit_empty_entries);
+    let thread = started.map_err(|error| UringRefusal::Failed(Arc::new(error)))?;
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+fn submit_empty_entries() -> Result<bool, UringRefusal> {
     /// `EAGAIN` and `EINTR` do not last.
     const ATTEMPTS: usize = 100;
 
