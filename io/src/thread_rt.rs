@@ -12,7 +12,7 @@ use crate::file_system::FileSystem;
 use crate::probe::{self, BackendChoice, BackendError, BackendReport};
 use crate::rt::{LaneFn, LocalFuture, Rt};
 use crate::system::{Route, SystemDisk};
-use crate::timer::{self, Sleep};
+use crate::timer::{self, Sleep, Timer};
 use crate::uring;
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
@@ -22,9 +22,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Threads, clocks, and random numbers of this machine, with one back end.
+///
+/// The child of a `fork` does not have the threads. It must create a runtime of its own.
 #[derive(Debug)]
 pub struct ThreadRt {
     route: Route,
+    timer: Arc<Timer>,
 }
 
 impl ThreadRt {
@@ -73,8 +76,8 @@ impl ThreadRt {
     }
 
     fn start(dir: &Path, route: Route) -> Result<Arc<ThreadRt>> {
-        timer::start().map_err(|e| IoError::new(Op::StartLane, dir, e))?;
-        Ok(Arc::new(ThreadRt { route }))
+        let timer = timer::start().map_err(|e| IoError::new(Op::StartLane, dir, e))?;
+        Ok(Arc::new(ThreadRt { route, timer }))
     }
 }
 
@@ -100,7 +103,7 @@ impl Rt for ThreadRt {
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
-        Box::pin(Sleep::new(time))
+        Box::pin(Sleep::new(&self.timer, time))
     }
 
     #[expect(clippy::disallowed_methods, reason = "this is the clock of `Rt`")]

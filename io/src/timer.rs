@@ -1,47 +1,49 @@
 //! Deadlines and the wakers that wait for them, on one thread for the process.
 //!
-//! The thread starts with the first [`ThreadRt`](crate::ThreadRt), which fails if no thread is available.
+//! The thread starts with the first [`ThreadRt`](crate::ThreadRt) of a process, which fails if no thread is available.
 //! Dropping a sleep removes its entry, so there are never more entries than sleeping futures.
 
 use crate::executor::wake_guarded;
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::BTreeMap;
+use std::fmt;
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
-use std::sync::OnceLock;
+// Not those of parking_lot: it lists the threads that wait, and the child of a `fork` would inherit the entry of this one.
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-struct Timer {
+/// The deadlines of one process.
+#[derive(Default)]
+pub(crate) struct Timer {
     sleepers: Mutex<Sleepers>,
     /// Notified when the earliest deadline changes.
     earlier: Condvar,
 }
 
+#[derive(Default)]
 struct Sleepers {
     by_deadline: BTreeMap<(Instant, u64), Waker>,
     next_id: u64,
-    thread_runs: bool,
 }
 
-fn timer() -> &'static Timer {
-    static TIMER: OnceLock<Timer> = OnceLock::new();
-    TIMER.get_or_init(|| Timer {
-        sleepers: Mutex::new(Sleepers { by_deadline: BTreeMap::new(), next_id: 0, thread_runs: false }),
-        earlier: Condvar::new(),
-    })
-}
+/// The timer of this process. Starts its thread if it does not run.
+pub(crate) fn start() -> io::Result<Arc<Timer>> {
+    /// With the id of the process, because the child of a `fork` does not have the thread.
+    static STARTED: Mutex<Option<(u32, Arc<Timer>)>> = Mutex::new(None);
 
-/// Starts the thread if it does not run.
-pub(crate) fn start() -> io::Result<()> {
-    let timer = timer();
-    let mut sleepers = timer.sleepers.lock();
-    if !sleepers.thread_runs {
-        std::thread::Builder::new().name("kraftlog-timer".into()).spawn(|| timer.run())?;
-        sleepers.thread_runs = true;
+    let mut started = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((process, timer)) = &*started
+        && *process == std::process::id()
+    {
+        return Ok(Arc::clone(timer));
     }
-    Ok(())
+    let timer = Arc::new(Timer::default());
+    let own = Arc::clone(&timer);
+    std::thread::Builder::new().name("kraftlog-timer".into()).spawn(move || own.run())?;
+    *started = Some((std::process::id(), Arc::clone(&timer)));
+    Ok(timer)
 }
 
 /// The time since the first call in this process.
@@ -56,35 +58,41 @@ fn now() -> Instant {
     Instant::now()
 }
 
+impl fmt::Debug for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Timer").finish_non_exhaustive()
+    }
+}
+
 impl Timer {
+    fn lock(&self) -> MutexGuard<'_, Sleepers> {
+        self.sleepers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn run(&self) {
         let mut due = Vec::new();
-        let mut sleepers = self.sleepers.lock();
         loop {
-            let now = now();
+            let (mut sleepers, now) = (self.lock(), now());
             while let Some(first) = sleepers.by_deadline.first_entry() {
                 if first.key().0 > now {
                     break;
                 }
                 due.push(first.remove());
             }
-            if !due.is_empty() {
-                // Wakers are unknown code: never call them with the lock held.
-                MutexGuard::unlocked(&mut sleepers, || due.drain(..).for_each(wake_guarded));
-                continue;
-            }
             match sleepers.by_deadline.first_key_value() {
-                Some((&(deadline, _), _)) => {
-                    self.earlier.wait_until(&mut sleepers, deadline);
-                }
-                None => self.earlier.wait(&mut sleepers),
+                _ if !due.is_empty() => drop(sleepers),
+                Some((&(deadline, _), _)) => drop(self.earlier.wait_timeout(sleepers, deadline - now)),
+                None => drop(self.earlier.wait(sleepers)),
             }
+            // Wakers are unknown code: never call them with the lock held.
+            due.drain(..).for_each(wake_guarded);
         }
     }
 }
 
 /// Completes when its deadline has passed, on any executor.
 pub(crate) struct Sleep {
+    timer: Arc<Timer>,
     /// `None` if the clock cannot represent the deadline.
     deadline: Option<Instant>,
     /// The entry in the list, after a poll before the deadline.
@@ -94,8 +102,8 @@ pub(crate) struct Sleep {
 }
 
 impl Sleep {
-    pub(crate) fn new(time: Duration) -> Sleep {
-        Sleep { deadline: now().checked_add(time), id: None, waker: None }
+    pub(crate) fn new(timer: &Arc<Timer>, time: Duration) -> Sleep {
+        Sleep { timer: Arc::clone(timer), deadline: now().checked_add(time), id: None, waker: None }
     }
 }
 
@@ -111,11 +119,10 @@ impl Future for Sleep {
             // The entry is in the list until the deadline.
             return Poll::Pending;
         }
-        let timer = timer();
         // Cloning and dropping a waker also runs unknown code.
         let waker = cx.waker().clone();
         self.waker = Some(waker.clone());
-        let mut sleepers = timer.sleepers.lock();
+        let mut sleepers = self.timer.lock();
         let id = match self.id {
             Some(id) => id,
             None => {
@@ -129,7 +136,7 @@ impl Future for Sleep {
         drop(sleepers);
         drop(old);
         if earliest {
-            timer.earlier.notify_one();
+            self.timer.earlier.notify_one();
         }
         self.id = Some(id);
         Poll::Pending
@@ -139,7 +146,7 @@ impl Future for Sleep {
 impl Drop for Sleep {
     fn drop(&mut self) {
         if let (Some(deadline), Some(id)) = (self.deadline, self.id) {
-            let waker = timer().sleepers.lock().by_deadline.remove(&(deadline, id));
+            let waker = self.timer.lock().by_deadline.remove(&(deadline, id));
             drop(waker);
         }
     }

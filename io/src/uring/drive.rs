@@ -13,7 +13,7 @@ use super::queue::{Reply, Ring};
 use super::signal::Signal;
 use crate::executor::{self, Inside, panic_text};
 use crate::rt::LocalFuture;
-use crate::timer::Sleep;
+use crate::timer::{self, Sleep, Timer};
 use futures_util::FutureExt;
 use std::future::poll_fn;
 use std::io;
@@ -42,12 +42,13 @@ impl Driver {
     /// Creates the ring without flags. With `DEFER_TASKRUN`, tokio-uring never ends. After an error, tokio-uring may have leaked
     /// its executor.
     pub(super) fn new() -> io::Result<Driver> {
+        let timer = timer::start()?;
         // It panics on some errors, for example if an epoll has no space.
         let made = catch_unwind(|| tokio_uring::Runtime::new(tokio_uring::builder().entries(RING_ENTRIES)));
         let runtime = made.map_err(|panic| io::Error::other(panic_text(&*panic).to_owned()))??;
         Ok(Driver {
             runtime,
-            in_flight: InFlight { ring: Ring::new(), calls: Vec::new(), tick: None, empty: None },
+            in_flight: InFlight { ring: Ring::new(), calls: Vec::new(), timer, tick: None, empty: None },
         })
     }
 
@@ -91,6 +92,7 @@ impl Driver {
 struct InFlight {
     ring: Arc<Ring>,
     calls: Vec<(InRing, Reply)>,
+    timer: Arc<Timer>,
     tick: Option<Sleep>,
     /// The empty entry, and its age in ticks.
     empty: Option<(InRing, u32)>,
@@ -147,7 +149,7 @@ impl InFlight {
 
     /// Ready if the kernel has taken no entry for too long. One tick serves many calls, so a call does not pay for a timer.
     fn poll_refused(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        while self.tick.get_or_insert_with(|| Sleep::new(TICK)).poll_unpin(context).is_ready() {
+        while self.tick.get_or_insert_with(|| Sleep::new(&self.timer, TICK)).poll_unpin(context).is_ready() {
             self.tick = None;
             let (_, ticks) = self.empty.get_or_insert_with(|| (begin(Call::Nothing, context), 0));
             *ticks += 1;

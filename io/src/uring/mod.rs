@@ -64,7 +64,6 @@ pub(crate) fn own() -> Option<Driver> {
 
 fn start_shared() -> io::Result<Arc<Ring>> {
     check_free_handles()?;
-    crate::timer::start()?;
     let (tell, told) = sync_channel(1);
     std::thread::Builder::new().name("kraftlog-ring".into()).spawn(move || match Driver::new() {
         Ok(driver) => {
