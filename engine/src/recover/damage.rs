@@ -90,7 +90,8 @@ impl Damage<'_> {
                 let is_durable = self.state.is_none_or(|state| expected < state.durable_end);
                 let is_torn = !is_durable
                     && is_one_group
-                    && following::has_lost_sector(self.file, self.position, follower.position).await?;
+                    && following::has_lost_sector(self.file, self.position, expected, follower.position)
+                        .await?;
                 match is_torn {
                     true => Ok(Verdict::TornWrite),
                     false => Ok(Verdict::Corrupt(Some(valid_after(follower, follower.position)))),

@@ -5,9 +5,11 @@
 use crate::files::steps::SECTOR_BYTES;
 use crate::values::ids::{Epoch, Offset};
 use bytes::BytesMut;
-use kraftlog_codecs::batch::{Batches, Found, find_valid_batch};
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches, CRC_FROM, Found, HEADER_BYTES, find_valid_batch};
+use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::{File, IoError};
 use std::ops::Range;
+
 /// Bytes searched in one piece. Batches of up to half of it are found at any position.
 const WINDOW_BYTES: u64 = 64 << 20;
 /// A segment has at most 2^31 bytes, so more windows than this are needed only for a file that is no segment.
@@ -102,29 +104,44 @@ fn follow(bytes: &[u8], position: u64) -> Follower {
     follower
 }
 
-/// True if a sector between `position` and the batch at `next_valid` was never written: it is zero from its
-/// start, or from `position`, to its end.
+/// True if a sector between the bad batch at `position` and the batch at `next_valid` was never written.
+///
+/// Zeros that a complete batch has, too, prove nothing: those with which the base offset `expected` begins, and those in
+/// records that have the right CRC.
 pub(crate) async fn has_lost_sector(
     file: &dyn File,
     position: u64,
+    expected: Offset,
     next_valid: u64,
 ) -> Result<bool, IoError> {
+    let zeros_of_base = u64::from(expected.0.leading_zeros() / 8);
+    let first_end = (position + 1).next_multiple_of(SECTOR_BYTES);
+    if first_end - position > zeros_of_base && sector_is_zero_from(file, position).await? {
+        return Ok(true);
+    }
     // The sector in which the valid batch begins counts too. A batch begins with zeros, so it can be complete
     // although its first bytes were lost.
     let end = next_valid.next_multiple_of(SECTOR_BYTES);
-    let mut at = position;
+    let mut at = first_end;
     while at < end {
         let chunk_end = (at + 1).next_multiple_of(CHUNK_BYTES).min(end);
         let buf = file.read_at(at, to_usize(chunk_end - at), BytesMut::new()).await?;
-        // Only the first chunk can begin inside of a sector.
-        let first = to_usize(SECTOR_BYTES - at % SECTOR_BYTES);
-        let Some((first, rest)) = buf.split_at_checked(first) else { return Ok(false) };
-        if is_zero(first) || rest.chunks_exact(to_usize(SECTOR_BYTES)).any(is_zero) {
-            return Ok(true);
+        if buf.chunks_exact(to_usize(SECTOR_BYTES)).any(is_zero) {
+            return Ok(!has_right_crc(file, position..next_valid).await?);
         }
         at = chunk_end;
     }
     Ok(false)
+}
+
+/// True if these bytes are a batch in which only a field before the CRC can be wrong.
+async fn has_right_crc(file: &dyn File, range: Range<u64>) -> Result<bool, IoError> {
+    let len = to_usize(range.end - range.start);
+    if !(HEADER_BYTES..=BATCH_BYTES_MAX).contains(&len) {
+        return Ok(false);
+    }
+    let bytes = file.read_at(range.start, len, BytesMut::new()).await?;
+    Ok(bytes.len() == len && bytes[CRC_FROM - 4..CRC_FROM] == crc32c(&bytes[CRC_FROM..]).to_be_bytes())
 }
 
 /// True if the sector that contains `position` is zero from there to its end.

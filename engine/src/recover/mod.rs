@@ -5,7 +5,7 @@
 //! | found | what open does |
 //! | --- | --- |
 //! | bad batch, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
-//! | bad batch, valid batches after it, all within one group, with a sector of zeros, not below the durable end | torn write: truncated |
+//! | bad batch, valid batches after it, all within one group, with a sector of zeros that the batch cannot have, not below the durable end | torn write: truncated |
 //! | bad batch, anything else after it | `CorruptBatch`, nothing is changed |
 //! | complete batch whose base offset begins with zeros, in a sector that is zero from there | judged like a bad batch |
 //! | zeros after the data | preallocated space: truncated |

@@ -5,7 +5,8 @@ use kraftlog::{
     Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, OpenError, OpenReport, Preallocation,
     ReadError,
 };
-use kraftlog_codecs::batch::{BatchHeader, patch_offset_and_epoch};
+use kraftlog_codecs::batch::{BatchHeader, CRC_FROM, patch_offset_and_epoch};
+use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::ops::Range;
 use std::path::Path;
@@ -241,4 +242,51 @@ fn a_segment_that_another_one_follows_has_no_torn_write() {
     found.write(Path::new(next), &[0; 4096]).unwrap();
     let error = try_open(&start(found)).map(|(_, report)| report.to_string()).unwrap_err();
     assert_eq!(place(&error), Some(positions[9] as u64), "{error}");
+}
+
+/// Appends one batch that ends at `begin`, and then `first` and two more in one group. Returns the disk as a kill leaves it.
+fn killed_after_a_group(begin: usize, first: Vec<u8>) -> SimDisk {
+    let (machine, log) = new_log();
+    let filler = (20..2000).map(|len| big_batch(0, 1, len)).find(|filler| filler.len() == begin);
+    append(&machine, &log, filler.unwrap());
+    machine.block_on(async {
+        let group = [first, batch(0, 1, 1), batch(0, 1, 1)];
+        for ticket in group.map(|batch| log.append_as_leader(Epoch(1), batch).unwrap()) {
+            ticket.durable().await.unwrap();
+        }
+    });
+    machine.disk().fork(1)
+}
+
+/// Open must refuse each changed bit in these bytes of the batch at `begin`.
+fn assert_each_bit_is_refused(killed: &SimDisk, begin: usize, bytes: Range<usize>) {
+    let good = killed.read(Path::new(SEGMENT)).unwrap();
+    for bit in (begin + bytes.start) * 8..(begin + bytes.end) * 8 {
+        let (disk, mut bad) = (killed.fork(1), good.clone());
+        bad[bit / 8] ^= 1 << (bit % 8);
+        disk.write(Path::new(SEGMENT), &bad).unwrap();
+        let opened = try_open(&start(disk)).map(|(_, report)| report.to_string());
+        assert!(
+            matches!(opened, Err(OpenError::CorruptBatch { offset: Offset(1), valid_after: Some(_), .. })),
+            "batch at byte {begin}, bit {bit}: {opened:?}"
+        );
+    }
+}
+
+/// "One bit changed in the length of a batch, and the node removed it with 80 valid batches after it." The batch began in the
+/// last bytes of a sector, which were zero.
+#[test]
+fn zeros_with_which_the_base_offset_begins_prove_no_lost_sector() {
+    for begin in SECTOR - 8..SECTOR {
+        assert_each_bit_is_refused(&killed_after_a_group(begin, batch(0, 1, 1)), begin, 8..12);
+    }
+}
+
+#[test]
+fn zeros_in_records_with_the_right_crc_prove_no_lost_sector() {
+    let mut first = big_batch(0, 1, 2000);
+    first[100..1900].fill(0);
+    let crc = crc32c(&first[CRC_FROM..]);
+    first[CRC_FROM - 4..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
+    assert_each_bit_is_refused(&killed_after_a_group(300, first), 300, 8..12);
 }

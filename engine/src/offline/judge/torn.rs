@@ -39,26 +39,34 @@ pub(super) async fn was_complete(
     if (0..=bytes.len() - data_len).any(|zeros| crc::extend_zeros(of_data, zeros) == stored) {
         return Ok(true);
     }
+    let length = (&bytes[LENGTH_OVERHEAD - 4..]).get_u32();
+    let mut sizes = (0..u32::BITS).map(|bit| LENGTH_OVERHEAD.saturating_add((length ^ (1 << bit)) as usize));
+    if sizes.any(|size| size >= HEADER_BYTES && bytes.get(CRC_FROM..size).map(crc::crc32c) == Some(stored)) {
+        return Ok(true);
+    }
     let Some(batch) = BatchHeader::frame(&bytes)
         .ok()
         .and_then(|size| bytes.get(..size - ZEROS_AT_END).filter(|_| size <= bytes.len()))
     else {
         return Ok(false);
     };
-    let Some(zero_sector) = batch.get(first_sector..).unwrap_or_default().chunks(SECTOR).position(is_zero)
-    else {
+    if !batch.get(first_sector..).unwrap_or_default().chunks(SECTOR).any(is_zero) {
         return Ok(has_base);
-    };
-    // Records can have zeros, too. The sector was not lost if one bit before it explains the CRC.
+    }
+    // Records can have zeros, too. No sector was lost if one bit explains the CRC: a bit of the CRC, or one in a sector with data.
     let covered = &bytes[CRC_FROM..batch.len() + ZEROS_AT_END];
-    let changed = byte_with_one_wrong_bit(covered, stored);
-    Ok(has_base && changed.is_some_and(|byte| CRC_FROM + byte < first_sector + zero_sector * SECTOR))
+    let difference = crc::crc32c(covered) ^ stored;
+    let is_in_data = |byte: usize| {
+        let Some(after) = (CRC_FROM + byte).checked_sub(first_sector) else { return true };
+        !bytes[first_sector..].chunks(SECTOR).nth(after / SECTOR).is_some_and(is_zero)
+    };
+    let changed = byte_with_one_wrong_bit(covered, difference);
+    Ok(has_base && (difference.is_power_of_two() || changed.is_some_and(is_in_data)))
 }
 
 /// A CRC is linear: the difference of two depends only on the distance of the changed bit from the end.
-fn byte_with_one_wrong_bit(bytes: &[u8], stored: u32) -> Option<usize> {
+fn byte_with_one_wrong_bit(bytes: &[u8], difference: u32) -> Option<usize> {
     const POLYNOMIAL: u32 = 0x82f6_3b78;
-    let difference = crc::crc32c(bytes) ^ stored;
     let of_each_bit =
         std::iter::successors(Some(POLYNOMIAL), |last| Some((last >> 1) ^ ((last & 1) * POLYNOMIAL)));
     let distance = of_each_bit.take(bytes.len() * 8).position(|one| one == difference)?;

@@ -7,6 +7,8 @@
 mod bit_tests;
 mod operator;
 mod stories;
+#[cfg(test)]
+mod torn_tests;
 
 use super::exhaustive::images;
 use super::identity::faults_of;

@@ -13,7 +13,7 @@ pub(super) const COPY: &str = "/copy";
 const OTHER_DISK: &str = "/other";
 const FIRST: &str = "00000000000000000000.log";
 const MIDDLE: &str = "00000000000000000070.log";
-const LAST: &str = "00000000000000000142.log";
+pub(super) const LAST: &str = "00000000000000000142.log";
 const NEWEST: &str = "00000000000000000174-0000000003.checkpoint";
 
 pub(super) struct Story {

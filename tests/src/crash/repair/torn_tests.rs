@@ -1,0 +1,89 @@
+//! Which ends of a log are torn, so that `repair` cuts them, and which are corrupt.
+
+use super::operator::{process, target};
+use super::stories::{END, LAST, edit, sound_disk};
+use crate::crash::part_dir;
+use kraftlog::verify::{Verdict, VerifyOptions, verify};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_io::sim::SimDisk;
+
+const SECTOR: usize = 512;
+/// The length of the segment `LAST`.
+const LAST_BYTES: usize = 4090;
+
+/// Kafka's directory without the producer snapshots, which would prove where the log ended.
+fn killed_disk() -> SimDisk {
+    let disk = sound_disk();
+    for path in disk.files().into_keys() {
+        if path.starts_with(part_dir()) && path.extension().is_some_and(|extension| extension == "snapshot") {
+            disk.remove_file(&path).unwrap();
+        }
+    }
+    disk
+}
+
+fn verdict(disk: &SimDisk) -> Verdict {
+    let report = process(disk, |disk, rt| async move {
+        verify(&*disk, &*rt, &[target()], VerifyOptions::default(), &|_| {}).await
+    });
+    report.unwrap().unwrap().verdict()
+}
+
+/// Has one NoOpRecord with an unknown tagged field of 128 to 16,383 bytes.
+fn batch(base: i64, field: &[u8]) -> Vec<u8> {
+    let size = [u8::try_from(field.len() % 128).unwrap() | 0x80, u8::try_from(field.len() / 128).unwrap()];
+    let mut bytes = Vec::new();
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(base, 3, 0));
+    builder.append(None, &[&[1, 20, 0, 1, 100], &size[..], field].concat()).unwrap();
+    builder.finish();
+    bytes
+}
+
+/// Appends a batch that ends `left` bytes before the end of a sector, then `bytes`, then zeros to the end of a sector.
+fn append(disk: &SimDisk, left: usize, bytes: &[u8]) {
+    let mut fillers = (128..).map(|len| batch(END.0, &vec![7; len]));
+    let filler = fillers.find(|filler| (LAST_BYTES + filler.len() + left).is_multiple_of(SECTOR)).unwrap();
+    edit(disk, LAST, |segment| {
+        segment.extend(filler.iter().chain(bytes));
+        segment.resize(segment.len().next_multiple_of(SECTOR), 0);
+    });
+}
+
+#[test]
+fn a_last_batch_is_torn_whichever_of_its_sectors_are_lost() {
+    let (killed, whole) = (killed_disk(), batch(END.0 + 1, &[7; 900]));
+    for left in (1..=24).chain([57, 58, 61, 300, SECTOR]) {
+        let sectors =
+            [0..left, left..(left + SECTOR).min(whole.len()), (left + SECTOR).min(whole.len())..whole.len()];
+        for lost in 1..8 {
+            let (disk, mut torn) = (killed.fork(0), whole.clone());
+            for (_, sector) in (0..).zip(&sectors).filter(|(number, _)| lost & (1 << number) != 0) {
+                torn[sector.clone()].fill(0);
+            }
+            append(&disk, left, &torn);
+            let is_torn = torn != whole && torn.iter().any(|byte| *byte != 0);
+            let expected = if is_torn { Verdict::Torn } else { Verdict::Sound };
+            assert_eq!(verdict(&disk), expected, "{left} bytes in the first sector, lost: {lost:03b}");
+        }
+    }
+}
+
+#[test]
+fn one_changed_bit_in_a_last_batch_with_a_sector_of_zeros_is_corrupt() {
+    let (killed, whole) = (killed_disk(), batch(END.0 + 1, &[&[0; 1200][..], &[7; 600]].concat()));
+    // The length, the CRC, and bytes before and after the zeros.
+    for at in [8, 10, 11, 17, 20, 30, 1700] {
+        let (disk, mut bad) = (killed.fork(0), whole.clone());
+        bad[at] ^= 1;
+        append(&disk, 3, &bad);
+        assert_eq!(verdict(&disk), Verdict::Corrupt, "byte {at}");
+    }
+}
+
+#[test]
+fn a_changed_length_is_corrupt_also_before_a_torn_batch() {
+    let (disk, mut bad) = (killed_disk(), batch(END.0 + 1, &[7; 200]));
+    bad[8] ^= 1;
+    append(&disk, 3, &[&bad[..], &batch(END.0 + 2, &[7; 900])[..300]].concat());
+    assert_eq!(verdict(&disk), Verdict::Corrupt);
+}
