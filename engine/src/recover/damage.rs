@@ -2,16 +2,17 @@
 //!
 //! A log writes one group of batches at a time, and syncs it before the next one. So a power failure can
 //! damage only the last group. It leaves a bad batch with nothing valid after it, or, because a disk writes
-//! sectors in any order, a group with a sector of zeros in it. Anything else can be damage to acknowledged
-//! batches, and open changes nothing.
+//! sectors in any order, a group with a sector of zeros in it. It leaves no bytes but those of the group and
+//! zeros. Anything else can be damage to acknowledged batches, and open changes nothing.
 //!
-//! `following` reads the file; the rules are here.
+//! `following` and `foreign_bytes` read the file; the rules are here.
 
 use crate::contents::epochs::epoch_at;
 use crate::contents::state::{LastBatch, State};
 use crate::files::steps::SECTOR_BYTES;
 use crate::recover::following;
 use crate::recover::following::{DataEnd, Follower, Following};
+use crate::recover::foreign_bytes;
 use crate::recover::found::FoundSegment;
 use crate::recover::scan::{Fault, Gathered};
 use crate::values::config::Role;
@@ -80,7 +81,8 @@ impl Damage<'_> {
             return Ok(corrupt);
         }
         let bytes = data_end.last_byte - self.position;
-        let is_one_group = self.state.is_none_or(|state| bytes <= state.group_bytes_max);
+        let is_one_group = self.state.is_none_or(|state| bytes <= state.group_bytes_max)
+            && !foreign_bytes::are_at(self.file, self.position, expected, data_end).await?;
         let epoch = self.gathered.last_epoch;
         let next = self.position + 1;
         match following::find_follower(self.file, self.file_len, next, expected, epoch).await? {

@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | bad batch, nothing valid after it, not more data than one group | torn write: truncated, a copy kept in `kraftlog.cut/` |
 //! | bad batch, valid batches after it, all within one group, with a sector of zeros that the batch cannot have, not below the durable end | torn write: truncated |
+//! | bad batch, but 61 or more bytes that are neither zeros nor the expected header, there or where the next batch begins | `CorruptBatch`, nothing is changed |
 //! | bad batch, anything else after it | `CorruptBatch`, nothing is changed |
 //! | complete batch whose base offset begins with zeros, in a sector that is zero from there | judged like a bad batch |
 //! | zeros after the data | preallocated space: truncated |
@@ -43,6 +44,7 @@ pub(crate) mod clean_up;
 pub(crate) mod damage;
 pub(crate) mod derived_files;
 pub(crate) mod following;
+pub(crate) mod foreign_bytes;
 pub(crate) mod found;
 pub(crate) mod full_disk;
 pub(crate) mod index_files;

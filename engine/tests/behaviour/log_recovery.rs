@@ -65,7 +65,7 @@ on_every_backend! {
             ("short frame", good[9 * one..9 * one + 9].to_vec()),
             ("short body", good[9 * one..10 * one - 6].to_vec()),
             ("bad crc", bad_crc),
-            ("garbage", vec![0xff; 100]),
+            ("too short for a batch", vec![0xff; 60]),
         ];
         for (name, tail) in torn {
             for zeros in [0usize, 4096, 70_000] {
@@ -110,6 +110,21 @@ on_every_backend! {
         let (log, report) = place.open();
         assert_eq!(report.torn_tail.as_ref().map(|torn| torn.bytes), Some(torn.len() as u64), "{report}");
         assert_eq!(log.end_offset(), Offset(10));
+    }
+
+    fn bytes_that_no_write_of_the_expected_batch_leaves_are_corrupt(place: &Place) {
+        let good = ten_without_state(place);
+        let one = size_of_one();
+        // Over a header, and from the records of one batch over the next header.
+        for from in [9 * one, 9 * one + 8, 9 * one - 5] {
+            let mut bytes = good.clone();
+            bytes[from..].fill(0x77);
+            place.put_segment(0, &bytes);
+            let before = place.everything();
+            let (error, batch_at) = (place.refused(), (from / one * one) as u64);
+            assert!(matches!(error, OpenError::CorruptBatch { position, .. } if position == batch_at), "{error}");
+            assert_eq!(place.everything(), before);
+        }
     }
 
     fn reserved_space_after_the_data_is_not_damage(place: &Place) {

@@ -5,6 +5,7 @@
 
 use crate::files::steps::SECTOR_BYTES;
 use crate::recover::following::DataEnd;
+use crate::recover::foreign_bytes::{MAGIC, MAGIC_AT};
 use crate::values::ids::Offset;
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
@@ -32,6 +33,15 @@ pub(super) async fn was_complete(
     let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     if is_zero(&bytes[..first_sector.min(bytes.len())]) && (!has_base || first_sector >= LENGTH_OVERHEAD) {
         return Ok(false);
+    }
+    // A byte that was not written is zero, and so is the rest of its sector.
+    let mut known = offset.0.to_be_bytes().into_iter().enumerate().chain([(MAGIC_AT, MAGIC)]);
+    let rest_of_sector = |at: usize| {
+        let len = SECTOR - (at + SECTOR - first_sector) % SECTOR;
+        &bytes[at..bytes.len().min(at + len)]
+    };
+    if known.any(|(at, byte)| bytes[at] != byte && !is_zero(rest_of_sector(at))) {
+        return Ok(true);
     }
     // If the CRC is right for some length, only a field before it is damaged. The batch may end with zeros.
     let stored = (&bytes[CRC_FROM - 4..]).get_u32();

@@ -4,6 +4,7 @@ use crate::crash::{NODE_DIR, part_dir};
 use crate::fixtures::{self, PART_DIR};
 use kraftlog::Offset;
 use kraftlog::repair::RepairOptions;
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::sim::{FileSystem, SimDisk};
 use std::path::Path;
 
@@ -26,7 +27,11 @@ pub(super) const STORIES: &[Story] = &[
     Story {
         name: "a torn end of several sectors, and an empty segment after it",
         damage: |disk| {
-            edit(disk, LAST, |bytes| bytes.extend([7; 1200]));
+            let mut batch = Vec::new();
+            let mut builder = BatchBuilder::new(&mut batch, BatchOptions::data(195, 3, 0));
+            builder.append(None, &[7; 2000]).expect("it fits");
+            builder.finish();
+            edit(disk, LAST, |bytes| bytes.extend(&batch[..1200]));
             edit(disk, "00000000000000000196.log", |_| {});
         },
         option: |_| {},

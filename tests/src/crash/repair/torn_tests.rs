@@ -1,6 +1,6 @@
 //! Which ends of a log are torn, so that `repair` cuts them, and which are corrupt.
 
-use super::operator::{process, target};
+use super::operator::{process, start_node, target};
 use super::stories::{END, LAST, edit, sound_disk};
 use crate::crash::part_dir;
 use kraftlog::verify::{Verdict, VerifyOptions, verify};
@@ -85,5 +85,29 @@ fn a_changed_length_is_corrupt_also_before_a_torn_batch() {
     let (disk, mut bad) = (killed_disk(), batch(END.0 + 1, &[7; 200]));
     bad[8] ^= 1;
     append(&disk, 3, &[&bad[..], &batch(END.0 + 2, &[7; 900])[..300]].concat());
+    assert_eq!(verdict(&disk), Verdict::Corrupt);
+}
+
+/// "Another program wrote over the end of the log. `verify` called it a torn write, and `repair` removed 30 batches."
+#[test]
+fn random_bytes_over_the_end_of_the_log_are_corrupt_wherever_they_begin() {
+    const LAST_BATCH: usize = 3992;
+    let (killed, mut random) = (killed_disk(), fastrand::Rng::with_seed(1));
+    // The newest snapshot proves the records before byte 2261.
+    for from in (2261..LAST_BYTES - 4).filter(|from| *from > 3400 || from % 16 == 0) {
+        let disk = killed.fork(0);
+        edit(&disk, LAST, |bytes| random.fill(&mut bytes[from..]));
+        assert_eq!(verdict(&disk), Verdict::Corrupt, "from byte {from}");
+        if from <= LAST_BATCH {
+            assert_eq!(start_node(&disk), Ok(None), "from byte {from}");
+        }
+    }
+}
+
+#[test]
+fn zeros_in_a_header_are_corrupt_if_the_rest_of_their_sector_has_data() {
+    let (disk, mut bad) = (killed_disk(), batch(END.0 + 1, &[7; 200]));
+    bad[..30].fill(0);
+    append(&disk, 300, &bad);
     assert_eq!(verdict(&disk), Verdict::Corrupt);
 }
