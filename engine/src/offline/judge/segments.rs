@@ -221,6 +221,8 @@ impl Pass<'_> {
         scanned: &Scanned,
         later: &[FoundSegment],
     ) -> Result<DataEnd, OpenError> {
+        // Any later data makes this corruption. To search all of it for each damaged segment would take quadratic time.
+        let next_data = later.iter().find(|segment| segment.len > 0);
         let damage = Damage {
             fault,
             disk: self.job.disk,
@@ -229,15 +231,14 @@ impl Pass<'_> {
             path: file.path(),
             file,
             file_len: scanned.file_len,
-            later,
+            later: next_data.map_or(later, std::slice::from_ref),
             position: scanned.valid,
             gathered: &self.log.gathered,
             state: self.found.current_state(),
             epochs: self.found.epochs.as_deref().unwrap_or_default(),
         };
         let end = damage.judge().await?;
-        let has_later_data = later.iter().any(|segment| segment.len > 0);
-        if has_later_data || torn::was_complete(file, scanned.valid, self.log.gathered.end, end).await? {
+        if next_data.is_some() || torn::was_complete(file, scanned.valid, self.log.gathered.end, end).await? {
             return Err(damage.refusal(None));
         }
         Ok(end)

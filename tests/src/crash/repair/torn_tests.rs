@@ -5,6 +5,7 @@ use super::stories::{END, LAST, edit, sound_disk};
 use crate::crash::part_dir;
 use kraftlog::verify::{Verdict, VerifyOptions, verify};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::names::segment_name;
 use kraftlog_io::sim::SimDisk;
 
 const SECTOR: usize = 512;
@@ -110,4 +111,20 @@ fn zeros_in_a_header_are_corrupt_if_the_rest_of_their_sector_has_data() {
     bad[..30].fill(0);
     append(&disk, 300, &bad);
     assert_eq!(verdict(&disk), Verdict::Corrupt);
+}
+
+/// "`verify` took minutes after a restore of my backup had filled all segments with zeros."
+#[test]
+fn the_steps_of_verify_grow_linearly_with_segments_of_zeros() {
+    let steps = |segments: i64| {
+        let disk = killed_disk();
+        for base in END.0..END.0 + segments {
+            edit(&disk, &segment_name(base), |bytes| bytes.resize(72, 0));
+        }
+        let before = disk.steps();
+        assert_eq!(verdict(&disk), Verdict::Corrupt);
+        disk.steps() - before
+    };
+    let (few, many) = (steps(50), steps(200));
+    assert!(many <= 4 * few, "{few} steps for 50 segments, {many} for 200");
 }
