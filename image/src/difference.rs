@@ -41,6 +41,8 @@ pub enum Difference<'a> {
     ScramCredential(&'a ScramUser, Change<&'a ScramCredential>),
     /// The delegation token with this id.
     DelegationToken(&'a str, Change<&'a DelegationToken>),
+    /// The [state of a migration from ZooKeeper](Image::zk_migration_state).
+    ZkMigrationState(Change<i8>),
 }
 
 impl Image {
@@ -57,6 +59,7 @@ impl Image {
                     .entries()
                     .map(|(name, change)| D::Feature(name, change.map(|level| *level))),
             ),
+            boxed(both.and_then(Image::zk_migration_state).if_different().map(D::ZkMigrationState)),
             boxed(both.and_then(Image::cluster_id).if_different().map(D::ClusterId)),
             boxed(both.map(Image::brokers).entries().map(|(id, change)| D::Broker(*id, change))),
             boxed(both.map(Image::controllers).entries().map(|(id, change)| D::Controller(*id, change))),

@@ -15,6 +15,11 @@ use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord, PartitionRec
 use std::fmt;
 use std::sync::Arc;
 
+const NO_MIGRATION: i8 = 0;
+const POST_MIGRATION: i8 = 3;
+/// 4.0-IV0, which no node with support for ZooKeeper can read.
+const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
+
 #[derive(Clone, Default)]
 pub(crate) struct Draft {
     state: State,
@@ -95,7 +100,8 @@ impl Draft {
             R::BeginTransaction(_) => return Ok(Some(Marker::Begin)),
             R::EndTransaction(_) => return Ok(Some(Marker::End)),
             R::AbortTransaction(_) => return Ok(Some(Marker::Abort)),
-            R::NoOp(_) | R::ZkMigrationState(_) => {}
+            R::NoOp(_) => {}
+            R::ZkMigrationState(record) => state.set_migration(Some(record.zk_migration_state)),
             R::FeatureLevel(record) => state.set_feature(record),
             R::ClusterId(record) => state.set_cluster_id(record.cluster_id)?,
             R::RegisterBroker(record) => state.brokers.insert(record.broker_id, Broker::of(record)),
@@ -161,10 +167,17 @@ impl State {
         let level = record.feature_level;
         if record.name == METADATA_VERSION {
             self.metadata_version = Some(MetadataVersion(level));
+            self.set_migration(self.zk_migration_state);
         } else if record.name != Feature::KRaftVersion.name() {
             // Only control records set kraft.version; Kafka ignores it here, too.
             self.features.set(record.name.into(), (level != 0).then_some(level));
         }
+    }
+
+    fn set_migration(&mut self, state: Option<i8>) {
+        let is_of_kafka_4 = self.metadata_version >= Some(FIRST_OF_KAFKA_4);
+        self.zk_migration_state =
+            state.filter(|state| *state != NO_MIGRATION && !(*state == POST_MIGRATION && is_of_kafka_4));
     }
 
     fn set_cluster_id(&mut self, found: &str) -> Result<(), Conflict> {

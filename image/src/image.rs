@@ -39,6 +39,7 @@ pub struct Provenance {
 pub(crate) struct State {
     pub(crate) metadata_version: Option<MetadataVersion>,
     pub(crate) features: Map<Arc<str>, i16>,
+    pub(crate) zk_migration_state: Option<i8>,
     pub(crate) cluster_id: Option<Arc<str>>,
     pub(crate) brokers: Map<i32, Broker>,
     pub(crate) controllers: Map<i32, Controller>,
@@ -70,6 +71,13 @@ impl Image {
     /// The features whose level is not 0, without metadata.version and kraft.version.
     pub fn features(&self) -> &Map<Arc<str>, i16> {
         &self.state.features
+    }
+
+    /// The state of a migration from ZooKeeper: 2 before the metadata is copied, 1 while both have it, and 3 after the end.
+    ///
+    /// `None` for a cluster that was created with KRaft. Only Kafka 3.x needs state 3, so it ends with metadata.version 4.0.
+    pub fn zk_migration_state(&self) -> Option<i8> {
+        self.state.zk_migration_state
     }
 
     /// The value of the ClusterIdRecord.

@@ -27,6 +27,8 @@ pub enum Loss {
     ScramCredentials,
     /// Delegation tokens.
     DelegationTokens,
+    /// The state of a migration from ZooKeeper.
+    ZkMigrationState,
 }
 
 /// What snapshot records are written for.
@@ -36,7 +38,7 @@ pub(crate) struct Target {
     is_elr_on: bool,
 }
 
-const ALL: [Loss; 9] = [
+const ALL: [Loss; 10] = [
     Loss::ClusterId,
     Loss::MigratingZkBrokers,
     Loss::LogDirs,
@@ -46,6 +48,7 @@ const ALL: [Loss; 9] = [
     Loss::EligibleLeaderReplicas,
     Loss::ScramCredentials,
     Loss::DelegationTokens,
+    Loss::ZkMigrationState,
 ];
 
 impl Image {
@@ -76,6 +79,7 @@ impl Image {
             Loss::EligibleLeaderReplicas => partitions.any(|partition| partition.has_elr()),
             Loss::ScramCredentials => !self.scram_credentials().is_empty(),
             Loss::DelegationTokens => !self.delegation_tokens().is_empty(),
+            Loss::ZkMigrationState => self.zk_migration_state().is_some(),
         }
     }
 }
@@ -90,7 +94,7 @@ impl Target {
         let version = self.version;
         match kind {
             Loss::ClusterId => version.has_cluster_id_record(),
-            Loss::MigratingZkBrokers => version.register_broker_version() >= 2,
+            Loss::MigratingZkBrokers | Loss::ZkMigrationState => version.register_broker_version() >= 2,
             Loss::LogDirs | Loss::ReplicaDirectories => version.has_directory_assignment(),
             Loss::CordonedLogDirs => version.has_cordoned_log_dirs(),
             Loss::Controllers => version.has_controller_registration(),
@@ -113,6 +117,7 @@ impl fmt::Display for Loss {
             Loss::EligibleLeaderReplicas => "the eligible leader replicas",
             Loss::ScramCredentials => "the SCRAM credentials",
             Loss::DelegationTokens => "the delegation tokens",
+            Loss::ZkMigrationState => "the state of the migration from ZooKeeper",
         })
     }
 }

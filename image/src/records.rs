@@ -39,6 +39,10 @@ pub(crate) fn feature(name: &str, feature_level: i16) -> Vec<u8> {
     encode(0, complete!(FeatureLevelRecord { name, feature_level }))
 }
 
+pub(crate) fn migration(zk_migration_state: i8) -> Vec<u8> {
+    encode(0, complete!(ZkMigrationStateRecord { zk_migration_state }))
+}
+
 pub(crate) fn cluster_id(cluster_id: &str) -> Vec<u8> {
     encode(0, complete!(ClusterIdRecord { cluster_id }))
 }

@@ -76,6 +76,7 @@ impl Image {
         let groups = [
             boxed([records::feature(METADATA_VERSION, version.0)]),
             boxed(self.features().iter().map(|(name, level)| records::feature(name, *level))),
+            if_kept(Loss::ZkMigrationState, boxed(self.zk_migration_state().map(records::migration))),
             if_kept(Loss::ClusterId, boxed(self.cluster_id().map(records::cluster_id))),
             boxed(self.brokers().values().map(move |broker| records::broker(broker, target))),
             if_kept(Loss::Controllers, boxed(self.controllers().values().map(records::controller))),

@@ -30,15 +30,23 @@ struct Batches<'b, 'o> {
     /// Offset of the last record that was shown.
     last_offset: Option<i64>,
     has_gap: bool,
+    /// A running node appends to the file.
+    is_active: bool,
 }
 
-pub(super) fn dump(printer: &mut Printer<'_>, path: &Path, kind: Kind, file: File) -> Result<(), Failure> {
+pub(super) fn dump(
+    printer: &mut Printer<'_>,
+    path: &Path,
+    kind: Kind,
+    file: File,
+    is_active: bool,
+) -> Result<(), Failure> {
     let records = match (printer.options.records, kind) {
         (Records::MetadataOrText, Kind::Log(_)) => by_directory(path).unwrap_or(Records::Metadata),
         (Records::MetadataOrText, _) => Records::Metadata,
         (records, _) => records,
     };
-    Batches { printer, path, records, scratch: Vec::new(), last_offset: None, has_gap: false }
+    Batches { printer, path, records, scratch: Vec::new(), last_offset: None, has_gap: false, is_active }
         .file(kind, file)
 }
 
@@ -62,12 +70,20 @@ impl Batches<'_, '_> {
         let progress = progress(source.size());
         let (mut batches, mut records) = (0u64, 0u64);
         let findings_before = self.printer.findings;
+        let mut read_twice = None;
         loop {
             progress.set_position(source.position());
             match source.step().map_err(failed)? {
                 Step::Batch(position, batch) => {
                     batches += 1;
                     records += self.batch(position, &batch)?;
+                }
+                // The node may have filled its preallocated space between two reads.
+                Step::Corrupt(position, ..) | Step::Damage { position, .. }
+                    if self.is_active && read_twice != Some(position) =>
+                {
+                    read_twice = Some(position);
+                    source.read_again(position).map_err(failed)?;
                 }
                 Step::Corrupt(position, header, computed) => {
                     batches += 1;
@@ -125,6 +141,14 @@ impl Batches<'_, '_> {
         }
         if batches == 0 && !self.printer.options.like_kafka {
             self.printer.text_line("0 batches")?;
+        }
+        if trailing_bytes > 0 && self.is_active {
+            if !zero {
+                self.printer.note(format_args!(
+                    "note: {shown}: the bytes from position {valid_bytes} on are not a complete batch; the running node may be writing it"
+                ));
+            }
+            return Ok(None);
         }
         if trailing_bytes > 0 {
             let name = self.path.file_name().unwrap_or_default().to_string_lossy();

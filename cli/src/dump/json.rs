@@ -222,7 +222,7 @@ fn begin<'o>(out: &'o mut Vec<u8>, kind: &str) -> Object<'o> {
 }
 
 /// Kafka's name for a state of the migration from ZooKeeper (`ZkMigrationState`).
-fn migration_state(state: i8) -> &'static str {
+pub(crate) fn migration_state(state: i8) -> &'static str {
     match state {
         0 => "NONE",
         1 => "MIGRATION",

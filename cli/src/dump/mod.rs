@@ -22,6 +22,7 @@ mod source;
 mod text;
 
 pub(crate) use input::io_failure;
+pub(crate) use json::migration_state;
 pub(crate) use kind::Kind;
 pub(crate) use options::{IndexWork, Options, Records};
 pub(crate) use source::{Source, Step};
@@ -31,7 +32,7 @@ use crate::output::say;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_io::DirLock;
 use printer::Printer;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
@@ -39,14 +40,14 @@ use std::path::{Path, PathBuf};
 /// A dump in progress.
 pub(crate) struct Dump<'o> {
     printer: Printer<'o>,
-    /// Directories for which the warning about a running node was printed.
-    warned: BTreeSet<PathBuf>,
+    /// For each directory with a lock file: whether a node runs there.
+    is_locked: BTreeMap<PathBuf, bool>,
 }
 
 impl<'o> Dump<'o> {
     /// A dump to standard output.
     pub(crate) fn new(options: &'o Options) -> Result<Dump<'o>, Failure> {
-        Ok(Dump { printer: Printer::new(options)?, warned: BTreeSet::new() })
+        Ok(Dump { printer: Printer::new(options)?, is_locked: BTreeMap::new() })
     }
 
     /// Dumps a file, or all files of a log directory or of its metadata partition. Reports those that cannot be
@@ -73,8 +74,9 @@ impl<'o> Dump<'o> {
         } else if about.file_type().is_fifo() {
             self.pipe(path, input::open(path)?)
         } else if about.is_file() {
-            self.warn_if_running(path.parent());
-            self.file(path, about.len())
+            let dir = kraftlog_io::disk::parent(path);
+            let is_active = self.warn_if_running(&dir) && is_last_segment(&dir, path);
+            self.file(path, about.len(), is_active)
         } else {
             let text = format!("{} is not a regular file; copy its content to a file first", path.display());
             Err(Failure::new(Exit::IO, "IoError", text))
@@ -82,7 +84,7 @@ impl<'o> Dump<'o> {
     }
 
     fn pipe(&mut self, path: &Path, pipe: impl io::Read) -> Result<(), Failure> {
-        batches::dump(&mut self.printer, path, Kind::Stream, input::store(path, pipe)?)
+        batches::dump(&mut self.printer, path, Kind::Stream, input::store(path, pipe)?, false)
     }
 
     fn directory(&mut self, path: &Path) -> Result<(), Failure> {
@@ -100,7 +102,7 @@ impl<'o> Dump<'o> {
         files.iter().try_for_each(|file| self.path(file))
     }
 
-    fn file(&mut self, path: &Path, size: u64) -> Result<(), Failure> {
+    fn file(&mut self, path: &Path, size: u64, is_active: bool) -> Result<(), Failure> {
         let (printer, kind) = (&mut self.printer, Kind::of(path));
         if kind == Kind::Internal || (printer.options.like_kafka && kind.is_ignored_by_kafka(path)) {
             printer.begin_file(path, size, Kind::Foreign)?;
@@ -108,7 +110,7 @@ impl<'o> Dump<'o> {
             return printer.end_entries(0);
         }
         if kind.has_records() || kind == Kind::Foreign {
-            return batches::dump(printer, path, kind, input::open(path)?);
+            return batches::dump(printer, path, kind, input::open(path)?, is_active);
         }
         let bytes = input::read_whole(path)?;
         printer.begin_file(path, size, kind)?;
@@ -135,25 +137,26 @@ impl<'o> Dump<'o> {
         Ok(files)
     }
 
-    /// Warns once per directory if a node uses it, because the files may change during the dump.
-    fn warn_if_running(&mut self, dir: Option<&Path>) {
-        let dir = match dir {
-            Some(dir) if dir.as_os_str().is_empty() => Path::new("."),
-            Some(dir) => dir,
-            None => return,
-        };
-        for dir in [dir.to_path_buf(), dir.join("..")] {
-            let Ok(dir) = dir.canonicalize() else { continue };
-            if !dir.join(".lock").exists() || !self.warned.insert(dir.clone()) {
-                continue;
-            }
-            if let Ok(Some(holder)) = DirLock::probe(&dir) {
+    /// True if a node uses the directory. Warns once about that, because the files may change during the dump.
+    fn warn_if_running(&mut self, dir: &Path) -> bool {
+        let dirs = [dir.to_path_buf(), dir.join("..")].into_iter().flat_map(|dir| dir.canonicalize());
+        dirs.filter(|dir| dir.join(".lock").exists()).any(|dir| {
+            *self.is_locked.entry(dir).or_insert_with_key(|dir| {
+                let Ok(Some(holder)) = DirLock::probe(dir) else { return false };
                 let who = holder.pid.map_or_else(String::new, |pid| format!(" (process {pid})"));
                 say(format_args!(
                     "warning: {} is in use by a running node{who}; files may change during the dump, and the last batch may be incomplete",
                     dir.display()
                 ));
-            }
-        }
+                true
+            })
+        })
     }
+}
+
+fn is_last_segment(dir: &Path, path: &Path) -> bool {
+    let Kind::Log(Some(base)) = Kind::of(path) else { return false };
+    let is_later =
+        |entry: std::fs::DirEntry| matches!(Kind::of(&entry.path()), Kind::Log(Some(other)) if other > base);
+    std::fs::read_dir(dir).is_ok_and(|entries| !entries.flatten().any(is_later))
 }

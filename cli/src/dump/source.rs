@@ -11,7 +11,7 @@
 use kraftlog_codecs::batch::{Batch, BatchHeader, Found, HEADER_BYTES, find_valid_batch};
 use kraftlog_codecs::error::DecodeError;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek, SeekFrom};
 
 /// Number of bytes in one read.
 const READ_BYTES: usize = 256 << 10;
@@ -86,6 +86,15 @@ impl Source {
         self.size = self.size.min(position);
         self.file.set_limit(self.size);
         is_cut
+    }
+
+    /// Returns to the position of the last step, which found damage, and reads the file again from there.
+    pub(crate) fn read_again(&mut self, position: u64) -> io::Result<()> {
+        self.file.get_mut().seek(SeekFrom::Start(position))?;
+        self.file.set_limit(self.size - position);
+        self.buf.clear();
+        (self.start, self.position) = (0, position);
+        Ok(())
     }
 
     /// Position of the next step.

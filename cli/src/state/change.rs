@@ -3,10 +3,18 @@
 use super::entry::{self, Entry, scalar, text};
 use super::names::{self, MECHANISMS, printable, word};
 use crate::exit::Failure;
-use crate::output::Output;
+use crate::output::{Output, say};
 use crate::secrets::Secrets;
+use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_image::{Change, Difference, Image};
 use serde_json::{Value, json};
+
+/// The topic configs that Kafka 3.9 has and 4.0 does not.
+const REMOVED_CONFIGS: [&str; 3] =
+    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
+/// 4.3-IV0. The nodes of this release leave configs that they do not know out of their state.
+const DROPS_CONFIGS: MetadataVersion = MetadataVersion(30);
+const TOPIC: i8 = 2;
 
 /// Prints all differences. True if there is one.
 pub(crate) fn print_changes(
@@ -16,13 +24,30 @@ pub(crate) fn print_changes(
     out: &mut Output,
 ) -> Result<bool, Failure> {
     let mut differs = false;
+    let drops_configs = before.metadata_version().min(after.metadata_version()) >= Some(DROPS_CONFIGS);
+    let mut dropped = 0;
     for difference in before.differences(after) {
+        if drops_configs && is_removed_config(&difference) {
+            dropped += 1;
+            continue;
+        }
         let (line, object) = describe(&difference, secrets);
         out.line(line)?;
         out.object(&object)?;
         differs = true;
     }
+    if dropped > 0 {
+        say(format_args!(
+            "note: {dropped} topic config(s) of Kafka 3.x are in only one of the two states; they are not listed, because the cluster ignores them"
+        ));
+    }
     Ok(differs)
+}
+
+/// The log and our snapshots still have such a config, and the snapshots of Kafka do not.
+fn is_removed_config(difference: &Difference<'_>) -> bool {
+    matches!(difference, Difference::Config(resource, name, Change { before: None, .. } | Change { after: None, .. })
+        if resource.resource_type == TOPIC && REMOVED_CONFIGS.contains(name))
 }
 
 /// The line for `Output::line`, with control characters escaped, and the object for `Output::object`.
@@ -56,6 +81,7 @@ fn locate(difference: Difference<'_>, secrets: Secrets) -> (String, Change<Entry
     match difference {
         D::MetadataVersion(change) => ("features/metadataVersion".into(), change.map(text)),
         D::Feature(name, change) => (format!("features/{}", names::feature(name)), change.map(scalar)),
+        D::ZkMigrationState(change) => ("features/zkMigrationState".into(), change.map(entry::migration)),
         D::ClusterId(change) => ("cluster/id".into(), change.map(text)),
         D::Broker(id, change) => (format!("cluster/brokers/{id}"), change.map(entry::broker)),
         D::Controller(id, change) => (format!("cluster/controllers/{id}"), change.map(entry::controller)),

@@ -31,6 +31,10 @@ pub(super) fn metadata_version(version: Option<MetadataVersion>) -> Entry {
     optional(version.map(|version| version.to_string()))
 }
 
+pub(super) fn migration(state: i8) -> Entry {
+    text(crate::dump::migration_state(state))
+}
+
 pub(super) fn provenance(provenance: Provenance) -> Entry {
     let Provenance { end_offset, epoch, timestamp_ms, .. } = provenance;
     let offset = end_offset - 1;

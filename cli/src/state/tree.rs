@@ -60,11 +60,15 @@ fn features(image: &Image) -> Node<'_> {
     directory(|| {
         let version =
             ("metadataVersion".to_owned(), file(|| entry::metadata_version(image.metadata_version())));
+        let migration = image
+            .zk_migration_state()
+            .map(|state| ("zkMigrationState".to_owned(), file(move || entry::migration(state))));
         image
             .features()
             .iter()
             .map(|(name, level)| (names::feature(name), file(|| scalar(*level))))
             .chain([version])
+            .chain(migration)
     })
 }
 

@@ -47,3 +47,23 @@ fn eligible_leader_replicas_are_a_loss_without_their_feature_or_their_version() 
         assert_eq!(image.snapshot_records().is_ok(), is_written);
     }
 }
+
+/// Without the record, Kafka 3.9 takes the cluster for one that was created with KRaft, and refuses its settings.
+#[test]
+fn the_state_of_a_migration_follows_the_features_while_a_kafka_needs_it() {
+    let migration = |zk_migration_state: i8| record!(ZkMigrationStateRecord, zk_migration_state);
+    let mut replayer = replayed(&[version(21), topic(1)]);
+    for state in [2, 1, 3] {
+        let before = replayer.image().clone();
+        apply(&mut replayer, &[migration(state)]).unwrap();
+        let (image, records) = (replayer.image(), [version(21), migration(state), topic(1)]);
+        assert!(image.snapshot_records().unwrap().eq(records.clone()), "state {state}");
+        assert_eq!((image.zk_migration_state(), image), (Some(state), &loaded(records)));
+        assert_eq!(before.differences(image).count(), 1);
+        assert_eq!(image.losses(MetadataVersion(7)), [Loss::ZkMigrationState]);
+    }
+    apply(&mut replayer, &[version(22)]).unwrap();
+    assert!(replayer.image().snapshot_records().unwrap().eq([version(22), topic(1)]));
+    assert_eq!(loaded([version(22), migration(1)]).zk_migration_state(), Some(1));
+    assert_eq!(loaded([version(21), migration(0)]), loaded([version(21)]));
+}

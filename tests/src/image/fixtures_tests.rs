@@ -104,10 +104,9 @@ fn every_snapshot_of_kafka_is_written_again_and_equals_the_log_before_it() {
         let (files, mut older) = (Files::of(capture), Image::default());
         for snapshot in &files.snapshots {
             let (image, name) = (load(snapshot), format!("{} {:?}", capture.name, snapshot.0));
-            // Only Kafka 3.x writes the state of the migration from ZooKeeper.
-            let kafka = values(snapshot.1)
-                .map(as_json)
-                .filter(|record| record["type"] != "ZK_MIGRATION_STATE_RECORD");
+            // Kafka 3.x also writes that there is no migration from ZooKeeper.
+            let kafka =
+                values(snapshot.1).map(as_json).filter(|record| record["data"]["zkMigrationState"] != 0);
             assert_records(&image, kafka, &name);
             if files.segments.keys().any(|start| *start <= older.provenance().end_offset) {
                 let of_log = files.replay(older, image.provenance().end_offset);
