@@ -63,7 +63,11 @@ impl LoaderLane {
             {
                 state.advance(base, epoch)?;
             }
-            state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            let has_begin =
+                state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            if let Some(batch) = of_log.filter(|_| has_begin) {
+                snapshots::note_begin(&self.log, &self.published, Offset(batch.base_offset));
+            }
             if let Some(batch) = of_log.filter(|batch| batch.next_offset() >= goal.0) {
                 state.advance(Offset(batch.next_offset()), Epoch(batch.leader_epoch))?;
             } else if !matches!(step, Replayed::CaughtUp(_)) {

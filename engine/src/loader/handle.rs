@@ -93,7 +93,7 @@ impl Loader {
     /// It is durable on return.
     ///
     /// # Errors
-    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also while a transaction is open, and if the log has this snapshot from
+    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the next batch begins a transaction, and if the log has this snapshot from
     /// another source. The loader continues after these. If it has stopped, its reason.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
         loop {

@@ -4,7 +4,7 @@ use super::error::LoadError;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::View;
 use crate::log::snapshot::write::Frozen;
-use crate::values::ids::SnapshotId;
+use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_image::Image;
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ pub(super) struct Published {
     /// It ends after the image while a transaction is open.
     pub(super) replayed: ReplayedState,
     pub(super) loaded_snapshot: Option<SnapshotId>,
+    /// The first offset of a batch that begins a transaction: the one at the end of the newest snapshot, or else the last one.
+    pub(super) begin_batch: Option<Offset>,
     pub(super) is_writing: bool,
     /// When the last write of a snapshot ended, and its result.
     pub(super) written: Option<(Duration, Result<Frozen, LoadError>)>,

@@ -1,12 +1,19 @@
 //! Writes an image as a snapshot, on a lane of its own, while newer images are published. One is written at a time.
+//!
+//! A Kafka controller cannot replay a transaction that begins exactly at the end of its newest snapshot. So no snapshot is written
+//! before a Begin marker that the log has, committed or not. If the marker arrives later, the next snapshot is due when the
+//! transaction has ended.
 
 use super::error::LoadError;
 use super::published::Published;
+use crate::contents::marks::Mark;
 use crate::contents::observed::Observed;
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::write::Frozen;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_image::Image;
 use kraftlog_io::Rt;
 use std::sync::Arc;
@@ -18,14 +25,27 @@ const CHUNK_BYTES_MAX: usize = 128 << 10;
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
 
 pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
-    let Published { image, replayed, written, .. } = published.view();
+    let Published { image, replayed, written, begin_batch, .. } = published.view();
+    let is_paused = match written {
+        // This ends with the transaction.
+        Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
+        Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
+        _ => false,
+    };
     if image.metadata_version().is_some()
         && replayed.open_transaction().is_none()
-        && log.snapshot_due().is_some()
+        && (log.snapshot_due().is_some() || is_end_of_newest(log, begin_batch))
         && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
-        && !matches!(written, Some((at, Err(_))) if log.rt().monotonic() < at + PAUSE_AFTER_FAILURE)
+        && !is_paused
     {
         begin(log, published, &image);
+    }
+}
+
+/// Remembers that the committed batch at `base` begins a transaction.
+pub(super) fn note_begin(log: &MetadataLog, published: &Observed<Published>, base: Offset) {
+    if !is_end_of_newest(log, published.with(|published| published.begin_batch)) {
+        published.change_quietly(|published| published.begin_batch = Some(base));
     }
 }
 
@@ -52,9 +72,24 @@ pub(super) fn id_of(image: &Image) -> SnapshotId {
     SnapshotId { end_offset: Offset(image.provenance().end_offset), epoch: Epoch(image.provenance().epoch) }
 }
 
+/// The zero checkpoint is not state, so it does not count.
+fn is_end_of_newest(log: &MetadataLog, offset: Option<Offset>) -> bool {
+    offset > Some(Offset::ZERO) && log.latest_snapshot().map(|id| id.end_offset) == offset
+}
+
+/// True if the batch with this offset has a Begin marker. An image ends at such a batch also while its transaction is open.
+async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
+    let Ok(next) = log.read(offset, Isolation::Uncommitted, 1).await else { return false };
+    next.records().flatten().any(|record| Mark::of_value(record.payload()) == Some(Mark::Begin))
+}
+
 async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
-    let records = image.snapshot_records()?;
-    let mut writer = log.create_snapshot(id_of(image)).await?;
+    let (id, records) = (id_of(image), image.snapshot_records()?);
+    // A log that does not check its records knows no transactions.
+    if !log.shared().config.check_records && has_begin(log, id.end_offset).await {
+        return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None }.into());
+    }
+    let mut writer = log.create_snapshot(id).await?;
     let (mut chunk, mut bytes) = (Vec::new(), 0);
     for record in records {
         if bytes + record.len() > CHUNK_BYTES_MAX && !chunk.is_empty() {

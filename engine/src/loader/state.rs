@@ -6,6 +6,7 @@ use crate::contents::marks::Mark;
 use crate::log::replay::{ReplayError, Replayed};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_image::{Image, Replayer, SnapshotLoader};
+use std::cell::Cell;
 
 #[derive(Default)]
 pub(super) struct State {
@@ -26,18 +27,25 @@ impl State {
 
     /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
     pub(super) fn advance(&mut self, end_offset: Offset, epoch: Epoch) -> Result<(), LoadError> {
-        self.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch }))
+        self.apply(&Replayed::CaughtUp(SnapshotId { end_offset, epoch })).map(drop)
     }
 
-    pub(super) fn apply(&mut self, step: &Replayed) -> Result<(), LoadError> {
+    /// Returns true if the step has a Begin marker.
+    pub(super) fn apply(&mut self, step: &Replayed) -> Result<bool, LoadError> {
         self.apply_to_image(step)?;
+        let has_begin = Cell::new(false);
+        let is_marked = |value: &[u8]| {
+            Mark::of_value(value)
+                .inspect(|mark| has_begin.set(has_begin.get() || *mark == Mark::Begin))
+                .is_some()
+        };
         // The image has decoded the other records.
-        if let Err(error) = self.replayed.apply_selected(step, |value| Mark::of_value(value).is_some()) {
+        if let Err(error) = self.replayed.apply_selected(step, is_marked) {
             self.broken_rule.get_or_insert(error);
         }
         // A newer Kafka may have other rules. Whether it has written a snapshot is known at the end of that.
         let knows_rules = self.loading.is_none() && self.image().incomplete().is_none();
-        self.broken_rule.take_if(|_| knows_rules).map_or(Ok(()), |error| Err(error.into()))
+        self.broken_rule.take_if(|_| knows_rules).map_or(Ok(has_begin.get()), |error| Err(error.into()))
     }
 
     fn apply_to_image(&mut self, step: &Replayed) -> Result<(), LoadError> {

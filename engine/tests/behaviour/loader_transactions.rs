@@ -1,0 +1,77 @@
+//! A Kafka controller fails on a transaction that begins exactly at the end of its newest snapshot.
+
+use crate::loader::{commit, topic};
+use crate::support::records::{begin, end, version};
+use crate::support::{Place, lead};
+use kraftlog::loader::{LoadError, Loader};
+use kraftlog::snapshot::SnapshotWriteError::InsideTransaction;
+use kraftlog::{Epoch, LogConfig, MetadataLog, Offset};
+
+/// The log checks no records, like that of an observer.
+fn open(place: &Place, snapshot_every_bytes: u64) -> MetadataLog {
+    let mut config = LogConfig::default();
+    (config.check_records, config.snapshot_every_bytes) = (false, snapshot_every_bytes);
+    place.open_with(config).0
+}
+
+/// The end of the newest snapshot, after the loader has done all that is due.
+fn newest(place: &Place, log: &MetadataLog, loader: &Loader) -> Option<Offset> {
+    place.run(loader.replayed(log.high_watermark())).unwrap();
+    // The first call may only wait for an attempt with an older image.
+    (0..2).for_each(|_| place.run(loader.finish_snapshots()));
+    log.latest_snapshot().map(|id| id.end_offset)
+}
+
+on_every_backend! {
+    fn no_snapshot_ends_before_a_begin_marker_that_the_log_has(place: &Place) {
+        let log = open(place, 1);
+        lead(&log, 1, 0);
+        let before = log.append_records_and_wait(Epoch(1), [version(33), topic(1)]).unwrap().end();
+        let inside = log.append_records_and_wait(Epoch(1), [begin(), topic(2)]).unwrap().end();
+        let loader = Loader::start_without_node(&log).unwrap();
+        for committed in [before, inside] {
+            log.update_high_watermark(committed);
+            assert_eq!(newest(place, &log, &loader), None);
+            assert!(matches!(place.run(loader.write_snapshot()), Err(LoadError::Snapshot(InsideTransaction { .. }))));
+        }
+        let after = commit(&log, &[end()]);
+        assert_eq!(newest(place, &log, &loader), Some(after));
+        log.close_blocking().unwrap();
+    }
+
+    fn a_snapshot_that_a_transaction_follows_gets_a_successor(place: &Place) {
+        let log = open(place, u64::MAX);
+        lead(&log, 1, 0);
+        let loader = Loader::start_without_node(&log).unwrap();
+        place.run(loader.wait_for(commit(&log, &[version(33), topic(1)]))).unwrap();
+        let first = place.run(loader.write_snapshot()).unwrap().id.end_offset;
+        commit(&log, &[begin(), topic(2)]);
+        assert_eq!(newest(place, &log, &loader), Some(first));
+        let second = commit(&log, &[end()]);
+        assert_eq!(newest(place, &log, &loader), Some(second));
+
+        // The next loader finds the same in the files, also behind a later transaction.
+        drop(loader);
+        log.append_records_and_wait(Epoch(1), [begin(), topic(3), end()]).unwrap();
+        let third = log.append_records_and_wait(Epoch(1), [begin(), topic(4), end()]).unwrap().end();
+        log.close_blocking().unwrap();
+        let log = open(place, u64::MAX);
+        log.update_high_watermark(third);
+        let loader = Loader::start_without_node(&log).unwrap();
+        assert_eq!(newest(place, &log, &loader), Some(third));
+        log.close_blocking().unwrap();
+    }
+
+    fn a_transaction_elsewhere_makes_no_snapshot_due(place: &Place) {
+        let log = open(place, u64::MAX);
+        lead(&log, 1, 0);
+        let loader = Loader::start_without_node(&log).unwrap();
+        place.run(loader.wait_for(commit(&log, &[begin(), version(33), end()]))).unwrap();
+        assert_eq!(newest(place, &log, &loader), None);
+        let first = place.run(loader.write_snapshot()).unwrap().id.end_offset;
+        commit(&log, &[topic(1)]);
+        commit(&log, &[begin(), topic(2), end()]);
+        assert_eq!(newest(place, &log, &loader), Some(first));
+        log.close_blocking().unwrap();
+    }
+}
