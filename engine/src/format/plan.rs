@@ -8,7 +8,9 @@ use super::options::Options;
 use super::request::{FormatRequest, Layout, QuorumArgument};
 use super::voters::{InitialController, kafka_order};
 use super::warning::FormatWarning;
-use crate::node::{DirState, DirSurvey, Ensemble, LogDir, LogDirError, NodeConfig, ProcessRole, survey};
+use crate::node::{
+    DirState, DirSurvey, Ensemble, LogDir, LogDirError, LoopbackVoter, NodeConfig, ProcessRole, survey,
+};
 use crate::scram::ScramCredential;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::control::{Endpoint, Voter, Voters};
@@ -302,6 +304,13 @@ impl FormatPlan {
                     _ => FormatWarning::VoterSetHasOldDirectory { dir, directory_id: *directory_id },
                 });
             }
+        }
+        if let Some(voters) = &self.voters
+            && self.dirs.iter().any(|dir| dir.zero_checkpoint)
+        {
+            warnings.extend(
+                LoopbackVoter::find(&request.config, voters).into_iter().map(FormatWarning::LoopbackVoter),
+            );
         }
         for survey in surveys {
             if !survey.foreign.is_empty() && self.dirs.iter().any(|dir| dir.path == survey.path) {

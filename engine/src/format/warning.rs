@@ -1,5 +1,6 @@
 //! Findings that do not stop a format.
 
+use crate::node::LoopbackVoter;
 use crate::values::ids::NodeId;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
@@ -80,6 +81,8 @@ pub enum FormatWarning {
         /// The names of the directories.
         names: Vec<String>,
     },
+    /// Other machines cannot reach one of the first voters.
+    LoopbackVoter(LoopbackVoter),
 }
 
 impl FormatWarning {
@@ -98,6 +101,7 @@ impl FormatWarning {
             FormatWarning::Continued => "Continued",
             FormatWarning::LegacyLeftOver { .. } => "LegacyLeftOver",
             FormatWarning::ForeignDirectories { .. } => "ForeignDirectories",
+            FormatWarning::LoopbackVoter(_) => "LoopbackVoter",
         }
     }
 
@@ -169,6 +173,7 @@ impl fmt::Display for FormatWarning {
             FormatWarning::ForeignDirectories { dir, names } => {
                 write!(f, "{} also holds {}, which is left alone", dir.display(), names.join(", "))
             }
+            FormatWarning::LoopbackVoter(voter) => voter.fmt(f),
         }
     }
 }

@@ -12,7 +12,7 @@ use kraftlog_io::{Disk, EntryKind, IoError, Op};
 use std::path::{Path, PathBuf};
 
 /// Larger files are not read. A real one has less than 1 KiB.
-const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
+pub(crate) const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
 
 /// The `meta.properties` of a directory that is being formatted. Format renames it when everything else is complete.
 pub(crate) const FORMAT_MARKER: &str = "kraftlog.format";

@@ -40,6 +40,8 @@ impl fmt::Display for StartRole {
 pub struct StartFindings {
     pub(super) node_id: NodeId,
     pub(super) role: StartRole,
+    /// The node only keeps a [copy](NodeConfig::of_copy) of the log.
+    pub(super) is_copy: bool,
     pub(super) ensemble: Ensemble,
     /// The content of the directories that have no `meta.properties`.
     pub(super) blank: Vec<DirSurvey>,
@@ -67,6 +69,7 @@ impl StartFindings {
         Ok(StartFindings {
             node_id: config.node_id(),
             role: role(disk, config).await,
+            is_copy: !config.has_role(ProcessRole::Broker) && !config.has_role(ProcessRole::Controller),
             blank,
             misplaced_log: misplaced_log(disk, &ensemble).await,
             recorded_id: recorded_id(disk, config, &ensemble).await,

@@ -41,6 +41,7 @@ mod identity_files;
 mod learned;
 mod listeners;
 mod log_properties;
+mod loopback;
 mod plan;
 mod start;
 mod survey;
@@ -53,10 +54,13 @@ pub use error::{LearnError, StartError};
 pub use findings::{StartFindings, StartRole, check_log};
 pub use learned::{ControllerAnswer, LearnedClusterId};
 pub use listeners::Listener;
+pub use loopback::LoopbackVoter;
 pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::FORMAT_MARKER;
+#[cfg(feature = "image")]
+pub(crate) use ensemble::META_PROPERTIES_BYTES_MAX;
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
 #[cfg(feature = "loader")]

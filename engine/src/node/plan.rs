@@ -139,7 +139,8 @@ impl StartFindings {
         cluster_id: Option<&str>,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<StartPlan, StartError> {
-        if let Some(id) = cluster_id
+        // Kafka runs with any id, and a copy must take that of its cluster. Only ASCII is read back as it was written.
+        if let Some(id) = cluster_id.filter(|id| !(self.is_copy && id.is_ascii()))
             && let Some(reason) = cluster_id::fault(id)
         {
             return Err(StartError::InvalidClusterId { id: id.to_owned(), reason });

@@ -35,13 +35,14 @@ impl Settings {
     /// It cannot be read, is larger than 16 MiB, or has an invalid `\u` escape.
     pub fn read(path: impl AsRef<Path>) -> Result<Settings, FileError> {
         let path = path.as_ref();
-        let bytes = read_file(path)?;
-        let mut settings = Settings {
-            path: Some(path.into()),
-            encoding: ForeignEncoding::of(&bytes),
-            ..Settings::default()
-        };
-        for found in properties::entries(&bytes) {
+        Settings::parse(path, &read_file(path)?)
+    }
+
+    /// As [`read`](Settings::read), for the content of the file.
+    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<Settings, FileError> {
+        let mut settings =
+            Settings { path: Some(path.into()), encoding: ForeignEncoding::of(bytes), ..Settings::default() };
+        for found in properties::entries(bytes) {
             let found = found.map_err(|error| FileFault::Syntax(error).at(path))?;
             let entry = settings.entries.entry(found.key.clone()).or_default();
             if settings.written.get(&found.key) != Some(&found.value) {
@@ -91,17 +92,22 @@ impl Settings {
     /// Returns the probable mistakes in the value of `key`, or those that hide the key.
     pub fn remarks(&self, key: &str) -> Vec<Remark> {
         let remark = |at: &str, mistake| Remark { location: self.location(at), key: key.to_owned(), mistake };
-        let (Some(entry), Some(written)) = (self.entries.get(key), self.written.get(key)) else {
+        let Some(written) = self.written.get(key) else {
             return self.hidden_by(key).map(|(other, mistake)| remark(other, mistake)).into_iter().collect();
         };
-        let mut mistakes =
-            Vec::from_iter(entry.overridden_line.map(|earlier_line| Mistake::Doubled { earlier_line }));
+        let mut mistakes = Vec::from_iter(self.doubled(key).map(|remark| remark.mistake));
         if let Ok(Some(resolved)) = self.resolved(key) {
             mistakes.extend(resolved.unresolved.iter().cloned().map(Mistake::Unresolved));
             mistakes.extend(remark::in_value(written, &resolved.value));
         }
         mistakes.dedup();
         mistakes.into_iter().map(|mistake| remark(key, mistake)).collect()
+    }
+
+    /// Returns the remark that `key` has two values. No provider is asked.
+    pub(crate) fn doubled(&self, key: &str) -> Option<Remark> {
+        let mistake = Mistake::Doubled { earlier_line: self.entries.get(key)?.overridden_line? };
+        Some(Remark { location: self.location(key), key: key.to_owned(), mistake })
     }
 
     /// Creates every provider and resolves every value, as Kafka does when it starts, and returns the errors.

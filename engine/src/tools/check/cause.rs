@@ -101,6 +101,11 @@ pub enum Cause {
     TopicsLost { first: PathBuf, count: usize },
     #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks", first.escape_debug())]
     PartitionsMissing { first: String, count: usize },
+
+    #[error("{0}")]
+    LoopbackVoter(crate::node::LoopbackVoter),
+    #[error("{0}; find out which value is right, and put a # before the other line")]
+    DoubledIdentity(crate::settings::Remark),
 }
 
 fn way_out(is_redundant: bool) -> &'static str {
@@ -156,6 +161,8 @@ impl Cause {
             Cause::TopicIdLost { .. } => "TopicIdLost",
             Cause::TopicsLost { .. } => "TopicsLost",
             Cause::PartitionsMissing { .. } => "PartitionsMissing",
+            Cause::LoopbackVoter(_) => "LoopbackVoter",
+            Cause::DoubledIdentity(_) => "DoubledIdentity",
         }
     }
 

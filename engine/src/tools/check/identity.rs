@@ -3,9 +3,13 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use crate::node::{
-    Ensemble, NodeConfig, OfflineDir, PlannedFile, ProcessRole, StartError, StartPlan, cluster_id_fault,
+    Ensemble, META_PROPERTIES_BYTES_MAX, NodeConfig, OfflineDir, PlannedFile, ProcessRole, StartError,
+    StartPlan, cluster_id_fault,
 };
+use crate::settings::Settings;
 use kraftlog_codecs::meta_properties::MetaVersion;
+use kraftlog_io::Disk;
+use kraftlog_io::disk::read_file;
 
 /// Finds a stored cluster id that `format` would refuse as a typing error. A node starts with it.
 pub fn odd_cluster_id(ensemble: &Ensemble) -> Option<Finding> {
@@ -13,6 +17,20 @@ pub fn odd_cluster_id(ensemble: &Ensemble) -> Option<Finding> {
         let reason = cluster_id_fault(props.cluster_id.as_deref()?)?;
         Some(Finding::both(Effect::Warning, Cause::OddClusterId { path: dir.meta_path(), reason }))
     })
+}
+
+/// Finds keys that a `meta.properties` has with two values. Every node takes the last one.
+pub(super) async fn doubled_keys(disk: &dyn Disk, ensemble: &Ensemble) -> Vec<Finding> {
+    let mut remarks = Vec::new();
+    for path in Vec::from_iter(ensemble.formatted().map(|(dir, _)| dir.meta_path())) {
+        if let Ok(Some(bytes)) = read_file(disk, &path, META_PROPERTIES_BYTES_MAX).await
+            && let Ok(file) = Settings::parse(&path, &bytes)
+        {
+            let keys = ["version", "cluster.id", "node.id", "broker.id", "directory.id"];
+            remarks.extend(keys.into_iter().flat_map(|key| file.doubled(key)));
+        }
+    }
+    remarks.into_iter().map(|remark| Finding::both(Effect::Warning, Cause::DoubledIdentity(remark))).collect()
 }
 
 pub(super) fn refusal(error: StartError) -> Finding {

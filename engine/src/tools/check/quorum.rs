@@ -3,7 +3,7 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
-use crate::node::{Ensemble, NodeConfig, ProcessRole};
+use crate::node::{Ensemble, LoopbackVoter, NodeConfig, ProcessRole};
 use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
@@ -34,6 +34,11 @@ pub(super) fn check(
         let rule = "must begin with a listener that each voter in the metadata log has";
         findings
             .push(Finding::kafka(Effect::Warning, Cause::setting(config, "controller.listener.names", rule)));
+    }
+    // Each node has its own list of static voters, which may name the node itself as localhost.
+    if set.voters.iter().any(|voter| voter.directory_id != Uuid::ZERO) {
+        let found = LoopbackVoter::find(config, set).into_iter().filter(|voter| !voter.is_corrected(config));
+        findings.extend(found.map(|voter| Finding::both(Effect::Warning, Cause::LoopbackVoter(voter))));
     }
     let Some(own) = set.voters.iter().find(|voter| voter.id == config.node_id().0) else { return false };
     let is_alone = log.is_only_voter(config.node_id());

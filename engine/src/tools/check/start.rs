@@ -57,6 +57,7 @@ impl StartCheck {
                     check.not_checked.push(NotChecked::Logs);
                 }
                 check.findings.extend(identity::of_plan(config, &plan, &check.offline));
+                check.findings.extend(identity::doubled_keys(disk, check.found.ensemble()).await);
                 check.plan = Some(plan);
             }
             Err(error) => {
