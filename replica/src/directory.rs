@@ -77,6 +77,9 @@ impl Directory {
 
     /// Gives the directory its identity, durably.
     pub(crate) async fn first_start(&self, node: NodeId, cluster_id: String) -> Result<Node, ObserveError> {
+        if !cluster_id.is_ascii() {
+            return Err(ObserveError::ClusterIdNotAscii(cluster_id));
+        }
         self.on_disk(async |disk, dir| {
             atomic::create_dir_durably(disk, dir).await?;
             atomic::replace(disk, &dir.join(OBSERVER_MARKER), b"", 0o644).await

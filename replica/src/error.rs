@@ -61,6 +61,12 @@ pub enum ObserveError {
         #[source]
         cause: Arc<dyn Error + Send + Sync>,
     },
+    /// `meta.properties` is written as UTF-8 and read as ISO 8859-1, so the next start would find another id.
+    #[error(
+        "the cluster has the id {}, whose non-ASCII characters a copy cannot store; back up the metadata directory of a controller instead",
+        Quoted(.0)
+    )]
+    ClusterIdNotAscii(String),
 }
 
 /// Why the log of a quorum is not taken as the continuation of a copy.
@@ -91,7 +97,7 @@ pub enum ControllerFault {
     /// The controller was silent for this time.
     #[error("no answer in {} ms", .0.as_millis())]
     Timeout(Duration),
-    /// The controller closed the connection.
+    /// The controller closed a new connection before its first answer.
     #[error(
         "it closed the connection; if it does so each time, compare security.protocol and the client certificate with its listener"
     )]
@@ -168,6 +174,9 @@ pub enum ControllerFault {
         "an ACL is missing; allow it with: kafka-acls.sh --bootstrap-server BROKER --add --cluster --operation {0} --allow-principal User:NAME"
     )]
     Acl(&'static str),
+    /// A connection has ended on which the controller had answered, so the security settings are right.
+    #[error("the connection has ended, as when a controller stops; looking for the leader")]
+    Disconnected,
 }
 
 impl ObserveError {
@@ -180,6 +189,7 @@ impl ObserveError {
             ObserveError::OtherCluster { .. }
             | ObserveError::OtherHistory { .. }
             | ObserveError::NodeIdInUse(_)
+            | ObserveError::ClusterIdNotAscii(_)
             | ObserveError::NotACopy(_) => ErrorKind::Refused,
         }
     }
@@ -196,12 +206,15 @@ impl ControllerFault {
 
     /// True if it stays until somebody changes a setting.
     fn needs_operator(&self) -> bool {
-        use ControllerFault::{Closed, Code, Invalid, Io, NotLeader, Snapshot, Timeout, TooLarge};
+        use ControllerFault::{
+            Closed, Code, Disconnected, Invalid, Io, NotLeader, Snapshot, Timeout, TooLarge,
+        };
         !matches!(
             self,
             Io(_)
                 | Timeout(_)
                 | Closed
+                | Disconnected
                 | NotLeader
                 | Code { .. }
                 | Invalid(_)

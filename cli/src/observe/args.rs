@@ -14,7 +14,7 @@ pub(crate) struct ObserveArgs {
     /// Controllers of the quorum, separated by commas. One is enough to find the others.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required_unless_present_any = ["config", "command_config"])]
     bootstrap_controller: Vec<Address>,
-    /// The directory of the copy. It is created with mode 0700.
+    /// The local directory of the copy. It is created with mode 0700.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: PathBuf,
     /// Settings for TLS and SASL, with the keys of a Kafka client.
@@ -48,6 +48,13 @@ pub(crate) struct ObserveArgs {
 
 impl ObserveArgs {
     pub(crate) fn observer_config(&self) -> Result<ObserverConfig, Failure> {
+        if self.dir.to_string_lossy().contains("://") {
+            let sentence = format!(
+                "--dir {} is a URL, but the copy needs a directory of this machine; name one, and upload it after a run with --once",
+                self.dir.display()
+            );
+            return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
+        }
         let file = self.config.as_ref().or(self.command_config.as_ref());
         let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
         let read =

@@ -96,7 +96,9 @@ impl<'a> Report<'a> {
         if report.torn_tail.is_some() || !report.set_aside.is_empty() {
             self.warn(&report.to_string())?;
         }
-        let (id, end) = (cluster_id.escape_debug(), report.end.0);
+        let is_plain = !cluster_id.is_empty() && cluster_id.bytes().all(|byte| byte.is_ascii_graphic());
+        let id = if is_plain { cluster_id.to_owned() } else { format!("\"{}\"", cluster_id.escape_debug()) };
+        let end = report.end.0;
         self.event(
             &format!("observing cluster {id} as node {node_id}; the copy in {dir} ends at offset {end}"),
             &json!({ "kind": "opened", "clusterId": cluster_id, "nodeId": node_id.0, "endOffset": end, "backend": report.backend.backend }),

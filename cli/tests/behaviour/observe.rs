@@ -2,12 +2,12 @@
 
 use crate::support::{ID, Place, Ran};
 use kraftlog::node::NodeConfig;
-use kraftlog_codecs::metadata::ConfigRecord;
+use kraftlog_codecs::metadata::{ConfigRecord, ZkMigrationStateRecord};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
@@ -23,6 +23,11 @@ fn listen() -> (TcpListener, String) {
 
 /// Formats and starts a quorum in `dir`. The file `F` is its configuration.
 fn quorum(place: &Place, dir: &str) -> OnlyVoter {
+    quorum_with(place, dir, &[], ID)
+}
+
+/// `more` has arguments for the format. The cluster id is written as in a properties file.
+fn quorum_with(place: &Place, dir: &str, more: &[&str], cluster_id: &str) -> OnlyVoter {
     let (listener, address) = listen();
     let config = format!(
         "process.roles=controller\nnode.id=1\nlisteners=C://{address}\ncontroller.listener.names=C\n\
@@ -30,7 +35,9 @@ fn quorum(place: &Place, dir: &str) -> OnlyVoter {
         place.path(dir).display()
     );
     place.write("F", &config);
-    assert_eq!(place.format(&["--standalone"]).code, 0);
+    assert_eq!(place.format(&[&["--standalone"], more].concat()).code, 0);
+    let meta = format!("{dir}/meta.properties");
+    place.write(&meta, String::from_utf8(place.read(&meta)).unwrap().replace(ID, cluster_id));
     let config = NodeConfig::from_properties(&Properties::parse(config.as_bytes()).unwrap()).unwrap();
     let leader = OnlyVoter::start(config).unwrap();
     leader.create_topic(dir).unwrap();
@@ -205,7 +212,7 @@ fn once_names_a_closed_output_and_a_damaged_copy() {
     let _leader = quorum(&place, "leader");
     // A socket, because the child of another test could keep a pipe open.
     let (closed, _other_end) = std::os::unix::net::UnixStream::pair().unwrap();
-    closed.shutdown(std::net::Shutdown::Write).unwrap();
+    closed.shutdown(Shutdown::Write).unwrap();
     let mut command = place.command(&["observe", "-c", "F", "--dir", "copy", "--once", "--output", "json"]);
     let ran = Ran::from(command.stdout(std::os::fd::OwnedFd::from(closed)).output().unwrap());
     assert!(ran.code == 1 && ran.err.contains("standard output was closed"), "{}: {}", ran.code, ran.err);
@@ -241,4 +248,78 @@ fn a_saved_state_can_be_restored_and_no_plan_takes_the_copy_for_a_broker() {
     assert!(!ran.out.contains(&format!("broker {}", place.meta("copy", "node.id").unwrap())), "{}", ran.out);
     let ran = place.run(&["restore", "-c", "F", "--from", saved, "--yes"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn the_snapshot_of_a_copy_has_the_state_of_a_migration() {
+    let place = Place::empty();
+    let leader = quorum_with(&place, "leader", &["--release-version", "3.9"], ID);
+    leader
+        .append_record(&ZkMigrationStateRecord { zk_migration_state: 1, ..Default::default() }.into())
+        .unwrap();
+    place.write("F", [&place.read("F")[..], b"metadata.log.max.record.bytes.between.snapshots=1\n"].concat());
+    assert_eq!(once(&place, &[]).code, 0);
+    let snapshot =
+        place.tree().into_keys().rfind(|name| name.starts_with("copy/") && name.ends_with(".checkpoint"));
+    assert!(place.run(&["dump", &snapshot.unwrap()]).out.contains(r#""zkMigrationState":1"#));
+}
+
+/// `kafka-storage format` takes any text, for example an unset variable.
+#[test]
+fn a_cluster_with_an_id_that_our_format_refuses_is_copied_and_restored() {
+    for (written, id) in [("", ""), (r"\ a ", " a "), (r"a\r", "a\r")] {
+        let place = Place::empty();
+        let _leader = quorum_with(&place, "leader", &[], written);
+        for more in [&[][..], &[], &["--cluster-id", id]] {
+            let ran = once(&place, more);
+            assert!(
+                ran.code == 0 && ran.err.contains(&format!("observing cluster {id:?} as")),
+                "{}",
+                ran.err
+            );
+        }
+        assert_eq!(place.meta("copy", "cluster.id"), place.meta("leader", "cluster.id"));
+        place.write("F", [&place.read("F")[..], b"log.dirs=restored\n"].concat());
+        let ran = place.run(&["restore", "-c", "F", "--from", "copy", "--yes"]);
+        assert_eq!(ran.code, 0, "{id:?}: {}", ran.err);
+    }
+}
+
+#[test]
+fn a_cluster_id_that_cannot_be_stored_is_refused_as_that_of_the_cluster() {
+    let place = Place::empty();
+    let _leader = quorum_with(&place, "leader", &[], "grün");
+    let ran = once(&place, &[]);
+    assert!(ran.code == 5 && ran.err.contains("the cluster has the id"), "{}", ran.err);
+    assert_eq!(place.path("copy").read_dir().unwrap().count(), 0);
+}
+
+#[test]
+fn a_url_is_no_directory() {
+    let place = Place::empty();
+    let _leader = quorum(&place, "leader");
+    let ran = once(&place, &["--dir", "s3://bucket/x"]);
+    assert!(ran.code == 2 && ran.err.contains("is a URL") && !place.path("s3:").exists(), "{}", ran.err);
+}
+
+#[test]
+fn only_a_connection_that_never_had_an_answer_points_to_the_security_settings() {
+    let place = Place::empty();
+    let _leader = quorum(&place, "leader");
+    let config = Properties::parse(&place.read("F")).unwrap();
+    let (proxy, address) = listen();
+    let (mut observer, _) = Observing::start(&place, &["--bootstrap-controller", &address]);
+    proxy.accept().unwrap().0.shutdown(Shutdown::Both).unwrap();
+    let warning = format!("warning: cannot fetch from {address}: ");
+    assert!(observer.wait_for(&warning).contains("security.protocol"));
+
+    let near = proxy.accept().unwrap().0;
+    let far = TcpStream::connect(config.get("controller.quorum.bootstrap.servers").unwrap()).unwrap();
+    for (from, to) in [(&near, &far), (&far, &near)] {
+        let (mut from, mut to) = (from.try_clone().unwrap(), to.try_clone().unwrap());
+        std::thread::spawn(move || std::io::copy(&mut from, &mut to));
+    }
+    observer.wait_for("caught up at offset ");
+    near.shutdown(Shutdown::Both).unwrap();
+    assert!(observer.wait_for(&warning).contains("as when a controller stops"));
 }

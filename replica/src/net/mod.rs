@@ -35,14 +35,20 @@ impl Tcp {
 impl Network for Tcp {
     async fn ask(&mut self, to: &Address, request: &Request) -> Result<Response, ControllerFault> {
         // After an error or a dropped future, the connection is not put back: it may be in the middle of a response.
-        let (address, mut connection) = match self.open.take().filter(|(address, _)| address == to) {
+        let open = self.open.take().filter(|(address, _)| address == to);
+        let has_answered = open.is_some();
+        let (address, mut connection) = match open {
             Some(open) => open,
             None => (
                 to.clone(),
                 frames::within(self.config.connect_timeout, login::connect(to, &self.config)).await??,
             ),
         };
-        let response = connection.ask(request, self.config.request_timeout).await?;
+        let response =
+            connection.ask(request, self.config.request_timeout).await.map_err(|fault| match fault {
+                ControllerFault::Closed if has_answered => ControllerFault::Disconnected,
+                fault => fault,
+            })?;
         self.open = Some((address, connection));
         Ok(response)
     }
