@@ -12,6 +12,10 @@ const BROKER_WORDS: &str = "advertised background compression cordoned follower 
 const BROKER_ENDINGS: &str = "algorithm bytes class connections dir dirs enable enabled factor fetchers hours ip jitter level \
     listeners location map mechanisms messages minutes ms name overrides policy preallocate protocol protocols provider rate ratio \
     replicas reporters rules second seconds size suites threads type";
+/// Kafka's dynamic broker configs that have other words, and are no secrets.
+const BROKER_NAMES: &str = "config.providers errors.deadletterqueue.auto.create.topics.enable \
+    errors.deadletterqueue.topic.name.prefix sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin ssl.client.auth \
+    ssl.secure.random.implementation";
 const BROKER: i8 = 4;
 
 /// Whether secrets are printed.
@@ -38,9 +42,13 @@ impl Secrets {
 }
 
 fn is_secret(resource_type: i8, name: &str) -> bool {
-    let first_word = name.split('.').nth(if name.starts_with("listener.name.") { 3 } else { 0 });
+    let own_name = name
+        .strip_prefix("listener.name.")
+        .and_then(|rest| rest.split_once('.'))
+        .map_or(name, |(_, own)| own);
     let has = |words: &str, found: Option<&str>| words.split(' ').any(|word| Some(word) == found);
-    let is_of_kafka = has(BROKER_WORDS, first_word) && has(BROKER_ENDINGS, name.rsplit('.').next());
+    let is_of_kafka = has(BROKER_NAMES, Some(own_name))
+        || (has(BROKER_WORDS, own_name.split('.').next()) && has(BROKER_ENDINGS, name.rsplit('.').next()));
     name.ends_with("key")
         || SECRET_PARTS.split(' ').any(|part| name.contains(part))
         || (resource_type == BROKER && !is_of_kafka)
@@ -55,5 +63,17 @@ mod tests {
         assert_eq!(Secrets::Hidden.config(BROKER, "log.retention.ms", "5"), "5");
         assert_eq!(Secrets::Hidden.config(BROKER, "remote.storage.pin", "1234"), REDACTED);
         assert_eq!(Secrets::Hidden.config(2, "mirror", "https://me:word@host"), REDACTED);
+    }
+
+    #[test]
+    fn of_kafkas_dynamic_broker_configs_only_the_passwords_are_hidden() {
+        let lines =
+            include_str!("../tests/dynamic-broker-configs.txt").lines().filter(|line| !line.starts_with('#'));
+        for (name, kind) in lines.map(|line| line.split_once(' ').unwrap_or((line, ""))) {
+            for name in [name, &format!("listener.name.internal.{name}")] {
+                assert_eq!(is_secret(BROKER, name), kind == "password", "{name}");
+            }
+        }
+        assert!(is_secret(BROKER, "config.providers.vault.param.pin"));
     }
 }

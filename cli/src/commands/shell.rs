@@ -2,6 +2,7 @@
 
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
+use crate::restore::shell::quote_path;
 use crate::secrets::Secrets;
 use crate::shell::{Line, Session, read_commands};
 use crate::state::load::load;
@@ -19,8 +20,8 @@ pub(crate) struct ShellArgs {
     path: Option<OsString>,
     /// One command with its arguments: cat, find, help, ls, man, tree. Without it, commands are read from standard input.
     command: Vec<OsString>,
-    /// Instead of DIR|FILE, as for kafka-metadata-shell.
-    #[arg(long, short, value_name = "FILE")]
+    /// Instead of DIR|FILE, as for the kafka-metadata-shell of Apache Kafka and of Confluent.
+    #[arg(long, short, visible_alias = "directory", value_name = "DIR|FILE")]
     snapshot: Option<OsString>,
     /// Show the state at this point instead of the end of the log.
     #[arg(long, value_name = "OFFSET|TIME")]
@@ -34,11 +35,33 @@ pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
     // With --snapshot, the first positional argument belongs to the command.
     let mut words = args.snapshot.iter().chain(&args.path).chain(&args.command);
     let path = words.next().expect("one of the two arguments is required");
-    let line = Line::of(words.map(|word| word.to_string_lossy().into_owned()).collect())?;
+    let words = Vec::from_iter(words.map(|word| word.to_string_lossy().into_owned()));
+    refuse_second_path(Path::new(path), &words)?;
+    let line = Line::of(words)?;
     let image = load(Path::new(path), args.at)?;
     let mut session = Session::new(Node::root(&image, Secrets::shown_if(args.show_secrets)), out);
     match line {
         Some(line) => session.run(line).map(|()| session.exit),
         None => read_commands(session),
     }
+}
+
+/// A pattern such as `*.log` puts its second file in the place of the command.
+fn refuse_second_path(first: &Path, words: &[String]) -> Result<(), Failure> {
+    let Some(second) = words.first().filter(|word| Line::manual(word).is_err() && Path::new(word).exists())
+    else {
+        return Ok(());
+    };
+    let sentence = format!(
+        "the shell reads one file or one directory, but {} follows {}; name only one",
+        quote_path(Path::new(second)),
+        quote_path(first)
+    );
+    let all = first.is_file().then(|| {
+        format!(
+            "for the newest state in these files, run: kraftlog shell {}",
+            quote_path(&kraftlog_io::disk::parent(first))
+        )
+    });
+    Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(all))
 }

@@ -61,7 +61,7 @@ impl Line {
     }
 
     /// The help text of a command.
-    pub(super) fn manual(name: &str) -> Result<String, Failure> {
+    pub(crate) fn manual(name: &str) -> Result<String, Failure> {
         let help = Line::command()
             .find_subcommand(name)
             .map(|command| command.clone().disable_help_flag(true).render_help());

@@ -21,11 +21,16 @@ pub(crate) fn read_commands(session: Session<'_>) -> Result<Exit, Failure> {
 
 fn script(mut session: Session<'_>) -> Result<Exit, Failure> {
     while !session.has_ended {
-        let mut text = String::new();
-        match io::stdin().lock().take(LINE_BYTES_MAX as u64).read_line(&mut text).map_err(unreadable)? {
+        let mut bytes = Vec::new();
+        match io::stdin()
+            .lock()
+            .take(LINE_BYTES_MAX as u64)
+            .read_until(b'\n', &mut bytes)
+            .map_err(unreadable)?
+        {
             0 => break,
             LINE_BYTES_MAX => return Err(unreadable("a line must be shorter than 1 MiB")),
-            _ => session.run_typed(text.trim_end_matches(['\r', '\n']))?,
+            _ => session.run_typed(String::from_utf8_lossy(&bytes).trim_end_matches(['\r', '\n']))?,
         }
     }
     Ok(session.exit)
@@ -46,6 +51,9 @@ fn terminal(mut session: Session<'_>) -> Result<Exit, Failure> {
                 text.lines().try_for_each(|text| session.run_typed(text))?;
             }
             Err(ReadlineError::Interrupted) => {}
+            Err(ReadlineError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {
+                say("this line is not UTF-8; set the terminal to UTF-8, and type it again");
+            }
             Err(ReadlineError::Eof) => break,
             Err(error) => return Err(unreadable(error)),
         }

@@ -1,12 +1,14 @@
 //! A point of the log, as the user names it.
 
-use jiff::{Span, Timestamp, Zoned, civil, tz::TimeZone};
+use crate::output::say;
+use jiff::{Span, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
 use std::fmt;
 use std::str::FromStr;
 
 /// Explains the values in `--help`.
 pub(crate) const HELP: &str = "OFFSET|TIME is the last record to include: an offset, a time (2026-11-30T22:00Z; without a zone \
     it is local time), or an age (90m, 12h, '2 days ago').";
+const WITH_OFFSET: &str = "write the time with its offset and no zone, such as 2026-11-30T23:00+01:00";
 
 /// The last record to include.
 #[derive(Clone, Copy)]
@@ -17,16 +19,21 @@ pub(crate) enum Point {
 }
 
 impl FromStr for Point {
-    type Err = &'static str;
+    type Err = String;
 
-    fn from_str(text: &str) -> Result<Point, Self::Err> {
+    /// Prints a warning if a change of the clocks makes the time ambiguous.
+    fn from_str(text: &str) -> Result<Point, String> {
         if let Ok(offset) = text.parse() {
-            return (0..i64::MAX).contains(&offset).then_some(Point::Offset(offset)).ok_or(HELP);
+            return (0..i64::MAX)
+                .contains(&offset)
+                .then_some(Point::Offset(offset))
+                .ok_or_else(|| HELP.to_owned());
         }
-        let local = |_| TimeZone::system().to_timestamp(text.parse::<civil::DateTime>()?);
-        let age = |_| Zoned::now().checked_sub(text.parse::<Span>()?.abs()).map(|time| time.timestamp());
-        let time = text.parse::<Timestamp>().or_else(local).or_else(age);
-        time.map(|time| Point::Time(time.as_millisecond())).map_err(|_| HELP)
+        let time = match Pieces::parse(text) {
+            Ok(pieces) => time(text, &pieces)?,
+            Err(_) => age(text)?,
+        };
+        Ok(Point::Time(time.as_millisecond()))
     }
 }
 
@@ -43,4 +50,47 @@ impl fmt::Display for Point {
 pub(super) fn utc(time_ms: i64) -> String {
     let time = Timestamp::from_millisecond(time_ms).ok().filter(|_| time_ms >= 0);
     time.map_or_else(|| "unknown".to_owned(), |time| format!("{time:.3}[UTC]"))
+}
+
+fn time(text: &str, pieces: &Pieces<'_>) -> Result<Timestamp, String> {
+    let has_zone = pieces.time_zone_annotation().is_some();
+    // The form that we print needs no database of zones.
+    if pieces.offset().is_some() && (!has_zone || text.ends_with("Z[UTC]")) {
+        return text.parse().map_err(|_| HELP.to_owned());
+    }
+    let zoned = if has_zone {
+        text.parse::<Zoned>().map_err(|error| format!("{error}; {WITH_OFFSET}"))?
+    } else {
+        local_zone()?.to_zoned(typed(pieces)).map_err(|_| HELP)?
+    };
+    if pieces.offset().is_none() && zoned.time_zone().to_ambiguous_timestamp(typed(pieces)).is_ambiguous() {
+        let taken = zoned.timestamp().display_with_offset(zoned.offset());
+        say(format_args!(
+            "warning: the clocks were changed, so {text} exists twice or not at all; it is taken as {taken}. For another time, {WITH_OFFSET}"
+        ));
+    }
+    Ok(zoned.timestamp())
+}
+
+fn typed(pieces: &Pieces<'_>) -> DateTime {
+    pieces.date().to_datetime(pieces.time().unwrap_or_default())
+}
+
+/// A machine without any setting has UTC.
+fn local_zone() -> Result<TimeZone, String> {
+    TimeZone::try_system().or_else(|_| match std::env::var_os("TZ") {
+        Some(name) => {
+            Err(format!("this machine does not know the time zone TZ={}; {WITH_OFFSET}", name.display()))
+        }
+        None => Ok(TimeZone::UTC),
+    })
+}
+
+fn age(text: &str) -> Result<Timestamp, String> {
+    // As a span, 14:30:00 would be 14.5 hours.
+    if text.contains(':') && !text.contains(char::is_alphabetic) {
+        return Err(format!("a time needs its date, and an age its unit. {HELP}"));
+    }
+    let time = text.parse::<Span>().and_then(|span| Zoned::now().checked_sub(span.abs()));
+    time.map(|time| time.timestamp()).map_err(|_| HELP.to_owned())
 }

@@ -60,6 +60,8 @@ fn a_terminal_has_a_progress_bar_completion_ctrl_c_and_ctrl_d() {
     terminal.enter("ls\r", "image  local\r\n");
     terminal.enter("cd image/configs/GROUP:a\t\r", "\n");
     terminal.enter("exit\x03", "\n");
+    terminal.keys.write_all(b"\xfc").unwrap();
+    terminal.enter("", "not UTF-8");
     terminal.enter("pwd\r", "/image/configs/GROUP:a b\r\n");
 
     // This output is larger than all buffers. The shell has no controlling terminal, so the test sends the signal of Ctrl-C.
