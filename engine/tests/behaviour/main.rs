@@ -36,6 +36,7 @@ mod linked_files;
 mod loader;
 #[cfg(feature = "image")]
 mod loader_faults;
+#[cfg(feature = "image")]
 mod loader_transactions;
 mod lock_lost;
 mod log_again;
