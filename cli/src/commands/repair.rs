@@ -14,6 +14,7 @@ use kraftlog::repair::{Action, Change, Kept, RepairOptions, RepairPlan};
 use kraftlog::verify::{Finding, Kind, Remedy, Target};
 use kraftlog_io::{Disk, PortableDisk, rt};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 #[derive(Args)]
@@ -159,8 +160,10 @@ fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<()
 }
 
 fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<(), Failure> {
+    let place = |finding: &Finding| (finding.kind.name(), finding.path.clone(), finding.position);
+    let remaining = BTreeSet::from_iter(plan.after.findings.iter().map(place));
     let mut repaired = plan.before.findings.clone();
-    repaired.retain(|finding| !plan.after.findings.contains(finding));
+    repaired.retain(|finding| !remaining.contains(&place(finding)));
     print_findings(out, &repaired, |_| false)?;
     let mut warnings = plan.before.notes.clone();
     warnings.retain(|note| matches!(note.kind, Kind::LogMayBeShort | Kind::SnapshotAhead));

@@ -48,26 +48,33 @@ pub(crate) struct Run {
     pub(crate) bytes: Range<u64>,
 }
 
+impl Gap {
+    fn touches(&self, later: &Gap) -> bool {
+        later.segment == self.segment && later.bytes.start <= self.bytes.end
+    }
+}
+
 impl LogMap {
+    /// Nearly all gaps come in the order of the log, so this moves few others.
     pub(super) fn add_gap(&mut self, gap: Gap) {
-        self.gaps.push(gap);
-        self.gaps.sort_by_key(|gap| (gap.segment, gap.bytes.start));
-        self.gaps.dedup_by(|later, earlier| {
-            let touches = later.segment == earlier.segment && later.bytes.start <= earlier.bytes.end;
-            if touches {
-                earlier.bytes.end = earlier.bytes.end.max(later.bytes.end);
-                earlier.intact.append(&mut later.intact);
-                earlier.reached = earlier.reached.max(later.reached);
-            }
-            touches
-        });
+        let at =
+            self.gaps.partition_point(|old| (old.segment, old.bytes.start) <= (gap.segment, gap.bytes.start));
+        self.gaps.insert(at, gap);
+        let first = if at > 0 && self.gaps[at - 1].touches(&self.gaps[at]) { at - 1 } else { at };
+        while self.gaps.get(first + 1).is_some_and(|later| self.gaps[first].touches(later)) {
+            let (mut later, earlier) = (self.gaps.remove(first + 1), &mut self.gaps[first]);
+            earlier.bytes.end = earlier.bytes.end.max(later.bytes.end);
+            earlier.intact.append(&mut later.intact);
+            earlier.reached = earlier.reached.max(later.reached);
+        }
     }
 
+    /// In the order of the log.
     pub(crate) fn runs(&self) -> Vec<Run> {
         let mut runs = Vec::new();
         for (segment, data_end) in &self.segments {
-            let gaps =
-                self.gaps.iter().filter(|gap| gap.segment == segment.base).map(|gap| gap.bytes.clone());
+            let gaps = &self.gaps[self.gaps.partition_point(|gap| gap.segment < segment.base)..];
+            let gaps = gaps.iter().take_while(|gap| gap.segment == segment.base).map(|gap| gap.bytes.clone());
             let mut start = 0;
             for left_out in gaps.chain(std::iter::once(*data_end..*data_end)) {
                 if start < left_out.start {
@@ -85,7 +92,8 @@ impl LogMap {
 
     /// The epoch that the other files have for the record at `offset`.
     pub(crate) fn recorded_epoch(&self, offset: Offset) -> Option<Epoch> {
-        let of_snapshot = self.snapshots.iter().find(|id| id.end_offset - 1 == offset).map(|id| id.epoch);
+        let next = self.snapshots.get(self.snapshots.partition_point(|id| id.end_offset <= offset));
+        let of_snapshot = next.filter(|id| id.end_offset - 1 == offset).map(|id| id.epoch);
         let (entries, end) = &self.recorded;
         of_snapshot.or_else(|| epoch_at(entries, offset).filter(|_| offset < *end))
     }
@@ -100,5 +108,28 @@ impl LogMap {
         let is_before = |gap: &Gap, id: &SnapshotId| gap.reached.is_none() && gap.from < id.end_offset;
         let newest = self.snapshots.last().copied().filter(|id| id.end_offset > Offset::ZERO);
         newest.filter(|id| self.gaps.iter().all(|gap| is_before(gap, id)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gaps_in_any_order_are_sorted_and_joined_where_they_touch() {
+        let mut map = LogMap::default();
+        for (segment, bytes) in
+            [(9, 0..5), (0, 30..40), (0, 0..10), (0, 15..20), (0, 50..60), (0, 10..30), (9, 5..5)]
+        {
+            map.add_gap(Gap {
+                segment: Offset(segment),
+                bytes,
+                from: Offset(0),
+                intact: vec![7],
+                reached: None,
+            });
+        }
+        let gaps = map.gaps.iter().map(|gap| (gap.segment.0, gap.bytes.clone(), gap.intact.len()));
+        assert_eq!(Vec::from_iter(gaps), [(0, 0..40, 4), (0, 50..60, 1), (9, 0..5, 2)]);
     }
 }

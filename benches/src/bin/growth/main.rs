@@ -12,6 +12,7 @@ mod checkpoints;
 mod grid;
 mod listings;
 mod logs;
+mod repairs;
 
 use grid::Grid;
 use kraftlog_benches::guard::Guard;
@@ -27,7 +28,7 @@ const BACKEND: BackendChoice = BackendChoice::Portable;
 type Measure = fn(&mut Guard, &Path, bool) -> Grid;
 
 /// The parts, with what an operator has to know about them.
-const PARTS: [(&str, Measure, &str); 3] = [
+const PARTS: [(&str, Measure, &str); 4] = [
     (
         "logs",
         logs::measure,
@@ -46,6 +47,13 @@ const PARTS: [(&str, Measure, &str); 3] = [
         listings::measure,
         "A directory may contain many snapshots, for example if cleaning is switched off. Open looks at the first and the last \
          bytes of each.",
+    ),
+    (
+        "repairs",
+        repairs::measure,
+        "A repair, with its plan, and an undo sync each file that they change. The segments here are tiny, so only their number counts.\n\
+         The goal is a factor of at most 13 for ten times the segments.\n\
+         Command: `cargo run --release -p kraftlog-benches --bin growth -- repairs`.",
     ),
 ];
 

@@ -8,7 +8,7 @@ use super::change::{Action, Change};
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step};
 use super::lock::lock_unchanged;
-use super::store::{JOURNAL, Store, remove_folder, require_regular};
+use super::store::{FileKinds, JOURNAL, Store, remove_folder};
 use super::transfer::{Fingerprint, PRIVATE_MODE, Transfer};
 use super::view::{Edit, Pieces, View};
 use crate::files::steps::FILE_MODE;
@@ -35,12 +35,12 @@ impl Writes {
         store: Store,
         files: NodeFiles,
     ) -> Result<Option<Writes>, RepairError> {
-        let mut steps = Vec::new();
+        let (mut steps, mut kinds) = (Vec::new(), FileKinds::default());
         for (path, edit) in &view.edits {
-            require_regular(transfer.disk, path).await?;
+            kinds.require_regular(transfer.disk, path).await?;
             steps.extend(step(transfer, path, edit.content.as_ref()).await?);
         }
-        steps.sort_by_key(|step| rank(step, &view.edits[&step.path]));
+        steps.sort_by_cached_key(|step| rank(step, &view.edits[&step.path]));
         if steps.is_empty() {
             return Ok(None);
         }

@@ -7,7 +7,7 @@ use super::error::RepairError;
 use super::view::{Pieces, View};
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::epochs::epoch_at;
-use crate::offline::log_map::Gap;
+use crate::offline::log_map::{Gap, Run};
 use crate::offline::progress::{OnProgress, Progress, Task};
 use crate::offline::walk::Walk;
 use crate::offline::{Agreement, Kind, NodeReport, Remedy, compare};
@@ -18,6 +18,7 @@ use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, File, IoError, OpenHow};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Refuses a copy unless something shows that it comes from the same quorum, and nothing shows that it does not.
@@ -92,10 +93,10 @@ impl Source<'_> {
             self.copy.map.segments.iter().map(|(_, end)| end).sum(),
         ));
         let mut walk = Walk::new(view.disk, self.copy.map.runs(), self.progress).await?;
-        let mut found = Vec::new();
+        let (runs, mut found) = (self.node.map.runs(), Vec::new());
         for gap in self.node.map.gaps.iter().chain(&self.node.map.short_end) {
             walk.skip_to(gap.from.0).await?;
-            if let Some(taken) = self.batches_for(view, gap, &mut walk).await? {
+            if let Some(taken) = self.batches_for(view, &runs, gap, &mut walk).await? {
                 found.push((gap, taken));
             }
         }
@@ -123,10 +124,11 @@ impl Source<'_> {
     async fn batches_for(
         &self,
         view: &View<'_>,
+        runs: &[Run],
         gap: &Gap,
         walk: &mut Walk<'_>,
     ) -> Result<Option<Taken>, IoError> {
-        let (next, to) = self.after(view, gap).await?;
+        let (next, to) = self.after(view, runs, gap).await?;
         let path = self.part_dir.join(names::segment_name(gap.segment.0));
         let file = if gap.bytes.is_empty() { None } else { Some(view.open(&path, OpenHow::Read).await?) };
         let mut taken =
@@ -155,15 +157,16 @@ impl Source<'_> {
     async fn after(
         &self,
         view: &View<'_>,
+        runs: &[Run],
         gap: &Gap,
     ) -> Result<(Option<BatchHeader>, Option<Offset>), IoError> {
-        let map = &self.node.map;
-        let mut after = map.runs();
-        after.retain(|run| (run.segment, run.bytes.start) >= (gap.segment, gap.bytes.end));
-        let continues = after.first().is_some_and(|run| run.segment == gap.segment);
-        let next = Walk::new(view, after, &|_| {}).await?.header();
-        let next_segment =
-            map.segments.iter().map(|(segment, _)| segment.base).find(|base| *base > gap.segment);
+        let after = runs
+            .get(runs.partition_point(|run| (run.segment, run.bytes.start) < (gap.segment, gap.bytes.end)));
+        let continues = after.is_some_and(|run| run.segment == gap.segment);
+        let next = Walk::new(view, Vec::from_iter(after.cloned()), &|_| {}).await?.header();
+        let segments = &self.node.map.segments;
+        let later = segments.partition_point(|(segment, _)| segment.base <= gap.segment);
+        let next_segment = segments.get(later).map(|(segment, _)| segment.base);
         Ok((next, next.filter(|_| continues).map(|header| Offset(header.base_offset)).or(next_segment)))
     }
 
@@ -209,9 +212,8 @@ impl Source<'_> {
         // Each node has a zero checkpoint of its own.
         let mut offered = self.copy.map.snapshots.clone();
         offered.retain(|id| id.end_offset > Offset::ZERO && !view.edits.contains_key(&own(id)));
-        let mut ids = Vec::from_iter(
-            offered.iter().filter(|id| findings.iter().any(|finding| finding.path == own(id))),
-        );
+        let damaged = BTreeSet::from_iter(findings.iter().map(|finding| &finding.path));
+        let mut ids = Vec::from_iter(offered.iter().filter(|id| damaged.contains(&own(id))));
         if let (true, Some(log)) =
             (ids.is_empty() && findings.iter().any(|finding| finding.remedy == Remedy::Copy), &self.node.log)
         {

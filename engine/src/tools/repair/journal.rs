@@ -11,7 +11,7 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_io::access::Ownership;
 use kraftlog_io::{Disk, EntryKind, IoError};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const FIRST_LINE: &str = "kraftlog.repair 1";
@@ -102,7 +102,8 @@ impl Journal {
 
     /// The first file that this repair does not change, and that is not as it was.
     pub(super) fn other_change<'a>(&'a self, now: &'a NodeFiles) -> Option<&'a PathBuf> {
-        differences(&self.files, now).find(|path| self.steps.iter().all(|step| step.path != **path))
+        let changed = BTreeSet::from_iter(self.steps.iter().map(|step| &step.path));
+        differences(&self.files, now).find(|path| !changed.contains(path))
     }
 }
 

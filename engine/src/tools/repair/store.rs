@@ -10,7 +10,7 @@ use crate::files::steps::remove_tree;
 use crate::offline::place::{Place, real_path};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::{Disk, EntryKind, IoError, disk};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 pub(super) const JOURNAL: &str = "journal";
@@ -100,11 +100,23 @@ pub(super) async fn remove_folder(transfer: Transfer<'_>, folder: &Path) -> Resu
     transfer.disk.sync_dir(&disk::parent(folder)).await
 }
 
-/// An undo could not bring a link back, and root must not follow one that another user has made.
-pub(super) async fn require_regular(disk: &dyn Disk, path: &Path) -> Result<(), RepairError> {
-    let entries = disk.list(&disk::parent(path)).await?;
-    if entries.iter().any(|entry| path.ends_with(&entry.name) && entry.kind != EntryKind::File) {
-        return Err(RepairError::NotAFile { path: path.to_path_buf() });
+/// Finds links and other entries that are no regular files. It lists each directory once.
+#[derive(Default)]
+pub(super) struct FileKinds {
+    irregular: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
+}
+
+impl FileKinds {
+    /// An undo could not bring a link back, and root must not follow one that another user has made.
+    pub(super) async fn require_regular(&mut self, disk: &dyn Disk, path: &Path) -> Result<(), RepairError> {
+        let dir = disk::parent(path);
+        if !self.irregular.contains_key(&dir) {
+            let others = disk.list(&dir).await?.into_iter().filter(|entry| entry.kind != EntryKind::File);
+            self.irregular.insert(dir.clone(), others.map(|entry| entry.name.into()).collect());
+        }
+        if path.file_name().is_some_and(|name| self.irregular[&dir].contains(Path::new(name))) {
+            return Err(RepairError::NotAFile { path: path.to_path_buf() });
+        }
+        Ok(())
     }
-    Ok(())
 }

@@ -8,7 +8,7 @@ use super::change::Action;
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step, node_files};
 use super::lock::lock_unchanged;
-use super::store::{JOURNAL, Store, remove_folder, require_regular};
+use super::store::{FileKinds, JOURNAL, Store, remove_folder};
 use super::transfer::{CHUNK_BYTES, Transfer};
 use super::view::{Pieces, View};
 use crate::offline::place::{Place, Target};
@@ -144,11 +144,11 @@ async fn try_undo(
     folder: &Path,
     journal: &Journal,
 ) -> Result<Vec<(u64, u64)>, RepairError> {
-    let mut space = Vec::new();
+    let (mut space, mut kinds) = (Vec::new(), FileKinds::default());
     for step in journal.steps.iter().rev() {
         let path = store.kept_file(folder, step);
-        require_regular(transfer.disk, &path).await?;
-        require_regular(transfer.disk, &step.path).await?;
+        kinds.require_regular(transfer.disk, &path).await?;
+        kinds.require_regular(transfer.disk, &step.path).await?;
         let (kept, now) = (view.content(&path).await?, view.content(&step.path).await?);
         (transfer.progress)(Progress::Begin(Task::Read, kept.iter().chain(&now).map(Pieces::len).sum()));
         if transfer.measure(kept.as_ref()).await? != step.kept {

@@ -46,26 +46,20 @@ impl Pieces {
 
     /// The range may end after the content.
     pub(super) fn slice(&self, range: Range<u64>) -> Pieces {
-        let (mut part, mut at) = (Pieces::default(), 0);
-        for piece in &self.0 {
-            let [from, to] = [range.start, range.end].map(|bound| bound.saturating_sub(at).min(piece.len()));
-            part = part.with(match piece {
-                Piece::File(path, bytes) => Piece::File(path.clone(), bytes.start + from..bytes.start + to),
-                Piece::Bytes(bytes) => Piece::Bytes(bytes.slice(from as usize..to as usize)),
-            });
-            at += piece.len();
-        }
-        part
+        slice(&self.0, range)
     }
 
     pub(super) async fn open(&self, disk: &dyn Disk) -> Result<OpenPieces, IoError> {
-        let mut files = BTreeMap::new();
+        let (mut files, mut starts) = (BTreeMap::new(), vec![0]);
         for piece in &self.0 {
-            if let Piece::File(path, _) = piece {
+            starts.push(starts[starts.len() - 1] + piece.len());
+            if let Piece::File(path, _) = piece
+                && !files.contains_key(path)
+            {
                 files.insert(path.clone(), disk.open(path, OpenHow::Read).await?);
             }
         }
-        Ok(OpenPieces { pieces: self.clone(), files })
+        Ok(OpenPieces { pieces: self.0.clone(), starts, files })
     }
 
     fn with(mut self, piece: Piece) -> Pieces {
@@ -82,12 +76,34 @@ impl Pieces {
     }
 }
 
+fn slice(pieces: &[Piece], range: Range<u64>) -> Pieces {
+    let (mut part, mut at) = (Pieces::default(), 0);
+    for piece in pieces {
+        if at >= range.end {
+            break;
+        }
+        let [from, to] = [range.start, range.end].map(|bound| bound.saturating_sub(at).min(piece.len()));
+        part = part.with(match piece {
+            Piece::File(path, bytes) => Piece::File(path.clone(), bytes.start + from..bytes.start + to),
+            Piece::Bytes(bytes) => Piece::Bytes(bytes.slice(from as usize..to as usize)),
+        });
+        at += piece.len();
+    }
+    part
+}
+
 pub(super) struct OpenPieces {
-    pub(super) pieces: Pieces,
+    pieces: Vec<Piece>,
+    /// The position of each piece, and then the end of the last one.
+    starts: Vec<u64>,
     files: BTreeMap<PathBuf, Arc<dyn File>>,
 }
 
 impl OpenPieces {
+    pub(super) fn len(&self) -> u64 {
+        self.starts[self.pieces.len()]
+    }
+
     /// As [`File::read_at`].
     pub(super) async fn read_at(
         &self,
@@ -96,7 +112,9 @@ impl OpenPieces {
         mut buf: BytesMut,
     ) -> Result<BytesMut, IoError> {
         buf.reserve(len);
-        for piece in self.pieces.slice(position..position.saturating_add(len as u64)).0 {
+        let first = self.starts.partition_point(|start| *start <= position) - 1;
+        let from = position - self.starts[first];
+        for piece in slice(&self.pieces[first..], from..from.saturating_add(len as u64)).0 {
             let (had, want) = (buf.len(), piece.len() as usize);
             match piece {
                 Piece::Bytes(bytes) => buf.extend_from_slice(&bytes),

@@ -78,7 +78,7 @@ impl File for PlannedFile {
     }
 
     fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
-        Box::pin(async { Ok(self.content.pieces.len()) })
+        Box::pin(async { Ok(self.content.len()) })
     }
 
     fn read_at<'a>(&'a self, position: u64, len: usize, buf: BytesMut) -> BoxFuture<'a, Result<BytesMut>> {
