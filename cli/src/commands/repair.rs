@@ -3,16 +3,16 @@
 use super::{machine, read_config};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::restore::shell::{program, quote_absolute};
-use crate::verify::failure::of_repair;
+use crate::restore::shell::{program, quote, quote_absolute};
+use crate::verify::failure::{of_repair, refusal_reasons};
 use crate::verify::findings::{line, node_object, print_findings, print_notes, print_summary};
 use crate::verify::progress::with_bar;
-use crate::verify::replace::{Way, ways};
+use crate::verify::replace::{Way, is_zero_checkpoint, ways};
 use clap::Args;
 use indicatif::HumanBytes;
-use kraftlog::repair::{Action, Change, Kept, RepairOptions, RepairPlan};
+use kraftlog::repair::{Action, Change, Kept, RepairError, RepairOptions, RepairPlan};
 use kraftlog::verify::{Finding, Kind, Remedy, Target};
-use kraftlog_io::{Disk, PortableDisk, rt};
+use kraftlog_io::{Disk, IoErrorKind, PortableDisk, rt};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,10 @@ pub(crate) struct RepairArgs {
     /// Write a new meta.properties for a damaged or missing one. Only if the directory has always belonged to this node.
     #[arg(long)]
     rebuild_identity: bool,
-    /// Keep the old bytes in this directory. On a full disk, files that no start needs move there, too.
+    /// The cluster id for --rebuild-identity, if neither another log directory nor a copy has it.
+    #[arg(long, value_name = "ID", requires = "rebuild_identity", allow_hyphen_values = true)]
+    cluster_id: Option<String>,
+    /// Keep the old bytes in this directory, which is created if it is missing. On a full disk, files that no start needs move there, too.
     #[arg(long, value_name = "DIR")]
     keep_in: Option<PathBuf>,
     /// Put back the bytes from before the repair. Refused after a node has run.
@@ -67,9 +70,25 @@ impl RepairArgs {
             (self.undo, " --undo"),
             (self.discard, " --discard"),
         ];
+        let cluster_id = self.cluster_id.iter().map(|id| format!(" --cluster-id={}", quote(id)));
         self.command()
-            + &String::from_iter(copies)
+            + &String::from_iter(copies.chain(cluster_id))
             + &String::from_iter(flags.iter().filter(|flag| flag.0).map(|flag| flag.1))
+    }
+
+    fn command_with_other_disk(&self) -> String {
+        format!("{} --keep-in /PATH/ON/ANOTHER/DISK", self.full_command())
+    }
+
+    /// On a full disk, it has the command that needs less space there.
+    fn failure(&self, error: RepairError) -> Failure {
+        let is_full = match &error {
+            RepairError::NoSpace { .. } => true,
+            RepairError::Io(cause) => cause.kind() == IoErrorKind::NoSpace,
+            _ => false,
+        };
+        let way = format!("to put old files on another disk:  {}", self.command_with_other_disk());
+        of_repair(error).with((is_full && self.keep_in.is_none()).then_some(way))
     }
 
     fn print_outcome(&self, out: &mut Output, done: &str) -> Result<(), Failure> {
@@ -98,10 +117,12 @@ fn repair(disk: &dyn Disk, target: &Target, args: &RepairArgs, out: &mut Output)
     let (mut options, machine) = (RepairOptions::default(), machine()?);
     (options.from, options.keep_in) = (args.from.clone(), args.keep_in.clone());
     (options.start_at_snapshot, options.rebuild_identity) = (args.start_at_snapshot, args.rebuild_identity);
+    options.cluster_id = args.cluster_id.clone();
     let plan = with_bar(|bar| rt::block_on(RepairPlan::new(disk, &*machine, target, &options, bar)))
-        .map_err(of_repair)?;
+        .map_err(|error| args.failure(error))?;
     if args.yes && plan.is_possible() {
-        with_bar(|bar| rt::block_on(plan.apply(disk, &*machine, bar))).map_err(of_repair)?;
+        with_bar(|bar| rt::block_on(plan.apply(disk, &*machine, bar)))
+            .map_err(|error| args.failure(error))?;
     }
     let exit = if !plan.is_possible() {
         Exit::REFUSED
@@ -137,6 +158,7 @@ fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<(), F
         "before": node_object(&plan.before),
         "after": node_object(&plan.after),
         "copies": Vec::from_iter(plan.copies.iter().map(node_object)),
+        "refusedBecause": refusal_reasons(&plan.after),
         "ways": ways,
     }))
 }
@@ -144,11 +166,28 @@ fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<(), F
 fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<(), Failure> {
     let has_a_way = |remedy| matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace);
     print_findings(out, &plan.after.findings, |finding| !has_a_way(finding.remedy))?;
-    for copy in plan.copies.iter().filter(|_| !ways.is_empty()) {
-        out.line("\nThis copy lacks what these findings need, or has it in another epoch:")?;
+    let wanted = plan
+        .after
+        .findings
+        .iter()
+        .filter(|finding| matches!(finding.remedy, Remedy::Copy | Remedy::CopyOrSnapshot));
+    let (zero, others): (Vec<_>, Vec<_>) = wanted.partition(|finding| is_zero_checkpoint(finding));
+    for copy in plan.copies.iter().filter(|_| !zero.is_empty() || !others.is_empty()) {
+        out.line("")?;
+        if !others.is_empty() {
+            out.line("This copy lacks what these findings need, or has it in another epoch:")?;
+        }
+        if !zero.is_empty() {
+            out.line(if copy.directory_id.is_some() && copy.directory_id == plan.after.directory_id {
+                "This backup has no sound zero checkpoint:"
+            } else {
+                "This copy does not have the directory.id of the node, so its zero checkpoint may have other voters and bootstrap records.\n\
+                 It has no later snapshot either that this log continues:"
+            })?;
+        }
         print_summary(out, copy)?;
     }
-    out.line("\nRefused: a repair removes no record that may be committed, and guesses no vote and no identity. Nothing was changed.")?;
+    out.line(format_args!("\nRefused: {}. Nothing was changed.", refusal_reasons(&plan.after).join("; ")))?;
     if !ways.is_empty() {
         out.line("Do not start the node on these files. Choose one of these ways.")?;
     }
@@ -236,7 +275,7 @@ fn print_space(
         return out.line("The metadata log has no file that can go. Free other space, or enlarge the disk.");
     }
     out.line(format_args!("To move {size} that no start needs to another disk:"))?;
-    line(out, format_args!("  {} --keep-in /PATH/ON/ANOTHER/DISK", args.full_command()))
+    line(out, format_args!("  {}", args.command_with_other_disk()))
 }
 
 fn undo(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Result<(), Failure> {
@@ -257,12 +296,17 @@ fn undo(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Res
 
 fn discard(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Result<(), Failure> {
     let folders = Vec::from_iter(kept.folders().iter().map(|folder| folder.display().to_string()));
+    for folder in kept.other_folders() {
+        line(out, format_args!("leave  {} (nothing shows that it belongs to this node)", folder.display()))?;
+    }
     if args.yes {
         rt::block_on(kept.discard(disk)).map_err(of_repair)?;
     }
     folders.iter().try_for_each(|folder| line(out, format_args!("remove {folder}")))?;
     if folders.is_empty() {
-        out.line("No repair has kept anything here. If it had --keep-in, give the same option.")?;
+        out.line(
+            "No repair of this node has kept anything here. If it had --keep-in, give the same option.",
+        )?;
     } else {
         args.print_outcome(out, "Discarded. These repairs cannot be undone any more.")?;
     }

@@ -2,7 +2,7 @@
 
 use crate::exit::{Exit, Failure, next_step};
 use kraftlog::repair::RepairError;
-use kraftlog::verify::VerifyError;
+use kraftlog::verify::{Finding, Kind, NodeReport, Remedy, Verdict, VerifyError};
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, LockError, Op};
 use rustix::process::{Resource, getrlimit};
@@ -21,17 +21,58 @@ pub(crate) fn of_repair(error: RepairError) -> Failure {
         }
         RepairError::Io(cause) => of_io(cause),
         RepairError::Interrupted(cause) => Failure::of(Exit::IO, error.name(), &error).with(next_step(cause)),
-        RepairError::NoSpace { .. } => {
-            refusal("nothing was changed; a repair with --keep-in DIR puts old files on another disk")
-        }
         RepairError::WrongKeepDir { .. } | RepairError::NothingToUndo { .. } => {
             refusal("nothing was changed; the option is --keep-in DIR")
         }
         RepairError::IdentityUnknown { .. } => {
-            refusal("nothing was changed; the options are -c FILE and --from COPY")
+            refusal("nothing was changed; the options are -c FILE, and --cluster-id ID or --from COPY")
         }
         _ => refusal("nothing was changed"),
     }
+}
+
+/// Why a repair does not begin. `node` has the findings that would remain.
+pub(crate) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
+    let mut reasons = Vec::new();
+    for reason in node.findings.iter().filter_map(refusal_reason) {
+        if !reasons.contains(&reason) {
+            reasons.push(reason);
+        }
+    }
+    if reasons.is_empty() && node.findings.iter().any(|finding| finding.remedy == Remedy::Repair) {
+        reasons.push("the changes that a repair can make do not remove these findings");
+    }
+    reasons
+}
+
+/// `None` for a finding that alone would not prevent a repair.
+fn refusal_reason(finding: &Finding) -> Option<&'static str> {
+    Some(match (finding.remedy, finding.kind) {
+        (Remedy::Repair | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
+        (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
+        _ if finding.verdict == Verdict::Newer => "this release cannot judge what a newer one has written",
+        _ if finding.verdict == Verdict::Foreign => {
+            "the files may belong to another node, cluster, or program"
+        }
+        (_, Kind::QuorumStateInvalid) => {
+            "a repair never writes quorum-state, because it cannot know the vote"
+        }
+        (_, Kind::MisleadingName) => {
+            "a file with a misleading name may have records, so a repair does not move it"
+        }
+        (_, Kind::SnapshotInvalid | Kind::SnapshotContent | Kind::MissingSnapshot) => {
+            "a snapshot is unusable or missing, and nothing shows that the other files have its state"
+        }
+        (_, Kind::BootstrapInvalid) => "no other file has the bootstrap records",
+        (_, Kind::Interrupted) => "another command has not ended",
+        (_, Kind::LostRecords | Kind::SegmentGap) => {
+            "records that may be committed are missing, and a repair does not hide a loss"
+        }
+        (Remedy::Operator(_), _) => {
+            "files contradict each other, and a repair cannot know which one is right"
+        }
+        _ => "records that may be committed cannot be used, and a repair does not remove them",
+    })
 }
 
 fn of_io(error: &IoError) -> Failure {

@@ -2,8 +2,8 @@
 
 use crate::restore::shell::{program, quote, quote_absolute};
 use kraftlog::restore::OBSERVER_MARKER;
-use kraftlog::verify::{Kind, NodeReport, Remedy};
-use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use kraftlog::verify::{Finding, Kind, NodeReport, Remedy};
+use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, checkpoint_name};
 use serde::Serialize;
 use std::path::Path;
 
@@ -24,10 +24,13 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
     let config = config.map_or("/PATH/OF/server.properties".to_owned(), quote_absolute);
     let mut ways = Vec::new();
     if needs_copy && !has(Remedy::Replace) {
-        let text = vec![
+        let mut text = vec![
             "Take what is damaged from another controller, a broker, or the copy of `observe`.",
             "The copy must have these offsets with the same epochs, or a snapshot that this log continues.",
         ];
+        if node.findings.iter().any(is_zero_checkpoint) {
+            text.push("The zero checkpoint itself comes only from a backup of this directory.");
+        }
         ways.push(Way { name: "copy", text, commands: vec![format!("{repair} --from /PATH/OF/COPY")] });
         if !has(Remedy::Copy) {
             let text = vec![
@@ -60,17 +63,31 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
     } else if needs_copy || has(Remedy::Replace) {
         ways.extend(replace(node, &config));
         if node.is_voter() != Some(false) {
-            let text = vec![
-                "If no majority of the voters is left, restore the quorum from the newest copy of the log. This prints a plan:",
-            ];
-            ways.push(Way {
-                name: "restore",
-                text,
-                commands: vec![format!("{} restore -c {config} --from /PATH/OF/COPY", program())],
-            });
+            ways.push(restore(node, &config, !has(Remedy::Replace)));
         }
     }
     ways
+}
+
+pub(crate) fn is_zero_checkpoint(finding: &Finding) -> bool {
+    finding.path.ends_with(checkpoint_name(0, 0))
+}
+
+/// `is_rest_usable` says that the damage is not in records with a right checksum, or in the vote.
+fn restore(node: &NodeReport, config: &str, is_rest_usable: bool) -> Way {
+    let mut text = vec![
+        "If no majority of the voters is left, restore the quorum from the newest copy of the log. The command prints a plan.",
+    ];
+    let mut commands = vec![format!("{} restore -c {config} --from /PATH/OF/COPY", program())];
+    if is_rest_usable && node.voters.len() <= 1 {
+        text.push("Only if there is no copy at all, use the second command. It goes back to what is left, and its plan shows the loss.");
+        commands.push(format!(
+            "{} restore -c {config} --older-copy {}",
+            program(),
+            quote_absolute(&node.path)
+        ));
+    }
+    Way { name: "restore", text, commands }
 }
 
 fn is_only_the_vote_of_no_election(node: &NodeReport) -> bool {

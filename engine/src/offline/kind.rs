@@ -209,6 +209,8 @@ kinds! {
     StateInvalid: Inconsistent, NEWER;
     /// Kafka would read this file as a part of the log.
     MisleadingName: Inconsistent, Operator("move the file out of the directory");
+    /// A file in which a broker has an offset for each partition, such as `replication-offset-checkpoint`, cannot be read.
+    OffsetCheckpointInvalid: Inconsistent, Repair;
 
     /// Two logs have different batches at one offset.
     LogsDiffer: Inconsistent, Operator("do not let both join one quorum; `kraftlog diff` shows what each has");

@@ -1,8 +1,39 @@
 //! Kafka's rules for files that recovery does not read.
 
+use crate::recover::found::small_file;
 use kraftlog_codecs::names::{self, Name, SegmentFile};
-use kraftlog_io::{Entry, EntryKind};
+use kraftlog_io::{Disk, Entry, EntryKind, IoError};
 use std::path::{Path, PathBuf};
+
+/// Where a file system or an archive has no extended attributes, macOS stores those of `NAME` in `._NAME`.
+pub(crate) const COMPANION_PREFIX: &str = "._";
+
+/// The files in which a broker has an offset for each partition of a log directory, and what happens without each.
+const OFFSET_FILES: [(&str, &str); 4] = [
+    (
+        "recovery-point-offset-checkpoint",
+        "a start after a crash checks all segments of the topics, which takes longer",
+    ),
+    (
+        "log-start-offset-checkpoint",
+        "records that were deleted on request can be read again until their segment is removed",
+    ),
+    (
+        "replication-offset-checkpoint",
+        "consumers see the records of a partition only when its replicas have confirmed them again",
+    ),
+    ("cleaner-offset-checkpoint", "the compaction of each topic begins again at its first record"),
+];
+const OFFSET_FILE_BYTES_MAX: usize = 64 << 20;
+
+/// A file of offsets that Kafka cannot read. It takes the log directory offline for it.
+pub(crate) struct DamagedOffsets {
+    pub(crate) path: PathBuf,
+    /// The first invalid line.
+    pub(crate) line: usize,
+    /// What happens without the file. Kafka starts, and no record is lost.
+    pub(crate) cost: &'static str,
+}
 
 /// What a file does to Kafka.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,4 +68,37 @@ pub(crate) fn misleading_names(part_dir: &Path, entries: &[Entry]) -> Vec<(PathB
         found.push((part_dir.join(name), harm));
     }
     found
+}
+
+/// True for a directory in a log directory that Kafka does not take for a partition of a topic.
+pub(crate) fn is_reserved_dir(name: &str) -> bool {
+    [names::METADATA_PARTITION_DIR, "remote-log-index-cache"].contains(&name)
+}
+
+/// Reads the files of offsets of one log directory.
+pub(crate) async fn damaged_offsets(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<DamagedOffsets>, IoError> {
+    let mut damaged = Vec::new();
+    for (name, cost) in OFFSET_FILES {
+        let path = log_dir.join(name);
+        let bytes = small_file(disk, &path, OFFSET_FILE_BYTES_MAX).await?.unwrap_or_default();
+        damaged.extend(invalid_offsets_line(&bytes).map(|line| DamagedOffsets { path, line, cost }));
+    }
+    Ok(damaged)
+}
+
+/// The lines are: the version 0, the number of entries, and `topic partition offset` for each. The file may end before the number.
+fn invalid_offsets_line(bytes: &[u8]) -> Option<usize> {
+    let text = String::from_utf8_lossy(bytes);
+    let mut lines = text.lines();
+    if lines.next()?.parse() != Ok(0) {
+        return Some(1);
+    }
+    if lines.next()?.parse() != Ok(lines.clone().count()) {
+        return Some(2);
+    }
+    let is_entry = |line: &str| match line.split_ascii_whitespace().take(4).collect::<Vec<_>>()[..] {
+        [_, partition, offset] => partition.parse::<i32>().is_ok() && offset.parse::<i64>().is_ok(),
+        _ => false,
+    };
+    lines.position(|line| !is_entry(line)).map(|index| index + 3)
 }

@@ -1,6 +1,8 @@
 //! The files beside segments and snapshots: small ones, leftovers, and names that do not belong there.
 
-use super::kafka_files::{Harm, misleading_names};
+use super::kafka_files::{
+    COMPANION_PREFIX, DamagedOffsets, Harm, damaged_offsets, is_reserved_dir, misleading_names,
+};
 use super::records::newer_level;
 use super::refusal::partition_metadata;
 use crate::bootstrap::{Bootstrap, BootstrapError};
@@ -12,9 +14,12 @@ use crate::offline::request::Job;
 use crate::recover::found::{FoundDir, small_file};
 use crate::values::config::LogConfig;
 use crate::values::outcome::open_report::StateFault;
+use bytes::BytesMut;
+use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
 use kraftlog_codecs::crc::crc32c;
-use kraftlog_codecs::names::{self, PartitionDir};
-use kraftlog_io::{Entry, EntryKind, IoError};
+use kraftlog_codecs::names::{self, Name, PartitionDir};
+use kraftlog_io::{Disk, Entry, EntryKind, IoError, OpenHow};
+use std::path::Path;
 
 /// The metadata log has no producers, so Kafka's file has 10 bytes.
 const PRODUCER_STATE_BYTES_MAX: usize = 1 << 20;
@@ -62,13 +67,7 @@ pub(super) async fn check_partition(
         }
     }
     for (path, harm) in misleading_names(part_dir, entries) {
-        let finding = Finding::new(
-            Kind::MisleadingName,
-            path,
-            "no such file",
-            "a name that Kafka takes for a file of the log",
-        );
-        report.add(if harm != Harm::Little { finding } else { finding.as_note("move it away") });
+        report.add(misleading_name(job.disk, &path, harm).await?);
     }
     let left_over =
         |name: &str, what| Finding::new(Kind::LeftOver, part_dir.join(name), "no such file", what);
@@ -99,7 +98,7 @@ pub(super) async fn check_partition(
     Ok(())
 }
 
-/// Nothing inside of the other directories is read.
+/// Nothing inside of the partitions of topics is read.
 pub(super) async fn check_home(
     job: Job<'_>,
     is_bootstrapped: bool,
@@ -116,17 +115,62 @@ pub(super) async fn check_home(
         Err(BootstrapError::Io(error)) => return Err(error),
         Err(BootstrapError::LaneGone) => unreachable!("the file is read without a lane"),
     }
+    check_offset_files(job, report).await?;
     if job.place.is_log_only || report.cluster_id.is_none() || job.disk.stat(home).await?.is_none() {
         return Ok(());
     }
     for Entry { name, .. } in job.disk.list(home).await?.iter().filter(|entry| entry.kind == EntryKind::Dir) {
-        if PartitionDir::parse(name).is_none() && !name.starts_with('.') && name != "lost+found" {
+        if PartitionDir::parse(name).is_none()
+            && !is_reserved_dir(name)
+            && !name.starts_with('.')
+            && name != "lost+found"
+        {
             report.add(Finding::new(
                 Kind::UnknownDirectory,
                 home.join(name),
                 "a partition",
                 "another directory",
             ));
+        }
+    }
+    Ok(())
+}
+
+async fn misleading_name(disk: &dyn Disk, path: &Path, harm: Harm) -> Result<Finding, IoError> {
+    let finding = |found| Finding::new(Kind::MisleadingName, path, "no such file", found);
+    let unknown = finding("a name that Kafka takes for a file of the log");
+    Ok(if harm == Harm::Little {
+        unknown.as_note("move it away")
+    } else if is_companion(disk, path).await? {
+        finding("attributes that macOS has stored, under a name that Kafka takes for a file of the log")
+            .fixed_by(Fix::Remove)
+    } else {
+        unknown
+    })
+}
+
+/// True if the file certainly has no records. With any other name, it may be a renamed segment or snapshot.
+async fn is_companion(disk: &dyn Disk, path: &Path) -> Result<bool, IoError> {
+    let name = path.file_name().and_then(|name| name.to_str()?.strip_prefix(COMPANION_PREFIX));
+    if name.is_none_or(|name| matches!(Name::parse(name), Name::Foreign | Name::Malformed))
+        || disk.stat(path).await?.is_none_or(|entry| entry.kind != EntryKind::File)
+    {
+        return Ok(false);
+    }
+    let head = disk.open(path, OpenHow::Read).await?.read_at(0, HEADER_BYTES, BytesMut::new()).await?;
+    Ok(BatchHeader::parse(&head).is_err())
+}
+
+async fn check_offset_files(job: Job<'_>, report: &mut NodeReport) -> Result<(), IoError> {
+    for dir in &job.place.dirs {
+        if job.disk.stat(dir).await?.is_none_or(|entry| entry.kind != EntryKind::Dir) {
+            continue;
+        }
+        for DamagedOffsets { path, line, cost } in damaged_offsets(job.disk, dir).await? {
+            let found = format!("an invalid line {line}, on which a broker fails; without the file, {cost}");
+            let finding =
+                Finding::new(Kind::OffsetCheckpointInvalid, path, "an offset for each partition", found);
+            report.add(finding.fixed_by(Fix::Remove));
         }
     }
     Ok(())

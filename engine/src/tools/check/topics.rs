@@ -5,6 +5,7 @@ use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use super::{access, partition_files};
 use crate::node::{NodeConfig, OfflineDir, ProcessRole};
+use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
 use crate::recover::found::small_file;
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
@@ -14,15 +15,7 @@ use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// A file of offsets has one line for each partition.
 const FILE_BYTES_MAX: usize = 64 << 20;
-const OFFSET_FILES: [&str; 4] = [
-    "recovery-point-offset-checkpoint",
-    "log-start-offset-checkpoint",
-    "replication-offset-checkpoint",
-    "cleaner-offset-checkpoint",
-];
-const OTHER_DIRS: [&str; 2] = [names::METADATA_PARTITION_DIR, "remote-log-index-cache"];
 
 struct Walk<'a> {
     disk: &'a dyn Disk,
@@ -59,16 +52,15 @@ impl Walk<'_> {
         if self.disk.stat(dir).await?.is_none() {
             return Ok(());
         }
+        for DamagedOffsets { path, line, .. } in damaged_offsets(self.disk, dir).await? {
+            self.findings.push(Finding::kafka(Effect::Unsafe, Cause::OffsetsDamaged { path, line }));
+        }
         for entry in self.disk.list(dir).await? {
             let (name, path) = (entry.name.as_str(), dir.join(&entry.name));
             // Kafka follows links.
             let is_dir =
                 matches!(self.disk.stat(&path).await, Ok(Some(target)) if target.kind == EntryKind::Dir);
-            if OFFSET_FILES.contains(&name) {
-                if let Some(line) = invalid_offsets_line(&self.read(&path).await?.unwrap_or_default()) {
-                    self.findings.push(Finding::kafka(Effect::Unsafe, Cause::OffsetsDamaged { path, line }));
-                }
-            } else if is_dir && !OTHER_DIRS.contains(&name) {
+            if is_dir && !is_reserved_dir(name) {
                 match PartitionDir::parse(name) {
                     Some(partition) => self.partition(path, partition).await?,
                     None => {
@@ -136,21 +128,4 @@ impl Walk<'_> {
         let cause = Cause::PartitionsMissing { count: missing.len(), first: missing.into_iter().min()? };
         Some(Finding::kafka(Effect::Warning, cause))
     }
-}
-
-/// The lines are: the version 0, the number of entries, and `topic partition offset` for each. The file may end before the number.
-fn invalid_offsets_line(bytes: &[u8]) -> Option<usize> {
-    let text = String::from_utf8_lossy(bytes);
-    let mut lines = text.lines();
-    if lines.next()?.parse() != Ok(0) {
-        return Some(1);
-    }
-    if lines.next()?.parse() != Ok(lines.clone().count()) {
-        return Some(2);
-    }
-    let is_entry = |line: &str| match line.split_ascii_whitespace().take(4).collect::<Vec<_>>()[..] {
-        [_, partition, offset] => partition.parse::<i32>().is_ok() && offset.parse::<i64>().is_ok(),
-        _ => false,
-    };
-    lines.position(|line| !is_entry(line)).map(|index| index + 3)
 }

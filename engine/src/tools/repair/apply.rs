@@ -8,10 +8,11 @@ use super::change::{Action, Change};
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step};
 use super::lock::lock_unchanged;
-use super::store::{FileKinds, JOURNAL, Store, remove_folder};
+use super::store::{FileKinds, JOURNAL, Store, existing_dir, remove_folder};
 use super::transfer::{Fingerprint, PRIVATE_MODE, Transfer};
 use super::view::{Edit, Pieces, View};
 use crate::files::steps::FILE_MODE;
+use crate::offline::NodeReport;
 use crate::offline::progress::{Progress, Task};
 use crate::recover::full_disk::BLOCK_BYTES;
 use kraftlog_codecs::names::Name;
@@ -34,6 +35,7 @@ impl Writes {
         view: View<'_>,
         store: Store,
         files: NodeFiles,
+        repaired: &NodeReport,
     ) -> Result<Option<Writes>, RepairError> {
         let (mut steps, mut kinds) = (Vec::new(), FileKinds::default());
         for (path, edit) in &view.edits {
@@ -44,10 +46,10 @@ impl Writes {
         if steps.is_empty() {
             return Ok(None);
         }
-        if transfer.disk.stat(&store.dir).await?.is_none() {
+        if !store.is_outside() && transfer.disk.stat(&store.dir).await?.is_none() {
             return Err(RepairError::WrongKeepDir { dir: store.dir });
         }
-        let folder = store.next_folder(transfer.disk).await?;
+        let folder = store.next_folder(transfer.disk, repaired).await?;
         let writes = Writes { store, folder, journal: Journal { files, steps }, edits: view.edits };
         writes.require_space(transfer).await?;
         Ok(Some(writes))
@@ -75,6 +77,7 @@ impl Writes {
             .iter()
             .flat_map(|step| [step.kept, step.after.filter(|_| step.action() != Action::Cut)]);
         (transfer.progress)(Progress::Begin(Task::Write, written.flatten().map(|content| content.len).sum()));
+        self.store.create_dir(transfer.disk).await?;
         transfer.disk.create_dir(&self.folder).await?;
         if let Err(error) = self.keep(transfer).await {
             // It only takes space. The first error is the cause.
@@ -122,7 +125,8 @@ impl Writes {
         let kept = self.kept_bytes() + self.journal.encode(&self.store.place).len() as u64 + 2 * BLOCK_BYTES;
         let mut steps = vec![(kept, 0)];
         if self.store.is_outside() {
-            transfer.require_space(&self.store.dir, &std::mem::take(&mut steps)).await?;
+            let dir = existing_dir(transfer.disk, &self.store.dir).await?;
+            transfer.require_space(&dir, &std::mem::take(&mut steps)).await?;
         }
         steps.extend(self.journal.steps.iter().map(|step| match step.action() {
             // Space that was prepared for appends has zeros, and is not free.

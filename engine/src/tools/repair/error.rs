@@ -22,11 +22,11 @@ pub enum RepairError {
     NotPossible { dir: PathBuf },
     #[error("{} cannot be used as a copy, because {reason}; name the directory of another node of this cluster", path.display())]
     WrongCopy { path: PathBuf, reason: &'static str },
-    #[error("the {missing} for {} is not known; get the file from a backup, or give the configuration of the node and a copy", path.display())]
+    #[error("the {missing} for {} is not known; get the file from a backup, or give the configuration of the node, and the cluster id or a copy", path.display())]
     IdentityUnknown { path: PathBuf, missing: &'static str },
     #[error("this needs {needed} bytes in {}, but only {free} are free; free some space, but delete no file of the node", dir.display())]
     NoSpace { dir: PathBuf, needed: u64, free: u64 },
-    #[error("old files cannot be kept in {}; name an existing directory outside of the log directories", dir.display())]
+    #[error("old files cannot be kept in {}; name a directory outside of the log directories, of which at least the parent exists", dir.display())]
     WrongKeepDir { dir: PathBuf },
     #[error("{} is a link or no regular file; put the file itself there", path.display())]
     NotAFile { path: PathBuf },
@@ -38,6 +38,10 @@ pub enum RepairError {
     NodeHasRun { path: PathBuf, kept: PathBuf },
     #[error("{} is damaged, or belongs to another configuration or a newer release; use the command line and the release of the repair", path.display())]
     KeptInvalid { path: PathBuf },
+    #[error(
+        "the cluster id {id:?} cannot be used, because {reason}; check the id, and which disk is mounted"
+    )]
+    WrongClusterId { id: String, reason: String },
 }
 
 impl RepairError {
@@ -68,6 +72,7 @@ impl RepairError {
             RepairError::NothingToUndo { .. } => "NothingToUndo",
             RepairError::NodeHasRun { .. } => "NodeHasRun",
             RepairError::KeptInvalid { .. } => "KeptInvalid",
+            RepairError::WrongClusterId { .. } => "WrongClusterId",
         }
     }
 }

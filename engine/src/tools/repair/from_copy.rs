@@ -209,9 +209,11 @@ impl Source<'_> {
         let findings =
             Vec::from_iter(self.node.findings.iter().filter(|finding| kinds.contains(&finding.kind)));
         let (map, own) = (&self.node.map, |id: &SnapshotId| checkpoint_path(self.part_dir, *id));
-        // Each node has a zero checkpoint of its own.
+        // Each directory is formatted with a zero checkpoint of its own, so only its backup has the same one.
+        let is_backup = self.node.directory_id.is_some() && self.node.directory_id == self.copy.directory_id;
         let mut offered = self.copy.map.snapshots.clone();
-        offered.retain(|id| id.end_offset > Offset::ZERO && !view.edits.contains_key(&own(id)));
+        offered
+            .retain(|id| (id.end_offset > Offset::ZERO || is_backup) && !view.edits.contains_key(&own(id)));
         let damaged = BTreeSet::from_iter(findings.iter().map(|finding| &finding.path));
         let mut ids = Vec::from_iter(offered.iter().filter(|id| damaged.contains(&own(id))));
         if let (true, Some(log)) =
@@ -223,7 +225,11 @@ impl Source<'_> {
                     || (id.end_offset <= log.end
                         && epoch_at(&map.epochs, id.end_offset - 1) == Some(id.epoch))
             };
-            ids.extend(offered.iter().rfind(|id| fits(id) && map.snapshots.last() < Some(id)));
+            ids.extend(
+                offered
+                    .iter()
+                    .rfind(|id| id.end_offset > Offset::ZERO && fits(id) && map.snapshots.last() < Some(id)),
+            );
         }
         for id in &ids {
             let path = checkpoint_path(self.copy_dir, **id);

@@ -5,6 +5,7 @@ use super::transfer::{Fingerprint, Transfer};
 use super::view::View;
 use crate::contents::state::STATE_FILE;
 use crate::files::steps::list_through_links;
+use crate::offline::judge::kafka_files::COMPANION_PREFIX;
 use crate::offline::place::Place;
 use crate::offline::progress::{Progress, Task};
 use kraftlog_codecs::crc::crc32c;
@@ -100,10 +101,10 @@ impl Journal {
         (journal.encode(place).as_bytes() == bytes).then_some(journal)
     }
 
-    /// The first file that this repair does not change, and that is not as it was.
-    pub(super) fn other_change<'a>(&'a self, now: &'a NodeFiles) -> Option<&'a PathBuf> {
+    /// The files that this repair does not change, and that are not as they were.
+    pub(super) fn other_changes<'a>(&'a self, now: &'a NodeFiles) -> impl Iterator<Item = &'a PathBuf> {
         let changed = BTreeSet::from_iter(self.steps.iter().map(|step| &step.path));
-        differences(&self.files, now).find(|path| !changed.contains(path))
+        differences(&self.files, now).filter(move |path| !changed.contains(path))
     }
 }
 
@@ -139,6 +140,7 @@ pub(super) async fn node_files(
 
 /// True for a name that a journal can have. It cannot lead out of its directory.
 pub(super) fn is_plain(name: &str) -> bool {
+    let name = name.strip_prefix(COMPANION_PREFIX).unwrap_or(name);
     name.starts_with(char::is_alphanumeric)
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
 }

@@ -31,6 +31,7 @@ mod identity;
 mod journal;
 mod lock;
 mod old_files;
+mod owner;
 mod plan;
 mod store;
 mod transfer;

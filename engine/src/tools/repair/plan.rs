@@ -33,7 +33,9 @@ pub struct RepairOptions {
     pub start_at_snapshot: bool,
     /// Replaces a damaged or missing `meta.properties`. Use it only if the directory has always belonged to this node.
     pub rebuild_identity: bool,
-    /// Keeps the old bytes in this directory instead of the partition directory. If the disk of the node is nearly full, leftovers and
+    /// The cluster id for that file, if neither the node nor a copy has it. It must not contradict them.
+    pub cluster_id: Option<String>,
+    /// Keeps the old bytes in this directory instead of the partition directory. It is created if only its parent exists, and nodes may share it. If the disk of the node is nearly full, leftovers and
     /// everything before the newest snapshot move there, too.
     pub keep_in: Option<PathBuf>,
 }
@@ -78,6 +80,9 @@ impl RepairPlan {
         for path in &options.from {
             planner.add_copy(&before, path).await?;
         }
+        if let Some(id) = &options.cluster_id {
+            identity::check_cluster_id(id, &before, &planner.copies)?;
+        }
         let (mut after, mut removable_bytes) = (planner.edit_all(before.clone()).await?, 0);
         if only_advice_remains(&after) && after.notes.iter().any(|note| note.kind == Kind::LittleSpace) {
             removable_bytes = planner.free_space(&after).await?;
@@ -87,7 +92,7 @@ impl RepairPlan {
         }
         let Planner { view, copies, .. } = planner;
         let writes = if only_advice_remains(&after) {
-            Writes::of(transfer, view, store.clone(), files).await?
+            Writes::of(transfer, view, store.clone(), files, &after).await?
         } else {
             None
         };
@@ -203,7 +208,9 @@ impl Planner<'_> {
         }
         if (self.options.start_at_snapshot
             && old_files::start_at_snapshot(view, part_dir, node, progress).await?)
-            || (self.options.rebuild_identity && identity::rebuild(view, self.rt, node, &self.copies)?)
+            || (self.options.rebuild_identity
+                && identity::rebuild(view, self.rt, node, &self.copies, self.options.cluster_id.as_deref())
+                    .await?)
         {
             return Ok(true);
         }
@@ -242,6 +249,9 @@ async fn fix(view: &mut View<'_>, finding: &Finding) -> Result<bool, IoError> {
         }
         Some(Fix::Write(bytes)) => {
             view.set(path, Some(Pieces::of_bytes(bytes.clone())), format!("{name}: rebuilt from the log"));
+        }
+        Some(Fix::Remove) if finding.kind == Kind::OffsetCheckpointInvalid => {
+            view.set(path, None, format!("{name}: Kafka writes a new one"));
         }
         // After the cut of a torn end, an empty segment after it would look like a gap.
         Some(Fix::Remove) => {

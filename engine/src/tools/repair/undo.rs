@@ -8,7 +8,7 @@ use super::change::Action;
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step, node_files};
 use super::lock::lock_unchanged;
-use super::store::{FileKinds, JOURNAL, Store, remove_folder};
+use super::store::{FileKinds, Folders, JOURNAL, JOURNAL_BYTES_MAX, Store, remove_folder};
 use super::transfer::{CHUNK_BYTES, Transfer};
 use super::view::{Pieces, View};
 use crate::offline::place::{Place, Target};
@@ -18,37 +18,42 @@ use bytes::BytesMut;
 use kraftlog_io::{Disk, IoError, OpenHow, Rt};
 use std::path::{Path, PathBuf};
 
-/// Enough for 100,000 files.
-const JOURNAL_BYTES_MAX: usize = 32 << 20;
-
 /// The old bytes that the repairs of one node have kept.
 #[derive(Debug)]
 pub struct Kept {
     store: Store,
-    folders: Vec<PathBuf>,
+    folders: Folders,
 }
 
 impl Kept {
     /// Looks into the partition directory, or into `keep_in` if the repair had [that option](super::RepairOptions::keep_in).
     ///
     /// # Errors
-    /// [`RepairError::WrongKeepDir`], and those of the disk.
+    /// [`RepairError::WrongKeepDir`], [`RepairError::NothingToUndo`] if `keep_in` is missing, and those of the disk.
     pub async fn find(disk: &dyn Disk, target: &Target, keep_in: Option<&Path>) -> Result<Kept, RepairError> {
         let store = Store::new(disk, Place::of(disk, target).await?, keep_in).await?;
-        Ok(Kept { folders: store.folders(disk).await?.into_values().collect(), store })
+        if store.is_outside() && disk.stat(&store.dir).await?.is_none() {
+            return Err(RepairError::NothingToUndo { dir: store.dir });
+        }
+        Ok(Kept { folders: store.folders(disk).await?, store })
     }
 
     /// Returns one folder for each repair, oldest first.
     pub fn folders(&self) -> &[PathBuf] {
-        &self.folders
+        &self.folders.own
     }
 
-    /// Removes them durably. The node may be running, but no repair or undo.
+    /// Returns the folders in `keep_in` that are for the same path, but not provably of this node. They are neither undone nor discarded.
+    pub fn other_folders(&self) -> &[PathBuf] {
+        &self.folders.others
+    }
+
+    /// Removes the folders of this node durably. The node may be running, but no repair or undo.
     ///
     /// # Errors
     /// Those of the disk. Each repair can still be undone completely, or not at all.
     pub async fn discard(self, disk: &dyn Disk) -> Result<(), RepairError> {
-        for folder in &self.folders {
+        for folder in &self.folders.own {
             remove_folder(Transfer { disk, progress: &|_| {} }, folder).await?;
         }
         Ok(())
@@ -63,7 +68,7 @@ impl Kept {
         disk: &dyn Disk,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<UndoPlan, RepairError> {
-        let (Kept { store, folders }, transfer, mut view) =
+        let (Kept { store, folders: Folders { own: folders, .. } }, transfer, mut view) =
             (self, Transfer { disk, progress }, View::new(disk));
         store.place.refuse_if_locked()?;
         if folders.is_empty() {
@@ -75,7 +80,10 @@ impl Kept {
             let path = folder.join(JOURNAL);
             let Some(bytes) = small_file(disk, &path, JOURNAL_BYTES_MAX).await? else { continue };
             let journal = Journal::decode(&bytes, &store.place).ok_or(RepairError::KeptInvalid { path })?;
-            let tried = match journal.other_change(repairs.last().map_or(&files, |(_, newer)| &newer.files)) {
+            let tried = match journal
+                .other_changes(repairs.last().map_or(&files, |(_, newer)| &newer.files))
+                .next()
+            {
                 Some(path) => Err(RepairError::NodeHasRun { path: path.clone(), kept: folder.clone() }),
                 None => try_undo(transfer, &mut view, &store, &folder, &journal).await,
             };
