@@ -34,7 +34,11 @@ pub(crate) fn of_repair(error: RepairError) -> Failure {
 /// Why a repair does not begin. `node` has the findings that would remain.
 pub(crate) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
     let mut reasons = Vec::new();
-    for reason in node.findings.iter().filter_map(refusal_reason) {
+    // With these, no option rebuilds an identity.
+    let is_of_another =
+        node.findings.iter().any(|one| matches!(one.kind, Kind::NodeIdMismatch | Kind::ClusterIdMismatch));
+    let findings = node.findings.iter().filter(|one| !is_of_another || one.remedy != Remedy::Identity);
+    for reason in findings.filter_map(refusal_reason) {
         if !reasons.contains(&reason) {
             reasons.push(reason);
         }

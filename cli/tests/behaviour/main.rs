@@ -29,6 +29,10 @@ mod manual;
 #[cfg(feature = "observe")]
 mod observe;
 mod repair;
+mod repair_identity;
+mod repair_keep_in;
+mod repair_manual;
+mod repair_ways;
 mod restore;
 mod restore_plans;
 mod restore_refusals;

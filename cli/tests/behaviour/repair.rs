@@ -2,7 +2,7 @@
 
 use super::check_start_table::prepared;
 use super::support::Place;
-use super::verify::{node_tree, unchanged_json};
+use super::verify::{names, node_tree, unchanged_json};
 use kraftlog::io::{BackendChoice, rt};
 use kraftlog::{LogConfig, MetadataDir, MetadataLog};
 use std::os::unix::fs::MetadataExt;
@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt;
 const KEPT: &str = "d/__cluster_metadata-0/kraftlog.repair-1";
 const UNDO: [&str; 4] = ["repair", "d", "--undo", "--yes"];
 
-fn printed_command(text: &str, with: &str) -> String {
+pub(crate) fn printed_command(text: &str, with: &str) -> String {
     let line = text.lines().find(|line| line.contains(with)).unwrap_or_else(|| panic!("no {with} in {text}"));
     line.rsplit("  ").next().unwrap().to_owned()
 }
@@ -123,19 +123,100 @@ fn a_voter_without_its_vote_is_removed_before_it_is_formatted_again() {
 }
 
 #[test]
-fn a_full_disk_can_be_verified_and_gets_space_by_moving_old_files() {
-    let place = prepared("three_runs; mkdir full elsewhere; damage $M/leader-epoch-checkpoint 5");
-    // The mount ends with its namespace.
-    let script = r#"mount -t tmpfs -o size=1m tmpfs full || exit 125
-        cp -r d full; head -c 2000000 /dev/zero >full/filler 2>/dev/null
-        for command in verify "repair --yes" "repair --keep-in elsewhere --yes" "verify --deep"; do "$0" $command full/d >&2; echo $?; done
-        (cd full/d/__cluster_metadata-0 && echo *.log *.checkpoint)
-        "$0" diff full/d copy && rm full/filler && "$0" repair full/d --keep-in elsewhere --undo --yes >&2 && diff -r d full/d"#;
-    place.write("script", script);
-    let ran = place.shell(&format!("unshare -rm sh -c \"$(cat script)\" {}", env!("CARGO_BIN_EXE_kraftlog")));
-    if ran.code != 0 && ran.out.is_empty() {
-        return println!("not run: no tmpfs can be mounted here");
+fn a_damaged_file_of_offsets_is_found_in_each_log_directory_and_set_aside_with_its_cost() {
+    let files = [
+        ("d/recovery-point-offset-checkpoint", "takes longer"),
+        ("e/log-start-offset-checkpoint", "can be read again"),
+        ("d/replication-offset-checkpoint", "consumers"),
+        ("e/cleaner-offset-checkpoint", "compaction"),
+    ];
+    let place = prepared("three_runs; second_dir");
+    for (file, _) in files {
+        place.write(file, [0; 40]);
     }
-    let left = "00000000000000000142.log 00000000000000000000-0000000000.checkpoint 00000000000000000174-0000000003.checkpoint";
-    assert_eq!((ran.code, ran.out), (0, format!("1\n5\n0\n0\n{left}\n")), "{}", ran.err);
+    let (code, report) = unchanged_json(&place, &["verify", "-c", "c"]);
+    assert_eq!((code, names(&report, "findings")), (1, vec!["OffsetCheckpointInvalid"; 4]));
+    assert_eq!(place.run(&["check-start", "-c", "c"]).code, 1);
+    let damaged = place.tree();
+    let done = place.run(&["repair", "-c", "c", "--yes"]);
+    for (file, cost) in files {
+        assert!(done.out.contains(cost) && !place.path(file).exists(), "{file}: {}", done.out);
+    }
+    assert_eq!([place.run(&["verify", "-c", "c"]).code, place.run(&["check-start", "-c", "c"]).code], [0, 0]);
+    assert_eq!(place.shell(&printed_command(&done.out, "--undo")).code, 0);
+    assert!(place.tree() == damaged);
+}
+
+#[test]
+fn the_cache_of_tiered_storage_is_no_unknown_directory() {
+    let place = prepared("three_runs; mkdir d/remote-log-index-cache");
+    let (code, report) = unchanged_json(&place, &["verify", "-c", "c"]);
+    assert!(code == 0 && !names(&report, "notes").contains(&"UnknownDirectory"), "{report:#}");
+}
+
+#[test]
+fn the_files_that_an_archive_from_macos_leaves_are_set_aside() {
+    let place = prepared("three_runs; for file in $M/*; do echo x >$M/._${file##*/}; done");
+    let damaged = place.tree();
+    assert_eq!(place.run(&["check-start", "-c", "c"]).code, 1);
+    assert_eq!(place.run(&["repair", "-c", "c", "--yes"]).code, 0);
+    assert_eq!(place.run(&["check-start", "-c", "c"]).code, 0);
+    let mut left = node_tree(&place, "d");
+    left.retain(|name, _| !name.starts_with("._"));
+    assert!(left == node_tree(&place, "copy"));
+    assert_eq!(place.run(&UNDO).code, 0);
+    assert!(place.tree() == damaged);
+}
+
+#[test]
+fn a_refusal_gives_its_own_reason_and_no_other() {
+    for (damage, reason) in [
+        ("cp $FIRST $M/._00000000000000000000.log", "misleading name"),
+        ("cp $FIRST $M/saved.log", "misleading name"),
+        ("damage $LOG 3400", "cannot be used"),
+        ("rm $MIDDLE", "are missing"),
+        ("rm $M/*0[07]0.* $M/*[12].checkpoint; damage $NEWEST 300", "a snapshot is unusable"),
+        (": >$M/quorum-state", "the vote"),
+        (": >d/meta.properties", "--rebuild-identity"),
+        ("edit d/meta.properties s/node.id=1/node.id=2/", "another node"),
+        ("append 01630000", "newer"),
+        ("mkdir e; cp d/meta.properties e; with log.dirs=d,e", "contradict"),
+    ] {
+        let place = prepared(&format!("three_runs; {damage}"));
+        let (code, plan) = unchanged_json(&place, &["repair", "-c", "c", "--yes"]);
+        let reasons = plan["refusedBecause"].as_array().unwrap();
+        assert_eq!((code, reasons.len()), (5, 1), "{damage}: {reasons:?}");
+        let sentence = format!("Refused: {}. ", reasons[0].as_str().unwrap());
+        assert!(sentence.contains(reason), "{damage}: {sentence}");
+        assert!(place.run(&["repair", "-c", "c"]).out.contains(&sentence));
+    }
+}
+
+#[test]
+fn a_copy_is_not_blamed_for_a_vote_that_no_copy_has() {
+    let text = prepared("three_runs; : >$M/quorum-state").run(&["repair", "d", "--from", "copy"]).out;
+    assert!(text.contains("Refused") && !text.contains("This copy lacks"), "{text}");
+}
+
+/// A node before its first snapshot, whose zero checkpoint is cut.
+const ZERO_IS_CUT: &str = "three_runs; rm {d,copy}/__*/*[123].checkpoint; shorten $ZERO 30";
+
+#[test]
+fn a_damaged_zero_checkpoint_comes_from_a_backup_of_the_same_directory() {
+    let place = prepared(ZERO_IS_CUT);
+    assert_eq!(place.run(&["repair", "d", "--from", "copy", "--yes"]).code, 0);
+    assert!(node_tree(&place, "d") == node_tree(&place, "copy"));
+}
+
+#[test]
+fn the_zero_checkpoint_of_another_directory_is_refused_with_the_reason() {
+    let other = "edit copy/meta.properties s/^directory.id=.*/directory.id=Y0_TxaqAQb2tTuW2MXphaA/";
+    for (change, reason) in [
+        (other, "does not have the directory.id of the node"),
+        ("rm copy/__*/*.checkpoint", "has no sound zero checkpoint"),
+    ] {
+        let ran =
+            prepared(&format!("{ZERO_IS_CUT}; {change}")).run(&["repair", "d", "--from", "copy", "--yes"]);
+        assert!(ran.code == 5 && ran.out.contains(reason) && !ran.out.contains("copy lacks"), "{}", ran.out);
+    }
 }

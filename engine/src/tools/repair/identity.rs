@@ -5,7 +5,7 @@ use super::view::{Pieces, View};
 use crate::files::steps::now_ms;
 use crate::node::cluster_id_fault;
 use crate::offline::judge::identity::Ids;
-use crate::offline::{NodeReport, Remedy};
+use crate::offline::{Kind, NodeReport, Remedy};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::properties::java_date_utc;
 use kraftlog_codecs::uuid::Uuid;
@@ -39,6 +39,10 @@ pub(super) async fn rebuild(
     else {
         return Ok(false);
     };
+    // A new file would remove the sign that this is the disk of another node.
+    if node.findings.iter().any(|one| matches!(one.kind, Kind::NodeIdMismatch | Kind::ClusterIdMismatch)) {
+        return Ok(false);
+    }
     let unknown = |missing| RepairError::IdentityUnknown { path: path.clone(), missing };
     let node_id = node.node_id.ok_or_else(|| unknown("node id"))?;
     let cluster_id = [node]
