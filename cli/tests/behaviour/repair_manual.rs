@@ -135,7 +135,7 @@ fn another_copy_shows_a_changed_epoch_that_no_other_file_has() {
 
 #[test]
 fn another_copy_shows_a_cut_end_and_has_what_an_index_names() {
-    let place = prepared("three_runs; killed; shorten $LOG 98");
+    let place = prepared("three_runs; killed; shorten $LOG 98; put ${LOG%log}index 0 0000003400000f98");
     let (_, report) = unchanged_json(&place, &["verify", "d", "copy"]);
     assert_eq!(report["newest"], "copy", "{report:#}");
     assert_eq!(place.run(&["repair", "d", "--from", "copy", "--yes"]).code, 0);
