@@ -13,7 +13,7 @@ use crate::restore::owner::Owner;
 use crate::restore::progress::Watch;
 use crate::restore::report::{Report, print_copies, print_steps};
 use crate::restore::shell::{absolute, program, quote, quote_absolute};
-use crate::restore::situation::{Situation, own_address};
+use crate::restore::situation::{Situation, controller_endpoint, own_address};
 use crate::restore::steps::{steps, steps_after_join};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
@@ -122,7 +122,10 @@ fn restore(
         config: &request.config,
         config_path: &config_path,
         cluster_id: plan.cluster_id(),
-        address: own_address(&request.config, plan.voter().endpoints.first().filter(|_| !is_static)),
+        address: own_address(
+            &request.config,
+            controller_endpoint(&request.config, &plan.voter().endpoints).filter(|_| !is_static),
+        ),
         is_static,
         copy: plan.chosen(),
         end: plan.chosen().end,
@@ -278,7 +281,9 @@ fn known_host(request: &RestoreRequest) -> Option<String> {
     let node_id = request.config.node_id();
     let configured = request.config.static_voters().iter().find(|voter| voter.id == node_id);
     let copies = request.copies.iter().filter_map(|found| found.copy.as_ref().ok());
-    let registered = copies.filter_map(|copy| copy.controllers.get(&node_id)?.first()).next_back();
+    let registered = copies
+        .filter_map(|copy| controller_endpoint(&request.config, copy.controllers.get(&node_id)?))
+        .next_back();
     configured.map(|voter| voter.host.clone()).or_else(|| registered.map(|endpoint| endpoint.host.clone()))
 }
 
@@ -337,7 +342,8 @@ fn steps_left(
     let dir = config.metadata_dir();
     let copy = rt::block_on(LogCopy::read(&*machine.disk, dir)).map_err(|error| failure(&error.into()))?;
     let old = rt::block_on(old_files(&*machine.disk, dir)).map_err(|error| failure(&error))?;
-    let endpoint = copy.voters.iter().flat_map(|set| &set.voters).flat_map(|voter| &voter.endpoints).next();
+    let endpoints = copy.voters.iter().flat_map(|set| &set.voters).flat_map(|voter| &voter.endpoints);
+    let endpoint = controller_endpoint(config, endpoints);
     let config_path = absolute(&args.config);
     let restore = copy.last_restore();
     // Brokers that follow the restored controller need no step.

@@ -47,10 +47,10 @@ impl Situation<'_> {
             all.extend(copy.report.node_id.map(|id| (id, None)));
         }
         for (NodeId(id), endpoints) in &self.copy.controllers {
-            all.insert(*id, endpoints.first().map(address));
+            all.insert(*id, controller_endpoint(self.config, endpoints).map(address));
         }
         for voter in self.copy.voters.iter().flat_map(|set| &set.voters) {
-            all.insert(voter.id, voter.endpoints.first().map(address));
+            all.insert(voter.id, controller_endpoint(self.config, &voter.endpoints).map(address));
         }
         for voter in self.config.static_voters() {
             all.insert(voter.id.0, Some(static_address(voter)));
@@ -88,6 +88,18 @@ impl Situation<'_> {
     pub(super) fn quorum_tool(&self) -> String {
         format!("kafka-metadata-quorum.sh {}", self.quorum_option())
     }
+}
+
+/// The endpoint of a controller that other nodes use: that of the first of `controller.listener.names`. Kafka stores them in any
+/// order. If none has this name, it is the first one.
+pub(crate) fn controller_endpoint<'a>(
+    config: &NodeConfig,
+    endpoints: impl IntoIterator<Item = &'a Endpoint>,
+) -> Option<&'a Endpoint> {
+    let first_name = config.controller_listener_names().first();
+    let is_used =
+        |endpoint: &Endpoint| first_name.is_some_and(|name| name.eq_ignore_ascii_case(&endpoint.name));
+    endpoints.into_iter().min_by_key(|endpoint| !is_used(endpoint))
 }
 
 /// Where other nodes reach this controller: at its endpoint in the log, or else at that in `controller.quorum.voters`.

@@ -1,7 +1,7 @@
 //! The plan of `kraftlog restore` fits the release of the cluster, its configuration file, and the age of the copy.
 
 use super::check_start_table::prepared;
-use super::restore::{json, log_of, restore, survivor, titles};
+use super::restore::{BROKER, json, log_of, restore, survivor, titles};
 use super::support::{DYNAMIC, Place, STATIC};
 use kraftlog_codecs::properties::Properties;
 use serde_json::Value;
@@ -222,4 +222,33 @@ fn the_plan_has_the_age_of_the_copy_and_what_it_costs() {
     let [newer, older] = [&["--from", "broker"][..], &[]].map(|more| json(&place, more));
     assert!(newer["ageMs"].as_i64().unwrap() < older["ageMs"].as_i64().unwrap());
     assert!(older["costsOfAge"].to_string().contains("acknowledged records can be lost"), "{older}");
+}
+
+/// The plan said that the address of the second listener must be a bootstrap server, and that the right line must be changed.
+#[test]
+fn the_address_of_a_controller_is_that_of_the_first_controller_listener_name() {
+    let config = |id: i32, names: &str| {
+        format!(
+            "process.roles=controller\nnode.id={id}\nlog.dirs=d{id}\ncontroller.listener.names={names}\n\
+             listeners=CONTROLLER://c{id}:9093,CONTROLLER_SSL://c{id}:9094\n\
+             listener.security.protocol.map=CONTROLLER:PLAINTEXT,CONTROLLER_SSL:SSL\n\
+             controller.quorum.bootstrap.servers=c1:9093\n"
+        )
+    };
+    // The log gets the endpoints in the other order.
+    let place = Place::new(&config(1, "CONTROLLER_SSL,CONTROLLER"));
+    place.unpack(BROKER, "broker");
+    restore(&place, &["--from", "broker", "--yes"]);
+    assert_eq!(log_of(&place, "d1")["voters"][0]["addresses"][0], "c1:9094");
+
+    place.write("F", config(1, "CONTROLLER,CONTROLLER_SSL"));
+    let own = restore(&place, &[]).out;
+    assert!(
+        own.contains("c1:9093 must be a bootstrap server") && own.contains("On this node it is."),
+        "{own}"
+    );
+    place.write("F", config(2, "CONTROLLER,CONTROLLER_SSL"));
+    let other = restore(&place, &["--from", "d1"]).out;
+    assert!(other.contains("--node-id=1   # c1:9093"), "{other}");
+    assert!(!own.contains("c1:9094") && !other.contains("c1:9094"), "{own}{other}");
 }
