@@ -8,6 +8,7 @@
 
 mod files;
 mod kafka_usage;
+mod restore_usage;
 
 use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
@@ -23,6 +24,7 @@ use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use files::Arguments;
 use kafka_usage::kafka_sentence;
+use restore_usage::restore_sentence;
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 
@@ -266,9 +268,12 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
             (_, ErrorKind::MissingSubcommand | ErrorKind::InvalidSubcommand) => Exit::FINDINGS,
             _ => Exit::USAGE,
         };
-        let sentence = match status == Exit::FINDINGS {
-            true => kafka_sentence(&command, name.copied(), &args, &error),
-            false => None,
+        let (name, sentence) = if status == Exit::FINDINGS {
+            (name.copied(), kafka_sentence(&command, name.copied(), &args, &error))
+        } else if command_name(&args.values).is_some_and(|name| name == "restore") {
+            (Some("restore"), restore_sentence(&error))
+        } else {
+            (None, None)
         };
         // Writing to a closed standard error is not a reason to change the exit status.
         let _ = match sentence {

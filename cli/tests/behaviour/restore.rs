@@ -403,3 +403,19 @@ fn a_copy_whose_lock_cannot_be_checked_is_watched_like_that_of_a_running_node() 
     restore(&place, &["--from", "broker", "--yes"]);
     assert!(begun.elapsed() >= std::time::Duration::from_millis(1500));
 }
+
+/// The answer to `--at` was "a similar argument exists: '--accept-loss'".
+#[test]
+fn an_option_for_a_point_in_the_log_gets_the_ways_that_exist() {
+    let place = survivor();
+    for point in [&["--at", "754"][..], &["--at=754"], &["--until", "754"]] {
+        let ran = place.run(&[&["restore", "-c", "F", "--from", "broker"], point].concat());
+        assert!(ran.code == 2 && !ran.err.contains("--accept-loss"), "{}", ran.err);
+        for text in ["cannot stop at an offset or a time", "--older-copy DIR", "kraftlog shell DIR --at"] {
+            assert!(ran.err.contains(text), "{}", ran.err);
+        }
+    }
+    restore(&place, &["--from", "broker", "--older-copy", "d1"]);
+    let shell = place.run(&["shell", "broker", "--at", "1100", "ls"]);
+    assert_eq!(shell.code, 0, "{}", shell.err);
+}
