@@ -136,7 +136,7 @@ impl Report<'_> {
         }
         if self.age_ms().is_some_and(|age| age < RECENT_MS) {
             warnings.push(
-                "The newest record is less than a minute old. If a controller still leads the cluster, stop here: with a restored one, there are two leaders. Check with kafka-metadata-quorum.sh describe --status."
+                "The newest record is less than a minute old, so a controller may still lead. Do not skip step 1."
                     .to_owned(),
             );
         }
@@ -172,14 +172,31 @@ impl Report<'_> {
         warnings
     }
 
-    /// Prints the steps: all of them, or those after the restore.
+    /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.
+    fn leader_warning(&self, is_done: bool) -> String {
+        let stop = if is_done {
+            format!("do not start node {}", self.plan.voter().id)
+        } else {
+            "do not restore".to_owned()
+        };
+        format!(
+            "kraftlog cannot see whether a controller still leads this cluster. If one does, {stop}: there would be two leaders. One leads if this command prints a LeaderId:"
+        )
+    }
+
+    /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
-        print_steps(self.steps, is_done, out)
+        print_steps(self.steps, is_done, out)?;
+        print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
+        out.line(format_args!("         {}", self.about.leader_command()))?;
+        out.line("")
     }
 
     /// The complete report for programs.
     pub(crate) fn json(&self, is_done: bool) -> Value {
         let plan = self.plan;
+        let mut warnings = self.warnings();
+        warnings.push(format!("{} {}", self.leader_warning(is_done), self.about.leader_command()));
         json!({
             "restored": is_done,
             "copies": self.copies.good,
@@ -190,7 +207,7 @@ impl Report<'_> {
             "ageMs": self.age_ms(),
             "costsOfAge": if self.is_old() { &COSTS_OF_AGE[..] } else { &[] },
             "lost": self.lost(),
-            "warnings": self.warnings(),
+            "warnings": warnings,
             "clusterId": plan.cluster_id(),
             "nodeId": plan.voter().id,
             "directoryId": plan.voter().directory_id.to_string(),

@@ -7,7 +7,7 @@ use kraftlog::node::{NodeConfig, StaticVoter};
 use kraftlog::restore::LogCopy;
 use kraftlog::{Endpoint, Epoch, NodeId, Offset};
 use kraftlog_codecs::features::MetadataVersion;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// What the steps depend on.
@@ -83,6 +83,23 @@ impl Situation<'_> {
         } else {
             format!("--bootstrap-controller {}", quote(&self.address))
         }
+    }
+
+    /// The command that shows a leader of the old quorum. It asks at every address at which a controller was or is expected.
+    pub(super) fn leader_command(&self) -> String {
+        if self.tools_need_broker() {
+            return format!("{} describe --status", self.quorum_tool());
+        }
+        let voters = self.copy.voters.iter().flat_map(|set| &set.voters).map(|voter| &voter.endpoints);
+        let in_log = self.copy.controllers.values().chain(voters);
+        let in_log = in_log.filter_map(|endpoints| controller_endpoint(self.config, endpoints)).map(address);
+        let addresses: BTreeSet<String> = in_log
+            .chain(self.config.static_voters().iter().map(static_address))
+            .chain(self.config.bootstrap_servers().iter().cloned())
+            .chain([self.address.clone()])
+            .collect();
+        let addresses = quote(&Vec::from_iter(addresses).join(","));
+        format!("kafka-metadata-quorum.sh --bootstrap-controller {addresses} describe --status")
     }
 
     pub(super) fn quorum_tool(&self) -> String {

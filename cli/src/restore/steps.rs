@@ -30,7 +30,8 @@ pub(crate) fn steps_after_join(about: &Situation<'_>) -> Vec<Step> {
 
 /// All steps, in order.
 pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
-    let before = [about.stop_controllers(), about.stop_brokers(), Some(about.restore())];
+    let before =
+        [Some(about.find_leader()), about.stop_controllers(), about.stop_brokers(), Some(about.restore())];
     let after = [
         (!about.is_static).then(|| about.configure()),
         about.save_restored_log(),
@@ -66,6 +67,17 @@ impl Situation<'_> {
             }
         }
         longer
+    }
+
+    fn find_leader(&self) -> Step {
+        step(
+            "Make sure that no controller leads. If this command prints a LeaderId, stop here.".to_owned(),
+            &[
+                "Then the quorum is not lost, and the next steps would damage a cluster that works.",
+                "Without a leader, it fails after about a minute. It also fails if the listener needs a password or TLS: then add --command-config FILE.",
+            ],
+            vec![self.leader_command()],
+        )
     }
 
     fn stop_controllers(&self) -> Option<Step> {

@@ -252,3 +252,27 @@ fn the_address_of_a_controller_is_that_of_the_first_controller_listener_name() {
     assert!(other.contains("--node-id=1   # c1:9093"), "{other}");
     assert!(!own.contains("c1:9094") && !other.contains("c1:9094"), "{own}{other}");
 }
+
+/// Beside three healthy controllers, a backup was restored without a word: only a copy of the last minute got the warning.
+#[test]
+fn every_plan_begins_and_ends_with_the_command_that_shows_a_leader() {
+    let place = survivor();
+    let plan = json(&place, &["--from", "broker"]);
+    let first = step(&plan, "Make sure that no controller leads");
+    assert_eq!(first["number"], 1);
+    let command = first["commands"][0].as_str().unwrap();
+    assert!(command.starts_with("kafka-metadata-quorum.sh --bootstrap-controller "), "{command}");
+    // The configuration of a drill has other addresses than the cluster.
+    let voters = log_of(&place, "broker")["voters"].clone();
+    let addresses = voters.as_array().unwrap().iter().map(|voter| voter["addresses"][0].as_str().unwrap());
+    for address in addresses.chain(["ctrl-1.example:9093"]) {
+        assert!(command.contains(address), "{address}: {command}");
+    }
+    assert!(plan["warnings"].to_string().contains(command), "{plan}");
+    for (more, stop) in [(&[][..], "do not restore"), (&["--yes"], "do not start node 1")] {
+        let text = restore(&place, &[&["--from", "broker"], more].concat()).out;
+        let lines = Vec::from_iter(text.lines().map(str::trim));
+        let end = lines[lines.len() - 7..].join(" ");
+        assert!(end.contains("still leads") && end.contains(stop) && end.contains(command), "{end}");
+    }
+}

@@ -5,7 +5,7 @@ followed=  # the file with the output of its commands
 
 plan_commands() { # TITLE: prints the commands of the steps whose titles match
     # shellcheck disable=SC2016 # an awk program
-    awk -v title="$1" '/^[0-9]+\. / { found = $0 ~ title } found && /^       / { print substr($0, 8) }' "$plan"
+    awk -v title="$1" '/^[0-9]+\. / { found = $0 ~ title } /^$/ { found = 0 } found && /^       / { print substr($0, 8) }' "$plan"
 }
 
 follow() { # TITLE [ID]...: runs the commands of one step, each of them for all these nodes; `optional` before TITLE: the step may be missing
