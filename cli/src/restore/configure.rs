@@ -3,6 +3,7 @@
 //! A properties file has more spellings than a `sed` command can know. So the command is printed only if its effect on the file of
 //! this node is right; otherwise the step names the line.
 
+use super::keep::copy_beside;
 use super::shell::{quote, quote_path};
 use super::situation::Situation;
 use super::step::{Step, step};
@@ -29,9 +30,9 @@ impl Situation<'_> {
         step(
             format!("Check the configuration of every node: {} must be a bootstrap server.", self.address),
             &[
-                if is_listed { "On this node it is." } else { "On this node it is not: change the line." },
+                if is_listed { "On this node it is." } else { "On this node it is not: add it to the line." },
                 "Brokers find the controller without a restart only at an address that they know.",
-                "If controller.quorum.voters is there, delete it.",
+                "If controller.quorum.voters is there, make it a comment: put # before it.",
             ],
             vec![show],
         )
@@ -42,18 +43,26 @@ impl Situation<'_> {
         let path = self.config_path;
         // A pipe cannot be read again.
         let content = path.is_file().then(|| kraftlog::settings::read_file(path).ok()).flatten();
+        let keep = copy_beside(&quote_path(path));
         let (how, commands) = if content.as_deref().is_some_and(is_fit_for_sed) {
-            let sed = format!("sed -i -E {} {}", quote(&sed_script(line)), quote_path(path));
+            let sed = format!("{keep} && sed -i -E {} {}", quote(&sed_script(line)), quote_path(path));
             ("On other machines, the path of the file may differ.".to_owned(), vec![sed, show])
         } else {
             let number = content.and_then(|content| line_of_voters(&content));
             let place =
                 number.map_or_else(String::new, |number| format!(" (line {number} of {})", path.display()));
-            (format!("Use an editor: delete {VOTERS}{place}, and set {line}"), Vec::new())
+            (
+                format!("Run the command, and then use an editor: delete {VOTERS}{place}, and set {line}"),
+                vec![keep],
+            )
         };
         step(
             "Change the configuration of every node, also of the brokers.".to_owned(),
-            &[&format!("The restored quorum is dynamic: {SERVERS} replaces {VOTERS}."), &how],
+            &[
+                &format!("The restored quorum is dynamic: {SERVERS} replaces {VOTERS}."),
+                "The command keeps a copy of the old file beside it.",
+                &how,
+            ],
             commands,
         )
     }

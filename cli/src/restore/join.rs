@@ -18,8 +18,8 @@ impl Situation<'_> {
             step(
                 "Save the restored log, before any controller starts.".to_owned(),
                 &[
-                    "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, delete it first, on all machines.",
-                    "It contains the secrets of the cluster: delete it when all controllers run.",
+                    "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, rename it first, on all machines.",
+                    "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder.",
                 ],
                 vec![format!("mkdir -m 700 {FOLDER} && cp -rpL {identity} {log} {FOLDER}/")],
             )

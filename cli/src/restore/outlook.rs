@@ -8,7 +8,7 @@ pub(super) const COSTS_OF_AGE: [&str; 4] = [
     "Newer topics and partitions are unknown. Brokers rename them to *-stray or delete them, so copy their directories first. Deleted topics come back, without records.",
     "Leaders and replicas of partitions go back, too. If a replica that is behind becomes leader, or if a partition was moved, acknowledged records can be lost.",
     "Configs, users, and ACLs go back: an old password or a removed permission is valid again, and an old retention time deletes records again.",
-    "A broker with a longer metadata log fails when it meets the restored one. Name every broker with --from: its log is the better copy, and the plan gets the steps for it.",
+    "A broker with a longer metadata log stops when it meets the restored one, and its next start cuts that log. Name every broker with --from: its log is the better copy, and the plan gets the steps for it.",
 ];
 
 /// Which kind of quorum is restored, and which releases can read it.

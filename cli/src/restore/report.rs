@@ -143,7 +143,7 @@ impl Report<'_> {
         let brokers = self.copies.not_compared(chosen.brokers.keys().map(|broker| broker.0));
         if !brokers.is_empty() {
             warnings.push(format!(
-                "The log of {} was not compared, and may be newer. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
+                "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
                 nodes("broker", &brokers)
             ));
         }

@@ -2,15 +2,18 @@
 //!
 //! Each rule was seen on live clusters; the text of a step says why. The numbers stay the same after the restore, so that
 //! both outputs can be compared.
+//!
+//! No step removes or overwrites a file of which it has not kept a copy; `keep` has the commands for that. Each function that returns a
+//! step needs a test that follows it: see `cli/tests/behaviour/restore_coverage.rs`.
 
 use super::copies::KnownCopy;
 use super::join::SET_CONFIG;
-use super::keep::{ABOUT_SAVE_IN, SET_SAVE_IN, save};
-use super::shell::{program, quote, quote_path};
+use super::keep::{ABOUT_SAVE_IN, SET_SAVE_IN, copy_beside, save};
+use super::shell::{program, quote, quote_absolute, quote_path};
 use super::situation::Situation;
 use super::step::{Step, nodes, step};
 use kraftlog::NodeId;
-use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -80,6 +83,7 @@ impl Situation<'_> {
         )
     }
 
+    /// Not tried: Kafka's jars do not have this script, and the tests kill the old controllers before they make the plan.
     fn stop_controllers(&self) -> Option<Step> {
         let old = self.old_controllers();
         if old.is_empty() {
@@ -181,36 +185,42 @@ impl Situation<'_> {
     }
 
     fn empty_brokers(&self) -> Option<Step> {
-        let mut ahead = self.longer_brokers();
-        ahead.retain(|_, copy| {
-            copy.report.snapshot.as_ref().is_some_and(|snapshot| snapshot.end_offset > self.end.0)
-        });
-        if ahead.is_empty() {
+        let longer = self.longer_brokers();
+        if longer.is_empty() {
             return None;
         }
         let command = |(id, copy): (&i32, &&KnownCopy)| {
             let dir = self.dir_of(*id).unwrap_or_else(|| PathBuf::from(ANY_LOG_DIR));
-            format!("{}{}", empty_if_of(*id, &dir), machine_of(copy))
+            format!("{}{}", self.set_log_aside(&id.to_string(), &quote_path(&dir)), machine_of(copy))
         };
         Some(step(
             format!(
-                "Empty __cluster_metadata-0 of {} before the start, and nothing else.",
-                nodes("broker", ahead.keys())
+                "Empty __cluster_metadata-0 of {} before the start, with this command.",
+                nodes("broker", longer.keys())
             ),
             &[
-                "The snapshot there is newer than the restored log, so the broker could not register.",
+                "The log there is longer than the restored one. A start would cut it; with a newer snapshot, the broker could not register.",
+                &self.about_log_aside(),
                 "Skip a broker that follows the restored controller already.",
             ],
-            ahead.iter().map(command).collect(),
+            longer.iter().map(command).collect(),
         ))
     }
 
     fn start_brokers(&self) -> Step {
+        let is_broker = |id: &i32| self.copy.brokers.contains_key(&NodeId(*id));
         step(
             "Start the brokers that are stopped. Soon, each broker must be in this list, with a small Lag."
                 .to_owned(),
             &[
-                "Running brokers follow by themselves. If one is not in the list after a minute, restart it.",
+                "Start or restart a broker only if it is in the list, or if its log was named with --from. A start cuts a metadata log that is longer than the restored one, and then records of topics can be lost.",
+                "Running brokers follow by themselves within a minute. One that stops with \"requested truncation to offset ... below the current high watermark\" has such a longer log.",
+                "To name a broker now: leave it as it is, stop the restored controller, and run the restore again with another --from for its log.",
+                if !self.is_static && self.old_controllers().keys().any(is_broker) {
+                    "A broker that is also an old controller stays stopped until it is added again, below."
+                } else {
+                    ""
+                },
                 if self.is_static || self.config.static_voters().is_empty() {
                     ""
                 } else {
@@ -249,9 +259,7 @@ impl Situation<'_> {
         // Directories that survived keep their identity. Seen with 4.4.0 and 4.0.2, also for a node that is a broker, too.
         let mut commands = vec![
             format!("ID={id} CONFIG=/PATH/OF/ITS/server.properties LOG_DIR=/PATH/OF/ITS/METADATA"),
-            format!(
-                r#"grep -qsx "node.id=$ID" "$LOG_DIR/{META_PROPERTIES}" && rm -r "$LOG_DIR/{METADATA_PARTITION_DIR}""#
-            ),
+            self.set_log_aside(r#""$ID""#, r#""$LOG_DIR""#),
             format!(
                 r#"kafka-storage.sh format -c "$CONFIG" -t {} --no-initial-controllers --ignore-formatted"#,
                 quote(self.cluster_id)
@@ -261,7 +269,10 @@ impl Situation<'_> {
         if joins {
             let line = "controller.quorum.auto.join.enable=true";
             // The file may end without a line end.
-            commands.push(format!(r#"grep -qsx {line} "$CONFIG" || printf '\n{line}\n' >> "$CONFIG""#));
+            let keep = copy_beside(r#""${CONFIG:?}""#);
+            commands.push(format!(
+                r#"grep -qsx {line} "${{CONFIG:?}}" || {{ {keep} && printf '\n{line}\n' >> "$CONFIG"; }}"#
+            ));
         }
         commands.push(r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned());
         if !joins {
@@ -276,8 +287,9 @@ impl Situation<'_> {
             &[
                 "Do this on the machine of the new controller, with its own Kafka release and server.properties.",
                 "Set the variables in the first line; LOG_DIR is its metadata.log.dir, or else the first of its log.dirs.",
-                "The second command removes the old log of that controller, if there is one. No output is normal.",
-                "The third one prints a long line about bootstrap metadata. This does not change the restored cluster.",
+                "The second command moves the old log of that controller away, if there is one. No output is normal. Never run it for a controller that has joined.",
+                &self.about_log_aside(),
+                "The third command prints a long line about bootstrap metadata. This does not change the restored cluster.",
                 "Wait until the Status of the controller is Follower. This takes up to a minute, and at first it is not in the list. Then add the next one.",
                 "Stop no controller before all have joined: each one counts at once.",
                 if old.is_empty() {
@@ -292,17 +304,17 @@ impl Situation<'_> {
 
     fn check(&self) -> Step {
         let servers = self.broker_option();
+        // The last command deletes the topic, so it must not be one that the cluster has.
+        let topic = format!("--topic kraftlog-restore-test-{}-{}", self.epoch, self.end);
         step(
             "Check that the cluster works: your topics are there, and a new record arrives.".to_owned(),
             &["If clients need a password or TLS, add the options for it."],
             vec![
                 format!("kafka-topics.sh {servers} --list"),
-                format!("kafka-topics.sh {servers} --create --topic restore-test"),
-                format!("echo it works | kafka-console-producer.sh {servers} --topic restore-test"),
-                format!(
-                    "kafka-console-consumer.sh {servers} --topic restore-test --from-beginning --max-messages 1"
-                ),
-                format!("kafka-topics.sh {servers} --delete --topic restore-test"),
+                format!("kafka-topics.sh {servers} --create {topic}"),
+                format!("echo it works | kafka-console-producer.sh {servers} {topic}"),
+                format!("kafka-console-consumer.sh {servers} {topic} --from-beginning --max-messages 1"),
+                format!("kafka-topics.sh {servers} --delete {topic}"),
             ],
         )
     }
@@ -310,10 +322,15 @@ impl Situation<'_> {
     fn discard_old_files(&self) -> Option<Step> {
         self.has_old_files.then(|| {
             let file = quote_path(self.config_path);
+            let log = quote_absolute(&self.config.metadata_dir().join(METADATA_PARTITION_DIR));
+            let keep = save(&format!("{log}/kraftlog.old-*"), "old-log");
             step(
-                "When everything works, delete the old files of this node.".to_owned(),
-                &[],
-                vec![format!("{} restore -c {file} --discard-old", program())],
+                "When everything works, take the old files of this node out of its log directory.".to_owned(),
+                &["They may have records that no other log has, so they are copied first.", ABOUT_SAVE_IN],
+                vec![
+                    SET_SAVE_IN.to_owned(),
+                    format!("{keep} && {} restore -c {file} --discard-old", program()),
+                ],
             )
         })
     }
@@ -343,15 +360,6 @@ fn copy_stray_partitions() -> Step {
 /// A comment with the name of the machine, if it is another one.
 fn machine_of(copy: &KnownCopy) -> String {
     if copy.is_here { String::new() } else { format!("   # on {}", copy.report.host) }
-}
-
-/// Deletes the metadata log in a directory, but only if the directory belongs to this node.
-fn empty_if_of(id: i32, dir: &Path) -> String {
-    format!(
-        "grep -qsx node.id={id} {} && rm -r {}",
-        quote_path(&dir.join(META_PROPERTIES)),
-        quote_path(&dir.join(METADATA_PARTITION_DIR))
-    )
 }
 
 /// The log directory of a copy.

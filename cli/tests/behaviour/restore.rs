@@ -41,7 +41,7 @@ pub(crate) fn log_of(place: &Place, dir: &str) -> Value {
 }
 
 /// The names of all topics in a metadata directory.
-fn topics(place: &Place, dir: &str) -> Vec<String> {
+pub(crate) fn topics(place: &Place, dir: &str) -> Vec<String> {
     let records = place.run(&["dump", dir, "--output", "json"]).lines("record");
     let topics = records.iter().filter(|record| record["type"] == "TOPIC_RECORD");
     let mut names: Vec<String> =
@@ -56,6 +56,7 @@ fn is_restored_epoch(epoch: &Value) -> bool {
     epoch.as_i64().is_some_and(|epoch| (1_000_011..1_100_011).contains(&epoch))
 }
 
+/// Follows the step `restore`.
 #[test]
 fn the_last_line_of_the_plan_is_the_command_that_restores() {
     let place = lost_controller();
@@ -104,6 +105,7 @@ fn steps_keep_their_numbers_after_the_restore_and_those_before_it_are_not_repeat
     }
 }
 
+/// Follows the row "a controller survived".
 #[test]
 fn a_surviving_controller_is_restored_in_place_and_its_old_files_are_kept_until_they_are_discarded() {
     let place = survivor();
@@ -165,6 +167,7 @@ fn the_report_of_another_machine_is_compared() {
     assert!(lost.contains("offset 438 in epoch 9"), "{lost}");
 }
 
+/// Follows the row "`controller.quorum.voters` in the configuration".
 #[test]
 fn a_static_quorum_gets_a_command_that_makes_the_configuration_dynamic() {
     let place = Place::new(STATIC);
@@ -178,27 +181,6 @@ fn a_static_quorum_gets_a_command_that_makes_the_configuration_dynamic() {
     let config = String::from_utf8(place.read("F")).unwrap();
     assert!(config.contains("\ncontroller.quorum.bootstrap.servers=ctrl-1.example:9093\n"), "{config}");
     assert!(!config.contains("controller.quorum.voters"), "{config}");
-}
-
-#[test]
-fn the_command_that_empties_a_directory_spares_those_of_other_nodes() {
-    let place = survivor();
-    let plan = json(&place, &["--from", "broker", "--older-copy", "d1"]);
-    let steps = plan["steps"].as_array().unwrap();
-    let commands: Vec<&str> = steps
-        .iter()
-        .flat_map(|step| step["commands"].as_array().unwrap())
-        .map(|command| command.as_str().unwrap())
-        .filter(|command| command.contains("rm -r"))
-        .collect();
-    assert_eq!(commands.len(), 2, "broker 9, and the other controllers: {commands:?}");
-    for command in commands {
-        // An operator runs the line on the wrong machine.
-        place.shell(&format!("ID=2 LOG_DIR=d1; {command}"));
-        assert!(place.path("d1/__cluster_metadata-0").exists(), "{command}");
-    }
-    assert!(!place.path("broker/__cluster_metadata-0").exists());
-    assert!(place.path("broker/meta.properties").exists());
 }
 
 /// The copy was fetched from a broker. The plan must not name it where the broker's own directory is meant.
@@ -220,8 +202,8 @@ fn commands_for_a_broker_have_its_own_path_and_not_that_of_a_saved_copy() {
             .flat_map(|step| step["commands"].as_array().unwrap())
             .collect();
         let all = serde_json::to_string(&commands).unwrap();
-        assert!(!all.contains("saved/__cluster") && !all.contains("find saved"), "{all}");
-        let own = place.path("broker/__cluster_metadata-0");
+        assert!(!all.contains("saved/meta") && !all.contains("saved -maxdepth"), "{all}");
+        let own = place.path("broker/meta.properties");
         assert_eq!(all.contains(own.to_str().unwrap()), has_path, "{all}");
     }
 }

@@ -26,6 +26,8 @@ fn follow(place: &Place, step: &Value) -> String {
 }
 
 /// Kafka 3.7.2 started neither with the old configuration nor with that of the plan, which said nothing about releases.
+///
+/// Follows the row "a registered node without that support".
 #[test]
 fn a_cluster_before_3_9_keeps_its_static_quorum_and_its_configuration() {
     let place = Place::new(STATIC);
@@ -141,6 +143,8 @@ fn a_copy_with_compressed_batches_is_restored() {
     assert_eq!(log_of(&place, "d")["kraftVersion"], 1);
 }
 
+/// Follows the step `save_restored_log`.
+/// Follows the step `give_restored_log`.
 #[test]
 fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
     let place = three_voters();
@@ -172,7 +176,7 @@ fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
     assert!(follow(&place, steps[1]).starts_with("Nothing to restore: node 2 already has the restored log"));
 }
 
-fn plan_with(voters: &str) -> (Place, Value) {
+pub(crate) fn plan_with(voters: &str) -> (Place, Value) {
     let place = Place::new(&STATIC.replace(VOTERS, voters));
     place.unpack("lived-3.9.1/n1-stopped", "d1");
     let plan = json(&place, &[]);
@@ -180,6 +184,8 @@ fn plan_with(voters: &str) -> (Place, Value) {
 }
 
 /// With blanks around `=`, the command changed nothing and said nothing.
+///
+/// Follows the step `replace_voters`.
 #[test]
 fn the_command_replaces_the_voters_in_each_common_spelling() {
     for voters in [
@@ -210,7 +216,11 @@ fn the_step_names_the_line_if_the_command_would_be_wrong() {
         "controller.quorum.voters=1@a:1\nnote=\\\n controller.quorum.voters is old\n",
     ] {
         let (_, step) = plan_with(voters);
-        assert!(step["commands"][0].is_null() && step["text"].to_string().contains("(line 5 of "), "{step}");
+        assert!(
+            !step["commands"].to_string().contains("sed ")
+                && step["text"].to_string().contains("(line 5 of "),
+            "{step}"
+        );
     }
 }
 

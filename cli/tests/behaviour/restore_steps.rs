@@ -1,9 +1,9 @@
 //! The steps of a plan of `kraftlog restore` are carried out on files. None loses a byte, also if it is repeated, or if the
 //! operator has not set its variables.
 
-use super::restore::{json, lost_controller};
-use super::restore_plans::step;
-use super::support::Place;
+use super::restore::{OLD_CONTROLLER, json, log_of, lost_controller, restore, survivor};
+use super::restore_plans::{plan_with, step};
+use super::support::{DYNAMIC, Place};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -45,6 +45,9 @@ fn files_with(place: &Place, content: &[u8]) -> Vec<String> {
 }
 
 /// The plan said to move them into the place of new partitions. With two replicas, the brokers removed all their records.
+///
+/// Follows the step `find_stray_partitions`.
+/// Follows the step `copy_stray_partitions`.
 #[test]
 fn stray_partitions_are_copied_and_stay_where_they_are() {
     let place = lost_controller();
@@ -62,5 +65,161 @@ fn stray_partitions_are_copied_and_stay_where_they_are() {
         assert_eq!(carry_out(&place, copy, "LOG_DIR=broker SAVE_IN='safe place'"), "");
         let files = files_with(&place, b"records");
         assert!(files.len() == 1 + copies && files[0].starts_with(stray), "{files:?}");
+    }
+}
+
+/// The names in the `__cluster_metadata-0` of a log directory.
+fn names_in_log(place: &Place, dir: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(place.path(dir).join("__cluster_metadata-0")).unwrap();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+/// Carries out a step that empties the metadata log in `dir`. What it keeps must be a copy that `restore` can use.
+fn assert_log_is_set_aside(place: &Place, step: &Value, variables: &str, dir: &str) {
+    let before = log_of(place, dir);
+    assert_eq!(carry_out(place, step, variables), "");
+    let names = names_in_log(place, dir);
+    assert!(names.len() == 1 && step["text"].to_string().contains(&names[0]), "{names:?}: {step}");
+    assert!(place.path(dir).join("meta.properties").exists());
+    let kept = format!("{dir}/__cluster_metadata-0/{}", names[0]);
+    let plan = json(place, &["--from", &kept, "--older-copy", &kept]);
+    let copy = plan["copies"].as_array().unwrap().iter().find(|copy| copy["name"] == *kept).unwrap();
+    for field in ["clusterId", "nodeId", "endOffset", "lastEpoch", "snapshot", "vote"] {
+        assert_eq!(copy[field], before[field], "{field}");
+    }
+
+    // The node has started, and the operator runs the commands again.
+    place.write(&format!("{dir}/__cluster_metadata-0/00000000000000000000.log"), "the new log");
+    let before = place.tree();
+    carry_out(place, step, variables);
+    assert!(place.tree() == before, "the second run changed something");
+}
+
+/// The step deleted the log of the broker, which was the only one with the newest records.
+///
+/// Follows the step `empty_brokers`.
+#[test]
+fn the_longer_log_of_a_broker_is_kept_as_a_copy() {
+    let place = survivor();
+    std::fs::rename(place.path("broker"), place.path("broker's $dir")).unwrap();
+    let dir = "broker's $dir";
+    place.write(&format!("{dir}/recovery-point-offset-checkpoint"), "0\n0\n");
+    let plan = json(&place, &["--from", dir, "--older-copy", "d1"]);
+    let empty = step(&plan, "Empty __cluster_metadata-0 of broker 9");
+
+    // On another machine, this path belongs to another node.
+    let identity = format!("{dir}/meta.properties");
+    let own = String::from_utf8(place.read(&identity)).unwrap();
+    place.write(&identity, own.replace("node.id=9", "node.id=90"));
+    let before = place.tree();
+    carry_out(&place, empty, "");
+    assert!(place.tree() == before, "the log of another node was touched");
+
+    place.write(&identity, own);
+    assert_log_is_set_aside(&place, empty, "", dir);
+}
+
+/// Without a newer snapshot there was no such step, and the start of the broker cut its log.
+#[test]
+fn a_longer_log_is_also_kept_if_its_snapshot_is_old() {
+    let place = survivor();
+    let mut info: Value =
+        serde_json::from_str(&place.run(&["info", "broker", "--output", "json"]).out).unwrap();
+    info["metadataLog"]["snapshot"]["endOffset"] = 100.into();
+    place.write("broker.json", info.to_string());
+    let plan = json(&place, &["--from", "broker.json", "--older-copy", "d1"]);
+    assert_log_is_set_aside(&place, step(&plan, "Empty __cluster_metadata-0 of broker 9"), "", "broker");
+}
+
+/// Follows the step `add_controllers`.
+#[test]
+fn an_old_controller_keeps_its_log_and_its_configuration_when_it_is_added_again() {
+    let place = lost_controller();
+    place.unpack("quorum-4.4.0/c2-stopped", "disk 2");
+    place.unpack(OLD_CONTROLLER, "other");
+    let config = format!("{}controller.quorum.auto.join.enable=false", DYNAMIC.replace("id=1", "id=2"));
+    place.write("G 2", &config);
+    let plan = json(&place, &["--from", "broker"]);
+    let add = step(&plan, "Add controllers");
+    assert_harmless_without_variables(&place, add);
+    let before = place.tree();
+    for variables in ["ID=2 LOG_DIR=other", "ID=2 LOG_DIR=new-disk", "LOG_DIR='disk 2'", "ID=2; cd 'disk 2'"]
+    {
+        carry_out(&place, add, variables);
+        assert!(place.tree() == before, "something changed, with '{variables}'");
+    }
+
+    assert_log_is_set_aside(&place, add, "ID=2 CONFIG='G 2' LOG_DIR='disk 2'", "disk 2");
+    assert!(place.read("G 2").ends_with(b"false\ncontroller.quorum.auto.join.enable=true\n"));
+    assert_eq!(files_with(&place, config.as_bytes()).len(), 1);
+}
+
+#[test]
+fn the_configuration_is_copied_before_it_is_changed() {
+    // The second one needs an editor.
+    for voters in ["controller.quorum.voters=1@a:1\n", "controller\\.quorum.voters=1@a:1\n"] {
+        let (place, step) = plan_with(voters);
+        assert_eq!(place.shell("chmod 640 F").code, 0);
+        let old = place.read("F");
+        carry_out(&place, &step, "");
+        let kept = files_with(&place, &old).pop().unwrap();
+        assert!(kept.starts_with("F.old-") && place.tree()[&kept].0 == 0o640, "{kept}");
+        carry_out(&place, &step, "");
+    }
+}
+
+/// Follows the step `configure`.
+#[test]
+fn a_missing_bootstrap_server_is_shown_and_added() {
+    let place = lost_controller();
+    for (servers, text) in [("b:1", "it is not: add it"), ("b:1,ctrl-1.example:9093", "On this node it is.")]
+    {
+        place.write("F", DYNAMIC.replace("servers=ctrl-1.example:9093", &format!("servers={servers}")));
+        let plan = json(&place, &["--from", "broker"]);
+        let check = step(&plan, "Check the configuration of every node: ctrl-1.example:9093 must be");
+        assert!(check["text"].to_string().contains(text), "{check}");
+        assert_eq!(carry_out(&place, check, ""), format!("controller.quorum.bootstrap.servers={servers}\n"));
+    }
+}
+
+/// Follows the step `discard_old_files`.
+#[test]
+fn the_old_files_of_the_restored_node_are_discarded_only_after_a_copy() {
+    let place = survivor();
+    let done = json(&place, &["--from", "broker", "--yes"]);
+    let discard = step(&done, "When everything works");
+    assert_harmless_without_variables(&place, discard);
+    std::fs::create_dir(place.path("safe")).unwrap();
+    assert!(carry_out(&place, discard, "SAVE_IN=safe").starts_with("Deleted "));
+    assert!(!place.path("d1/__cluster_metadata-0/kraftlog.old-1").exists());
+    carry_out(&place, discard, "SAVE_IN=safe");
+}
+
+/// A cluster that had a topic `restore-test` lost it in the last command.
+#[test]
+fn the_check_deletes_only_a_topic_that_is_named_after_this_restore() {
+    let plan = json(&lost_controller(), &["--from", "broker"]);
+    let commands = step(&plan, "Check that the cluster works")["commands"].to_string();
+    for action in ["--create", "--delete"] {
+        assert!(
+            commands.contains(&format!("{action} --topic kraftlog-restore-test-11-1134\"")),
+            "{commands}"
+        );
+    }
+}
+
+/// The plan said "If one is not in the list after a minute, restart it". The restart cut the only log with the newest records.
+#[test]
+fn the_plan_does_not_advise_to_start_a_broker_that_was_not_compared() {
+    let place = survivor();
+    for more in [&[][..], &["--yes"]] {
+        let text = Vec::from_iter(restore(&place, more).out.split_whitespace()).join(" ");
+        assert!(!text.contains("restart it"), "{text}");
+        for part in [
+            "only if it is in the list, or if its log was named with --from",
+            "requested truncation to offset",
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
     }
 }

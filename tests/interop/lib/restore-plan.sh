@@ -18,18 +18,29 @@ follow() { # TITLE [ID]...: runs the commands of one step, each of them for all 
         for id in "${@:2}"; do
             # The plan has the paths of the restored node.
             command_of=${command//"$cluster/$restored_id"/"$cluster/$id"}
-            # The operator sets these variables for each new controller.
-            [[ $command_of != ID=* && $command_of != CONFIG=* ]] || continue
+            # The operator sets these variables for each node.
+            [[ $command_of != *=/PATH/* ]] || continue
             # shellcheck disable=SC2034 # used by the commands
-            local ID=$id CONFIG=$cluster/$id.properties LOG_DIR=$cluster/$id
+            local ID=$id CONFIG=$cluster/$id.properties LOG_DIR=$cluster/$id SAVE_IN=$cluster
             echo "$ $command_of" >>"$followed"
             eval "$command_of" >>"$followed" 2>&1 </dev/null && continue
-            # Deletes only what belongs to the node.
-            [[ $command_of != grep*' && rm '* ]] || continue
+            # A node without a directory has no log that could be moved away.
+            [[ $command_of != grep*LOG_DIR*meta.properties* || -e $LOG_DIR ]] || continue
             [ "$why" != unknown ] || why="step '$1' of the plan failed: $command_of: $(tail -1 "$followed")" where=$followed
             return 1
         done
     done <<<"$commands"
+}
+
+shows_leader() { # follows the first step of the plan; true if it prints a leader
+    local asks_once=1 followed=$followed.leader why=unknown where
+    : >"$followed"
+    follow '. Make sure that no controller leads' "$restored_id" && grep -q '^LeaderId' "$followed"
+}
+
+is_log_kept() { # ID LISTING: the plan has moved the metadata log of this node, with this `listing`, into a folder of its own
+    local kept=("$cluster/$1"/__cluster_metadata-0/kraftlog.before-restore-*)
+    [ "$(listing "${kept[0]}" | grep -v meta.properties)" = "$2" ] || { why="the old log of node $1 was not kept" where=$followed; return 1; }
 }
 
 kafka-server-stop.sh() { # --node-id=ID
@@ -67,6 +78,7 @@ kafka-storage.sh() { # ARGUMENT...
 }
 
 kafka-metadata-quorum.sh() { # ARGUMENT...
+    [ -z "${asks_once:-}" ] || { kafka_tool org.apache.kafka.tools.MetadataQuorumCommand "$@"; return; }
     # One case for each kind of plan is enough for the commands that change nothing.
     [[ $case_name =~ all-lost|stays-static|empty-voter || $* != *describe* ]] || return 0
     local end=$((SECONDS + step_seconds_max))
@@ -74,4 +86,18 @@ kafka-metadata-quorum.sh() { # ARGUMENT...
         # Static voters may still start, or elect their leader.
         [[ $* == *--status && $SECONDS -lt $end ]] || return 1
     done
+}
+
+kafka-topics.sh() { # ARGUMENT...
+    kafka_tool org.apache.kafka.tools.TopicCommand "$@"
+}
+
+kafka-console-producer.sh() { # ARGUMENT...
+    local class=org.apache.kafka.tools.ConsoleProducer
+    [ "$line" != 3 ] || class=kafka.tools.ConsoleProducer
+    kafka_tool "$class" "$@"
+}
+
+kafka-console-consumer.sh() { # ARGUMENT...
+    kafka_tool org.apache.kafka.tools.consumer.ConsoleConsumer "$@" --timeout-ms $((step_seconds_max * 1000))
 }

@@ -1,22 +1,30 @@
-# Sourced by ../restore: the cases.
+# Sourced by ../restore: the cases. cli/tests/behaviour/restore_coverage.rs reads the comments that begin with "Follows".
 
-all_lost() { # three of three controllers
+# Follows the step `find_leader`.
+# Follows the step `start`.
+# Follows the step `start_brokers`.
+# Follows the step `add_controllers`.
+# Follows the row "changed while it was copied".
+all_lost() { # three of three controllers; the disk of the third is found again after the restore
     start_cluster all-lost 3 dynamic || return 1
     no_faults old || return 1
     kill_node old
-    lose 1 2 3
+    lose 1 2
+    local old_log
+    old_log=$(listing "$cluster/3/__cluster_metadata-0")
     # The broker runs on: its log does not change without a leader.
     restore_node 1 --from "$cluster/$broker" || return 1
     change_cluster restored || return 1
+    shows_leader || { why="the first step of the plan does not show the leader" where=$followed.leader; return 1; }
 
     joining=()
-    follow '. Add controllers' 2 3 || return 1
+    follow '. Add controllers' 2 3 && is_log_kept 3 "$old_log" || return 1
     change_cluster joined voters 1,2,3 || return 1
     kill_node restored
     change_cluster one-killed || return 1
     no_faults_in broker restored joined || return 1
     stop_all
-    said="the broker followed without a restart, epoch $epoch; two controllers joined; the quorum continued after the restored node was killed"
+    said="the broker followed without a restart, epoch $epoch; two controllers joined, one beside its old log; the quorum continued after the restored node was killed"
 }
 
 survivor_in_place() { # two of three controllers; the third voted in an epoch that the broker does not know
@@ -176,6 +184,33 @@ delete_old_segments() { # [dry-run]: Kafka does this once in a minute; sets log_
     return 0
 }
 
+# Follows the step `find_leader`.
+# Follows the step `check`.
+# Follows the row "requested truncation to offset".
+longer_broker() { # a backup is restored, and the running broker, whose log is longer, is not named
+    need_cluster || return 1
+    local backup=$cluster/backup error='requested truncation to offset .* below the current high watermark'
+    no_faults broker && stop_node broker || return 1
+    copy_metadata "$cluster/$broker" "$backup"
+    start_broker && change_cluster after-backup && lose_controller || return 1
+    restore_log 1 --from "$backup" || return 1
+    ! shows_leader || { why="the first step of the plan shows a leader of a lost quorum" where=$followed.leader; return 1; }
+    follow '. Start node' 1 && wait_log broker "$error" && wait_end broker || return 1
+
+    stop_node restored || return 1
+    restore_node 1 --from "$cluster/$broker" --older-copy "$cluster/$broker" || return 1
+    change_cluster longer-broker && follow '. Check that the cluster works' 1 || return 1
+    grep -qx 'it works' "$followed" || { why="the record of the check did not arrive" where=$followed; return 1; }
+    no_faults_in broker restored || return 1
+    said="the broker stopped with the error of the manual; a restore from its log brought back every topic and record, epoch $epoch"
+}
+
+# Follows the step `stop_brokers`.
+# Follows the step `empty_brokers`.
+# Follows the step `find_stray_partitions`.
+# Follows the step `copy_stray_partitions`.
+# Follows the row "topics, partitions".
+# Follows the row "the metadata logs of brokers".
 older_copy() { # the newest copy is not used; the broker still has the records of producers whose ids the older copy does not know
     need_cluster || return 1
     local saved=$cluster/saved records=() writer
@@ -194,5 +229,20 @@ older_copy() { # the newest copy is not used; the broker still has the records o
         produce first idempotent-after 5 transact first transaction-after 5 late transact first new-transaction-after 5 new \
         records first idempotent-after 5 records first transaction-after 5 records first new-transaction-after 5 || return 1
     no_faults_in broker restored || return 1
-    said="15 records of an idempotent and two transactional producers are there, and 10 from before, epoch $epoch"
+    where=$cluster/$broker
+    grep -qa late "$where"/__cluster_metadata-0/kraftlog.before-restore-*/*.{log,checkpoint} || { why="the old log of the broker was not kept"; return 1; }
+    copy_stray late-0 || return 1
+    said="15 records of an idempotent and two transactional producers are there, and 10 from before; the broker's log and its stray partitions are kept, epoch $epoch"
+}
+
+copy_stray() { # PARTITION: the plan finds and copies it, with its records
+    local copy
+    follow '. Look for lost topics' "$restored_id" || return 1
+    grep -q "/$1\..*-stray$" "$followed" || { why="the plan does not find $1" where=$followed; return 1; }
+    stop_node broker && follow '. If there was output' "$broker" || return 1
+    copy=("$cluster"/stray-*/"$1".*-stray)
+    where=${copy[0]}
+    [ -s "$where/00000000000000000000.log" ] || { why="the copy of $1 has no records"; return 1; }
+    diff -r "$where" "$cluster/$broker/${where##*/}" >>"$followed" || { why="the copy of $1 differs from the stray partition"; return 1; }
+    start_broker
 }
