@@ -8,6 +8,7 @@
 mod support;
 mod system_calls;
 
+mod agreement;
 mod bench;
 mod check_start;
 mod check_start_table;

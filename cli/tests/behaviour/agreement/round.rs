@@ -1,0 +1,175 @@
+//! One round: its directories on disk, the commands that ran on them, and the rules that they broke.
+
+use super::dice::Dice;
+use super::events::Subject;
+use super::evidence::Evidence;
+use super::files::{Dir, remove};
+use super::truth::{ORIGINS, Origin, Role};
+use crate::support::Ran;
+use kraftlog_tests::fixtures::PART_DIR;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The directory of the node, a copy of its log, and the empty directory of a new controller.
+pub(super) const NODE: &str = "node";
+pub(super) const COPY: &str = "copy";
+pub(super) const NEW: &str = "new";
+/// The configurations of `NODE` and `NEW`.
+pub(super) const NODE_CONFIG: &str = "node.properties";
+pub(super) const NEW_CONFIG: &str = "new.properties";
+
+/// What a seed means.
+pub(super) struct Story {
+    pub(super) node: Subject,
+    pub(super) copy: Subject,
+    pub(super) events: Vec<String>,
+    /// How the commands that take a directory name the node.
+    pub(super) node_path: String,
+    pub(super) repairs_by_config: bool,
+    /// Whether a command runs with `--yes` although its plan was refused.
+    pub(super) insists: bool,
+}
+
+impl Story {
+    pub(super) fn without_events(origin: &'static Origin) -> Story {
+        let (node, copy, events) = (Subject::new(origin), Subject::new(origin), vec![origin.name.clone()]);
+        Story { node, copy, events, node_path: NODE.to_owned(), repairs_by_config: true, insists: false }
+    }
+
+    pub(super) fn of(seed: u64) -> Story {
+        let dice = &mut Dice(seed);
+        let origin = dice.weighted(&Vec::from_iter(ORIGINS.iter().map(|origin| (origin.weight, origin))));
+        let mut story = Story::without_events(origin);
+        if dice.one_in(2) {
+            story.copy = Subject::new(dice.pick(&origin.relatives()).unwrap());
+        }
+        story.events.push(format!("the copy is {}", story.copy.origin.name));
+        for number in 0..dice.weighted(&[(3, 1), (2, 2), (1, 3)]) {
+            let event = match dice.below(12) {
+                0 if number == 0 => story.node.format_again(dice),
+                0..3 if number > 0 => Some(format!("in the copy, {}", story.copy.suffer(dice))),
+                _ => None,
+            };
+            let event = event.unwrap_or_else(|| story.node.suffer(dice));
+            story.events.push(event);
+        }
+        if !dice.one_in(20) {
+            story.node.trim_indexes();
+            story.copy.trim_indexes();
+        }
+        story.copy.dir.others.retain(|name, _| !name.contains('/'));
+        story.node_path = match dice.below(8) {
+            0 => format!("{NODE}/{PART_DIR}"),
+            1 => "link".to_owned(),
+            _ => NODE.to_owned(),
+        };
+        (story.repairs_by_config, story.insists) = (dice.one_in(2), dice.one_in(4));
+        story
+    }
+}
+
+/// The output of a command.
+pub(super) struct Said {
+    pub(super) command: String,
+    pub(super) code: i32,
+    /// The first line of standard output, if it is JSON.
+    pub(super) json: Value,
+    pub(super) out: String,
+    pub(super) err: String,
+}
+
+impl Said {
+    pub(super) fn has(&self, text: &str) -> bool {
+        self.out.contains(text) || self.err.contains(text)
+    }
+}
+
+pub(super) struct Round<'a> {
+    pub(super) binary: &'a Path,
+    pub(super) story: &'a Story,
+    root: &'a Path,
+    /// Of the node and the copy after the events.
+    pub(super) own: Evidence,
+    pub(super) other: Evidence,
+    /// The first command that broke each rule.
+    pub(super) violations: BTreeMap<String, String>,
+    pub(super) transcript: String,
+}
+
+impl<'a> Round<'a> {
+    /// `root` is an empty directory without links in its path.
+    pub(super) fn new(binary: &'a Path, story: &'a Story, root: &'a Path) -> Round<'a> {
+        let [own, other] = [&story.node, &story.copy].map(|one| Evidence::of(&one.dir, one.origin));
+        let (violations, transcript) = Default::default();
+        let round = Round { binary, story, root, own, other, violations, transcript };
+        let origin = story.node.origin;
+        round.configure(NODE_CONFIG, NODE, origin.is_static());
+        round.configure(NEW_CONFIG, NEW, false);
+        std::os::unix::fs::symlink(Path::new(NODE).join(PART_DIR), root.join("link")).unwrap();
+        story.copy.dir.write(&root.join(COPY));
+        round.reset();
+        round
+    }
+
+    /// Puts back the files as they were after the events.
+    pub(super) fn reset(&self) {
+        self.story.node.dir.write(&self.root.join(NODE));
+        remove(&self.root.join(NEW));
+        std::fs::create_dir(self.root.join(NEW)).unwrap();
+    }
+
+    /// Nothing connects to these addresses.
+    pub(super) fn configure(&self, file: &str, dir: &str, is_static: bool) {
+        let origin = self.story.node.origin;
+        let id = if dir == NEW { "1".to_owned() } else { origin.identity("node.id") };
+        let (roles, listeners) = match origin.role {
+            Role::Broker if dir == NODE => ("broker", "PLAINTEXT://127.0.0.1:9092"),
+            _ if origin.has_topic_dirs() => {
+                ("broker,controller", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093")
+            }
+            _ => ("controller", "CONTROLLER://127.0.0.1:9093"),
+        };
+        let quorum = if is_static { "voters=1@" } else { "bootstrap.servers=" };
+        let text = format!(
+            "process.roles={roles}\nnode.id={id}\nlisteners={listeners}\ncontroller.listener.names=CONTROLLER\n\
+             controller.quorum.{quorum}127.0.0.1:9093\nlog.dirs={}\n",
+            self.path(dir)
+        );
+        std::fs::write(self.root.join(file), text).unwrap();
+    }
+
+    /// The commands print paths from the root, so they get them in this form, too.
+    pub(super) fn path(&self, name: &str) -> String {
+        self.root.join(name).to_str().unwrap().to_owned()
+    }
+
+    pub(super) fn read(&self, name: &str) -> Dir {
+        Dir::read(&PathBuf::from(self.path(name)))
+    }
+
+    pub(super) fn json(&mut self, args: &[&str]) -> Said {
+        self.run(&[args, &["--output", "json"]].concat())
+    }
+
+    pub(super) fn run(&mut self, args: &[&str]) -> Said {
+        let mut command = Command::new(self.binary);
+        command.args(args).current_dir(self.root).env("KRAFTLOG_IO", "portable").stdin(Stdio::null());
+        let Ran { code, out, err } = command.output().unwrap().into();
+        let json = serde_json::from_str(out.lines().next().unwrap_or_default()).unwrap_or_default();
+        let said = Said { command: args.join(" ").replace(&self.path(""), ""), code, json, out, err };
+        self.transcript += &format!("$ kraftlog {}\n{}{}exit {code}\n\n", said.command, said.out, said.err);
+        self.forbid(!(0..=5).contains(&code), &said, "0: a command crashes");
+        said
+    }
+
+    /// `rule` begins with the number of its property, and says what is wrong.
+    pub(super) fn forbid(&mut self, is_broken: bool, said: &Said, rule: impl Display) {
+        if is_broken {
+            self.transcript += &format!("!!! {rule} ({})\n\n", said.command);
+            self.violations.entry(rule.to_string()).or_insert_with(|| said.command.clone());
+        }
+    }
+}
