@@ -1,7 +1,7 @@
 //! Runs `repair` and `restore`, and every such command that is printed. Each begins with the files as the events left them.
 
 use super::evidence::Evidence;
-use super::files::Dir;
+use super::files::{Dir, META};
 use super::round::{COPY, NEW, NEW_CONFIG, NODE, Round, Said};
 use super::statements::{LOSES_NOTHING, Report, Statements, blames_log, list};
 use super::steps::Step;
@@ -194,7 +194,12 @@ impl Follower<'_, '_> {
         let is_alone = step.is_restore || story.node.origin.role == Role::OnlyVoter;
         let (evidence, subject) =
             if as_other.reach > as_own.reach { (as_other, &story.copy) } else { (as_own, &story.node) };
-        if done.code == 0 && is_alone && evidence.reach > 0 && (home == NEW || *result != self.node) {
+        if done.code == 0
+            && is_alone
+            && result.others.contains_key(META)
+            && evidence.reach > 0
+            && (home == NEW || *result != self.node)
+        {
             let topics = subject.origin.history.topics(evidence.reach).into_values().collect();
             self.rescued.push(Rescued { command: done.command.clone(), dir: result.clone(), topics });
         }
@@ -225,15 +230,19 @@ impl Follower<'_, '_> {
             self.round.story.node.origin.is_static()
         };
         self.round.configure(RESULT_CONFIG, home, is_static);
-        let (config, dir) = (self.round.path(RESULT_CONFIG), self.round.path(home));
-        let target: &[&str] = if step.has("-c") { &["-c", &config] } else { &[&dir] };
-        let verify = self.round.json(&[&["verify", "--deep"], target].concat());
+        let config = self.round.path(RESULT_CONFIG);
+        let target = step.value("").map_or(vec!["-c", &config], |dir| vec![dir]);
+        let verify = self.round.json(&[&["verify", "--deep"], &target[..]].concat());
         let finding = Report::of(&verify).0["findings"][0]["name"].as_str().unwrap_or("an error").to_owned();
         self.round.forbid(
             verify.code != 0,
             done,
             format!("4: {name} succeeds, but its result is not sound [{finding}]"),
         );
+        // Without a configuration, a log that has no identity is a saved copy, on which no node is to start.
+        if !step.has("-c") && !result.others.contains_key(META) {
+            return;
+        }
         let check_start = self.round.json(&["check-start", "-c", &config]);
         self.round.forbid(
             blames_log(&check_start),

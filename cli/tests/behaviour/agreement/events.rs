@@ -49,11 +49,11 @@ impl Subject {
         let events: &[(usize, Event)] = &[
             (3, flip_bit),
             (2, flip_header_bit),
-            (4, flip_epoch_bit),
+            (5, flip_epoch_bit),
             (4, cut),
             (3, overwrite),
             (3, remove_file),
-            (3, remove_last_segment),
+            (5, remove_last_segment),
             (4, remove_glob),
             (2, empty),
             (2, rename),
@@ -141,9 +141,13 @@ fn flip_header_bit(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
     Some(subject.flip(&name, at, dice))
 }
 
+/// Often in the last batch, which no later one can contradict.
 fn flip_epoch_bit(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
-    let name = subject.pick_file(dice).filter(|name| name.ends_with(".log"))?;
-    let at = subject.pick_batch(&name, dice)? + EPOCH_BYTES.start + dice.below(EPOCH_BYTES.len());
+    let is_last = dice.one_in(2);
+    let name = if is_last { subject.segments().pop() } else { dice.pick(&subject.segments()) }?;
+    let batch =
+        if is_last { split(subject.file(&name)).pop()?.0 } else { subject.pick_batch(&name, dice)? };
+    let at = batch + EPOCH_BYTES.start + dice.below(EPOCH_BYTES.len());
     Some(subject.flip(&name, at, dice) + ", in an epoch")
 }
 

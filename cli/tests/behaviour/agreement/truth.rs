@@ -42,7 +42,7 @@ const HISTORIES: &[(&str, Captures)] = &[
         ],
     ),
     ("demo-d5ff223", &[(2, "closed", OnlyVoter)]),
-    ("demo-d5ff223", &[(2, "killed-once", OnlyVoter), (8, "killed-twice", OnlyVoter)]),
+    ("demo-d5ff223", &[(2, "killed-once", OnlyVoter), (11, "killed-twice", OnlyVoter)]),
     ("began-again-4.4.0", &[(0, "static-formatted", OnlyVoter), (0, "static", OnlyVoter)]),
     ("began-again-4.4.0", &[(0, "standalone-formatted", OnlyVoter), (0, "standalone", OnlyVoter)]),
 ];
@@ -50,7 +50,7 @@ const HISTORIES: &[(&str, Captures)] = &[
 const PREPARED_BYTES_MIN: usize = (10 << 20) - 4;
 
 const LIVED: Captures = &[
-    (1, "n1-running", OnlyVoter),
+    (2, "n1-running", OnlyVoter),
     (3, "n1-killed", OnlyVoter),
     (1, "n2-broker-stopped", Broker),
     (2, "n1-stopped", OnlyVoter),
