@@ -6,8 +6,9 @@
 use crate::output::time::time_and_age;
 use crate::restore::role::Role;
 use crate::restore::shell::absolute;
+use kraftlog::offline::{EpochStart, History};
 use kraftlog::restore::LogCopy;
-use kraftlog::{Endpoint, Epoch, Offset};
+use kraftlog::{Endpoint, Epoch, Offset, SnapshotId};
 use kraftlog_codecs::features::MetadataVersion;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -46,6 +47,22 @@ pub(crate) struct LogReport {
     pub(crate) open_transaction_offset: Option<i64>,
     /// An incomplete write at the end, which recovery removes.
     pub(crate) torn_end: Option<TornReport>,
+    /// If the log has lost its end: the offset that its other files name.
+    #[serde(default)]
+    pub(crate) lost_end_offset: Option<i64>,
+    /// The first batch of each epoch. Older reports do not have them.
+    #[serde(default)]
+    pub(crate) epochs: Option<Vec<EpochReport>>,
+}
+
+/// See [`EpochStart`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct EpochReport {
+    epoch: i32,
+    offset: i64,
+    crc: u32,
+    is_first: bool,
 }
 
 /// The newest snapshot.
@@ -104,6 +121,12 @@ impl LogReport {
             directory_id: voter.directory_id.to_string(),
             addresses: voter.endpoints.iter().map(address).collect(),
         };
+        let epoch = |start: &EpochStart| EpochReport {
+            epoch: start.epoch.0,
+            offset: start.offset.0,
+            crc: start.crc,
+            is_first: start.is_first,
+        };
         LogReport {
             path: absolute(&copy.path).display().to_string(),
             host: host.to_owned(),
@@ -141,6 +164,8 @@ impl LogReport {
                 position: torn.position,
                 reason: torn.reason.clone(),
             }),
+            lost_end_offset: copy.lost_end.map(|end| end.0),
+            epochs: Some(copy.report.history.starts.iter().map(epoch).collect()),
         }
     }
 
@@ -169,7 +194,8 @@ impl LogReport {
             report.known_epoch.into(),
             report.snapshot.as_ref().map_or(0, |snapshot| snapshot.end_offset),
         ];
-        match numbers.iter().find(|number| **number < 0) {
+        let of_epochs = report.epochs.iter().flatten().flat_map(|start| [start.offset, start.epoch.into()]);
+        match numbers.into_iter().chain(of_epochs).chain(report.lost_end_offset).find(|number| *number < 0) {
             Some(number) => Err(format!("it has the offset or epoch {number}")),
             None => Ok(report),
         }
@@ -178,6 +204,21 @@ impl LogReport {
     /// Where it ends. The larger one is the newer copy.
     pub(crate) fn position(&self) -> (Epoch, Offset) {
         (Epoch(self.last_epoch), Offset(self.end_offset))
+    }
+
+    /// Its epochs, if the report has them.
+    pub(crate) fn history(&self) -> Option<History> {
+        let start =
+            |one: &EpochReport| EpochStart::new(Epoch(one.epoch), Offset(one.offset), one.crc, one.is_first);
+        let snapshot = self
+            .snapshot
+            .as_ref()
+            .map(|one| SnapshotId { end_offset: Offset(one.end_offset), epoch: Epoch(one.epoch) });
+        Some(History::new(
+            self.epochs.as_ref()?.iter().map(start).collect(),
+            Offset(self.end_offset),
+            snapshot,
+        ))
     }
 
     /// One line for each thing that is on disk.

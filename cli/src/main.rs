@@ -9,6 +9,7 @@ mod dump;
 mod exit;
 mod input;
 mod log_report;
+mod log_section;
 #[cfg(feature = "observe")]
 mod observe;
 mod output;

@@ -2,20 +2,19 @@
 //! metadata log contains.
 //!
 //! In addition to Kafka's checks, it reports a node id that differs from the configuration, reserved and
-//! duplicate directory ids, a running node, and a log that cannot be read. It writes nothing, not even a
+//! duplicate directory ids, a running node, and a log that is damaged or has lost records. It writes nothing, not even a
 //! lock file.
 
-use super::{host_name, now_ms, read_config};
+use super::{now_ms, read_config};
 use crate::args::InfoArgs;
 use crate::exit::{Exit, Failure, chain};
-use crate::log_report::LogReport;
+use crate::log_section::LogSection;
 use crate::output::{Output, say};
 use kraftlog::NodeId;
-use kraftlog::check::{Effect, Finding, Server, damaged_snapshots, odd_cluster_id};
+use kraftlog::check::odd_cluster_id;
 use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
-use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, old_files};
+use kraftlog::offline::{self, Place};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
-use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_io::{BackendChoice, BackendError, BackendReport, DirLock, Disk, PortableDisk, rt};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
@@ -26,13 +25,14 @@ struct Target {
     metadata_dir: PathBuf,
     /// The configured id.
     node_id: Option<NodeId>,
+    log: offline::Target,
 }
 
 pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let target = target(args)?;
     let disk = PortableDisk::new();
+    let target = target(&*disk, args)?;
     let ensemble = rt::block_on(Ensemble::load(&*disk, &target.dirs, &target.metadata_dir));
-    let log = rt::block_on(LogSection::read(&*disk, &target.metadata_dir));
+    let log = LogSection::read(&*disk, &target.metadata_dir, &target.log);
     let mut problems = Vec::new();
 
     let found: Vec<&Path> = ensemble.dirs().iter().filter(|d| exists(d)).map(|d| d.path.as_path()).collect();
@@ -66,14 +66,9 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
                 .to_owned(),
         );
     }
-    problems.extend(log.problem.clone());
-    for finding in log.findings.iter().chain(&odd_cluster_id(&ensemble)) {
-        if finding.effect(Server::Kafka) > Effect::Warning {
-            problems.push(chain(&finding.cause));
-        } else {
-            say(format_args!("warning: {}", chain(&finding.cause)));
-        }
-    }
+    problems.extend(log.problems.clone());
+    let odd_id = odd_cluster_id(&ensemble).map(|finding| chain(&finding.cause));
+    log.warnings.iter().chain(&odd_id).for_each(|warning| say(format_args!("warning: {warning}")));
     if first.is_some_and(|props| props.cluster_id.is_none() && props.version == MetaVersion::V2) {
         say("note: cluster id not yet known; the node gets it from the cluster");
     }
@@ -114,85 +109,21 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     Ok(if problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
-fn target(args: &InfoArgs) -> Result<Target, Failure> {
+fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
     if let Some(path) = &args.config {
         let config = read_config(path).map_err(Failure::with_kafka_status)?;
         return Ok(Target {
             dirs: config.all_dirs(),
             metadata_dir: config.metadata_dir().to_path_buf(),
             node_id: Some(config.node_id()),
+            log: offline::Target::metadata_dir(config),
         });
     }
-    let mut dir = args.dir.clone().unwrap_or_default();
-    // The identity is beside the metadata log.
-    if dir.ends_with(METADATA_PARTITION_DIR)
-        && let Some(parent) = dir.parent()
-    {
-        dir = if parent.as_os_str().is_empty() { PathBuf::from(".") } else { parent.to_path_buf() };
-    }
-    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None })
-}
-
-/// What is on disk beside the identity.
-#[derive(Default)]
-struct LogSection {
-    /// `None` if there is no log, or if it cannot be read.
-    report: Option<LogReport>,
-    problem: Option<String>,
-    /// Damaged snapshots, which the report leaves out.
-    findings: Vec<Finding>,
-    /// Directories with old files that a restore has kept.
-    old_files: Vec<String>,
-    is_interrupted: bool,
-}
-
-impl LogSection {
-    async fn read(disk: &dyn Disk, dir: &Path) -> LogSection {
-        let mut found = LogSection::default();
-        // If the directory cannot be read, this is already reported.
-        for old in old_files(disk, dir).await.unwrap_or_default() {
-            found.old_files.push(old.display().to_string());
-        }
-        if is_interrupted(disk, dir).await.unwrap_or(false) {
-            found.is_interrupted = true;
-            found.problem = Some(format!(
-                "A restore of {} was interrupted. Run the same `kraftlog restore` command again.",
-                dir.display()
-            ));
-            return found;
-        }
-        match LogCopy::read(disk, dir).await {
-            Ok(copy) => {
-                found.report = Some(LogReport::of(&copy, &host_name()));
-                let inside = dir.join(METADATA_PARTITION_DIR);
-                match damaged_snapshots(disk, if inside.is_dir() { &inside } else { dir }).await {
-                    Ok(findings) => found.findings = findings,
-                    Err(error) => {
-                        found.problem = Some(format!("The snapshots cannot be checked: {}", chain(&error)))
-                    }
-                }
-            }
-            Err(CopyError::NoLog { .. } | CopyError::Empty { .. })
-                if is_incomplete(disk, dir).await.unwrap_or(false) =>
-            {
-                found.problem = Some(format!(
-                    "A restore of {} stopped before its log was complete. Run the same `kraftlog restore` command again.",
-                    dir.display()
-                ));
-            }
-            Err(CopyError::NoLog { .. } | CopyError::Empty { .. } | CopyError::Identity { .. }) => {}
-            Err(error) => found.problem = Some(format!("The metadata log cannot be read: {}", chain(&error))),
-        }
-        found
-    }
-
-    fn lines(&self, now_ms: i64) -> Vec<String> {
-        let mut lines = self.report.as_ref().map(|report| report.lines(now_ms)).unwrap_or_default();
-        lines.extend(self.old_files.iter().map(|old| {
-            format!("old files of a restore: {old} (`kraftlog restore --discard-old` deletes them)")
-        }));
-        lines
-    }
+    let path = args.dir.clone().unwrap_or_default();
+    let log = offline::Target::dir(&path);
+    // What is wrong with the path is reported with the identity.
+    let dir = rt::block_on(Place::of(disk, &log)).map_or(path, |place| place.home);
+    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None, log })
 }
 
 /// The back end that a node would choose for its metadata log, and the reason. This writes nothing.

@@ -53,6 +53,6 @@ fn now_ms() -> Result<i64, Failure> {
 }
 
 /// The name of this machine.
-fn host_name() -> String {
+pub(crate) fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

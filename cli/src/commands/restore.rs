@@ -110,7 +110,7 @@ fn restore(
         }
         Err(error) => {
             print_refused_copies(&copies, now_ms, out)?;
-            return Err(refusal(&error, args, out.is_json()));
+            return Err(refusal(&error, request.config.metadata_dir(), args, out.is_json()));
         }
     };
     if args.join {
@@ -267,6 +267,8 @@ fn find(
     let mut request = found.map_err(|error| failure(&error))?;
     request.advertised_host = known_host(&request);
     request.elsewhere = elsewhere.iter().map(KnownCopy::to_position).collect();
+    request.histories =
+        elsewhere.iter().filter_map(|copy| Some((copy.name.clone(), copy.report.history()?))).collect();
     request.older_copy = older;
     request.quorum = args.quorum;
     request.join = args.join;
@@ -416,21 +418,36 @@ fn command(args: &RestoreArgs, is_json: bool, more: &[String]) -> String {
 }
 
 /// The failure for a restore that cannot be planned, with the command that can.
-fn refusal(error: &RestoreError, args: &RestoreArgs, is_json: bool) -> Failure {
-    let older = match error {
-        RestoreError::UnusableCopy { next, .. } => next.as_deref(),
-        RestoreError::NewerElsewhere { here, .. } => Some(here.as_path()),
-        RestoreError::Incomplete { dir, .. } => Some(dir.as_path()),
-        _ => None,
+fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) -> Failure {
+    let offered: Vec<(&str, &Path)> = match error {
+        RestoreError::UnusableCopy { next: Some(next), .. } => {
+            vec![("the newest good copy on this machine is", next)]
+        }
+        RestoreError::UnusableCopy { dir, .. } if dir == own => {
+            vec![("if there is no better copy, see what is left before the damage in", dir)]
+        }
+        RestoreError::NewerElsewhere { here, .. } => {
+            vec![("to see what is missing in the newest copy on this machine, which is", here)]
+        }
+        RestoreError::Incomplete { dir, .. }
+        | RestoreError::LostElsewhere { dir, .. }
+        | RestoreError::Unsound { dir, is_lost: true, .. } => {
+            vec![("if there is no better copy, see what is missing in", dir)]
+        }
+        RestoreError::RestoredFromOlder { other: Some(other), .. } => {
+            vec![("to keep them, stop the restored controller, and restore again from", other)]
+        }
+        RestoreError::OtherHistory { here, other, own_topics, .. } => {
+            let mut both = Vec::from_iter([here].into_iter().chain(other).zip(own_topics.iter()));
+            both.sort_by_key(|(_, topics)| std::cmp::Reverse(topics.len()));
+            both.into_iter().map(|(dir, _)| ("to see the plan that keeps", dir.as_path())).collect()
+        }
+        _ => Vec::new(),
     };
-    let use_older = older.filter(|_| !args.join).map(|dir| {
-        let option = ["--older-copy".to_owned(), quote_absolute(dir)];
-        let what = match error {
-            RestoreError::UnusableCopy { .. } => "the newest good copy on this machine is",
-            RestoreError::Incomplete { .. } => "if there is no better copy, see what is missing in",
-            _ => "to see what is missing in the newest copy on this machine, which is",
-        };
-        [format!("{what} {}:", dir.display()), command(args, is_json, &option)]
-    });
-    failure(error).with(use_older.into_iter().flatten())
+    let commands =
+        offered.into_iter().filter(|_| !args.join && args.older_copy.is_none()).flat_map(|(what, dir)| {
+            let option = ["--older-copy".to_owned(), quote_absolute(dir)];
+            [format!("{what} {}:", dir.display()), command(args, is_json, &option)]
+        });
+    failure(error).with(commands)
 }

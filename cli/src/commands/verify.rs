@@ -3,10 +3,12 @@
 use super::{machine, read_config};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, say};
+use crate::restore::loss::topics_line;
 use crate::verify::failure::of_verify;
 use crate::verify::findings::{line, node_object, print_findings, print_notes, print_summary};
 use crate::verify::progress::with_bar;
 use clap::Args;
+use kraftlog::offline::Relation;
 use kraftlog::verify::{Agreement, Comparison, Report, Target, Verdict, VerifyOptions, verify};
 use kraftlog_io::{PortableDisk, rt};
 use serde_json::{Value, json};
@@ -56,6 +58,14 @@ fn print(report: &Report, is_deep: bool, out: &mut Output) -> Result<(), Failure
     for comparison in &report.comparisons {
         let (text, object) = describe(report, comparison);
         line(out, text)?;
+        if !comparison.relation.is_one_history() {
+            for (node, topics) in comparison.nodes.iter().zip(&comparison.own_topics) {
+                line(
+                    out,
+                    format_args!("  {}", topics_line(&report.nodes[*node].path.to_string_lossy(), topics)),
+                )?;
+            }
+        }
         comparisons.push(object);
     }
     let newest = report.newest().filter(|_| !comparisons.is_empty()).map(|node| node.path.to_string_lossy());
@@ -67,6 +77,9 @@ fn print(report: &Report, is_deep: bool, out: &mut Output) -> Result<(), Failure
             ),
         )?;
         out.line("")?;
+    }
+    if report.comparisons.iter().any(|pair| !pair.relation.is_one_history()) {
+        out.line("None of these logs is the newest one, because they do not come from one history.\n")?;
     }
     if report.verdict() == Verdict::Sound {
         let records = if is_deep { "" } else { "whether the records fit together (--deep); " };
@@ -93,12 +106,17 @@ fn describe(report: &Report, comparison: &Comparison) -> (String, Value) {
         Agreement::Diverged(at) => {
             ("diverged", Some(at.0), None, format!("differ from offset {at} on, as after an election"))
         }
+        Agreement::Conflict(at) if matches!(comparison.relation, Relation::Restored(_)) => {
+            let text = format!(
+                "differ from offset {at} on: one was restored from a copy without the later records of the other"
+            );
+            ("conflict", Some(at.0), None, text)
+        }
         Agreement::Conflict(at) => {
             ("conflict", Some(at.0), None, format!("differ from offset {at} on, and cannot both be right"))
         }
         _ => ("disjoint", None, None, "have no offset in common".to_owned()),
     };
-    let object =
-        json!({ "first": first, "second": second, "result": name, "fromOffset": from, "toOffset": to });
+    let object = json!({ "first": first, "second": second, "result": name, "fromOffset": from, "toOffset": to, "onlyInFirst": comparison.own_topics[0], "onlyInSecond": comparison.own_topics[1] });
     (format!("The logs of {first} and {second} {text}."), object)
 }

@@ -96,6 +96,13 @@ impl Copies {
             ]);
         }
         let mut lines = if self.good.is_empty() { Vec::new() } else { table(&rows) };
+        for KnownCopy { name, report, .. } in &self.good {
+            lines.extend(
+                report
+                    .lost_end_offset
+                    .map(|end| format!("{name} is not complete: its log had reached offset {end}")),
+            );
+        }
         for bad in &self.bad {
             lines.push(format!("{} cannot be used: {}", bad.name, bad.problem));
         }

@@ -1,6 +1,6 @@
 //! The exit status and the advice for each error of a restore.
 
-use super::loss::missing_lines;
+use super::loss::{missing_lines, topics_line};
 use crate::exit::{Exit, Failure, chain, io_cause, next_step};
 use kraftlog::ErrorKind;
 use kraftlog::restore::RestoreError;
@@ -19,6 +19,9 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
     };
     let lost = match error {
         RestoreError::NewerOwnLog { missing } => missing_lines(missing),
+        RestoreError::OtherHistory { here, name, other: Some(_), own_topics, .. } => {
+            vec![topics_line(&here.display().to_string(), &own_topics[0]), topics_line(name, &own_topics[1])]
+        }
         _ => Vec::new(),
     };
     Failure::new(exit, name, chain(error))
@@ -40,12 +43,25 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
             Some("copy its log directory to this machine, and name it with --from")
         }
         RestoreError::MisplacedLog { .. } => Some(
-            "this log may be newer than the copies: move it into a new directory, copy the meta.properties that was beside it there, too, and name that directory with --from; if it has neither a .log nor a .checkpoint file, remove it",
+            "this log may be newer than the copies: move it into a new directory, copy the meta.properties that was beside it there, too, and name that directory with --from; if it has neither a .log nor a .checkpoint file, only move it",
         ),
         // Without a meta.properties beside it, the log is not compared with the other copies.
         RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
         RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
         RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
+        RestoreError::OtherHistory { other: None, .. }
+        | RestoreError::RestoredFromOlder { other: None, .. } => {
+            Some("copy the log directory of that report to this machine, and name it with --from")
+        }
+        RestoreError::LostElsewhere { .. } => {
+            Some("a broker may have the missing records: name its log directory with --from")
+        }
+        RestoreError::NotReplayable { finding, .. } if finding.offset.is_none() => Some(
+            "name another copy; or make a copy of this directory, move this snapshot out of it, and name that: it works if an older snapshot or the log from offset 0 is there",
+        ),
+        RestoreError::NotReplayable { .. } => {
+            Some("name a copy that does not have this record, such as an older one, with --older-copy")
+        }
         RestoreError::TwoEnds { .. } => Some(
             "check with kafka-metadata-quorum.sh describe --status that no controller leads; then copy the log again, and run `kraftlog info` there again",
         ),
@@ -54,7 +70,7 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
             Some("if every node will run Kafka 3.9 or later, add --quorum dynamic")
         }
         RestoreError::OtherVoters { .. } => Some(
-            "if the voters were changed after this copy was made, delete quorum-state in the copy; if every node will run Kafka 3.9 or later, you can add --quorum dynamic",
+            "if the voters were changed after this copy was made, move quorum-state out of the copy; if every node will run Kafka 3.9 or later, you can add --quorum dynamic",
         ),
         RestoreError::NotOneCopy => {
             Some("name the folder with the restored log with --from, and nothing else")

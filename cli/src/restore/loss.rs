@@ -28,28 +28,24 @@ pub(crate) fn missing_json(missing: &Missing) -> Value {
         "deletedTopics": missing.deleted_topics,
         "changedPartitions": missing.changed_partitions,
         "settings": missing.settings,
+        "otherHistory": missing.is_other_history,
     })
 }
 
 pub(super) fn missing_lines(missing: &Missing) -> Vec<String> {
-    let mut lines = vec![format!(
-        "The records from offset {} to {} in {}, which ends in epoch {}. They contain:",
-        missing.from,
-        missing.to.0 - 1,
-        missing.newer.display(),
-        missing.epoch
-    )];
+    let (newer, from, last) = (missing.newer.display(), missing.from, missing.to.0 - 1);
+    let mut lines = vec![if missing.is_other_history {
+        format!("{newer} has another history from offset {from} on, which is given up. What only it has:")
+    } else {
+        format!(
+            "The records from offset {from} to {last} in {newer}, which ends in epoch {}. They contain:",
+            missing.epoch
+        )
+    }];
     let mut add = |what: &str, names: &[String]| {
-        if !names.is_empty() {
-            let more = names.len().saturating_sub(NAMES_MAX);
-            let rest =
-                if more > 0 { format!(", and {more} more (see --output json)") } else { String::new() };
-            let shown: Vec<String> =
-                names.iter().take(NAMES_MAX).map(|name| name.escape_debug().to_string()).collect();
-            lines.push(format!("{what}: {}{rest}", shown.join(", ")));
-        }
+        lines.extend((!names.is_empty()).then(|| format!("{what}: {}", list(names))))
     };
-    add("New topics", &missing.topics);
+    add(if missing.is_other_history { "Topics" } else { "New topics" }, &missing.topics);
     add("Deleted topics, which come back without records", &missing.deleted_topics);
     add("Settings", &missing.settings);
     if missing.changed_partitions > 0 {
@@ -58,5 +54,23 @@ pub(super) fn missing_lines(missing: &Missing) -> Vec<String> {
             missing.changed_partitions
         ));
     }
+    if missing.is_other_history && lines.len() == 1 {
+        lines.push("No topic and no setting.".to_owned());
+    }
     lines
+}
+
+/// What one of two logs with different histories has.
+pub(crate) fn topics_line(name: &str, topics: &[String]) -> String {
+    format!(
+        "Topics that only {name} has: {}",
+        if topics.is_empty() { "none".to_owned() } else { list(topics) }
+    )
+}
+
+fn list(names: &[String]) -> String {
+    let more = names.len().saturating_sub(NAMES_MAX);
+    let rest = if more > 0 { format!(", and {more} more (see --output json)") } else { String::new() };
+    let shown = Vec::from_iter(names.iter().take(NAMES_MAX).map(|name| name.escape_debug().to_string()));
+    shown.join(", ") + &rest
 }

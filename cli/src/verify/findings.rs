@@ -61,6 +61,13 @@ pub(crate) fn print_notes(out: &mut Output, notes: &[Finding]) -> Result<(), Fai
     })
 }
 
+/// A finding in one line, for the commands that are not about findings.
+pub(crate) fn sentence(finding: &Finding) -> String {
+    let Finding { kind, expected, found, remedy, .. } = finding;
+    let next = if *remedy == Remedy::Nothing { String::new() } else { format!("; {remedy}") };
+    printable(&format!("{}: {}: expected {expected}, found {found}{next}", kind.name(), place(finding)))
+}
+
 pub(crate) fn node_object(node: &NodeReport) -> Value {
     let log = node.log.as_ref().map(|log| {
         json!({

@@ -27,6 +27,19 @@ pub enum RecordFault {
     History(#[from] HistoryError),
 }
 
+impl RecordFault {
+    /// True if Kafka accepts the record, although no controller writes it.
+    pub(crate) fn is_accepted_by_kafka(&self) -> bool {
+        matches!(
+            self,
+            RecordFault::Conflict {
+                conflict: Conflict::TooManyReplicas { .. } | Conflict::BadField { field: "partitionId", .. },
+                ..
+            }
+        )
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Content {
     replayer: Replayer,

@@ -4,7 +4,7 @@ use super::kind::{Kind, Remedy, Verdict};
 use crate::values::ids::Offset;
 use bytes::Bytes;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Something that is wrong with a file. With the verdict [`Sound`](Verdict::Sound), it is only a note.
 ///
@@ -76,12 +76,19 @@ impl Finding {
         Finding { verdict: Verdict::Sound, remedy: Remedy::Advice(advice), fix: None, ..self.clone() }
     }
 
-    pub(super) fn is_note(&self) -> bool {
+    /// Returns true if a sound directory can have it, too.
+    pub fn is_note(&self) -> bool {
         self.verdict == Verdict::Sound
     }
 
-    pub(super) fn is_same_as(&self, other: &Finding) -> bool {
-        (self.kind, &self.path, self.position) == (other.kind, &other.path, other.position)
+    /// Returns true if no node should start before the operator has taken the next step.
+    pub fn forbids_start(&self) -> bool {
+        matches!(self.remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace | Remedy::Operator(_))
+    }
+
+    /// Two findings with the same place are about the same damage.
+    pub(super) fn place(&self) -> (&'static str, &Path, u64) {
+        (self.kind.name(), &self.path, self.position)
     }
 }
 
@@ -95,6 +102,8 @@ impl fmt::Display for Finding {
         )
     }
 }
+
+impl std::error::Error for Finding {}
 
 /// An error and its causes in one line.
 pub(super) fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {

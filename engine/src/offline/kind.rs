@@ -53,6 +53,8 @@ pub enum Remedy {
     Advice(&'static str),
     /// There is nothing to do. Only notes have this.
     Nothing,
+    /// A repair from another copy of the log, or one that accepts that the end of the log may be lost.
+    CopyOrLoss,
 }
 
 impl fmt::Display for Remedy {
@@ -68,6 +70,10 @@ impl fmt::Display for Remedy {
             Remedy::Replace => "replace the directory of this node; `kraftlog repair` prints the steps",
             Remedy::Operator(step) | Remedy::Advice(step) => step,
             Remedy::Nothing => "none",
+            Remedy::CopyOrLoss => {
+                "other files name later offsets, so records may be missing; run `kraftlog repair --from COPY`. Only if the machine lost \
+                 power, or if there is no copy, add --accept-loss instead"
+            }
         })
     }
 }
@@ -231,4 +237,30 @@ kinds! {
     LittleSpace: Sound, Advice("delete no file of the node; `kraftlog repair` says whether old files can move to another disk");
     /// A part of the checks was not possible.
     NotChecked: Sound, Nothing;
+}
+
+impl Kind {
+    /// Returns true if it says that records are damaged or missing, or may be.
+    pub fn concerns_records(self) -> bool {
+        use Kind::*;
+        matches!(
+            self,
+            Interrupted
+                | CorruptBatch
+                | MisplacedBatch
+                | WrongEpoch
+                | SegmentGap
+                | SegmentOverlap
+                | LostRecords
+                | OtherBatch
+                | BadRecord
+                | ReplayConflict
+                | SnapshotInvalid
+                | MissingSnapshot
+                | SnapshotContent
+                | SnapshotDiffers
+                | SnapshotAhead
+                | LogMayBeShort
+        )
+    }
 }

@@ -1,22 +1,63 @@
-//! Reads a directory without opening it, and judges it. Nothing is written, and no lock is held.
+//! Reads a directory without opening it, and judges it. Every command of the binary that says something about a directory says it from here.
+//!
+//! | question | answer |
+//! | --- | --- |
+//! | Where are its parts, and who holds the lock? | [`Place`] |
+//! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
+//! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
+//! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
+//! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
+//!
+//! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`. It writes nothing and holds
+//! no lock.
+//!
+//! ```no_run
+//! use kraftlog::io::{PortableDisk, rt::block_on};
+//! use kraftlog::offline::{Directory, Target, VerifyOptions, relation};
+//!
+//! let disk = &*PortableDisk::new();
+//! let read = |path: &str| block_on(Directory::read(disk, &Target::dir(path), VerifyOptions::default(), &|_progress| {}));
+//! let (node, backup) = (read("/var/lib/kafka")?, read("/backup")?);
+//! node.report.doubts().for_each(|doubt| println!("{doubt}"));
+//! if let Some(both) = block_on(relation(disk, &node.report, &backup.report, &|_| {}))? {
+//!     println!("{:?}", both.relation);
+//! }
+//! block_on(node.records(disk, |offset, record| println!("{offset:?}: {record:?}")))?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+#![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
 
+pub(crate) mod chain;
 pub(crate) mod compare;
 #[cfg(feature = "image")]
 pub(crate) mod content;
+mod directory;
 pub(crate) mod finding;
+pub(crate) mod history;
 pub(crate) mod judge;
 mod kind;
 pub(crate) mod log_map;
 pub(crate) mod place;
 pub(crate) mod progress;
+#[cfg(feature = "image")]
+pub(crate) mod replay;
 mod report;
 pub(crate) mod request;
 pub(crate) mod run;
+#[cfg(feature = "loader")]
+mod state;
+#[cfg(feature = "loader")]
+mod state_files;
 pub(crate) mod walk;
 
+pub use compare::relation;
+pub use directory::Directory;
 pub use finding::Finding;
+pub use history::{EpochStart, History, LastRestore, Relation};
 pub use kind::{Kind, Remedy, Verdict};
-pub use place::Target;
+pub use place::{Place, Target};
 pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
+#[cfg(feature = "loader")]
+pub use state::{Point, State, StateError, state_at};

@@ -2,7 +2,8 @@
 
 use crate::node::NodeConfig;
 use kraftlog_codecs::names::{self, Name};
-use kraftlog_io::{DirLock, Disk, IoError, IoErrorKind, LockError, disk};
+use kraftlog_io::{DirLock, Disk, IoError, IoErrorKind, LockError, LockHolder, Op, disk};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The directories of one node, or a copy of them.
@@ -10,68 +11,122 @@ use std::path::{Path, PathBuf};
 pub struct Target {
     path: PathBuf,
     config: Option<NodeConfig>,
+    has_all_dirs: bool,
 }
 
 impl Target {
     /// A log directory, its `__cluster_metadata-0`, or a copy of one of them.
     pub fn dir(path: impl Into<PathBuf>) -> Target {
-        Target { path: path.into(), config: None }
+        Target { path: path.into(), config: None, has_all_dirs: false }
     }
 
     /// All log directories of a node. They are also compared with its configuration.
     pub fn node(config: NodeConfig) -> Target {
-        Target { path: config.metadata_dir().to_path_buf(), config: Some(config) }
+        Target { path: config.metadata_dir().to_path_buf(), config: Some(config), has_all_dirs: true }
+    }
+
+    /// The same, without the log directories that have only topics.
+    pub fn metadata_dir(config: NodeConfig) -> Target {
+        Target { has_all_dirs: false, ..Target::node(config) }
     }
 }
 
 /// Where the files of a target are.
 #[derive(Debug, Clone)]
-pub(crate) struct Place {
-    /// The metadata directory. For a partition directory with another name, it is that directory.
-    pub(crate) home: PathBuf,
-    pub(crate) part_dir: PathBuf,
+#[non_exhaustive]
+pub struct Place {
+    /// The metadata directory, which has `meta.properties` and `.lock`. For a partition directory with another name, it is that directory.
+    pub home: PathBuf,
+    /// The partition directory, which has segments and snapshots. It may be missing.
+    pub part_dir: PathBuf,
     /// All log directories, sorted.
-    pub(crate) dirs: Vec<PathBuf>,
+    pub dirs: Vec<PathBuf>,
     pub(crate) config: Option<NodeConfig>,
     /// The caller has named the partition directory, so there may be no identity.
-    pub(super) is_log_only: bool,
+    pub(crate) is_log_only: bool,
 }
 
 impl Place {
-    pub(crate) async fn of(disk: &dyn Disk, target: &Target) -> Result<Place, IoError> {
-        let Target { path, config } = target.clone();
+    /// Finds the directories.
+    ///
+    /// # Errors
+    /// Those of the disk, also for a directory without configuration that does not exist.
+    pub async fn of(disk: &dyn Disk, target: &Target) -> Result<Place, IoError> {
+        let Target { path, config, has_all_dirs } = target.clone();
         let entries = if config.is_some() { Vec::new() } else { disk.list(&path).await? };
+        let named = part_dir_named(&path);
         let is_log = |name: &str| {
             matches!(Name::parse(name), Name::Segment(_) | Name::Checkpoint { .. } | Name::QuorumState)
         };
-        let is_log_only = entries.iter().any(|entry| is_log(&entry.name))
+        let is_log_only = config.is_none()
+            && (named.is_some() || entries.iter().any(|entry| is_log(&entry.name)))
             && entries.iter().all(|entry| entry.name != names::METADATA_PARTITION_DIR);
         let (home, part_dir) = if is_log_only {
-            // The lock is in the directory above, also if the path is `.` or a link.
-            let named = [path.clone(), real_path(&path)]
-                .into_iter()
-                .find(|path| path.ends_with(names::METADATA_PARTITION_DIR));
             named.map_or((path.clone(), path), |part_dir| (disk::parent(&part_dir), part_dir))
         } else {
             (path.clone(), path.join(names::METADATA_PARTITION_DIR))
         };
-        let dirs = config.as_ref().map_or_else(|| vec![home.clone()], NodeConfig::all_dirs);
+        let dirs =
+            config.as_ref().filter(|_| has_all_dirs).map_or_else(|| vec![home.clone()], NodeConfig::all_dirs);
         Ok(Place { home, part_dir, dirs, config, is_log_only })
     }
 
-    /// The locks are those of this machine, whatever the disk is.
+    /// A folder with segments or snapshots.
+    pub(crate) fn of_folder(dir: &Path) -> Place {
+        let home = part_dir_named(dir).map_or(dir.to_path_buf(), |named| disk::parent(&named));
+        Place { dirs: vec![home.clone()], home, part_dir: dir.to_path_buf(), config: None, is_log_only: true }
+    }
+
+    /// Returns the process that uses the metadata directory. The locks are those of this machine, whatever the disk is.
+    ///
+    /// # Errors
+    /// The lock cannot be asked, so a node may run.
+    pub fn holder(&self) -> Result<Option<LockHolder>, IoError> {
+        holder_of(&self.home)
+    }
+
     pub(crate) fn refuse_if_locked(&self) -> Result<(), LockError> {
         for dir in &self.dirs {
-            match DirLock::probe(dir) {
-                Ok(Some(holder)) => {
-                    let (path, this_process) = (dir.clone(), holder.this_process);
-                    return Err(LockError::Locked { path, holder_pid: holder.pid, this_process });
-                }
-                Err(error) if error.kind() != IoErrorKind::NotFound => return Err(LockError::Io(error)),
-                _ => {}
+            if let Some(LockHolder { pid, this_process }) = holder_of(dir).map_err(LockError::Io)? {
+                return Err(LockError::Locked { path: dir.clone(), holder_pid: pid, this_process });
             }
         }
         Ok(())
+    }
+
+    /// True if the partition directory exists. A link without a target is an error: the log is somewhere, but cannot be read.
+    pub(super) async fn has_log(&self, disk: &dyn Disk) -> Result<bool, IoError> {
+        if disk.stat(&self.part_dir).await?.is_some() {
+            return Ok(true);
+        }
+        // What is wrong with the directory above is found with its identity.
+        if disk
+            .list(&self.home)
+            .await
+            .unwrap_or_default()
+            .iter()
+            .any(|entry| entry.name == names::METADATA_PARTITION_DIR)
+        {
+            let cause = io::Error::other(
+                "it is a link whose target does not exist; mount its disk, or correct the link",
+            );
+            return Err(IoError::new(Op::Open, &self.part_dir, cause));
+        }
+        Ok(false)
+    }
+}
+
+/// The path with the name of the partition directory at its end. The lock is in the directory above, also if `path` is `.` or a link.
+fn part_dir_named(path: &Path) -> Option<PathBuf> {
+    [path.to_path_buf(), real_path(path)]
+        .into_iter()
+        .find(|path| path.ends_with(names::METADATA_PARTITION_DIR))
+}
+
+fn holder_of(dir: &Path) -> Result<Option<LockHolder>, IoError> {
+    match DirLock::probe(dir) {
+        Err(error) if error.kind() == IoErrorKind::NotFound => Ok(None),
+        holder => holder,
     }
 }
 

@@ -1,7 +1,8 @@
 //! The result of a verification.
 
 use super::finding::Finding;
-use super::kind::Verdict;
+use super::history::{History, Relation};
+use super::kind::{Kind, Remedy, Verdict};
 use super::log_map::LogMap;
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
@@ -30,9 +31,17 @@ impl Report {
         self.nodes.iter().flat_map(|node| &node.findings)
     }
 
-    /// Returns the first of the logs with the highest epoch and end offset. It may be damaged.
+    /// Returns the first of the logs with the highest epoch and end offset. It may be damaged, but its epochs are not.
+    ///
+    /// `None` if two logs have no order, because they do not come from one history.
     pub fn newest(&self) -> Option<&NodeReport> {
-        self.nodes.iter().rev().filter(|node| node.log.is_some()).max_by_key(|node| node.position())
+        if self.comparisons.iter().any(|pair| !pair.relation.is_one_history()) {
+            return None;
+        }
+        let has_order = |node: &&NodeReport| {
+            node.log.is_some() && node.findings.iter().all(|finding| finding.kind != Kind::WrongEpoch)
+        };
+        self.nodes.iter().rev().filter(has_order).max_by_key(|node| node.position())
     }
 }
 
@@ -56,7 +65,14 @@ pub struct NodeReport {
     pub findings: Vec<Finding>,
     /// What a sound directory can have, too.
     pub notes: Vec<Finding>,
+    /// If the log has lost its end, or may have: the highest offset that its other files name.
+    pub reached: Option<Offset>,
+    /// What another log is compared with.
+    pub history: History,
     pub(crate) map: LogMap,
+    pub(crate) part_dir: PathBuf,
+    /// The snapshot from which a node starts replaces the log.
+    pub(super) is_replaced: bool,
     /// The ids of its log directories.
     pub(super) directory_ids: Vec<Uuid>,
     /// The ids with which it has registered as a broker, and that none of these directories has.
@@ -72,6 +88,23 @@ impl NodeReport {
     /// Returns whether its node id is that of a voter; `None` if that is not known.
     pub fn is_voter(&self) -> Option<bool> {
         self.node_id.filter(|_| !self.voters.is_empty()).map(|id| self.voters.contains_key(&id))
+    }
+
+    /// Returns true if no leader can bring records that its log lacks.
+    pub fn is_only_voter(&self) -> bool {
+        self.is_voter() == Some(true) && self.voters.len() == 1
+    }
+
+    /// Returns the findings and notes which say that records are damaged or missing, or may be. A program that uses the records shows them.
+    pub fn doubts(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().chain(&self.notes).filter(|finding| finding.kind.concerns_records())
+    }
+
+    /// Returns the finding which says that the log has lost its end, or that nothing but a power cut explains its files otherwise.
+    pub fn lost_end(&self) -> Option<&Finding> {
+        let is_erased = self.findings.iter().any(|finding| finding.remedy == Remedy::CopyOrLoss);
+        self.doubts()
+            .find(|one| one.kind == Kind::LostRecords || (one.kind == Kind::LogMayBeShort && is_erased))
     }
 
     /// Returns where its log ends. The greater one is the newer log.
@@ -114,6 +147,10 @@ pub struct Comparison {
     pub nodes: [usize; 2],
     /// The result.
     pub agreement: Agreement,
+    /// What it means for the first log.
+    pub relation: Relation,
+    /// If they do not come from one history: for each, the sorted names of the topics that only it has.
+    pub own_topics: [Vec<String>; 2],
 }
 
 /// Whether two logs agree. Damaged batches are left out.

@@ -1,12 +1,15 @@
 //! Verifies all targets, and again if running nodes may have caused what was found.
 
 use super::compare;
+use super::finding::Finding;
 use super::judge::node;
 use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress};
 use super::report::Report;
 use super::request::{Job, VerifyError, VerifyOptions};
+use super::walk::changed;
 use kraftlog_io::{Disk, IoError, IoErrorKind, Rt};
+use std::collections::HashSet;
 use std::time::Duration;
 
 const ATTEMPTS_MAX: u32 = 8;
@@ -40,26 +43,40 @@ pub async fn verify(
         places.iter().try_for_each(Place::refuse_if_locked)?;
         return Ok(report?);
     }
-    // Damage stays at its place. What a running node causes does not.
-    let (mut earlier, mut attempts) = (Vec::new(), 0);
+    let mut attempts = Attempts::default();
     loop {
-        attempts += 1;
-        match once(disk, &places, options, progress).await {
-            Ok(report) => {
-                let Some(new) =
-                    report.findings().find(|finding| !earlier.iter().any(|old| finding.is_same_as(old)))
-                else {
-                    return Ok(report);
-                };
-                if attempts >= ATTEMPTS_MAX {
-                    return Err(super::walk::changed(&new.path).into());
-                }
-                earlier = report.findings().cloned().collect();
-            }
-            Err(error) if error.kind() == IoErrorKind::NotFound && attempts < ATTEMPTS_MAX => {}
-            Err(error) => return Err(error.into()),
+        let read = once(disk, &places, options, progress).await;
+        if attempts.is_last(read.as_ref().map(Report::findings))? {
+            return Ok(read?);
         }
         rt.sleep(PAUSE).await;
+    }
+}
+
+/// The passes beside a running node. Damage stays at its place; what the node causes does not.
+#[derive(Default)]
+pub(super) struct Attempts {
+    count: u32,
+    earlier: Vec<Finding>,
+}
+
+impl Attempts {
+    /// True if the result of this pass counts.
+    pub(super) fn is_last<'a>(
+        &mut self,
+        pass: Result<impl Iterator<Item = &'a Finding>, &IoError>,
+    ) -> Result<bool, IoError> {
+        self.count += 1;
+        let findings = match pass {
+            Ok(findings) => Vec::from_iter(findings.cloned()),
+            Err(error) => return Ok(error.kind() != IoErrorKind::NotFound || self.count >= ATTEMPTS_MAX),
+        };
+        let earlier = std::mem::replace(&mut self.earlier, findings);
+        let known = HashSet::<_>::from_iter(earlier.iter().map(Finding::place));
+        match self.earlier.iter().find(|finding| !known.contains(&finding.place())) {
+            Some(new) if self.count >= ATTEMPTS_MAX => Err(changed(&new.path)),
+            new => Ok(new.is_none()),
+        }
     }
 }
 

@@ -22,9 +22,8 @@ pub(crate) struct Crcs {
     pub(crate) computed: u32,
 }
 
-/// Reads a file batch by batch.
-pub(crate) struct BatchReader<'a> {
-    file: &'a dyn File,
+/// Reads one file batch by batch.
+pub(crate) struct BatchReader {
     file_len: u64,
     /// Where the next batch begins.
     pub(crate) position: u64,
@@ -35,15 +34,18 @@ pub(crate) struct BatchReader<'a> {
     pub(crate) bad_crcs: Option<Crcs>,
 }
 
-impl<'a> BatchReader<'a> {
+impl BatchReader {
     /// Begins at `position` and reads `chunk_bytes` at once, or a larger batch.
-    pub(crate) fn new(file: &'a dyn File, file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader<'a> {
-        BatchReader { file, file_len, position, chunk_bytes, buf: BytesMut::new(), bad_crcs: None }
+    pub(crate) fn new(file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader {
+        BatchReader { file_len, position, chunk_bytes, buf: BytesMut::new(), bad_crcs: None }
     }
 
     /// The header of the batch at `position`, whose bytes are all in `buf` then; `None` at the end of the
     /// file.
-    pub(crate) async fn next(&mut self) -> Result<Option<Result<BatchHeader, DecodeError>>, IoError> {
+    pub(crate) async fn next(
+        &mut self,
+        file: &dyn File,
+    ) -> Result<Option<Result<BatchHeader, DecodeError>>, IoError> {
         let left = self.file_len.saturating_sub(self.position);
         if left == 0 {
             return Ok(None);
@@ -65,25 +67,25 @@ impl<'a> BatchReader<'a> {
                 && let Ok(header) = header
             {
                 let covered = self.position + CRC_FROM as u64..self.position + size as u64;
-                let computed = crc_in_pieces(self.file, covered).await?;
+                let computed = crc_in_pieces(file, covered).await?;
                 if computed != header.crc {
                     self.bad_crcs = Some(Crcs { stored: header.crc, computed });
                     return Ok(Some(Err(DecodeError::BadCrc)));
                 }
             }
-            if !self.fill(size).await? {
+            if !self.fill(file, size).await? {
                 return Ok(Some(Err(DecodeError::Truncated)));
             }
         }
     }
 
     /// Reads at least the first `size` bytes of the batch; false if the file does not contain them.
-    async fn fill(&mut self, size: usize) -> Result<bool, IoError> {
+    async fn fill(&mut self, file: &dyn File, size: usize) -> Result<bool, IoError> {
         let at = self.position + self.buf.len() as u64;
         let missing = (size - self.buf.len()) as u64;
         let want = self.chunk_bytes.max(missing).min(self.file_len - at);
         let buf = std::mem::take(&mut self.buf);
-        self.buf = self.file.read_at(at, usize::try_from(want).unwrap_or(usize::MAX), buf).await?;
+        self.buf = file.read_at(at, usize::try_from(want).unwrap_or(usize::MAX), buf).await?;
         Ok(self.buf.len() >= size)
     }
 

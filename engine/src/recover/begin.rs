@@ -173,8 +173,8 @@ async fn is_last_batch(
     durable_end: Offset,
 ) -> Result<bool, IoError> {
     let file = disk.open(&segment.path, OpenHow::Read).await?;
-    let mut batches = BatchReader::new(&*file, segment.len, last.position, CHUNK_BYTES);
-    let Some(Ok(header)) = batches.next().await? else { return Ok(false) };
+    let mut batches = BatchReader::new(segment.len, last.position, CHUNK_BYTES);
+    let Some(Ok(header)) = batches.next(&*file).await? else { return Ok(false) };
     Ok(Batch::check(batches.bytes(&header)).is_ok()
         && header.base_offset == last.base.0
         && header.leader_epoch == last.epoch.0
@@ -230,9 +230,9 @@ async fn search_control_batches(
         }
         let position = position_before(disk, part_dir, segment, left.start).await?;
         let file = disk.open(&segment.path, OpenHow::Read).await?;
-        let mut batches = BatchReader::new(&*file, segment.len, position, CHUNK_BYTES);
+        let mut batches = BatchReader::new(segment.len, position, CHUNK_BYTES);
         while !left.is_empty()
-            && let Some(Ok(header)) = batches.next().await?
+            && let Some(Ok(header)) = batches.next(&*file).await?
         {
             if header.next_offset() > left.start.0 {
                 let bytes = batches.bytes(&header);
@@ -263,8 +263,8 @@ async fn batch_with(
     let Some(segment) = above.checked_sub(1).map(|at| &segments[at]) else { return Ok(None) };
     let position = position_before(disk, part_dir, segment, offset).await?;
     let file = disk.open(&segment.path, OpenHow::Read).await?;
-    let mut batches = BatchReader::new(&*file, segment.len, position, CHUNK_BYTES);
-    while let Some(Ok(header)) = batches.next().await? {
+    let mut batches = BatchReader::new(segment.len, position, CHUNK_BYTES);
+    while let Some(Ok(header)) = batches.next(&*file).await? {
         if header.next_offset() <= offset.0 {
             batches.advance(&header);
             continue;

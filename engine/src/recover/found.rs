@@ -57,7 +57,7 @@ pub(crate) struct FoundDir {
     pub(crate) partition_metadata_exists: bool,
     /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory.
     pub(crate) producer_snapshots: Vec<String>,
-    pub(super) kafka_sign: Option<KafkaSign>,
+    pub(crate) kafka_sign: Option<KafkaSign>,
     /// Index files by name. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
     /// Temporary files, and files marked as deleted. Open removes them.
@@ -67,21 +67,23 @@ pub(crate) struct FoundDir {
 }
 
 impl FoundDir {
-    /// The highest offset that the files beside the log know. Each of them is written when the log has reached it, and removed
-    /// when the log is truncated.
-    pub(crate) fn known_end(&self) -> Option<Offset> {
-        let producers = self.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
-            Name::ProducerSnapshot(end) => Some(Offset(end)),
-            _ => None,
-        });
-        let indexes = self.indexes.iter().map(|(base, _)| *base);
-        let epochs = self.epochs.iter().flatten().map(|epoch| Offset(epoch.start_offset));
-        // Kafka may have truncated what was not committed.
-        let state = self
-            .state
-            .iter()
-            .map(|state| if self.kafka_was_here() { state.committed } else { state.durable_end });
-        producers.chain(indexes).chain(epochs).chain(state).max()
+    /// A directory without files.
+    pub(crate) fn empty() -> FoundDir {
+        FoundDir {
+            segments: Vec::new(),
+            catalog: Catalog::default(),
+            state: None,
+            state_fault: None,
+            quorum: None,
+            epochs: Ok(Vec::new()),
+            epochs_exist: false,
+            partition_metadata_exists: false,
+            producer_snapshots: Vec::new(),
+            kafka_sign: None,
+            indexes: Vec::new(),
+            temporary: Vec::new(),
+            malformed: Vec::new(),
+        }
     }
 
     /// The state file, unless Kafka has used the directory since it was written.
@@ -117,22 +119,7 @@ pub(crate) async fn look_at_all(
     entries: &[Entry],
     config: &LogConfig,
 ) -> Result<(FoundDir, Vec<OpenError>), OpenError> {
-    let catalog = Catalog::from_listing(part_dir, entries)?;
-    let mut found = FoundDir {
-        segments: Vec::new(),
-        catalog,
-        state: None,
-        state_fault: None,
-        quorum: None,
-        epochs: Ok(Vec::new()),
-        epochs_exist: false,
-        partition_metadata_exists: false,
-        producer_snapshots: Vec::new(),
-        kafka_sign: None,
-        indexes: Vec::new(),
-        temporary: Vec::new(),
-        malformed: Vec::new(),
-    };
+    let mut found = FoundDir { catalog: Catalog::from_listing(part_dir, entries)?, ..FoundDir::empty() };
     for entry in entries.iter().cloned() {
         let is_file = entry.kind == EntryKind::File;
         match Name::parse(&entry.name) {

@@ -126,7 +126,7 @@ pub(crate) async fn scan(
     mut visit: impl FnMut(u64, &Batch<'_>),
 ) -> Result<Scanned, IoError> {
     let file_len = file.len().await?;
-    let mut batches = BatchReader::new(file, file_len, start.position, CHUNK_BYTES);
+    let mut batches = BatchReader::new(file_len, start.position, CHUNK_BYTES);
     let mut index_file =
         IndexCheck { entries: expected.index_file, checked_from: start.position, differs: false };
     let mut scanned = Scanned {
@@ -139,7 +139,7 @@ pub(crate) async fn scan(
         batches: 0,
         index_differs: false,
     };
-    while let Some(next) = batches.next().await? {
+    while let Some(next) = batches.next(file).await? {
         let position = batches.position;
         let taken = next
             .map_err(|cause| Fault::BadBatch { cause, crcs: batches.bad_crcs })

@@ -2,18 +2,19 @@
 
 use super::same_state::first_difference;
 use super::segments::Log;
-use super::snapshots::{for_each_batch, reject};
+use super::snapshots::reject;
 use crate::contents::catalog::checkpoint_path;
+use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
-use crate::offline::finding::{Finding, with_causes};
+use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::progress::{Progress, Task};
+use crate::offline::replay::{conflict, replay, unusable};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use crate::offline::walk::{Walk, changed};
+use crate::offline::walk::Walk;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Offset, SnapshotId};
-use kraftlog_image::SnapshotLoader;
 use kraftlog_io::IoError;
 use std::path::Path;
 
@@ -40,7 +41,7 @@ pub(super) async fn check(
     if !log.records.is_bootstrapped && (newest.is_some() || log.records.has_data) {
         // This may be the log of another state machine, or of a first leader that has not written all bootstrap records.
         let finding = match newest {
-            Some(id) => *unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion),
+            Some(id) => unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion),
             None => Finding::new(
                 Kind::ReplayConflict,
                 part_dir,
@@ -75,7 +76,7 @@ pub(super) async fn check(
         && content.first_transaction == Some(id.end_offset)
         && report.is_voter() != Some(false)
     {
-        reject(report, id, *unusable(&checkpoint_path(part_dir, id), 0, RecordFault::BeforeTransaction));
+        reject(report, id, unusable(&checkpoint_path(part_dir, id), 0, RecordFault::BeforeTransaction));
     }
     Ok(())
 }
@@ -97,12 +98,7 @@ impl Replay<'_> {
             if let Some((content, end)) = &mut self.state {
                 *end = Offset(batch.header().next_offset()).max(*end);
                 if let Err(fault) = with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
-                    let mut finding = Finding::new(
-                        Kind::ReplayConflict,
-                        &run.path,
-                        "records that fit the state before them",
-                        with_causes(&fault),
-                    );
+                    let mut finding = conflict(&run.path, &fault);
                     if report.map.snapshots.last().is_some_and(|id| id.end_offset > base) {
                         finding.remedy = Remedy::Advice(
                             "keep the newer snapshot; a node that starts from it does not replay this",
@@ -119,35 +115,22 @@ impl Replay<'_> {
 }
 
 async fn load(job: Job<'_>, path: &Path, id: SnapshotId) -> Result<Result<Content, Box<Finding>>, IoError> {
-    let (mut content, mut loader) = (Content::default(), SnapshotLoader::new(id.end_offset.0, id.epoch.0));
-    let mut loaded = Ok(());
-    let read = for_each_batch(job, path, |position, batch| {
-        if loaded.is_ok() {
-            let added = with_decompressed(batch, |batch| content.add_snapshot_batch(&mut loader, batch));
-            loaded = added.map_err(|fault| unusable(path, position, with_causes(&fault)));
-        }
-    });
-    read.await?.map_err(|_| changed(path))?;
-    let ended = loaded
-        .and_then(|()| content.end_snapshot(loader, id.end_offset).map_err(|fault| unusable(path, 0, fault)));
-    Ok(ended.map(|()| content))
-}
-
-fn unusable(path: &Path, position: u64, why: impl std::fmt::Display) -> Box<Finding> {
-    Box::new(
-        Finding::new(Kind::SnapshotContent, path, "a state from which a node can continue", why)
-            .at(position, None),
-    )
+    let chain = Chain::new(Some((id, path.to_path_buf())), Vec::new());
+    match replay(job.disk, &chain, job.progress).await {
+        Ok(content) => Ok(Ok(content)),
+        Err(Stop::Visitor(refused)) => Ok(Err(Box::new(refused.finding()))),
+        Err(stop) => Err(stop.into_io(&chain)),
+    }
 }
 
 fn compare(path: &Path, replayed: Option<&Content>, loaded: Content) -> Result<Content, Box<Finding>> {
     let Some(replayed) = replayed else { return Ok(loaded) };
     if let Some(begin) = replayed.open_transaction() {
-        return Err(unusable(
+        return Err(Box::new(unusable(
             path,
             0,
             format!("it ends inside the transaction that begins at offset {begin}"),
-        ));
+        )));
     }
     match first_difference(replayed.image(), loaded.image()) {
         Some(what) => {

@@ -2,9 +2,11 @@
 //!
 //! If the two disagree, a repair must not copy a damaged epoch into the file. There is a third witness: Kafka begins each epoch with
 //! a leader change. The batch is suspect if it breaks this rule, or if no other batch confirms its epoch. Otherwise the file is wrong.
+//! In a directory of kraftlog, the witnesses are `kraftlog.state` and the vote.
 
 use crate::contents::epochs::epoch_at;
 use crate::offline::finding::{Finding, Fix};
+use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::kind::{Kind, Verdict};
 use crate::offline::log_map::Gap;
 use crate::offline::request::Job;
@@ -56,20 +58,56 @@ impl<'a> EpochCheck<'a> {
     pub(super) fn add(&mut self, batch: Seen) {
         let continues = self.last.as_ref().map(|last| last.header.leader_epoch == batch.header.leader_epoch);
         self.is_unconfirmed &= continues != Some(true);
-        // Recovery compares with a current state file, which has a checksum. The epoch checkpoint is written later then.
-        if (continues != Some(true) || batch.has_leader_change) && self.found.current_state().is_none() {
+        if continues != Some(true) || batch.has_leader_change {
             let before = self.last;
             self.end();
-            let (base, recorded) = (batch.header.base_offset, self.recorded(&batch));
-            let differs = recorded.map(|epoch| epoch.0 != batch.header.leader_epoch);
-            // A node that uses this crate need not write leader changes.
-            if continues == Some(batch.has_leader_change) && differs.unwrap_or(self.found.state.is_none()) {
-                self.blame(batch, before.filter(|_| recorded.is_none()));
+            match self.found.current_state() {
+                // Below its durable end, recovery has compared the batch with this file, which has a checksum.
+                Some(state) => {
+                    self.is_unconfirmed = batch.header.base_offset >= state.durable_end.0
+                        && self.contradiction(&batch).is_some()
+                }
+                None => self.compare_with_file(batch, before),
             }
-            let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
-            self.is_unconfirmed = differs == Some(true) && (file_has_start || continues.is_none());
         }
         self.last = Some(batch);
+    }
+
+    fn compare_with_file(&mut self, batch: Seen, before: Option<Seen>) {
+        let epoch = batch.header.leader_epoch;
+        let continues = before.map(|before| before.header.leader_epoch == epoch);
+        let (base, recorded) = (batch.header.base_offset, self.recorded(&batch));
+        let differs = recorded.map(|recorded| recorded.0 != epoch);
+        // A node that uses this crate need not write leader changes, and a restore writes none. One changed bit is no restore.
+        let may_be_restore = before.map(|before| before.header.leader_epoch).is_some_and(|last| {
+            epoch.saturating_sub(last) >= EPOCH_DISTANCE && (epoch ^ last).count_ones() > 1
+        });
+        if continues == Some(batch.has_leader_change)
+            && differs.unwrap_or(self.found.state.is_none() && !may_be_restore)
+        {
+            self.blame(batch, before.filter(|_| recorded.is_none()));
+        }
+        let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
+        self.is_unconfirmed = differs == Some(true) && (file_has_start || continues.is_none());
+    }
+
+    /// What the files of a kraftlog node expect instead of the epoch of a batch that its state file does not have yet. The vote is written
+    /// before the first batch of an epoch, and the epoch checkpoint some time after it.
+    fn contradiction(&self, batch: &Seen) -> Option<String> {
+        let (base, epoch) = (batch.header.base_offset, batch.header.leader_epoch);
+        match self.found.epochs.iter().flatten().find(|entry| entry.epoch == epoch) {
+            Some(entry) => (entry.start_offset > base).then(|| {
+                format!(
+                    "a lower epoch, because {} begins it at offset {}",
+                    names::LEADER_EPOCH_CHECKPOINT,
+                    entry.start_offset
+                )
+            }),
+            None => {
+                let vote = self.found.quorum.as_ref().filter(|vote| vote.leader_epoch < epoch)?;
+                Some(format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
+            }
+        }
     }
 
     /// No batch follows directly.
@@ -85,6 +123,7 @@ impl<'a> EpochCheck<'a> {
 
     fn blame(&mut self, batch: Seen, or_before: Option<Seen>) {
         let expected = match self.recorded(&batch) {
+            _ if self.found.current_state().is_some() => self.contradiction(&batch).unwrap_or_default(),
             Some(epoch) => format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT),
             None if batch.has_leader_change => "a new leader epoch, because the leader changes".to_owned(),
             None => "the leader epoch of the batch before, because the leader does not change".to_owned(),

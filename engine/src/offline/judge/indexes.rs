@@ -9,7 +9,7 @@ use crate::recover::index_files::IndexFiles;
 use crate::recover::scan::Scanned;
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::BatchHeader;
-use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
+use kraftlog_codecs::index::{INDEX_BYTES_MAX, OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
 use kraftlog_codecs::names;
 use std::path::{Path, PathBuf};
 
@@ -21,6 +21,7 @@ pub(super) struct IndexCheck {
     times: usize,
     /// The next offset entry points to a batch. Old Kafkas give it the last offset of a later batch of the same append.
     has_position: bool,
+    newest_ms: i64,
 }
 
 /// What was found in one of the two files.
@@ -35,10 +36,11 @@ struct Checked {
 
 impl IndexCheck {
     pub(super) fn new(base: Offset, files: IndexFiles) -> IndexCheck {
-        IndexCheck { base, files, offsets: 0, times: 0, has_position: false }
+        IndexCheck { base, files, offsets: 0, times: 0, has_position: false, newest_ms: i64::MIN }
     }
 
     pub(super) fn add(&mut self, position: u64, header: &BatchHeader) {
+        self.newest_ms = self.newest_ms.max(header.max_timestamp);
         let (first, last) = (header.base_offset - self.base.0, header.last_offset() - self.base.0);
         if let Some(entry) = self.files.offsets.as_deref().and_then(|entries| entries.get(self.offsets)) {
             self.has_position |= u64::try_from(entry.position) == Ok(position);
@@ -52,6 +54,16 @@ impl IndexCheck {
         {
             self.times += 1;
         }
+    }
+
+    /// See [`indexed_end`].
+    pub(super) fn end_beyond(&self, bytes: u64) -> Offset {
+        indexed_end(self.base, &self.files, bytes, self.newest_ms)
+    }
+
+    /// True if Kafka has the files in use, or had when it was killed.
+    pub(super) fn is_preallocated(&self) -> bool {
+        self.files.offset_bytes == Some(INDEX_BYTES_MAX)
     }
 
     /// `scanned` is a pass over the complete segment.
@@ -107,9 +119,15 @@ impl Checked {
     }
 }
 
-/// The offset after the last one that the index files of a segment name.
-pub(super) fn indexed_end(base: Offset, files: &IndexFiles) -> Offset {
-    let offsets = files.offsets.iter().flatten().next_back().map(|entry| entry.relative_offset);
-    let times = files.times.iter().flatten().next_back().map(|entry| entry.relative_offset);
-    Offset(base.0.saturating_add(offsets.max(times).map_or(0, |last| i64::from(last) + 1)))
+/// The offset after the last one that the index files of a segment name beyond its batches, which end at `bytes` with the time
+/// `newest_ms`. An entry counts only if both of its fields are beyond: one wrong field is damage of the index.
+pub(super) fn indexed_end(base: Offset, files: &IndexFiles, bytes: u64, newest_ms: i64) -> Offset {
+    let offsets = files
+        .offsets
+        .iter()
+        .flatten()
+        .rfind(|entry| u64::try_from(entry.position).is_ok_and(|at| at >= bytes));
+    let times = files.times.iter().flatten().rfind(|entry| entry.timestamp > newest_ms);
+    let last = offsets.map(|entry| entry.relative_offset).max(times.map(|entry| entry.relative_offset));
+    Offset(base.0.saturating_add(last.map_or(0, |last| i64::from(last) + 1)))
 }

@@ -1,8 +1,8 @@
 //! Whether the log begins and ends where the other files say.
 
-use super::indexes::indexed_end;
 use super::refusal;
 use super::segments::{Log, gap_at_end};
+use super::signs::{Sign, Signs};
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::state::STATE_FILE;
 use crate::offline::finding::Finding;
@@ -13,16 +13,15 @@ use crate::offline::request::Job;
 use crate::recover::choose_snapshot::{SnapshotPlan, Truncation, choose};
 use crate::recover::damage::check_evidence;
 use crate::recover::found::FoundDir;
-use crate::recover::index_files::IndexFiles;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::head::Inspected;
 use crate::values::snapshot::refusal::SnapshotRefusal;
-use kraftlog_codecs::names::{self, Name};
+use kraftlog_codecs::names;
 use kraftlog_io::IoError;
 use std::path::Path;
 
-/// Returns how the log starts, if it can.
+/// Returns how the log starts, if it can. The voters of the report are known.
 pub(super) async fn check(
     job: Job<'_>,
     found: &FoundDir,
@@ -31,77 +30,51 @@ pub(super) async fn check(
     report: &mut NodeReport,
 ) -> Result<Option<SnapshotPlan>, IoError> {
     let (part_dir, extent) = (&job.place.part_dir, log.extent(found));
+    let mut signs = Signs::gather(job, found, log, report).await?;
+    let state = found.state.as_ref().filter(|_| found.intent().is_none());
+    let evidence = check_evidence(state, found.kafka_was_here(), &log.gathered, part_dir.clone(), 0);
+    if let Err(OpenError::LostRecords { offset, .. }) = evidence {
+        signs.proofs.push(Sign::new(offset, STATE_FILE));
+    }
     if log.whole_from > extent.end {
         // The log ends with damage, so its end is not known.
+        report.reached = signs.reached().max(Some(Offset(extent.end.0.saturating_add(1))));
         return Ok(None);
     }
-    // Offsets that the log has reached, each with the file that proves it.
-    let mut proofs = proofs_of_kafka(job, found).await?;
-    let truncation = Truncation { intent: found.intent(), kafka_was_here: found.kafka_was_here() };
-    let mut plan = choose(extent, snapshots, found.catalog.deleted(), truncation);
-    match &mut plan {
-        Ok(plan) => found.current_state().into_iter().for_each(|state| plan.start_at(state.start, snapshots)),
-        Err(SnapshotRefusal::LostTail { id, .. } | SnapshotRefusal::SnapshotInvalid { id, .. }) => {
-            proofs.push((id.end_offset, names::checkpoint_name(id.end_offset.0, id.epoch.0)));
-        }
-        Err(SnapshotRefusal::MissingSnapshot { newest, deleted, .. }) => {
-            let expected = format!(
-                "a snapshot that ends between the log start {} and the log end {}",
-                extent.first_base, extent.end
-            );
-            report.add(missing_snapshot(part_dir, &expected, *newest, *deleted));
-        }
+    if let Err(error @ OpenError::OtherBatch { .. }) = evidence {
+        log.refusal.get_or_insert_with(|| error.clone());
+        report.add_all(refusal::finding(part_dir, error)?);
     }
-    let plan = plan.ok();
-    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
-    let mut end = replacement.map_or(extent.end, |id| id.end_offset);
-    let state = found.state.as_ref().filter(|_| found.intent().is_none());
-    match check_evidence(state, found.kafka_was_here(), &log.gathered, part_dir.clone(), 0) {
-        Ok(()) => {}
-        Err(OpenError::LostRecords { offset, .. }) => proofs.push((offset, STATE_FILE.to_owned())),
-        Err(error) => report.add_all(refusal::finding(part_dir, error)?),
+    let plan = choose_start(part_dir, found, snapshots, log, &mut signs, report);
+    let mut replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    if found.intent().is_none() && !job.options.live {
+        // A node that fetches a snapshot is not appending, and an only voter fetches none. So this one is its own, and the log had its records.
+        let is_own = log.is_torn()
+            || signs.reached() > Some(extent.end)
+            || report.is_only_voter()
+            || found.segments.is_empty();
+        signs
+            .proofs
+            .extend(replacement.take_if(|id| is_own && id.end_offset > extent.end).map(Sign::of_snapshot));
     }
+    let end = replacement.map_or(extent.end, |id| id.end_offset.max(extent.end));
+    report.reached = signs.reached().filter(|reached| *reached > end);
 
     let gap = gap_at_end(found, &report.map, extent.end);
-    let short = |kind, expected: String| {
+    let short = |kind, Sign { reached, file }: Sign| {
         let path = part_dir.join(names::segment_name(gap.segment.0));
+        let expected = format!("records up to offset {reached}, as {file} says");
         Finding::new(kind, path, expected, format!("a log that ends at offset {}", extent.end))
             .at(gap.bytes.start, extent.end)
     };
-    let named = log.indexed_end.max(found.known_end().unwrap_or_default());
-    let is_torn = log.torn.iter().any(|finding| !finding.is_note());
-    if found.intent().is_none() && !job.options.live {
-        if let Some(id) = replacement.filter(|_| is_torn || log.indexed_end > extent.end) {
-            // A node that fetches a snapshot is not appending. So this one is its own, and the log had its records.
-            proofs.push((id.end_offset, names::checkpoint_name(id.end_offset.0, id.epoch.0)));
-            end = extent.end;
-        }
-        // Each of these files can be ahead of the log after a power cut. But together they show that an epoch is missing.
-        let mut starts = found.epochs.iter().flatten().map(|entry| Offset(entry.start_offset));
-        if found.current_state().is_none()
-            && starts.any(|start| extent.end < start && start < log.indexed_end)
-        {
-            proofs.push((log.indexed_end, "the last index".to_owned()));
-        }
-    }
-    if let Some((reached, name)) =
-        proofs.into_iter().max().filter(|(reached, _)| *reached > end.max(extent.end))
-    {
-        report.add(short(Kind::LostRecords, format!("records up to offset {reached}, as {name} says")));
-        report.map.add_gap(Gap { reached: Some(reached.max(named)), ..gap });
+    let highest = |signs: Vec<Sign>| signs.into_iter().max().filter(|sign| sign.reached > end);
+    if let Some(proof) = highest(signs.proofs) {
+        report.add(short(Kind::LostRecords, proof));
+        report.map.add_gap(Gap { reached: report.reached, ..gap });
         log.is_whole = false;
         return Ok(None);
     }
-    report.add_all(log.torn.clone());
-    if replacement.is_none() && (is_torn || named > end) {
-        report.map.short_end = Some(Gap { reached: Some(named.max(end)), ..gap.clone() });
-    }
-    if named > end.max(extent.end) && !job.options.live {
-        report.add(short(
-            Kind::LogMayBeShort,
-            format!("records up to offset {named}, as an index or the epoch checkpoint says"),
-        ));
-    }
+    report.add_all(highest(signs.hints).map(|hint| short(Kind::LogMayBeShort, hint)));
     if let Some(id) = replacement.filter(|_| log.gathered.last.is_some()) {
         let found = format!(
             "one that replaces the log, which ends at offset {} in epoch {}",
@@ -114,26 +87,48 @@ pub(super) async fn check(
             found,
         ));
     }
+    let is_short = match replacement {
+        Some(_) => found.intent().is_none() && log.gathered.last.is_some() && end > extent.end,
+        None => log.is_torn() || report.reached.is_some(),
+    };
+    if is_short {
+        report.map.short_end = Some(Gap { reached: report.reached.or(Some(end)), ..gap });
+    }
     Ok(plan)
 }
 
-/// Kafka writes its producer state when it opens, rolls, or closes the log. It removes indexes before their segment.
-async fn proofs_of_kafka(job: Job<'_>, found: &FoundDir) -> Result<Vec<(Offset, String)>, IoError> {
-    let mut proofs = Vec::new();
-    for name in &found.producer_snapshots {
-        if let Name::ProducerSnapshot(end) = Name::parse(name) {
-            proofs.push((Offset(end), name.clone()));
+/// Chooses the snapshot as recovery does.
+fn choose_start(
+    part_dir: &Path,
+    found: &FoundDir,
+    snapshots: &[Inspected],
+    log: &mut Log,
+    signs: &mut Signs,
+    report: &mut NodeReport,
+) -> Option<SnapshotPlan> {
+    let extent = log.extent(found);
+    let truncation = Truncation { intent: found.intent(), kafka_was_here: found.kafka_was_here() };
+    let refusal = match choose(extent, snapshots, found.catalog.deleted(), truncation) {
+        Ok(mut plan) => {
+            found.current_state().into_iter().for_each(|state| plan.start_at(state.start, snapshots));
+            return Some(plan);
+        }
+        Err(refusal) => refusal,
+    };
+    match refusal {
+        SnapshotRefusal::LostTail { id, .. } | SnapshotRefusal::SnapshotInvalid { id, .. } => {
+            signs.proofs.push(Sign::of_snapshot(id));
+        }
+        SnapshotRefusal::MissingSnapshot { newest, deleted, .. } => {
+            let expected = format!(
+                "a snapshot that ends between the log start {} and the log end {}",
+                extent.first_base, extent.end
+            );
+            report.add(missing_snapshot(part_dir, &expected, newest, deleted));
         }
     }
-    if found.current_state().is_none()
-        && let Some((base, name)) = found.indexes.iter().max()
-        && found.segments.last().is_none_or(|last| last.base < *base)
-    {
-        let files = IndexFiles::read(job.disk, &job.place.part_dir, *base).await?;
-        // Also a segment without an entry may have had records.
-        proofs.push((indexed_end(*base, &files).max(Offset(base.0.saturating_add(1))), name.clone()));
-    }
-    Ok(proofs)
+    log.refusal.get_or_insert(refusal.into());
+    None
 }
 
 fn missing_snapshot(

@@ -17,7 +17,8 @@ mod records;
 mod refusal;
 #[cfg(feature = "image")]
 mod same_state;
-mod segments;
-mod snapshots;
+pub(crate) mod segments;
+mod signs;
+pub(super) mod snapshots;
 mod torn;
 mod voters;

@@ -2,62 +2,110 @@
 
 use super::records::Records;
 use super::segments::Log;
+use super::snapshots::Snapshots;
 use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
 use crate::files::steps::list_through_links;
 use crate::node::NodeConfig;
-use crate::offline::kind::Remedy;
+use crate::offline::history::{EpochStart, History};
+use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::{Progress, Task};
 use crate::offline::report::{LogSummary, NodeReport};
 use crate::offline::request::Job;
 use crate::recover::found::{FoundDir, look_at_all};
 use crate::recover::voters::check_static_voters;
 use crate::values::config::LogConfig;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Offset, SnapshotId, VoterSet};
+use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::head::Inspected;
-use kraftlog_io::IoError;
+use kraftlog_codecs::names::Name;
+use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::rt::block_on;
+use kraftlog_io::{Entry, IoError};
 use std::thread::{self, Scope, ScopedJoinHandle};
 
+/// What was read on the way, for the tools that use the log.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Details {
+    /// Why recovery refuses a small file, or the records of the log.
+    pub(crate) unusable: Option<OpenError>,
+    /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
+    pub(crate) damage: Option<OpenError>,
+    pub(crate) vote: Option<QuorumState>,
+    /// The newest voter set in the log or a snapshot.
+    pub(crate) voters: Option<VoterSet>,
+    pub(crate) kraft_version: i16,
+    /// The log start offset of a node, if it can start.
+    pub(crate) start: Option<Offset>,
+    pub(crate) snapshots: Vec<Inspected>,
+    /// See [`log_files`]. They were listed before they were read.
+    pub(crate) files: Vec<(String, u64)>,
+    is_bootstrapped: bool,
+}
+
 pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
+    Ok(read(job).await?.0)
+}
+
+pub(in crate::offline) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError> {
     let Job { disk, place, .. } = job;
-    let mut report = NodeReport { path: place.home.clone(), ..NodeReport::default() };
-    let has_log = disk.stat(&place.part_dir).await?.is_some();
+    let mut report =
+        NodeReport { path: place.home.clone(), part_dir: place.part_dir.clone(), ..NodeReport::default() };
+    let mut details = Details::default();
+    let has_log = place.has_log(disk).await?;
     identity::check(job, has_log, &mut report).await?;
-    let mut is_bootstrapped = false;
     if has_log {
         let config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
         let config = LogConfig { cluster_id: report.cluster_id.clone(), ..config };
         let entries = list_through_links(disk, &place.part_dir).await?;
         match look_at_all(disk, &place.part_dir, &entries, &config).await {
             Ok((found, refusals)) => {
+                let first = refusals.first().cloned();
                 for error in refusals {
                     report.add_all(refusal::finding(&place.part_dir, error)?);
                 }
                 listing::check_partition(job, &entries, &found, &config, &mut report).await?;
-                is_bootstrapped = check_log(job, &found, &config, &mut report).await?;
+                details = check_log(job, &found, &config, &mut report).await?;
+                (details.unusable, details.files) = (first.or(details.unusable), log_files(&entries));
             }
             // Everything else is a result of the interrupted restore.
-            Err(error) => report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?),
+            Err(error) => {
+                details.unusable = Some(error.clone());
+                report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?);
+            }
         }
     }
-    listing::check_home(job, is_bootstrapped, &mut report).await?;
+    listing::check_home(job, details.is_bootstrapped, &mut report).await?;
     no_log::check(job, &mut report).await?;
-    Ok(report)
+    Ok((report, details))
 }
 
-/// Returns true if the log or a snapshot has the bootstrap records.
+/// Names and lengths of the segments and snapshots in a listing, sorted.
+pub(crate) fn log_files(entries: &[Entry]) -> Vec<(String, u64)> {
+    let is_content =
+        |entry: &&Entry| matches!(Name::parse(&entry.name), Name::Segment(_) | Name::Checkpoint { .. });
+    let mut files =
+        Vec::from_iter(entries.iter().filter(is_content).map(|entry| (entry.name.clone(), entry.len)));
+    files.sort();
+    files
+}
+
 async fn check_log(
     job: Job<'_>,
     found: &FoundDir,
     config: &LogConfig,
     report: &mut NodeReport,
-) -> Result<bool, IoError> {
+) -> Result<Details, IoError> {
     let part_dir = &job.place.part_dir;
     let lengths =
         found.segments.iter().map(|segment| segment.len).chain(found.catalog.known().map(|(_, len)| len));
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
-    let (mut log, snapshots) = read_files(job, found, report).await?;
+    let (mut log, read) = read_files(job, found, report).await?;
+    let (unusable, snapshots) = (log.records.refusal(), read.inspected);
+    log.records.add_snapshots(read.records);
+    report.map.snapshots = read.sound;
+    report.add_all(read.findings);
+    let voter_set = voters::find(part_dir, found, config, &snapshots, &log.records, report);
     let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
     let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
     if let (true, Some(plan)) = (log.is_whole, &plan) {
@@ -65,11 +113,15 @@ async fn check_log(
         if found.intent().is_none() {
             snapshots::compare_heads(part_dir, &snapshots, &log, report);
         }
-        log.report_derived(report);
+    } else {
+        log.derived.clear();
+    }
+    if report.findings.iter().all(|finding| finding.kind != Kind::LostRecords) {
+        log.report_fixable(report);
     }
 
     summarize(found, &log, replacement, bytes, report);
-    voters::check(part_dir, found, config, &snapshots, &log.records, report);
+    voters::check(found, voter_set.as_ref(), &log.records, report);
     if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
         report.add_all(refusal::finding(part_dir, error)?);
     }
@@ -83,7 +135,17 @@ async fn check_log(
     } else {
         offer_start_at_snapshot(&log, report);
     }
-    Ok(log.records.is_bootstrapped)
+    Ok(Details {
+        unusable,
+        damage: log.refusal,
+        vote: found.quorum.clone(),
+        voters: voter_set.map(|set| set.value),
+        kraft_version: log.records.kraft_version,
+        start: plan.map(|plan| plan.start),
+        snapshots,
+        files: Vec::new(),
+        is_bootstrapped: log.records.is_bootstrapped,
+    })
 }
 
 /// Reads all segments and snapshots.
@@ -91,7 +153,7 @@ async fn read_files(
     job: Job<'_>,
     found: &FoundDir,
     report: &mut NodeReport,
-) -> Result<(Log, Vec<Inspected>), IoError> {
+) -> Result<(Log, Snapshots), IoError> {
     let (cluster_id, node_id) = (report.cluster_id.clone(), report.node_id);
     let read_snapshots = || snapshots::read_all(job, found, Records::new(cluster_id.clone(), node_id));
     let both = job.options.two_threads.then(|| {
@@ -102,14 +164,10 @@ async fn read_files(
             Some((join(log), join(snapshots)))
         })
     });
-    let (mut log, snapshots) = match both.flatten() {
+    Ok(match both.flatten() {
         Some((log, snapshots)) => (log?, snapshots?),
         None => (segments::read(job, found, report).await?, read_snapshots().await?),
-    };
-    log.records.add_snapshots(snapshots.records);
-    report.map.snapshots = snapshots.sound;
-    report.add_all(snapshots.findings);
-    Ok((log, snapshots.inspected))
+    })
 }
 
 fn spawn<'scope, F: Future<Output: Send + 'scope>>(
@@ -141,6 +199,13 @@ fn summarize(
         snapshots: found.catalog.known().map(|(id, _)| id).collect(),
         bytes,
     });
+    report.is_replaced = replacement.is_some();
+    let is_sound = |start: &&EpochStart| {
+        let gaps = &report.map.gaps;
+        replacement.is_none() && gaps.binary_search_by_key(&start.offset, |gap| gap.from).is_err()
+    };
+    let starts = log.starts.iter().filter(is_sound).copied().collect();
+    report.history = History::new(starts, last.end_offset, newest);
     report.map.epochs = log.gathered.epochs.clone();
     report.map.recorded = match found.current_state() {
         Some(state) => (state.epochs.clone(), state.durable_end),

@@ -7,12 +7,14 @@ use crate::recover::survey::refuse_migration;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{NodeId, Offset, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::disk;
 use std::path::{Path, PathBuf};
 
 /// The place of a batch.
@@ -51,6 +53,8 @@ pub(super) struct Records {
     /// A metadata.version has taken effect.
     pub(super) is_bootstrapped: bool,
     in_transaction: bool,
+    /// Why recovery refuses the first record of a newer release.
+    newer: Option<OpenError>,
 }
 
 impl Records {
@@ -84,6 +88,12 @@ impl Records {
         self.is_bootstrapped |= other.is_bootstrapped;
         other.migration.into_iter().for_each(|state| state.replace_older(&mut self.migration));
         other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
+    }
+
+    /// Why recovery refuses a log with these records.
+    pub(super) fn refusal(&self) -> Option<OpenError> {
+        let migration = self.migration.as_ref().map(|state| (state.offset, state.value));
+        self.newer.clone().or(refuse_migration(migration).err())
     }
 
     pub(super) fn unfinished_migration(&self) -> Option<Finding> {
@@ -146,7 +156,14 @@ impl Records {
     fn check_record(&mut self, source: Source<'_>, offset: i64, record: &MetadataRecord<'_>) {
         match record {
             MetadataRecord::Unknown(unknown) => {
-                let found = format!("type {} version {}", unknown.api_key, unknown.version);
+                let (api_key, version) = (unknown.api_key, unknown.version);
+                self.newer.get_or_insert_with(|| OpenError::UnknownRecordType {
+                    path: disk::parent(source.path),
+                    offset: Offset(offset),
+                    api_key,
+                    version,
+                });
+                let found = format!("type {api_key} version {version}");
                 self.add(
                     source,
                     offset,
@@ -162,6 +179,12 @@ impl Records {
                 self.is_bootstrapped |=
                     source.snapshot.map_or(!self.in_transaction, |end| end > Offset::ZERO);
                 if let Some(finding) = newer_level(source.path, feature.feature_level) {
+                    let (path, level) = (disk::parent(source.path), feature.feature_level);
+                    self.newer.get_or_insert(OpenError::UnsupportedMetadataVersion {
+                        path,
+                        offset: Offset(offset),
+                        level,
+                    });
                     self.add(source, offset, finding);
                 }
             }

@@ -1,11 +1,12 @@
 //! Reads all segments with the scan of recovery, and continues at the next valid batch after damage.
 
 use super::epochs::{EpochCheck, Seen};
-use super::indexes::{IndexCheck, indexed_end};
+use super::indexes::IndexCheck;
 use super::records::{Records, Source};
 use super::{refusal, torn};
 use crate::offline::finding::{Finding, Fix};
-use crate::offline::kind::{Kind, Verdict};
+use crate::offline::history::EpochStart;
+use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::log_map::{Gap, LogMap};
 use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
@@ -22,6 +23,7 @@ use crate::values::config::Role;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
+use kraftlog_codecs::names;
 use kraftlog_io::{File, IoError, OpenHow};
 
 /// After each damaged place, up to 64 MiB are searched. The rest of a segment with more such places counts as damaged.
@@ -29,7 +31,7 @@ const SEARCHES_MAX: usize = 32;
 const PROGRESS_BYTES: u64 = 1 << 20;
 
 /// What the segments contain.
-pub(super) struct Log {
+pub(in crate::offline) struct Log {
     pub(super) gathered: Gathered,
     pub(super) records: Records,
     /// Nothing is damaged or missing, except for a torn end.
@@ -37,11 +39,17 @@ pub(super) struct Log {
     /// The same holds from this offset on.
     pub(super) whole_from: Offset,
     /// The torn end. It is only that if no other file proves that the log was longer.
-    pub(super) torn: Vec<Finding>,
+    pub(in crate::offline) torn: Vec<Finding>,
     /// About derived files. They count only if the log is whole.
     pub(super) derived: Vec<Finding>,
-    /// The offset after the last one in any index.
+    /// The offset after the last one in the indexes of the last segment, if that is beyond its batches.
     pub(super) indexed_end: Offset,
+    /// The segment whose indexes a killed Kafka had in use.
+    pub(super) preallocated: Option<Offset>,
+    /// Why recovery refuses the first damage.
+    pub(super) refusal: Option<OpenError>,
+    /// The first batch of each epoch, and the first one after damage.
+    pub(super) starts: Vec<EpochStart>,
 }
 
 impl Log {
@@ -50,19 +58,46 @@ impl Log {
         LogExtent { first_base, end: self.gathered.end, last_epoch: self.gathered.last_epoch }
     }
 
-    pub(super) fn report_derived(&mut self, report: &mut NodeReport) {
-        let is_torn = self.torn.iter().any(|finding| !finding.is_note());
-        for mut finding in self.derived.drain(..) {
-            // The same crash has left these files ahead of the log.
-            if is_torn && finding.verdict == Verdict::Inconsistent {
+    pub(super) fn is_torn(&self) -> bool {
+        self.torn.iter().any(|finding| !finding.is_note())
+    }
+
+    /// Adds the torn end and the findings about derived files. The log is whole.
+    pub(super) fn report_fixable(&mut self, report: &mut NodeReport) {
+        let (is_torn, may_be_short) = (self.is_torn(), report.reached.is_some());
+        // When a follower truncates its log, Kafka leaves the old entries in the indexes that it has in use.
+        let truncated = self.preallocated.filter(|_| !is_torn && !report.is_only_voter());
+        let last = report.map.segments.last().map(|(segment, _)| segment.base);
+        let is_index_of = |finding: &Finding, base: Option<Offset>| {
+            let names = base
+                .iter()
+                .flat_map(|base| [names::offset_index_name(base.0), names::time_index_name(base.0)]);
+            finding.kind == Kind::IndexInvalid && names.into_iter().any(|name| finding.path.ends_with(name))
+        };
+        for mut finding in self.torn.drain(..).chain(self.derived.drain(..)) {
+            if is_index_of(&finding, truncated) {
+                finding =
+                    finding.as_note("after a truncation this is normal; the next start rebuilds the file");
+            } else if is_torn && finding.verdict == Verdict::Inconsistent {
+                // The same crash has left these files ahead of the log.
                 finding.verdict = Verdict::Torn;
+            }
+            // The fix would erase the only sign that records are missing.
+            let is_about_end = matches!(finding.kind, Kind::TornTail | Kind::EpochCacheInvalid)
+                || is_index_of(&finding, last);
+            if may_be_short && is_about_end && finding.remedy == Remedy::Repair {
+                finding.remedy = Remedy::CopyOrLoss;
             }
             report.add(finding);
         }
     }
 }
 
-pub(super) async fn read(job: Job<'_>, found: &FoundDir, report: &mut NodeReport) -> Result<Log, IoError> {
+pub(in crate::offline) async fn read(
+    job: Job<'_>,
+    found: &FoundDir,
+    report: &mut NodeReport,
+) -> Result<Log, IoError> {
     let log = Log {
         gathered: from_scratch(&found.segments).gathered,
         records: Records::new(report.cluster_id.clone(), report.node_id),
@@ -71,6 +106,9 @@ pub(super) async fn read(job: Job<'_>, found: &FoundDir, report: &mut NodeReport
         torn: Vec::new(),
         derived: Vec::new(),
         indexed_end: Offset::ZERO,
+        preallocated: None,
+        refusal: None,
+        starts: Vec::new(),
     };
     let mut pass = Pass { job, found, report, log, epochs: EpochCheck::new(&job.place.part_dir, found) };
     for (number, segment) in found.segments.iter().enumerate() {
@@ -129,6 +167,8 @@ impl Pass<'_> {
                 Finding::new(kind, &segment.path, expected, format!("base offset {}", segment.base))
                     .at(0, end),
             );
+            let (path, found) = (segment.path.clone(), segment.base);
+            self.log.refusal.get_or_insert(OpenError::SegmentsDoNotMeet { path, expected: end, found });
             if kind == Kind::SegmentGap {
                 self.report.map.add_gap(gap_at_end(self.found, &self.report.map, end));
             }
@@ -139,7 +179,6 @@ impl Pass<'_> {
         let Job { disk, place, options, .. } = self.job;
         // Before the segment, so that a running node cannot make them look newer than it.
         let files = IndexFiles::read(disk, &place.part_dir, segment.base).await?;
-        self.log.indexed_end = indexed_end(segment.base, &files);
         let mut indexes = IndexCheck::new(segment.base, files);
         let file = &*disk.open(&segment.path, OpenHow::Read).await?;
         let (mut position, mut searches) = (0, 0);
@@ -173,6 +212,8 @@ impl Pass<'_> {
             break scanned;
         };
         self.report.map.segments.push((segment.clone(), scanned.valid));
+        self.log.indexed_end = indexes.end_beyond(scanned.valid);
+        self.log.preallocated = indexes.is_preallocated().then_some(segment.base);
         if self.log.is_whole {
             self.log.derived.extend(indexes.finish(&place.part_dir, scanned, later.is_empty()));
         }
@@ -193,11 +234,14 @@ impl Pass<'_> {
             state: self.found.current_state(),
         };
         let start = SegmentStart { position, ..SegmentStart::front(segment.base) };
-        let (Log { gathered, records, .. }, mut reported) = (&mut self.log, position);
+        let (Log { gathered, records, starts, .. }, mut reported) = (&mut self.log, position);
         let visit = |position, batch: &Batch<'_>| {
             let has_leader_change =
                 records.check(Source { path: &segment.path, position, snapshot: None }, batch);
             indexes.add(position, batch.header());
+            if self.epochs.last.is_none_or(|last| last.header.leader_epoch != batch.header().leader_epoch) {
+                starts.push(EpochStart::of(batch.header(), self.epochs.last.is_some()));
+            }
             self.epochs.add(Seen {
                 segment: segment.base,
                 position,
@@ -266,6 +310,7 @@ impl Pass<'_> {
             self.report.map.add_gap(before.gap());
         }
         self.end_run();
+        self.log.refusal.get_or_insert_with(|| error.clone());
         if let Some(finding) = refusal::finding(&self.job.place.part_dir, error)? {
             self.damaged(finding);
         }
@@ -320,15 +365,15 @@ impl Pass<'_> {
 
     fn damaged(&mut self, finding: Finding) {
         self.log.is_whole = false;
-        if self.report.findings.last().is_none_or(|last| !last.is_same_as(&finding)) {
+        if self.report.findings.last().is_none_or(|last| last.place() != finding.place()) {
             self.report.add(finding);
         }
     }
 }
 
 /// The header at `position`, if its batch has a right CRC.
-async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
-    let mut reader = BatchReader::new(file, file.len().await?, position, 0);
-    let header = reader.next().await?.and_then(Result::ok);
+pub(crate) async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
+    let mut reader = BatchReader::new(file.len().await?, position, 0);
+    let header = reader.next(file).await?.and_then(Result::ok);
     Ok(header.filter(|header| Batch::check(reader.bytes(header)).is_ok()))
 }

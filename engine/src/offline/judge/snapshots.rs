@@ -4,25 +4,19 @@ use super::records::{Records, Source, newer_kraft_version};
 use super::segments::Log;
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::epochs::epoch_at;
-use crate::files::snapshot::complete::{BatchScan, Step};
 use crate::offline::finding::{Finding, Fix, with_causes};
 use crate::offline::kind::{Kind, Remedy, Verdict};
-use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use crate::offline::walk::changed;
+use crate::offline::walk::snapshot_batches;
 use crate::recover::choose_snapshot::{LogExtent, is_redundant};
 use crate::recover::found::FoundDir;
 use crate::values::ids::{SnapshotId, VoterSet};
 use crate::values::snapshot::fault::SnapshotFault;
-use crate::values::snapshot::head::{Inspected, SnapshotHead};
-use bytes::{Buf, BytesMut};
-use kraftlog_codecs::batch::Batch;
-use kraftlog_io::{IoError, OpenHow};
+use crate::values::snapshot::head::Inspected;
+use kraftlog_io::IoError;
 use std::collections::BTreeSet;
 use std::path::Path;
-
-const CHUNK_BYTES: usize = 256 << 10;
 
 /// What the snapshots contain.
 pub(super) struct Snapshots {
@@ -40,7 +34,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
     for (id, len) in Vec::from_iter(found.catalog.known()) {
         let path = &checkpoint_path(&job.place.part_dir, id);
         let (mut next, mut misplaced) = (0, None);
-        let content = for_each_batch(job, path, |position, batch| {
+        let content = snapshot_batches(job.disk, path, job.progress, |position, batch| {
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
             // No CRC covers these fields. Only they show that a complete batch is missing, or that the file was renamed.
             let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
@@ -64,40 +58,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
     Ok(all)
 }
 
-/// Visits the batches of a snapshot up to its first fault, each with its position.
-pub(super) async fn for_each_batch(
-    job: Job<'_>,
-    path: &Path,
-    mut visit: impl FnMut(u64, &Batch<'_>),
-) -> Result<Result<SnapshotHead, SnapshotFault>, IoError> {
-    let file = job.disk.open(path, OpenHow::Read).await?;
-    let len = file.len().await?;
-    let (mut scan, mut buf) = (BatchScan::new(len), BytesMut::new());
-    loop {
-        let (position, had) = (scan.position(), buf.len());
-        match scan.step(&buf) {
-            Err(fault) => return Ok(Err(fault)),
-            Ok(Step::End(_)) => return Ok(scan.head().cloned().ok_or(SnapshotFault::NoHeader { len })),
-            Ok(Step::Batch(header)) => {
-                visit(position, &Batch::parse(&buf).expect("the scan has checked this batch"));
-                buf.advance(header.size());
-            }
-            Ok(Step::More) => {
-                let at = position + had as u64;
-                buf.reserve(scan.missing(had) + CHUNK_BYTES);
-                buf = file
-                    .read_at(at, CHUNK_BYTES.min(usize::try_from(len - at).unwrap_or(usize::MAX)), buf)
-                    .await?;
-                if buf.len() == had {
-                    return Err(changed(path));
-                }
-                (job.progress)(Progress::Bytes((buf.len() - had) as u64));
-            }
-        }
-    }
-}
-
-fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
+pub(in crate::offline) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
     let position = match fault {
         SnapshotFault::UnsupportedKRaftVersion { found } => return newer_kraft_version(path, *found),
         SnapshotFault::NoHeader { .. } | SnapshotFault::Removed => 0,

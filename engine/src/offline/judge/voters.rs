@@ -16,14 +16,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
-pub(super) fn check(
+/// Sets the voters of the report. Returns the newest set of the log and the snapshots.
+pub(super) fn find(
     part_dir: &Path,
     found: &FoundDir,
     config: &LogConfig,
     snapshots: &[Inspected],
     records: &Records,
     report: &mut NodeReport,
-) {
+) -> Option<Located<VoterSet>> {
     let of_snapshot = snapshots.iter().rev().find_map(|one| {
         let value = one.content.as_ref().ok()?.voters.clone()?;
         Some(Located {
@@ -46,10 +47,19 @@ pub(super) fn check(
         }
         (None, _) => BTreeMap::new(),
     };
+    newest.cloned()
+}
+
+pub(super) fn check(
+    found: &FoundDir,
+    newest: Option<&Located<VoterSet>>,
+    records: &Records,
+    report: &mut NodeReport,
+) {
     report.add_all(records.voters.windows(2).filter_map(|pair| jump(&pair[0], &pair[1])));
     report.add_all(newest.map(addresses).unwrap_or_default());
     report.add_all(other_directory(report));
-    report.add_all(vote(part_dir, found, report));
+    report.add_all(vote(found, report));
 }
 
 fn jump(before: &Located<VoterSet>, after: &Located<VoterSet>) -> Option<Finding> {
@@ -115,9 +125,9 @@ fn other_directory(report: &NodeReport) -> Option<Finding> {
     Some(if may_be_new { Finding { verdict: Verdict::Sound, ..finding } } else { finding })
 }
 
-fn vote(part_dir: &Path, found: &FoundDir, report: &NodeReport) -> Option<Finding> {
+fn vote(found: &FoundDir, report: &NodeReport) -> Option<Finding> {
     let (epoch, _) = report.position().filter(|(_, end)| *end > Offset::ZERO)?;
-    let path = part_dir.join(names::QUORUM_STATE);
+    let path = report.part_dir.join(names::QUORUM_STATE);
     let (kind, text) = match &found.quorum {
         _ if report
             .findings

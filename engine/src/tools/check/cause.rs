@@ -12,8 +12,7 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 
-const FROM_A_COPY: &str =
-    "get the metadata log from another node or a backup; if the quorum is lost, use `kraftlog restore`";
+const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`kraftlog repair` shows how); if the quorum is lost, use `kraftlog restore`";
 
 /// What a check has found. The message names the place and the next step.
 #[derive(Debug, thiserror::Error)]
@@ -56,7 +55,7 @@ pub enum Cause {
     MisplacedEnd { path: PathBuf, position: u64 },
     #[error("the empty segment {} begins inside of the log, and Kafka takes its offset for the end of the log; `kraftlog repair` removes it", path.display())]
     EmptySegment { path: PathBuf },
-    #[error("the log in {} ends at offset {end}, but other files there say that it had reached {reached}; unless a leader has the missing records, {FROM_A_COPY}", dir.display())]
+    #[error("the log in {} ends at offset {end}, but other files there say that it had reached {reached}; `kraftlog repair` shows how to get the missing records", dir.display())]
     LostEnd { dir: PathBuf, end: Offset, reached: Offset },
     #[error("the snapshot {} is damaged ({fault}); {}", path.display(), way_out(*is_redundant))]
     SnapshotDamaged { path: PathBuf, fault: SnapshotFault, is_redundant: bool },
@@ -66,23 +65,23 @@ pub enum Cause {
     LogContent { path: PathBuf, position: u64, fault: RecordFault },
     #[error("the metadata in {} has {} at level {level}, which Kafka 4.4 does not support with this configuration; use the release and the settings that wrote it", dir.display(), name.escape_debug())]
     UnsupportedFeature { dir: PathBuf, name: String, level: i16 },
-    #[error("the log in {} has records, but no committed metadata.version; let a kraftlog node complete the bootstrap, or, if the cluster was never used, empty and format its directories", dir.display())]
+    #[error("the log in {} has records, but no committed metadata.version; let a kraftlog node complete the bootstrap, or, if the cluster was never used, move the content of its directories away and format them", dir.display())]
     BootstrapUnfinished { dir: PathBuf },
-    #[error("{error}; {}", if *is_needed { "copy the file from another controller, or empty the directory and format it again" } else { "the node does not need the file, so remove it" })]
+    #[error("{error}; {}", if *is_needed { "copy the file from another controller, or, if the cluster was never used, move the content of the directory away and format it again" } else { "the node does not need the file, so move it away" })]
     BootstrapInvalid { error: BootstrapError, is_needed: bool },
     #[error("a Kafka controller cannot write the bootstrap records in {}; format with other records", dir.display())]
     BootstrapTooLarge { dir: PathBuf, source: KafkaLimit },
 
     #[error("Kafka takes {} for a file of the log; move it out of the directory", path.display())]
     MisleadingName { path: PathBuf },
-    #[error("{} is damaged ({fault}); remove it, and the start rebuilds it", path.display())]
+    #[error("{} is damaged ({fault}); move it away, and the start rebuilds it", path.display())]
     EpochsDamaged { path: PathBuf, fault: EpochsError },
-    #[error("{} has leader epoch {found} for offset {offset}, but the log has {expected}; remove the file, and the start rebuilds it", path.display())]
+    #[error("{} has leader epoch {found} for offset {offset}, but the log has {expected}; run `kraftlog verify`, because the log may be wrong, too", path.display())]
     EpochsWrong { path: PathBuf, offset: Offset, found: Epoch, expected: Epoch },
 
     #[error("{} is missing, so this voter could vote twice in one epoch; start it only while the other voters have a leader", path.display())]
     VoteMissing { path: PathBuf },
-    #[error("{} names a leader, but the node knows no voters, and Kafka stops if that leader still has the same epoch; then remove the file", path.display())]
+    #[error("{} names a leader, but the node knows no voters, and Kafka stops if that leader still has the same epoch; then move the file away", path.display())]
     LeaderWithoutVoters { path: PathBuf },
     #[error("neither {} nor controller.quorum.voters has voters, so this controller waits for the leader of other controllers; if there are none, set controller.quorum.voters as before, use `kraftlog restore`, or format a new cluster with --standalone", dir.display())]
     NoVoters { dir: PathBuf },
@@ -93,7 +92,7 @@ pub enum Cause {
     ForeignDirectory { path: PathBuf },
     #[error("{} and {} are the same partition; move the older one away", first.display(), second.display())]
     DuplicatePartition { first: PathBuf, second: PathBuf },
-    #[error("line {line} of {} is invalid, and Kafka takes the log directory offline for it; remove the file", path.display())]
+    #[error("line {line} of {} is invalid, and Kafka takes the log directory offline for it; move the file away", path.display())]
     OffsetsDamaged { path: PathBuf, line: usize },
     #[error("{} is missing or damaged, so Kafka cannot use the partition; copy the file from another partition or replica of the topic", path.display())]
     TopicIdLost { path: PathBuf },
@@ -106,6 +105,9 @@ pub enum Cause {
     LoopbackVoter(crate::node::LoopbackVoter),
     #[error("{0}; find out which value is right, and put a # before the other line")]
     DoubledIdentity(crate::settings::Remark),
+    /// Damage for which there is no other cause. The name is that of its kind.
+    #[error("{0}")]
+    Judged(Box<crate::offline::Finding>),
 }
 
 fn way_out(is_redundant: bool) -> &'static str {
@@ -126,6 +128,7 @@ impl Cause {
         match self {
             Cause::Refused(error) => error.name(),
             Cause::Start(warning) => warning.name(),
+            Cause::Judged(finding) => finding.kind.name(),
             Cause::Locked(_) => "DirectoryLocked",
             Cause::PermissionDenied(_) => "PermissionDenied",
             Cause::Provider(_) => "SettingNotResolved",

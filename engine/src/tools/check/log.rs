@@ -2,12 +2,13 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
-use super::reading::Reading;
+use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
 use crate::contents::epochs::epoch_at;
 use crate::node::{NodeConfig, ProcessRole};
+use crate::offline::Directory;
 use crate::offline::content::Content;
-use crate::recover::batch_reader::BatchReader;
+use crate::offline::judge::segments::intact_batch;
 use crate::recover::found::{self, FoundDir};
 use crate::recover::survey::{Survey, survey};
 use crate::recover::voters::{check_static_voters, control_history};
@@ -15,7 +16,6 @@ use crate::values::config::LogConfig;
 use crate::values::ids::{NodeId, Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::refusal::SnapshotRefusal;
-use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::{Disk, IoError, OpenHow};
@@ -42,10 +42,10 @@ pub(super) async fn check(
     disk: &dyn Disk,
     config: &NodeConfig,
     cluster_id: Option<&str>,
-    progress: &(dyn Fn(u64) + Sync),
+    directory: Result<&Directory, &IoError>,
     findings: &mut Vec<Finding>,
 ) -> Option<LogFacts> {
-    match read(disk, config, cluster_id, progress, findings).await {
+    match read(disk, config, cluster_id, directory, findings).await {
         Ok(facts) => {
             bootstrap::check(disk, config, &facts.content, findings).await;
             Some(facts)
@@ -61,12 +61,13 @@ async fn read(
     disk: &dyn Disk,
     config: &NodeConfig,
     cluster_id: Option<&str>,
-    progress: &(dyn Fn(u64) + Sync),
+    directory: Result<&Directory, &IoError>,
     findings: &mut Vec<Finding>,
 ) -> Result<LogFacts, Box<Finding>> {
     let options = LogConfig { cluster_id: cluster_id.map(str::to_owned), ..config.log_config() };
     let part_dir = &config.metadata_dir().join(names::METADATA_PARTITION_DIR);
     if disk.stat(part_dir).await.map_err(refusal)?.is_none() {
+        directory.map_err(|error| unreadable(error.clone()))?;
         return Ok(LogFacts {
             voters: options.static_voters,
             vote: None,
@@ -96,19 +97,15 @@ async fn read(
     );
     findings.extend(torn_end(disk, survey).await.map_err(refusal)?);
     let is_controller = config.has_role(ProcessRole::Controller);
-    let node_id = config.node_id();
-    let facts = LogFacts {
-        content: Reading { disk, part_dir, survey, is_controller, progress }.read(findings).await?,
+    let directory = directory.map_err(|error| unreadable(error.clone()))?;
+    let content = Judged { disk, directory, survey, is_controller }.replay(findings).await?;
+    findings.extend(lost_end(&directory.report));
+    Ok(LogFacts {
+        content,
         voters: control.last_voters().map(|(_, voters)| voters.clone()),
         vote: found.quorum.clone(),
         end: survey.plan.truncate_fully_to.map_or(survey.gathered.end, |id| id.end_offset),
-    };
-    if let Some(reached) = found.known_end().filter(|reached| *reached > facts.end) {
-        let effect = if facts.is_only_voter(node_id) { Effect::Unsafe } else { Effect::Warning };
-        findings
-            .push(Finding::both(effect, Cause::LostEnd { dir: part_dir.clone(), end: facts.end, reached }));
-    }
-    Ok(facts)
+    })
 }
 
 /// Kafka refuses fewer logs than recovery. It truncates at any damage, and does not notice what is missing.
@@ -152,9 +149,8 @@ async fn torn_end(disk: &dyn Disk, survey: &Survey) -> Result<Option<Finding>, I
     let segment = &survey.segments[at.segment];
     let (path, position) = (segment.path.clone(), at.position);
     let file = disk.open(&path, OpenHow::Read).await?;
-    let mut reader = BatchReader::new(&*file, segment.file_len, position, 0);
-    Ok(Some(match reader.next().await? {
-        Some(Ok(header)) if Batch::check(reader.bytes(&header)).is_ok() => Finding {
+    Ok(Some(match intact_batch(&*file, position).await? {
+        Some(_) => Finding {
             cause: Cause::MisplacedEnd { path, position },
             kafka: Effect::Unsafe,
             kraftlog: Effect::Warning,

@@ -4,7 +4,7 @@
 //!
 //! [`StartCheck::read`] returns [`Finding`]s. Each has a typed [`Cause`], and an [`Effect`] for each [`Server`].
 //! The rules of this crate are those of [`Node::start`](crate::node::Node::start) and of recovery; the files of this module
-//! add those of Kafka. `docs/check-start.md` lists them.
+//! add those of Kafka. What is damaged or lost comes from [`offline`](crate::offline). `docs/check-start.md` lists them.
 //!
 //! ```no_run
 //! use kraftlog::check::{Effect, Server, StartCheck};
@@ -22,10 +22,10 @@ mod bootstrap;
 mod cause;
 mod finding;
 mod identity;
+mod judgement;
 mod log;
 mod partition_files;
 mod quorum;
-mod reading;
 mod setting_types;
 mod settings;
 mod snapshots;

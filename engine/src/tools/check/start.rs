@@ -1,8 +1,9 @@
 //! The order of the checks of one node.
 
 use super::finding::{Effect, Finding, NotChecked, Server};
-use super::{access, identity, log, quorum, settings, topics};
+use super::{access, identity, judgement, log, quorum, settings, topics};
 use crate::node::{NodeConfig, OfflineDir, ProcessRole, StartFindings, StartPlan};
+use crate::offline::{Directory, Progress, Target, VerifyOptions};
 use kraftlog_io::{Disk, IoError, Rt};
 
 /// What a start would find and do.
@@ -26,7 +27,7 @@ pub struct StartCheck {
 impl StartCheck {
     /// Reads the settings, the small files, the newest snapshot, and the metadata log of a node.
     ///
-    /// `cluster_id` is the expected id. `progress` gets the size of each batch that was read. Locks, owners, and permissions
+    /// `cluster_id` is the expected id. `progress` gets the numbers of bytes that were read. Locks, owners, and permissions
     /// are those of this machine, whatever `disk` is.
     ///
     /// # Errors
@@ -86,7 +87,15 @@ impl StartCheck {
     ) {
         let findings = &mut self.findings;
         access::check_log_dirs(disk, config, plan, &mut self.offline, findings).await;
-        let log = log::check(disk, config, plan.cluster_id(), progress, findings).await;
+        let on_bytes = |done| {
+            if let Progress::Bytes(bytes) = done {
+                progress(bytes);
+            }
+        };
+        let directory =
+            Directory::read(disk, &Target::metadata_dir(config.clone()), VerifyOptions::default(), &on_bytes)
+                .await;
+        let log = log::check(disk, config, plan.cluster_id(), directory.as_ref(), findings).await;
         if let Some(log) = &log {
             self.is_voter = quorum::check(config, self.found.ensemble(), log, findings);
             self.not_checked.extend(log.content.image().incomplete().map(|_| NotChecked::OtherRecords));
@@ -96,6 +105,9 @@ impl StartCheck {
         if config.has_role(ProcessRole::Broker) {
             topics::check(disk, config, &self.offline, log.as_ref(), findings).await;
             self.not_checked.push(NotChecked::TopicData);
+        }
+        if let Ok(directory) = &directory {
+            judgement::add_doubts(&directory.report, findings);
         }
     }
 }

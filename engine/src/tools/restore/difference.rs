@@ -3,10 +3,9 @@
 //! Both are reduced to names and versions: never to values, which may be secret.
 
 use super::copy::LogCopy;
-use super::epochs::common_end;
 use super::error::CopyError;
 use super::missing::Missing;
-use super::records;
+use crate::offline::Relation;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
@@ -19,6 +18,7 @@ pub(super) async fn difference(
     disk: &dyn Disk,
     newer: &LogCopy,
     older: &LogCopy,
+    relation: Relation,
 ) -> Result<Missing, CopyError> {
     let new = State::of(disk, newer).await?;
     let old = State::of(disk, older).await?;
@@ -31,6 +31,8 @@ pub(super) async fn difference(
     let changed = |(key, version): &(&(Uuid, i32), &i32)| {
         old.topics.contains_key(&key.0) && old.partitions.get(key) != Some(version)
     };
+    // What another history lacks was not removed there.
+    let is_other_history = !relation.is_one_history();
     let mut settings: Vec<String> = Vec::new();
     for (name, value) in &new.settings {
         match old.settings.get(name) {
@@ -39,15 +41,19 @@ pub(super) async fn difference(
             Some(_) => {}
         }
     }
-    let removed = old.settings.keys().filter(|name| !new.settings.contains_key(*name));
+    let removed = old.settings.keys().filter(|name| !is_other_history && !new.settings.contains_key(*name));
     settings.extend(removed.map(|name| format!("{name}: removed")));
     Ok(Missing {
         newer: newer.path.clone(),
-        from: common_end(newer, older),
+        from: match relation {
+            Relation::Restored(at) | Relation::DifferentHistories(at) => at,
+            _ => newer.report.history.common_end(&older.report.history).min(older.end),
+        },
+        is_other_history,
         to: newer.end,
         epoch: newer.last_epoch,
         topics: only_in(&new, &old),
-        deleted_topics: only_in(&old, &new),
+        deleted_topics: if is_other_history { Vec::new() } else { only_in(&old, &new) },
         changed_partitions: new.partitions.iter().filter(changed).count(),
         settings,
     })
@@ -66,7 +72,7 @@ struct State {
 impl State {
     async fn of(disk: &dyn Disk, copy: &LogCopy) -> Result<State, CopyError> {
         let mut state = State::default();
-        records::for_each(disk, &copy.files, &mut |_, record| state.add(record)).await?;
+        copy.chain.records(disk, |_, record| state.add(record)).await?;
         Ok(state)
     }
 

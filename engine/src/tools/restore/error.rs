@@ -3,6 +3,7 @@
 use super::missing::Missing;
 use crate::files::dir::DirError;
 use crate::node::{IdentityError, LogDirError};
+use crate::offline::Finding;
 use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -46,6 +47,8 @@ pub enum CopyError {
     Control(#[from] ControlError),
     #[error(transparent)]
     Io(#[from] IoError),
+    #[error(transparent)]
+    Unsound(Box<Finding>),
 }
 
 impl CopyError {
@@ -53,9 +56,10 @@ impl CopyError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             CopyError::NoLog { .. } | CopyError::Empty { .. } => ErrorKind::Invalid,
-            CopyError::Identity { .. } | CopyError::Damaged { .. } | CopyError::Control(_) => {
-                ErrorKind::Corrupt
-            }
+            CopyError::Identity { .. }
+            | CopyError::Damaged { .. }
+            | CopyError::Control(_)
+            | CopyError::Unsound(_) => ErrorKind::Corrupt,
             CopyError::Log(error) => error.kind(),
             CopyError::Io(cause) => io_kind(cause),
         }
@@ -220,6 +224,46 @@ pub enum RestoreError {
         missing.newer.display(), missing.from
     )]
     NewerOwnLog { missing: Box<Missing> },
+    /// `is_lost` is true if the copy can be used, but lacks records.
+    #[error("the log in {} is not sound", dir.display())]
+    Unsound {
+        dir: PathBuf,
+        #[source]
+        finding: Box<Finding>,
+        is_lost: bool,
+    },
+    #[error("no controller could replay the log in {}, so it is not restored", dir.display())]
+    NotReplayable {
+        dir: PathBuf,
+        #[source]
+        finding: Box<Finding>,
+    },
+    /// `lost` is a directory that has lost the end of its log.
+    #[error(
+        "the log in {} had reached offset {reached}, but the newest copy, {}, ends at offset {end}",
+        lost.display(), dir.display()
+    )]
+    LostElsewhere { dir: PathBuf, end: Offset, lost: PathBuf, reached: Offset },
+    /// `other` is `None` for a copy on another machine, whose topics are not known.
+    #[error(
+        "the logs in {} and {name} differ from offset {from} on, and do not come from one quorum, so neither is the newer one; probably a controller was formatted again with the same cluster id",
+        here.display()
+    )]
+    OtherHistory {
+        here: PathBuf,
+        name: String,
+        other: Option<PathBuf>,
+        from: Offset,
+        own_topics: Box<[Vec<String>; 2]>,
+    },
+    /// `other` is `None` for a copy on another machine.
+    #[error(
+        "{name} has {} records, from offset {from} on, that the restored log in {} lacks; start no broker, because it would drop them",
+        *to - *from, here.display()
+    )]
+    RestoredFromOlder { here: PathBuf, name: String, other: Option<PathBuf>, from: Offset, to: Offset },
+    #[error("the new log is damaged, so the copy was damaged on its way; try again")]
+    ResultDamaged(#[source] Box<Finding>),
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {
@@ -241,7 +285,7 @@ impl RestoreError {
             RestoreError::Close(error) => error.kind(),
             RestoreError::Copy(cause) => cause.kind(),
             RestoreError::UnusableCopy { cause, .. } => cause.kind(),
-            RestoreError::CopyDiffers { .. } => ErrorKind::Retry,
+            RestoreError::CopyDiffers { .. } | RestoreError::ResultDamaged(_) => ErrorKind::Retry,
             _ => ErrorKind::Refused,
         }
     }

@@ -9,7 +9,7 @@ use super::facts::NO_BROKER;
 use super::install::install;
 use super::plan::RestorePlan;
 use super::quorum::QuorumKind;
-use super::records::CopyFiles;
+use super::result::check_written;
 use crate::files::dir::MetadataDir;
 use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
 use crate::log::handle::MetadataLog;
@@ -23,6 +23,7 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::atomic::{create_dir_all_durably, remove_durably};
 use kraftlog_io::{BackendReport, Disk, IoError, OpenHow, Rt};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -117,6 +118,7 @@ impl RestorePlan {
         let closed = log.close().await;
         appended?;
         closed?;
+        check_written(disk, &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
@@ -213,27 +215,22 @@ async fn copy_files(
     to: &Path,
     on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
-    let CopyFiles { snapshot, segments, .. } = &copy.files;
     let total = copy.bytes();
     let mut done = 0;
-    for segment in segments {
-        let name = names::segment_name(segment.base.0);
-        copy_file(disk, &segment.path, segment.len, &to.join(name), FILE_MODE, &mut |bytes| {
-            done += bytes;
-            on_event(RestoreEvent::Copied { bytes: done, total });
-        })
-        .await?;
+    let mut progress = |bytes| {
+        done += bytes;
+        on_event(RestoreEvent::Copied { bytes: done, total });
+    };
+    for run in &copy.chain.runs {
+        let name = names::segment_name(run.segment.0);
+        copy_file(disk, &run.path, run.bytes.clone(), &to.join(name), FILE_MODE, &mut progress).await?;
     }
-    if let Some(snapshot) = snapshot {
-        let name = names::checkpoint_name(snapshot.id.end_offset.0, snapshot.id.epoch.0);
-        copy_file(disk, &snapshot.path, snapshot.len, &to.join(name), SNAPSHOT_MODE, &mut |bytes| {
-            done += bytes;
-            on_event(RestoreEvent::Copied { bytes: done, total });
-        })
-        .await?;
-        if segments.is_empty() {
+    if let (Some((id, path)), Some(snapshot)) = (&copy.chain.snapshot, copy.snapshot()) {
+        let name = names::checkpoint_name(id.end_offset.0, id.epoch.0);
+        copy_file(disk, path, 0..snapshot.len, &to.join(name), SNAPSHOT_MODE, &mut progress).await?;
+        if copy.chain.runs.is_empty() {
             // The log continues at the end of the snapshot.
-            let name = names::segment_name(snapshot.id.end_offset.0);
+            let name = names::segment_name(id.end_offset.0);
             disk.open(&to.join(name), OpenHow::CreateNew { mode: FILE_MODE }).await?;
         }
     }
@@ -243,17 +240,17 @@ async fn copy_files(
 async fn copy_file(
     disk: &dyn Disk,
     from: &Path,
-    len: u64,
+    bytes: Range<u64>,
     to: &Path,
     mode: u32,
     progress: &mut impl FnMut(u64),
 ) -> Result<(), IoError> {
     let source = disk.open(from, OpenHow::Read).await?;
     let file = disk.open(to, OpenHow::CreateNew { mode: FILE_MODE }).await?;
-    let mut position = 0;
+    let (mut position, start, len) = (0, bytes.start, bytes.end - bytes.start);
     while position < len {
         let want = CHUNK_BYTES.min(usize::try_from(len - position).unwrap_or(usize::MAX));
-        let bytes = source.read_at(position, want, BytesMut::new()).await?;
+        let bytes = source.read_at(start + position, want, BytesMut::new()).await?;
         if bytes.is_empty() {
             let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
             return Err(IoError::new(kraftlog_io::Op::Read, from, cause));

@@ -1,8 +1,8 @@
 //! What the records of a copy say about its cluster and its owner.
 
-use super::records::Place;
 use crate::bootstrap::ReplayedState;
 use crate::values::ids::{Endpoint, NodeId, Offset, VoterSet};
+use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
@@ -71,18 +71,18 @@ impl Facts {
         registered.filter(|id| self.reads_voters.get(id) == Some(&false)).copied().collect()
     }
 
-    pub(super) fn add(&mut self, place: Place, record: MetadataRecord<'_>) {
-        if place.offset.is_some() {
-            self.newest_ms = self.newest_ms.max(Some(place.time_ms));
-        }
+    /// `place` is `None` for a record of the snapshot.
+    pub(super) fn add(&mut self, place: Option<(Offset, &Batch<'_>)>, record: MetadataRecord<'_>) {
+        let offset = place.map(|(offset, _)| offset);
+        self.newest_ms = self.newest_ms.max(place.map(|(_, batch)| batch.header().max_timestamp));
         // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
-        let _ = self.state.apply_record(Offset(place.offset.unwrap_or_default()), &record);
+        let _ = self.state.apply_record(offset.unwrap_or_default(), &record);
         let own = |id: i32| self.node_id == Some(NodeId(id));
         match record {
             MetadataRecord::ProducerIds(ids) => {
                 self.next_producer_id = self.next_producer_id.max(ids.next_producer_id);
                 if ids.broker_id == NO_BROKER {
-                    self.restore_end = place.offset.map(|offset| Offset(offset.saturating_add(1)));
+                    self.restore_end = offset.map(|offset| Offset(offset.0.saturating_add(1)));
                 }
             }
             MetadataRecord::RegisterBroker(broker) => {
@@ -111,7 +111,7 @@ impl Facts {
             MetadataRecord::UnregisterController(controller) => {
                 self.controllers.remove(&NodeId(controller.controller_id));
             }
-            MetadataRecord::BeginTransaction(_) => self.open_transaction = place.offset.map(Offset),
+            MetadataRecord::BeginTransaction(_) => self.open_transaction = offset,
             MetadataRecord::EndTransaction(_) | MetadataRecord::AbortTransaction(_) => {
                 self.open_transaction = None;
             }

@@ -44,7 +44,9 @@ pub(super) async fn refuse_repetition(
     if !request.join && request.older_copy.as_ref().is_some_and(|path| *path != dir || !is_static) {
         return Ok(());
     }
-    if is_static && own.is_some_and(|own| own.epochs.iter().any(|entry| entry.epoch == restored.0)) {
+    if is_static
+        && own.is_some_and(|own| own.report.history.starts.iter().any(|start| start.epoch == restored))
+    {
         return Err(RestoreError::NotNeeded { node_id, dir });
     }
     if request.join {
@@ -66,7 +68,8 @@ pub(super) async fn refuse_repetition(
 pub(super) fn newer_own_log<'a>(request: &'a RestoreRequest, restored: &LogCopy) -> Option<&'a LogCopy> {
     request.own_copy().filter(|own| {
         // Without such a restore, the copy had no records.
-        let next = restored.restores().find(|restore| restore.epoch > own.last_epoch);
+        let next =
+            restored.report.history.restores().into_iter().find(|restore| restore.epoch > own.last_epoch);
         let copy = next.map_or((Epoch::ZERO, Offset::ZERO), |restore| (restore.copy_epoch, restore.copy_end));
         (own.last_epoch, own.end) > copy
     })

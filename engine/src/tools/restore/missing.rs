@@ -23,4 +23,7 @@ pub struct Missing {
     pub changed_partitions: usize,
     /// Configs, users, ACLs, quotas, and other settings that were added, changed, or removed.
     pub settings: Vec<String>,
+    /// True if `newer` does not continue the chosen copy, and need not be newer: one of them began again, or was restored. Then the lists have
+    /// only what `newer` alone has.
+    pub is_other_history: bool,
 }

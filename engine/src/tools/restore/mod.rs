@@ -4,11 +4,11 @@
 //! only voter, and it leads as soon as it starts. Others then join it with Kafka's own tools. Before Kafka 3.9 the voters cannot
 //! change: there, every controller gets the same restored log ([`QuorumKind`]).
 //!
-//! - `copy`, `records`, `facts`, `evidence`: what a copy contains ([`LogCopy`]); all of its bytes are checked;
-//! - `difference`, `missing`: what an older copy lacks ([`Missing`]); `epochs`: from where on two copies differ;
+//! - `copy`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
+//! - `choice`: which copy is used; `difference`, `missing`: what an older one lacks ([`Missing`]);
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
 //! - `quorum`: dynamic or static voters; `join`: the other controllers of a static quorum;
-//! - `plan`: which copy is used, and everything that can be refused ([`RestorePlan::make`]); nothing is written;
+//! - `plan`: everything that can be refused ([`RestorePlan::make`]); nothing is written; `result`: judges the new log;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later.
@@ -44,13 +44,12 @@
 //! # }
 //! ```
 
+mod choice;
 mod copy;
 mod difference;
 mod dirs;
-mod epochs;
 mod error;
 mod event;
-mod evidence;
 mod execute;
 mod facts;
 mod install;
@@ -59,13 +58,13 @@ mod missing;
 mod old_files;
 mod plan;
 mod quorum;
-mod records;
 mod request;
+mod result;
 mod target;
 
-pub use copy::{LogCopy, OBSERVER_MARKER, TornEnd};
+pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
+pub use copy::{CopiedSnapshot, LogCopy, OBSERVER_MARKER, TornEnd};
 pub use dirs::{is_incomplete, is_interrupted};
-pub use epochs::{EPOCH_DISTANCE, LastRestore};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::CopyRole;
@@ -74,5 +73,4 @@ pub use missing::Missing;
 pub use old_files::{discard_old_files, old_files};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;
-pub use records::CopiedSnapshot;
 pub use request::{CopyPosition, FoundCopy, RestoreRequest};

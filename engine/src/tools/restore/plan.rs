@@ -1,16 +1,16 @@
-//! Which copy is restored, and as what. Everything that can be refused is refused here, before the first write.
+//! As what a copy is restored. Everything that can be refused is refused here, before the first write.
 
 use super::copy::LogCopy;
-use super::difference::difference;
-use super::epochs::EPOCH_DISTANCE;
 use super::error::RestoreError;
 use super::missing::Missing;
 use super::quorum::QuorumKind;
-use super::request::{CopyPosition, RestoreRequest};
+use super::request::RestoreRequest;
 use super::target::{check_other_dirs, target};
-use super::{install, join, quorum};
+use super::{choice, install, join, quorum, result};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
+use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::judge::no_log::has_partitions;
+use crate::offline::{Finding, Kind, Remedy};
 use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
@@ -37,6 +37,8 @@ pub struct RestorePlan {
     pub(super) quorum: QuorumKind,
     pub(super) is_join: bool,
     missing: Option<Missing>,
+    doubts: Vec<Finding>,
+    is_replayed: bool,
     is_in_place: bool,
     is_host_guessed: bool,
 }
@@ -71,7 +73,7 @@ impl RestorePlan {
         }
         refuse_running(request)?;
         let own = target(disk, config).await?;
-        let chosen = if request.join { join::restored_log(request)? } else { choose(request)? };
+        let chosen = &choice::choose(disk, request).await?;
         let wanted = if request.join { Some(QuorumKind::Static) } else { request.quorum };
         let quorum = quorum::kind(config, chosen, wanted)?;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
@@ -80,17 +82,30 @@ impl RestorePlan {
             let metadata_dir = config.metadata_dir().to_path_buf();
             return Err(RestoreError::MisplacedLog { found, metadata_dir });
         }
-        join::refuse_repetition(disk, request, chosen, quorum).await?;
-        if let Some(own) = &own {
-            refuse_only_voter(request, chosen, own)?;
-            install::refuse_other_mount(disk, config.metadata_dir()).await?;
+        let compared = if request.join { Vec::new() } else { choice::compare(disk, request, chosen).await? };
+        let repeated = join::refuse_repetition(disk, request, chosen, quorum).await;
+        let is_restored = matches!(repeated, Err(RestoreError::NotNeeded { .. }));
+        if !is_restored {
+            repeated?;
         }
         if request.older_copy.is_none() {
-            refuse_incomplete(request, chosen)?;
+            choice::refuse_loss(request, chosen, &compared)?;
+        }
+        let replayed = result::replay(disk, chosen).await?;
+        if is_restored || own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own)) {
+            refuse_needless(request, !is_restored)?;
+        }
+        if own.is_some() {
+            install::refuse_other_mount(disk, config.metadata_dir()).await?;
         }
         let cluster_id = cluster_id(request, chosen, own.as_ref())?;
         check_other_dirs(disk, config, &ensemble, &cluster_id).await?;
-        let missing = loss(disk, request, chosen).await?;
+        let missing = choice::missing(disk, request, chosen, &compared).await?;
+        let migration =
+            chosen.report.findings.iter().filter(|finding| finding.kind == Kind::MigrationUnfinished);
+        let of_others = choice::longer_losses(request, chosen).filter_map(|lost| lost.lost_end());
+        let doubts =
+            chosen.report.doubts().chain(of_others).chain(migration).cloned().chain(replayed.doubt).collect();
         let (epoch, next_producer_id) = if request.join {
             (chosen.last_epoch, chosen.next_producer_id)
         } else {
@@ -119,6 +134,8 @@ impl RestorePlan {
             quorum,
             is_join: request.join,
             missing,
+            doubts,
+            is_replayed: replayed.is_complete,
             is_in_place: own.is_some(),
             is_host_guessed,
         })
@@ -164,6 +181,16 @@ impl RestorePlan {
         self.missing.as_ref()
     }
 
+    /// What says that records are damaged or missing in the chosen copy, or that other directories had more.
+    pub fn doubts(&self) -> &[Finding] {
+        &self.doubts
+    }
+
+    /// True if all records of the chosen copy were replayed as in a controller. Without the feature `image`, none is.
+    pub fn is_replayed(&self) -> bool {
+        self.is_replayed
+    }
+
     /// True if the directory belongs to this node already. Its old files are kept.
     pub fn is_in_place(&self) -> bool {
         self.is_in_place
@@ -173,28 +200,6 @@ impl RestorePlan {
     pub fn is_host_guessed(&self) -> bool {
         self.is_host_guessed
     }
-}
-
-/// What the chosen copy lacks. Refuses a join that loses records, unless the caller accepts that.
-async fn loss(
-    disk: &dyn Disk,
-    request: &RestoreRequest,
-    chosen: &LogCopy,
-) -> Result<Option<Missing>, RestoreError> {
-    let newer = if request.join {
-        join::newer_own_log(request, chosen)
-    } else {
-        request
-            .usable()
-            .into_iter()
-            .find(|copy| (copy.last_epoch, copy.end) > (chosen.last_epoch, chosen.end))
-    };
-    let Some(newer) = newer else { return Ok(None) };
-    let missing = difference(disk, newer, chosen).await?;
-    if request.join && !request.accept_loss {
-        return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
-    }
-    Ok(Some(missing))
 }
 
 /// Above every epoch that is known, or `None` if none is left.
@@ -223,21 +228,31 @@ fn refuse_running(request: &RestoreRequest) -> Result<(), RestoreError> {
     Ok(())
 }
 
-/// Refuses if the node can lead the newest log as it is, for example after a restore.
-fn refuse_only_voter(
-    request: &RestoreRequest,
-    chosen: &LogCopy,
-    own: &MetaProperties,
-) -> Result<(), RestoreError> {
-    let (dir, node_id) = (request.config.metadata_dir(), request.config.node_id());
+/// True if the node can lead the chosen log where it is, for example after a restore.
+fn is_only_voter(request: &RestoreRequest, chosen: &LogCopy, own: &MetaProperties) -> bool {
     let voters = chosen.voters.as_ref().map_or(&[][..], |set| &set.voters);
-    let is_only_voter = matches!(
-        voters, [voter] if voter.id == node_id.0 && Some(voter.directory_id) == own.directory_id
-    );
-    if chosen.path == dir && is_only_voter {
-        return Err(RestoreError::NotNeeded { node_id, dir: dir.to_path_buf() });
+    chosen.path == request.config.metadata_dir()
+        && matches!(voters, [voter] if voter.id == request.config.node_id().0 && Some(voter.directory_id) == own.directory_id)
+}
+
+/// The node has the log already. It is told to start only if its directory is sound. Otherwise an only voter may restore what is left.
+fn refuse_needless(request: &RestoreRequest, is_only_voter: bool) -> Result<(), RestoreError> {
+    let (dir, node_id) = (request.config.metadata_dir().to_path_buf(), request.config.node_id());
+    let own = request.own_copy();
+    let finding = own.and_then(|own| {
+        own.report.findings.iter().find(|finding| !matches!(finding.remedy, Remedy::Advice(_)))
+    });
+    match (own, finding) {
+        (Some(_), None) => Err(RestoreError::NotNeeded { node_id, dir }),
+        (Some(own), Some(finding)) if !is_only_voter || request.older_copy.is_none() => {
+            Err(RestoreError::Unsound {
+                dir,
+                finding: Box::new(finding.clone()),
+                is_lost: own.loss().is_some(),
+            })
+        }
+        _ => Ok(()),
     }
-    Ok(())
 }
 
 /// The one id that all copies and the directory have. The chosen copy must say that it belongs to this cluster, or the caller.
@@ -272,64 +287,6 @@ fn cluster_id(
             Err(RestoreError::TwoClusters { first, first_id: id, second, second_id })
         }
         None => Ok(id),
-    }
-}
-
-/// The newest copy, or the older one that the caller wants.
-fn choose(request: &RestoreRequest) -> Result<&LogCopy, RestoreError> {
-    let usable = request.usable();
-    if let Some(path) = &request.older_copy {
-        let wanted = request.copies.iter().find(|found| found.path == *path);
-        return match wanted.map(|found| &found.copy) {
-            Some(Ok(copy)) => Ok(copy),
-            Some(Err(cause)) => Err(RestoreError::UnusableCopy {
-                dir: path.clone(),
-                cause: Box::new(cause.clone()),
-                next: None,
-            }),
-            None => Err(RestoreError::NoOlderCopy { dir: path.clone() }),
-        };
-    }
-    let next = usable.first().map(|copy| copy.path.clone());
-    for found in &request.copies {
-        if let Err(cause) = &found.copy {
-            return Err(RestoreError::UnusableCopy {
-                dir: found.path.clone(),
-                cause: Box::new(cause.clone()),
-                next,
-            });
-        }
-    }
-    usable.first().copied().ok_or(RestoreError::NoCopy)
-}
-
-/// Refuses if the newest copy lacks records that are known to exist, or if its owner still follows a leader.
-fn refuse_incomplete(request: &RestoreRequest, newest: &LogCopy) -> Result<(), RestoreError> {
-    if let Some(known) = newest.lost_end {
-        return Err(RestoreError::Incomplete { dir: newest.path.clone(), end: newest.end, known });
-    }
-    let position = (newest.last_epoch, newest.end);
-    let directory = newest.identity.as_ref().and_then(|props| props.directory_id);
-    let is_same_log = |other: &&CopyPosition| directory.is_some() && other.directory_id == directory;
-    let mut same_log = request.elsewhere.iter().filter(is_same_log);
-    if let Some(other) = same_log.find(|other| (other.last_epoch, other.end) != position) {
-        return Err(RestoreError::TwoEnds {
-            name: other.name.clone(),
-            end: other.end,
-            here: newest.path.clone(),
-            here_end: newest.end,
-        });
-    }
-    match request.elsewhere.iter().max_by_key(|other| (other.last_epoch, other.end)) {
-        Some(other) if (other.last_epoch, other.end) > position => Err(RestoreError::NewerElsewhere {
-            name: other.name.clone(),
-            end: other.end,
-            epoch: other.last_epoch,
-            here: newest.path.clone(),
-            here_end: newest.end,
-            here_epoch: newest.last_epoch,
-        }),
-        _ => Ok(()),
     }
 }
 

@@ -1,15 +1,17 @@
 //! What the caller wants to restore, and the copies that it has.
 
-use super::copy::{LogCopy, voted_epoch};
+use super::copy::{LogCopy, read_directory, voted_epoch};
 use super::dirs::RestoreDirs;
 use super::error::{CopyError, RestoreError};
 use super::quorum::QuorumKind;
 use crate::node::NodeConfig;
+use crate::offline::{History, NodeReport};
 use crate::values::ids::{Epoch, Offset};
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 /// A directory that may be a copy, and what was found there.
 #[derive(Debug, Clone)]
@@ -63,6 +65,10 @@ pub struct RestoreRequest {
     pub join: bool,
     /// Join, although the log of this node is newer than the copy that was restored.
     pub accept_loss: bool,
+    /// The epochs of the copies on other machines, by their names. Without them, only their ends are compared.
+    pub histories: BTreeMap<String, History>,
+    /// The judgements of the directories that have lost the end of their log, or all of it.
+    pub(super) lost: Vec<NodeReport>,
 }
 
 impl RestoreRequest {
@@ -76,13 +82,13 @@ impl RestoreRequest {
         from: &[PathBuf],
         machine_name: String,
     ) -> Result<RestoreRequest, RestoreError> {
-        let mut copies = Vec::new();
+        let (mut copies, mut lost) = (Vec::new(), Vec::new());
         let own = config.metadata_dir();
         let mut voted = voted_epoch(disk, own).await?;
         if !from.iter().any(|path| path == own)
             && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
         {
-            match LogCopy::read(disk, own).await {
+            match read(disk, own, &mut lost).await {
                 Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
                 copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
             }
@@ -91,7 +97,7 @@ impl RestoreRequest {
             if path.starts_with(RestoreDirs::new(own).stage) {
                 return Err(RestoreError::Unfinished { dir: path.clone() });
             }
-            copies.push(FoundCopy { path: path.clone(), copy: LogCopy::read(disk, path).await });
+            copies.push(FoundCopy { path: path.clone(), copy: read(disk, path, &mut lost).await });
             voted = voted.max(voted_epoch(disk, path).await?);
         }
         Ok(RestoreRequest {
@@ -106,6 +112,8 @@ impl RestoreRequest {
             quorum: None,
             join: false,
             accept_loss: false,
+            histories: BTreeMap::new(),
+            lost,
         })
     }
 
@@ -126,4 +134,10 @@ impl RestoreRequest {
         usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end)));
         usable
     }
+}
+
+async fn read(disk: &dyn Disk, path: &Path, lost: &mut Vec<NodeReport>) -> Result<LogCopy, CopyError> {
+    let directory = read_directory(disk, path).await?;
+    lost.extend(directory.report.lost_end().map(|_| directory.report.clone()));
+    LogCopy::of(disk, path, &directory).await
 }

@@ -1,0 +1,148 @@
+//! A snapshot, and then the log after it: the one way from files to the records of a state.
+
+use super::log_map::Run;
+use super::progress::OnProgress;
+use super::report::NodeReport;
+use super::walk::{Walk, changed, snapshot_batches};
+use crate::contents::catalog::checkpoint_path;
+use crate::values::decompress::with_decompressed;
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::position::EpochEnd;
+use crate::values::snapshot::fault::SnapshotFault;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_io::{Disk, IoError};
+use std::path::{Path, PathBuf};
+
+/// The files with the records of one state.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Chain {
+    pub(crate) snapshot: Option<(SnapshotId, PathBuf)>,
+    /// The first one may begin before the end of the snapshot.
+    pub(crate) runs: Vec<Run>,
+    /// Where the last run ends, with the epoch of its last batch. Only [`Chain::newest`] knows it.
+    pub(crate) log_end: Option<EpochEnd>,
+}
+
+/// What a visitor gets, in this order. Batches are not compressed.
+pub(crate) enum Step<'a> {
+    Snapshot { position: u64, batch: &'a Batch<'a> },
+    SnapshotEnd,
+    Log { path: &'a Path, position: u64, batch: &'a Batch<'a> },
+}
+
+/// Why a chain was not read to its end.
+pub(crate) enum Stop<E> {
+    Io(IoError),
+    Snapshot(SnapshotFault),
+    Visitor(E),
+}
+
+impl<E> Stop<E> {
+    /// For a snapshot that was sound a moment ago.
+    pub(crate) fn into_io(self, chain: &Chain) -> IoError {
+        match self {
+            Stop::Io(error) => error,
+            _ => changed(chain.snapshot.as_ref().map_or(Path::new(""), |(_, path)| path)),
+        }
+    }
+}
+
+impl Chain {
+    /// `runs` are those of the complete log.
+    pub(crate) fn new(snapshot: Option<(SnapshotId, PathBuf)>, mut runs: Vec<Run>) -> Chain {
+        let end = snapshot.as_ref().map_or(Offset::ZERO, |(id, _)| id.end_offset);
+        let first = runs.iter().map(|run| run.segment).filter(|base| *base <= end).max();
+        runs.retain(|run| Some(run.segment) >= first);
+        Chain { snapshot, runs, log_end: None }
+    }
+
+    /// The newest sound snapshot of a directory, and the sound batches that continue it without a gap.
+    pub(crate) async fn newest(disk: &dyn Disk, report: &NodeReport) -> Result<Chain, IoError> {
+        let snapshot = report.map.snapshots.last().map(|id| (*id, checkpoint_path(&report.part_dir, *id)));
+        let mut chain = Chain::new(snapshot, if report.is_replaced { Vec::new() } else { report.map.runs() });
+        let start = chain.start();
+        let (mut kept, mut end): (Vec<Run>, _) = (Vec::new(), start);
+        let mut walk = Walk::new(disk, std::mem::take(&mut chain.runs), &|_| {}).await?;
+        while let Some((batch, run)) = walk.current() {
+            let (base, bytes_end) =
+                (Offset(batch.header().base_offset), run.bytes.start + batch.header().size() as u64);
+            if base != end || kept.is_empty() {
+                if base > start || end > start {
+                    break;
+                }
+                kept.clear();
+            }
+            match kept.last_mut().filter(|last| last.path == run.path && last.bytes.end == run.bytes.start) {
+                Some(last) => last.bytes.end = bytes_end,
+                None => kept.push(Run {
+                    segment: base,
+                    path: run.path.clone(),
+                    bytes: run.bytes.start..bytes_end,
+                }),
+            }
+            end = Offset(batch.header().next_offset());
+            chain.log_end = Some(EpochEnd { epoch: Epoch(batch.header().leader_epoch), end_offset: end });
+            walk.advance().await?;
+        }
+        Ok(if end >= start { Chain { runs: kept, ..chain } } else { Chain { log_end: None, ..chain } })
+    }
+
+    /// The end offset of the snapshot.
+    pub(crate) fn start(&self) -> Offset {
+        self.snapshot.as_ref().map_or(Offset::ZERO, |(id, _)| id.end_offset)
+    }
+
+    /// Visits all batches, until the visitor returns an error. Memory is that of one batch.
+    pub(crate) async fn read<E>(
+        &self,
+        disk: &dyn Disk,
+        progress: OnProgress<'_>,
+        mut visit: impl FnMut(Step<'_>) -> Result<(), E>,
+    ) -> Result<(), Stop<E>> {
+        if let Some((_, path)) = &self.snapshot {
+            let mut visited = Ok(());
+            let read = snapshot_batches(disk, path, progress, |position, batch| {
+                if visited.is_ok() {
+                    visited = with_decompressed(batch, |batch| visit(Step::Snapshot { position, batch }));
+                }
+            });
+            read.await.map_err(Stop::Io)?.map_err(Stop::Snapshot)?;
+            visited.and_then(|()| visit(Step::SnapshotEnd)).map_err(Stop::Visitor)?;
+        }
+        let mut walk = Walk::new(disk, self.runs.clone(), progress).await.map_err(Stop::Io)?;
+        while let Some((batch, run)) = walk.current() {
+            let (path, position) = (&run.path, run.bytes.start);
+            with_decompressed(&batch, |batch| visit(Step::Log { path, position, batch }))
+                .map_err(Stop::Visitor)?;
+            walk.advance().await.map_err(Stop::Io)?;
+        }
+        Ok(())
+    }
+
+    /// Visits the metadata records that can be decoded. Those of the log come with their batch and offset.
+    pub(crate) async fn records(
+        &self,
+        disk: &dyn Disk,
+        mut visit: impl FnMut(Option<(Offset, &Batch<'_>)>, MetadataRecord<'_>),
+    ) -> Result<(), IoError> {
+        let start = self.start();
+        let read = self.read::<()>(disk, &|_| {}, |step| {
+            let (batch, is_log) = match step {
+                Step::Snapshot { batch, .. } => (batch, false),
+                Step::Log { batch, .. } => (batch, true),
+                Step::SnapshotEnd => return Ok(()),
+            };
+            let records = batch.records().ok().filter(|_| !batch.header().is_control());
+            for record in records.into_iter().flatten().map_while(Result::ok) {
+                if let (true, Ok(framed)) =
+                    (!is_log || record.offset >= start.0, MetadataRecord::decode(record.payload()))
+                {
+                    visit(is_log.then_some((Offset(record.offset), batch)), framed.record);
+                }
+            }
+            Ok(())
+        });
+        read.await.map_err(|stop| stop.into_io(self))
+    }
+}

@@ -1,0 +1,203 @@
+//! How two logs are related, as far as their epochs show it. No I/O, so a log on another machine can be compared, too.
+//!
+//! One leader writes all batches of an epoch, epochs never fall, and what a snapshot contains is committed. Two logs that break one of
+//! these rules do not come from one quorum.
+
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use kraftlog_codecs::batch::BatchHeader;
+
+/// The distance of the new epoch from every known one. Old controllers that still run continue to elect leaders; they must not
+/// reach the epoch of the restored quorum.
+pub const EPOCH_DISTANCE: i32 = 1_000_000;
+
+/// How one log is related to another one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Relation {
+    /// They end with the same record.
+    Equal,
+    /// It continues the other one.
+    Ahead,
+    /// The other one continues it.
+    Behind,
+    /// They differ from this offset on, as after an election: the older one has records that are not known to be committed.
+    Diverged(Offset),
+    /// One was restored from a copy that lacked the records of the other one from this offset on.
+    Restored(Offset),
+    /// They differ from this offset on, or earlier, and cannot both come from one quorum.
+    DifferentHistories(Offset),
+    /// They have no offset in common, and nothing shows that they do not belong together.
+    Unknown,
+}
+
+impl Relation {
+    /// Returns true if the log with the higher epoch and end offset has all committed records of the other one.
+    pub fn is_one_history(self) -> bool {
+        !matches!(self, Relation::Restored(_) | Relation::DifferentHistories(_))
+    }
+}
+
+/// The first batch that a log has of an epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EpochStart {
+    /// Its leader epoch.
+    pub epoch: Epoch,
+    /// Its base offset.
+    pub offset: Offset,
+    /// Its CRC, which also covers the time of the append.
+    pub crc: u32,
+    /// False if the epoch may have begun before it.
+    pub is_first: bool,
+}
+
+impl EpochStart {
+    /// Makes one from its fields.
+    pub fn new(epoch: Epoch, offset: Offset, crc: u32, is_first: bool) -> EpochStart {
+        EpochStart { epoch, offset, crc, is_first }
+    }
+
+    pub(super) fn of(header: &BatchHeader, follows_a_batch: bool) -> EpochStart {
+        let is_first = follows_a_batch || header.base_offset == 0;
+        EpochStart::new(Epoch(header.leader_epoch), Offset(header.base_offset), header.crc, is_first)
+    }
+}
+
+/// The last restore of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LastRestore {
+    /// The epoch that it began. Logs that follow the restored controller have it or a higher one.
+    pub epoch: Epoch,
+    /// Where the copy ended that was restored.
+    pub copy_end: Offset,
+    /// The epoch of the last record of that copy.
+    pub copy_epoch: Epoch,
+}
+
+/// The epochs of a log.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct History {
+    /// In the order of the log.
+    pub starts: Vec<EpochStart>,
+    /// The offset after the last record.
+    pub end: Offset,
+    /// The newest snapshot, unless it is the zero checkpoint.
+    pub snapshot: Option<SnapshotId>,
+}
+
+/// An epoch, from the first offset that is known to have it.
+#[derive(Clone, Copy)]
+struct Span {
+    epoch: Epoch,
+    first: Offset,
+}
+
+impl History {
+    /// Makes one from its fields.
+    pub fn new(starts: Vec<EpochStart>, end: Offset, snapshot: Option<SnapshotId>) -> History {
+        History { starts, end, snapshot: snapshot.filter(|id| id.end_offset > Offset::ZERO) }
+    }
+
+    /// Returns the epoch of the last record, and the end offset. In one history, the greater one is the newer log.
+    pub fn position(&self) -> (Epoch, Offset) {
+        (self.spans().last().map_or(Epoch::ZERO, |span| span.epoch), self.end)
+    }
+
+    /// Returns the restores of this log, oldest first, except those whose records are only in a snapshot.
+    pub fn restores(&self) -> Vec<LastRestore> {
+        // Elections do not skip that many epochs.
+        let is_restore = |pair: &&[Span]| pair[1].epoch.0.saturating_sub(pair[0].epoch.0) >= EPOCH_DISTANCE;
+        let restore = |pair: &[Span]| LastRestore {
+            epoch: pair[1].epoch,
+            copy_end: pair[1].first,
+            copy_epoch: pair[0].epoch,
+        };
+        self.spans().windows(2).filter(is_restore).map(restore).collect()
+    }
+
+    /// Returns how this log is related to another one. [`relation`](super::relation) also compares all batches and the topics.
+    pub fn relation(&self, other: &History) -> Relation {
+        let common = self.common_end(other);
+        if let Some(at) = self.has_other_leader(other) {
+            return Relation::DifferentHistories(at.min(common));
+        }
+        if let Some(at) = self.restored_without(other).or(other.restored_without(self)) {
+            return Relation::Restored(at.min(common));
+        }
+        if let Some(at) = self.contradicts_snapshot(other).or(other.contradicts_snapshot(self)) {
+            return Relation::DifferentHistories(at.min(common));
+        }
+        let first = |history: &History| history.spans().first().map_or(Offset::ZERO, |span| span.first);
+        if common < self.end.min(other.end) {
+            Relation::Diverged(common)
+        } else if common <= first(self).max(first(other)) && common > Offset::ZERO {
+            Relation::Unknown
+        } else if self.end == other.end {
+            Relation::Equal
+        } else if self.end > other.end {
+            Relation::Ahead
+        } else {
+            Relation::Behind
+        }
+    }
+
+    /// Returns the offset from which the epochs of the logs differ. Earlier records may differ, too, if one of them starts later.
+    pub fn common_end(&self, other: &History) -> Offset {
+        let (ours, theirs) = (self.spans(), other.spans());
+        let before = |spans: &[Span], end: Offset| {
+            spans[..spans.partition_point(|span| span.first < end)].last().copied()
+        };
+        let mut end = self.end.min(other.end);
+        while let (Some(one), Some(two)) = (before(&ours, end), before(&theirs, end))
+            && one.epoch != two.epoch
+        {
+            // The other log has no record of the higher epoch.
+            end = if one.epoch > two.epoch { one.first } else { two.first };
+        }
+        end
+    }
+
+    /// Where both have one epoch, but not from one leader.
+    fn has_other_leader(&self, other: &History) -> Option<Offset> {
+        self.starts.iter().find_map(|ours| {
+            let theirs = other.starts.get(other.starts.partition_point(|start| start.epoch < ours.epoch))?;
+            let is_other = match ours.offset.cmp(&theirs.offset) {
+                std::cmp::Ordering::Less => theirs.is_first,
+                std::cmp::Ordering::Equal => ours.crc != theirs.crc,
+                std::cmp::Ordering::Greater => ours.is_first,
+            };
+            (theirs.epoch == ours.epoch && is_other).then(|| ours.offset.min(theirs.offset))
+        })
+    }
+
+    /// The end of the copy from which this log was restored, if the other log is newer than that copy.
+    fn restored_without(&self, other: &History) -> Option<Offset> {
+        let (epoch, end) = other.position();
+        let restore = self.restores().into_iter().find(|restore| restore.epoch > epoch)?;
+        let is_restored_too = epoch.0.saturating_sub(restore.copy_epoch.0) >= EPOCH_DISTANCE;
+        ((epoch, end) > (restore.copy_epoch, restore.copy_end) && !is_restored_too)
+            .then_some(restore.copy_end)
+    }
+
+    /// Where this log contradicts the snapshot of the other one. Every later leader has the records of that snapshot.
+    fn contradicts_snapshot(&self, other: &History) -> Option<Offset> {
+        let id = other.snapshot?;
+        let in_log =
+            self.spans().into_iter().find(|span| span.epoch > id.epoch && span.first < id.end_offset);
+        let of_snapshot = self.snapshot.filter(|own| own.epoch > id.epoch && own.end_offset <= id.end_offset);
+        in_log.map(|span| span.first).or(of_snapshot.map(|own| own.end_offset - 1))
+    }
+
+    /// Those of the log, and that of the snapshot where the log has no records.
+    fn spans(&self) -> Vec<Span> {
+        let mut spans =
+            Vec::from_iter(self.starts.iter().map(|start| Span { epoch: start.epoch, first: start.offset }));
+        if let Some(id) =
+            self.snapshot.filter(|id| spans.first().is_none_or(|span| span.first >= id.end_offset))
+        {
+            spans.insert(0, Span { epoch: id.epoch, first: id.end_offset - 1 });
+        }
+        spans
+    }
+}

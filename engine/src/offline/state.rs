@@ -1,0 +1,256 @@
+//! The state of a cluster at an offset or a time: the newest snapshot up to that point, then the log.
+//!
+//! The state is the result of consecutive records: if one is missing, there is none. Only a damaged or lost end is accepted, and reported.
+//! Whether the last records are committed is not known.
+
+use super::chain::{Chain, Step, Stop};
+use super::finding::Finding;
+use super::kind::Kind;
+use super::progress::{OnProgress, Progress, Task};
+use super::state_files::StateFiles;
+use crate::files::snapshot::inspect::inspect;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::snapshot::fault::SnapshotFault;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_image::{Image, ReplayError, Replayer, SnapshotLoader};
+use kraftlog_io::{Disk, IoError};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+/// A running node can delete or truncate a file while it is read.
+const ATTEMPTS_MAX: usize = 3;
+
+/// The last record to include.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Point {
+    /// The last one that the files have.
+    End,
+    /// The one with this offset.
+    Offset(Offset),
+    /// The last one up to this time, in milliseconds since 1970.
+    TimeMs(i64),
+}
+
+/// A state, and what it may lack.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct State {
+    /// The result of the records.
+    pub image: Image,
+    /// The offset after the last record that was read.
+    pub end: Offset,
+    /// Where a transaction begins that has not ended. The image does not have its records.
+    pub open_transaction: Option<Offset>,
+    /// False if the files end before the point.
+    pub is_at_point: bool,
+    /// The damage or the torn write at which the reading has ended.
+    pub stopped_at: Option<Finding>,
+    /// What else says that records of the directory are damaged or missing, or that it was not checked.
+    pub doubts: Vec<Finding>,
+}
+
+/// Why there is no state.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum StateError {
+    #[error("{} has no segment and no snapshot; name the metadata log directory of a node", dir.display())]
+    NoFiles { dir: PathBuf, doubts: Vec<Finding> },
+    #[error("the oldest state is at offset {last}; name a later point")]
+    TooEarly { last: Offset, time_ms: i64 },
+    #[error("its records end at offset {}; name an earlier point", *end - 1)]
+    TooLate { end: Offset, stopped_at: Option<Box<Finding>> },
+    /// `path` is the segment after the gap.
+    #[error("{}: offsets {} to {} are missing", path.display(), offsets.start, offsets.end - 1)]
+    Missing { path: PathBuf, offsets: Range<Offset>, damage: Option<Box<Finding>> },
+    #[error("{}: the snapshot is damaged or incomplete", path.display())]
+    Snapshot { path: PathBuf, source: SnapshotFault },
+    #[error("{}: the snapshot is damaged or incomplete at byte {position}", path.display())]
+    SnapshotGap { path: PathBuf, position: u64 },
+    #[error("{}", path.display())]
+    Replay { path: PathBuf, source: ReplayError },
+    #[error(transparent)]
+    Io(#[from] IoError),
+}
+
+/// Builds the state from a log directory, its partition directory, a folder with segments and snapshots, or one such file.
+///
+/// # Errors
+/// [`StateError`].
+///
+/// # Cancel safety
+/// Dropping the future has no effect.
+pub async fn state_at(
+    disk: &dyn Disk,
+    path: &Path,
+    point: Point,
+    progress: &(dyn Fn(Progress) + Sync),
+) -> Result<State, StateError> {
+    let mut attempts = 1;
+    loop {
+        let files = StateFiles::read(disk, path, progress).await?;
+        match build(disk, &files, point, progress).await {
+            Err(_) if files.is_in_use && attempts < ATTEMPTS_MAX => attempts += 1,
+            built => return built,
+        }
+    }
+}
+
+async fn build(
+    disk: &dyn Disk,
+    files: &StateFiles,
+    point: Point,
+    progress: OnProgress<'_>,
+) -> Result<State, StateError> {
+    let report = &files.report;
+    let unchecked = report
+        .notes
+        .iter()
+        .filter(|note| note.kind == Kind::NotChecked && report.log.is_none() && !files.is_empty);
+    let mut doubts = Vec::from_iter(report.doubts().chain(unchecked).cloned());
+    if files.is_empty {
+        return Err(StateError::NoFiles { dir: files.dir.clone(), doubts });
+    }
+    let snapshot = choose_snapshot(disk, files, point).await?;
+    let is_replaced =
+        report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
+    let chain = Chain::new(snapshot, if is_replaced { Vec::new() } else { report.map.runs() });
+    let mut log = Log { replayer: Replayer::default(), point, is_after_time: false };
+    log.read(disk, &chain, progress).await.map_err(|error| match error {
+        StateError::Missing { path, offsets, .. } => {
+            StateError::Missing { path, damage: damage_at(files, offsets.start).map(Box::new), offsets }
+        }
+        other => other,
+    })?;
+    let (end, is_at_point) = (Offset(log.replayer.next_offset()), log.is_at_point());
+    let stopped_at = damage_at(files, end).filter(|_| !is_at_point);
+    let has_later_snapshot = files.snapshots.last().is_some_and(|(id, _)| id.end_offset > end);
+    if !is_at_point && point != Point::End && (has_later_snapshot || matches!(point, Point::Offset(_))) {
+        return Err(StateError::TooLate { end, stopped_at: stopped_at.map(Box::new) });
+    }
+    doubts.retain(|doubt| Some(doubt) != stopped_at.as_ref());
+    let open_transaction = log.replayer.open_transaction().map(Offset);
+    Ok(State { image: log.replayer.image().clone(), end, open_transaction, is_at_point, stopped_at, doubts })
+}
+
+/// What is in the log in place of the batch at `offset`.
+fn damage_at(files: &StateFiles, offset: Offset) -> Option<Finding> {
+    let kinds = [Kind::TornTail, Kind::CorruptBatch, Kind::MisplacedBatch, Kind::WrongEpoch];
+    let mut all = files.report.findings.iter().chain(&files.report.notes);
+    all.find(|finding| finding.offset == Some(offset) && kinds.contains(&finding.kind)).cloned()
+}
+
+async fn choose_snapshot(
+    disk: &dyn Disk,
+    files: &StateFiles,
+    point: Point,
+) -> Result<Option<(SnapshotId, PathBuf)>, StateError> {
+    for (id, path) in files.snapshots.iter().rev() {
+        match point {
+            Point::Offset(offset) if id.end_offset - 1 > offset => {}
+            Point::TimeMs(time) if time_ms(disk, path).await? > time => {}
+            _ => return Ok(Some((*id, path.clone()))),
+        }
+    }
+    let starts_at_zero =
+        files.report.map.segments.first().is_some_and(|(first, _)| first.base == Offset::ZERO);
+    match files.snapshots.first().filter(|_| !starts_at_zero) {
+        Some((id, path)) => {
+            Err(StateError::TooEarly { last: id.end_offset - 1, time_ms: time_ms(disk, path).await? })
+        }
+        None => Ok(None),
+    }
+}
+
+/// The time of the last log record in a snapshot.
+async fn time_ms(disk: &dyn Disk, path: &Path) -> Result<i64, StateError> {
+    let head = inspect(disk, path, disk.stat(path).await?.map_or(0, |entry| entry.len)).await?;
+    Ok(head
+        .map_err(|source| StateError::Snapshot { path: path.to_path_buf(), source })?
+        .last_contained_log_timestamp)
+}
+
+struct Log {
+    replayer: Replayer,
+    point: Point,
+    is_after_time: bool,
+}
+
+impl Log {
+    fn is_at_point(&self) -> bool {
+        self.is_after_time || self.replayer.next_offset() >= self.end_offset()
+    }
+
+    fn end_offset(&self) -> i64 {
+        if let Point::Offset(offset) = self.point { offset.0.saturating_add(1) } else { i64::MAX }
+    }
+
+    async fn read(
+        &mut self,
+        disk: &dyn Disk,
+        chain: &Chain,
+        progress: OnProgress<'_>,
+    ) -> Result<(), StateError> {
+        let (mut loader, mut snapshot) = (None, PathBuf::new());
+        let mut bytes = chain.runs.iter().map(|run| run.bytes.end - run.bytes.start).sum();
+        if let Some((id, path)) = &chain.snapshot {
+            loader = Some(
+                SnapshotLoader::new(id.end_offset.0, id.epoch.0)
+                    .with_timestamp_ms(time_ms(disk, path).await?),
+            );
+            bytes += disk.stat(path).await?.map_or(0, |entry| entry.len);
+            snapshot.clone_from(path);
+        }
+        progress(Progress::Begin(Task::Replay, bytes));
+        let refused = |source| Some(StateError::Replay { path: snapshot.clone(), source });
+        let mut next = 0;
+        // The visitor stops without an error at the point.
+        let read = chain.read(disk, progress, |step| match step {
+            Step::Snapshot { position, batch } if batch.header().base_offset != next => {
+                Err(Some(StateError::SnapshotGap { path: snapshot.clone(), position }))
+            }
+            Step::Snapshot { batch, .. } => {
+                next = batch.header().next_offset();
+                loader.as_mut().map_or(Ok(()), |loader| loader.apply_batch(batch).map_err(refused))
+            }
+            Step::SnapshotEnd => {
+                self.replayer = Replayer::new(
+                    loader
+                        .take()
+                        .map(SnapshotLoader::finish)
+                        .transpose()
+                        .map_err(refused)?
+                        .unwrap_or_default(),
+                );
+                Ok(())
+            }
+            Step::Log { .. } if self.is_at_point() => Err(None),
+            Step::Log { path, batch, .. } => self.apply(path, batch).map_err(Some),
+        });
+        match read.await {
+            Ok(()) | Err(Stop::Visitor(None)) => Ok(()),
+            Err(Stop::Visitor(Some(error))) => Err(error),
+            Err(Stop::Snapshot(source)) => Err(StateError::Snapshot { path: snapshot, source }),
+            Err(Stop::Io(error)) => Err(error.into()),
+        }
+    }
+
+    fn apply(&mut self, path: &Path, batch: &Batch<'_>) -> Result<(), StateError> {
+        let (header, next) = (batch.header(), self.replayer.next_offset());
+        // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
+        if header.last_offset() < next || header.leader_epoch < self.replayer.image().provenance().epoch {
+            return Ok(());
+        }
+        if header.base_offset > next {
+            let offsets = Offset(next)..Offset(header.base_offset);
+            return Err(StateError::Missing { path: path.to_path_buf(), offsets, damage: None });
+        }
+        self.is_after_time = matches!(self.point, Point::TimeMs(time) if header.max_timestamp > time);
+        if self.is_after_time {
+            return Ok(());
+        }
+        let applied = self.replayer.apply_batch_before(batch, self.end_offset());
+        applied.map_err(|source| StateError::Replay { path: path.to_path_buf(), source })
+    }
+}

@@ -1,0 +1,60 @@
+//! Judges the log that a restore would leave: the records before the first write, and the bytes before they replace anything.
+
+use super::copy::LogCopy;
+use super::error::RestoreError;
+use crate::offline::judge::node;
+use crate::offline::request::Job;
+use crate::offline::{Finding, Place, Verdict, VerifyOptions};
+use kraftlog_io::Disk;
+use std::path::Path;
+
+/// What the replay of a copy has shown.
+#[derive(Default)]
+pub(super) struct Replayed {
+    /// False if not all records were replayed.
+    pub(super) is_complete: bool,
+    /// Why not, if the records are the reason.
+    pub(super) doubt: Option<Finding>,
+}
+
+/// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state.
+#[cfg(feature = "image")]
+pub(super) async fn replay(disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
+    use crate::offline::chain::Stop;
+    use crate::offline::content::RecordFault;
+    use crate::offline::replay::{Refused, replay};
+
+    let refused = match replay(disk, &copy.chain, &|_| {}).await {
+        Ok(content) => match Refused::before_transaction(&copy.chain, &content) {
+            Some(refused) => refused,
+            None => return Ok(Replayed { is_complete: content.image().incomplete().is_none(), doubt: None }),
+        },
+        Err(Stop::Visitor(refused)) => refused,
+        Err(stop) => return Err(stop.into_io(&copy.chain).into()),
+    };
+    // A newer release knows more records, and clusters from before 3.3 have no metadata.version.
+    let may_work = refused.fault.is_accepted_by_kafka()
+        || matches!(refused.fault, RecordFault::UnknownType { .. } | RecordFault::NoMetadataVersion);
+    if may_work {
+        return Ok(Replayed { is_complete: false, doubt: Some(refused.finding()) });
+    }
+    Err(RestoreError::NotReplayable { dir: copy.path.clone(), finding: Box::new(refused.finding()) })
+}
+
+#[cfg(not(feature = "image"))]
+pub(super) async fn replay(_: &dyn Disk, _: &LogCopy) -> Result<Replayed, RestoreError> {
+    Ok(Replayed::default())
+}
+
+/// Reads every byte of the new log.
+pub(super) async fn check_written(disk: &dyn Disk, part_dir: &Path) -> Result<(), RestoreError> {
+    let job = Job {
+        disk,
+        place: &Place::of_folder(part_dir),
+        options: VerifyOptions::default(),
+        progress: &|_| {},
+    };
+    let report = node::check(job).await?;
+    let damage = report.doubts().find(|finding| finding.verdict == Verdict::Corrupt);
+    damage.map_or(Ok(()), |finding| Err(RestoreError::ResultDamaged(Box::new(finding.clone()))))
+}
