@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// The sections with their titles. `ratios` writes the page again, and keeps them.
 pub const KEPT: [(&str, &[&str]); 5] = [
-    ("When the log grows", &["growth logs", "growth checkpoints", "growth listings"]),
+    ("When the log grows", &["growth logs", "growth checkpoints", "growth listings", "growth repairs"]),
     ("Other logs", &["compare"]),
     ("The metadata image", &["image"]),
     ("Verify", &["verify"]),

@@ -3,16 +3,13 @@
 use crate::commands::host_name;
 use crate::exit::chain;
 use crate::log_report::LogReport;
-use crate::verify::findings::sentence;
+use crate::verify::findings::{DOUBTS_MAX, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::check::{Cause, Effect, Server, damaged_snapshots};
 use kraftlog::offline::{Directory, Finding, Kind, Target, VerifyOptions};
 use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, old_files};
 use kraftlog_io::{Disk, rt};
 use std::path::Path;
-
-/// More findings are left to `verify`.
-const DOUBTS_MAX: usize = 5;
 
 /// What is on disk beside the identity.
 #[derive(Default)]

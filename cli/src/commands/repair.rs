@@ -37,6 +37,9 @@ pub(crate) struct RepairArgs {
     /// The cluster id for --rebuild-identity, if neither another log directory nor a copy has it.
     #[arg(long, value_name = "ID", requires = "rebuild_identity", allow_hyphen_values = true)]
     cluster_id: Option<String>,
+    /// Repair although an index names records that the log does not have: the machine lost power, or there is no copy of them.
+    #[arg(long, conflicts_with_all = ["undo", "discard"])]
+    accept_loss: bool,
     /// Keep the old bytes in this directory, which is created if it is missing. On a full disk, files that no start needs move there, too.
     #[arg(long, value_name = "DIR")]
     keep_in: Option<PathBuf>,
@@ -67,6 +70,7 @@ impl RepairArgs {
         let flags = [
             (self.start_at_snapshot, " --start-at-snapshot"),
             (self.rebuild_identity, " --rebuild-identity"),
+            (self.accept_loss, " --accept-loss"),
             (self.undo, " --undo"),
             (self.discard, " --discard"),
         ];
@@ -117,7 +121,7 @@ fn repair(disk: &dyn Disk, target: &Target, args: &RepairArgs, out: &mut Output)
     let (mut options, machine) = (RepairOptions::default(), machine()?);
     (options.from, options.keep_in) = (args.from.clone(), args.keep_in.clone());
     (options.start_at_snapshot, options.rebuild_identity) = (args.start_at_snapshot, args.rebuild_identity);
-    options.cluster_id = args.cluster_id.clone();
+    (options.cluster_id, options.accept_loss) = (args.cluster_id.clone(), args.accept_loss);
     let plan = with_bar(|bar| rt::block_on(RepairPlan::new(disk, &*machine, target, &options, bar)))
         .map_err(|error| args.failure(error))?;
     if args.yes && plan.is_possible() {
@@ -164,13 +168,14 @@ fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<(), F
 }
 
 fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<(), Failure> {
-    let has_a_way = |remedy| matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace);
+    let has_a_way = |remedy| {
+        matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss | Remedy::Replace)
+    };
     print_findings(out, &plan.after.findings, |finding| !has_a_way(finding.remedy))?;
-    let wanted = plan
-        .after
-        .findings
-        .iter()
-        .filter(|finding| matches!(finding.remedy, Remedy::Copy | Remedy::CopyOrSnapshot));
+    print_notes(out, &Vec::from_iter(plan.after.doubts().filter(|doubt| doubt.is_note()).cloned()))?;
+    let wanted = plan.after.findings.iter().filter(|finding| {
+        matches!(finding.remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss)
+    });
     let (zero, others): (Vec<_>, Vec<_>) = wanted.partition(|finding| is_zero_checkpoint(finding));
     for copy in plan.copies.iter().filter(|_| !zero.is_empty() || !others.is_empty()) {
         out.line("")?;
@@ -188,7 +193,9 @@ fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<()
         print_summary(out, copy)?;
     }
     out.line(format_args!("\nRefused: {}. Nothing was changed.", refusal_reasons(&plan.after).join("; ")))?;
-    if !ways.is_empty() {
+    if ways.iter().any(|way| way.name == "accept-loss") {
+        out.line("Choose one of these ways.")?;
+    } else if !ways.is_empty() {
         out.line("Do not start the node on these files. Choose one of these ways.")?;
     }
     for (way, letter) in ways.iter().zip('A'..) {

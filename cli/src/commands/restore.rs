@@ -15,6 +15,7 @@ use crate::restore::report::{Report, print_copies, print_steps};
 use crate::restore::shell::{absolute, program, quote, quote_absolute};
 use crate::restore::situation::{Situation, controller_endpoint, own_address};
 use crate::restore::steps::{steps, steps_after_join};
+use crate::verify::findings::sentence as sentence_of;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use kraftlog::node::NodeConfig;
@@ -347,6 +348,7 @@ fn steps_left(
     let endpoints = copy.voters.iter().flat_map(|set| &set.voters).flat_map(|voter| &voter.endpoints);
     let endpoint = controller_endpoint(config, endpoints);
     let config_path = absolute(&args.config);
+    copy.report.doubts().for_each(|doubt| say(format_args!("warning: {}", sentence_of(doubt))));
     let restore = copy.last_restore();
     // Brokers that follow the restored controller need no step.
     let copies = restore.map_or_else(Vec::new, |restore| copies.before(restore.epoch));

@@ -25,7 +25,6 @@ pub(crate) use input::io_failure;
 pub(crate) use json::migration_state;
 pub(crate) use kind::Kind;
 pub(crate) use options::{IndexWork, Options, Records};
-pub(crate) use source::{Source, Step};
 
 use crate::exit::{Exit, Failure};
 use crate::output::say;

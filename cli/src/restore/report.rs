@@ -8,6 +8,8 @@ use super::step::{Step, nodes};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::time::time_and_age;
+use crate::verify::findings::{DOUBTS_MAX, fact};
+use kraftlog::offline::Kind;
 use kraftlog::restore::RestorePlan;
 use serde_json::{Value, json};
 
@@ -34,6 +36,7 @@ impl Report<'_> {
         let is_wanted = self.plan.missing().is_some()
             || self.newer_elsewhere().is_some()
             || chosen.lost_end.is_some()
+            || self.plan.doubts().iter().any(|doubt| doubt.kind == Kind::LostRecords)
             || !self.copies.bad.is_empty();
         let why = if is_wanted { "as --older-copy says" } else { "the newest one" };
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
@@ -93,6 +96,7 @@ impl Report<'_> {
                 end.0 - 1
             ));
         }
+        lost.extend(self.plan.doubts().iter().take(DOUBTS_MAX).map(fact));
         let newest = chosen.newest_record_ms.map_or_else(String::new, |time| {
             format!(" The newest record here is from {}.", time_and_age(time, self.now_ms))
         });
@@ -154,6 +158,9 @@ impl Report<'_> {
                 nodes("controller", &controllers)
             ));
         }
+        if !self.plan.is_replayed() {
+            warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
+        }
         if self.plan.is_host_guessed() {
             warnings.push(format!(
                 "The controller listener has no host name. Other nodes will use {}: check that they can connect to it, or set advertised.listeners.",
@@ -203,6 +210,7 @@ impl Report<'_> {
             "unusableCopies": self.copies.bad,
             "chosen": plan.chosen().path.display().to_string(),
             "missing": plan.missing().map(missing_json),
+            "replayed": plan.is_replayed(),
             "quorum": plan.quorum().name(),
             "ageMs": self.age_ms(),
             "costsOfAge": if self.is_old() { &COSTS_OF_AGE[..] } else { &[] },

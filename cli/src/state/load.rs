@@ -5,16 +5,13 @@ use super::point::{Point, utc};
 use crate::dump::io_failure;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::say;
-use crate::verify::findings::sentence;
+use crate::verify::findings::{DOUBTS_MAX, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::Offset;
 use kraftlog::offline::{self, Finding, State, StateError, state_at};
 use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, rt};
 use std::path::Path;
-
-/// More findings are left to `verify`.
-const DOUBTS_MAX: usize = 5;
 
 /// The image at a point, or at the end. Says on standard error what it lacks.
 pub(crate) fn load(path: &Path, at: Option<Point>) -> Result<Image, Failure> {

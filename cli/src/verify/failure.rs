@@ -43,7 +43,9 @@ pub(crate) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
             reasons.push(reason);
         }
     }
-    if reasons.is_empty() && node.findings.iter().any(|finding| finding.remedy == Remedy::Repair) {
+    if reasons.is_empty()
+        && node.findings.iter().any(|finding| matches!(finding.remedy, Remedy::Repair | Remedy::RepairLater))
+    {
         reasons.push("the changes that a repair can make do not remove these findings");
     }
     reasons
@@ -52,7 +54,8 @@ pub(crate) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
 /// `None` for a finding that alone would not prevent a repair.
 fn refusal_reason(finding: &Finding) -> Option<&'static str> {
     Some(match (finding.remedy, finding.kind) {
-        (Remedy::Repair | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
+        (Remedy::Repair | Remedy::RepairLater | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
+        (Remedy::CopyOrLoss, _) => "a repair would erase the only sign that records may be missing",
         (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
         _ if finding.verdict == Verdict::Newer => "this release cannot judge what a newer one has written",
         _ if finding.verdict == Verdict::Foreign => {

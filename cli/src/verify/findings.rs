@@ -11,6 +11,9 @@ use std::fmt::Display;
 /// Text shows this many of one kind. JSON has all.
 const SHOWN_MAX: usize = 5;
 
+/// Other commands show this many, and leave the rest to `verify`.
+pub(crate) const DOUBTS_MAX: usize = 5;
+
 /// Prints a line that contains names from files.
 pub(crate) fn line(out: &mut Output, text: impl Display) -> Result<(), Failure> {
     out.line(printable(&text.to_string()))
@@ -63,9 +66,17 @@ pub(crate) fn print_notes(out: &mut Output, notes: &[Finding]) -> Result<(), Fai
 
 /// A finding in one line, for the commands that are not about findings.
 pub(crate) fn sentence(finding: &Finding) -> String {
-    let Finding { kind, expected, found, remedy, .. } = finding;
-    let next = if *remedy == Remedy::Nothing { String::new() } else { format!("; {remedy}") };
-    printable(&format!("{}: {}: expected {expected}, found {found}{next}", kind.name(), place(finding)))
+    if finding.remedy == Remedy::Nothing {
+        fact(finding)
+    } else {
+        format!("{}; {}", fact(finding), finding.remedy)
+    }
+}
+
+/// The same without the next step.
+pub(crate) fn fact(finding: &Finding) -> String {
+    let Finding { kind, expected, found, .. } = finding;
+    printable(&format!("{}: {}: expected {expected}, found {found}", kind.name(), place(finding)))
 }
 
 pub(crate) fn node_object(node: &NodeReport) -> Value {

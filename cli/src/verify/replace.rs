@@ -23,7 +23,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
     let needs_copy = has(Remedy::Copy) || has(Remedy::CopyOrSnapshot);
     let config = config.map_or("/PATH/OF/server.properties".to_owned(), quote_absolute);
     let mut ways = Vec::new();
-    if needs_copy && !has(Remedy::Replace) {
+    if (needs_copy || has(Remedy::CopyOrLoss)) && !has(Remedy::Replace) {
         let mut text = vec![
             "Take what is damaged from another controller, a broker, or the copy of `observe`.",
             "The copy must have these offsets with the same epochs, or a snapshot that this log continues.",
@@ -32,7 +32,12 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
             text.push("The zero checkpoint itself comes only from a backup of this directory.");
         }
         ways.push(Way { name: "copy", text, commands: vec![format!("{repair} --from /PATH/OF/COPY")] });
-        if !has(Remedy::Copy) {
+        if !needs_copy {
+            let text = vec![
+                "If the machine lost power, the missing records were never acknowledged. Then, or if there is no copy, continue without them.",
+            ];
+            ways.push(Way { name: "accept-loss", text, commands: vec![format!("{repair} --accept-loss")] });
+        } else if !has(Remedy::Copy) {
             let text = vec![
                 "Start the log at its newest snapshot. The state of the cluster stays; the history before it is set aside.",
             ];

@@ -50,7 +50,8 @@ fn each_placeholder_has_the_result_that_it_has_in_kafka() {
 
 #[test]
 fn every_command_uses_the_resolved_directory_id_and_address() {
-    let more = "log.dirs=${env:DATA}\nnode.id=${dir:.:id}\nlisteners=CONTROLLER://${file:addr:host}:9093";
+    let more = "log.dirs=${env:DATA}\nnode.id=${dir:.:id}\nlisteners=CONTROLLER://${file:addr:host}:9093\n\
+        controller.quorum.bootstrap.servers=127.0.0.1:9093";
     let place = with_providers(DYNAMIC, more);
     place.write("id", "7\n");
     place.write("addr", "host=127.0.0.1\n");

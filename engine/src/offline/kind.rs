@@ -55,6 +55,8 @@ pub enum Remedy {
     Nothing,
     /// A repair from another copy of the log, or one that accepts that the end of the log may be lost.
     CopyOrLoss,
+    /// A repair, but not alone: another finding prevents it, or says that records may be missing.
+    RepairLater,
 }
 
 impl fmt::Display for Remedy {
@@ -70,9 +72,10 @@ impl fmt::Display for Remedy {
             Remedy::Replace => "replace the directory of this node; `kraftlog repair` prints the steps",
             Remedy::Operator(step) | Remedy::Advice(step) => step,
             Remedy::Nothing => "none",
+            Remedy::RepairLater => "look at the other findings and notes first; then `kraftlog repair` corrects this, too",
             Remedy::CopyOrLoss => {
                 "other files name later offsets, so records may be missing; run `kraftlog repair --from COPY`. Only if the machine lost \
-                 power, or if there is no copy, add --accept-loss instead"
+                 power, or if there is no copy, use --accept-loss instead"
             }
         })
     }

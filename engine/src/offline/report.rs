@@ -72,7 +72,7 @@ pub struct NodeReport {
     pub(crate) map: LogMap,
     pub(crate) part_dir: PathBuf,
     /// The snapshot from which a node starts replaces the log.
-    pub(super) is_replaced: bool,
+    pub(crate) is_replaced: bool,
     /// The ids of its log directories.
     pub(super) directory_ids: Vec<Uuid>,
     /// The ids with which it has registered as a broker, and that none of these directories has.

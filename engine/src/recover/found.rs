@@ -58,7 +58,7 @@ pub(crate) struct FoundDir {
     /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory.
     pub(crate) producer_snapshots: Vec<String>,
     pub(crate) kafka_sign: Option<KafkaSign>,
-    /// Index files by name. Their segment may be missing.
+    /// Index files, sorted. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
     /// Temporary files, and files marked as deleted. Open removes them.
     pub(crate) temporary: Vec<String>,
@@ -152,6 +152,7 @@ pub(crate) async fn look_at_all(
         }
     }
     found.segments.sort_by_key(|segment| segment.base);
+    found.indexes.sort();
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
     found.kafka_sign = kafka_signs::find(entries, &found.catalog, found.state.as_ref());

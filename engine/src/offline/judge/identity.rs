@@ -112,7 +112,7 @@ pub(super) async fn check(job: Job<'_>, has_log: bool, report: &mut NodeReport) 
         disagreements.extend(contradiction(&dir.meta_path(), ids, report));
     }
     for finding in disagreements {
-        if !report.findings.iter().any(|earlier| earlier.is_same_as(&finding)) {
+        if !report.findings.iter().any(|earlier| earlier.place() == finding.place()) {
             report.add(finding);
         }
     }

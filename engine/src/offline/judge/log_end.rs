@@ -38,6 +38,7 @@ pub(super) async fn check(
     }
     if log.whole_from > extent.end {
         // The log ends with damage, so its end is not known.
+        signs.proofs.extend(found.catalog.known().map(|(id, _)| Sign::of_snapshot(id)));
         report.reached = signs.reached().max(Some(Offset(extent.end.0.saturating_add(1))));
         return Ok(None);
     }

@@ -6,6 +6,7 @@ use super::snapshots::Snapshots;
 use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
 use crate::files::steps::list_through_links;
 use crate::node::NodeConfig;
+use crate::offline::finding::Finding;
 use crate::offline::history::{EpochStart, History};
 use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::{Progress, Task};
@@ -20,7 +21,8 @@ use crate::values::snapshot::head::Inspected;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::rt::block_on;
-use kraftlog_io::{Entry, IoError};
+use kraftlog_io::{Entry, EntryKind, IoError};
+use std::collections::HashSet;
 use std::thread::{self, Scope, ScopedJoinHandle};
 
 /// What was read on the way, for the tools that use the log.
@@ -76,7 +78,32 @@ pub(in crate::offline) async fn read(job: Job<'_>) -> Result<(NodeReport, Detail
     }
     listing::check_home(job, details.is_bootstrapped, &mut report).await?;
     no_log::check(job, &mut report).await?;
+    if has_log {
+        limit_promises(&disk.list(&place.part_dir).await?, &mut report);
+    }
     Ok((report, details))
+}
+
+/// A finding says that a repair loses nothing only if the repair is possible, and if no record may be missing.
+fn limit_promises(entries: &[Entry], report: &mut NodeReport) {
+    let links = entries
+        .iter()
+        .filter(|entry| entry.kind == EntryKind::Other)
+        .map(|entry| report.part_dir.join(&entry.name));
+    let links = HashSet::<_>::from_iter(links);
+    for finding in
+        report.findings.iter_mut().chain(&mut report.notes).filter(|finding| links.contains(&finding.path))
+    {
+        if finding.fix.take().is_some() && finding.remedy == Remedy::Repair {
+            finding.remedy =
+                Remedy::Operator("it is a link; put the file itself there, and then run `kraftlog repair`");
+        }
+    }
+    let is_in_the_way = |finding: &Finding| !matches!(finding.remedy, Remedy::Repair | Remedy::Advice(_));
+    if report.reached.is_some() || report.findings.iter().any(is_in_the_way) {
+        let fixable = report.findings.iter_mut().filter(|finding| finding.remedy == Remedy::Repair);
+        fixable.for_each(|finding| finding.remedy = Remedy::RepairLater);
+    }
 }
 
 /// Names and lengths of the segments and snapshots in a listing, sorted.

@@ -133,7 +133,7 @@ pub(in crate::offline) async fn read(
 
 /// The gap for records from `from` on that are missing after the segments of `map`.
 pub(super) fn gap_at_end(found: &FoundDir, map: &LogMap, from: Offset) -> Gap {
-    let had_own_segment = found.indexes.iter().any(|(base, _)| *base == from);
+    let had_own_segment = found.indexes.binary_search_by_key(&from, |(base, _)| *base).is_ok();
     let (segment, bytes) = match map.segments.last() {
         Some((last, end)) if last.base == from || *end < last.len || !had_own_segment => {
             (last.base, *end..last.len.max(*end))

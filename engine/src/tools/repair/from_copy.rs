@@ -94,7 +94,8 @@ impl Source<'_> {
         ));
         let mut walk = Walk::new(view.disk, self.copy.map.runs(), self.progress).await?;
         let (runs, mut found) = (self.node.map.runs(), Vec::new());
-        for gap in self.node.map.gaps.iter().chain(&self.node.map.short_end) {
+        let short_end = self.node.map.short_end.iter().filter(|gap| self.continues(gap));
+        for gap in self.node.map.gaps.iter().chain(short_end) {
             walk.skip_to(gap.from.0).await?;
             if let Some(taken) = self.batches_for(view, &runs, gap, &mut walk).await? {
                 found.push((gap, taken));
@@ -118,6 +119,13 @@ impl Source<'_> {
             .await?;
         }
         Ok(!found.is_empty())
+    }
+
+    /// A log that a snapshot replaces may have diverged. Then the batches of the copy do not continue it.
+    fn continues(&self, gap: &Gap) -> bool {
+        let [own, other] = [self.node, self.copy].map(|one| epoch_at(&one.map.epochs, gap.from - 1));
+        let has_one_leader = own == self.node.map.snapshots.last().map(|id| id.epoch);
+        !self.node.is_replaced || own == other || has_one_leader
     }
 
     /// `None` if the copy lacks some of them, or if nothing proves that they belong to this log.

@@ -15,7 +15,7 @@ use crate::offline::place::{Place, real_path};
 use crate::offline::progress::OnProgress;
 use crate::offline::request::Job;
 use crate::offline::run::verify;
-use crate::offline::{Finding, Kind, NodeReport, Progress, Remedy, Target, VerifyOptions};
+use crate::offline::{Finding, Kind, NodeReport, Progress, Remedy, Target, Verdict, VerifyOptions};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -38,6 +38,9 @@ pub struct RepairOptions {
     /// Keeps the old bytes in this directory instead of the partition directory. It is created if only its parent exists, and nodes may share it. If the disk of the node is nearly full, leftovers and
     /// everything before the newest snapshot move there, too.
     pub keep_in: Option<PathBuf>,
+    /// Also rebuilds files that name offsets after the end of the log ([`Remedy::CopyOrLoss`]). A power cut explains them; otherwise
+    /// records are lost. It has no effect on a loss that the files prove.
+    pub accept_loss: bool,
 }
 
 /// What a repair would do.
@@ -146,7 +149,9 @@ impl fmt::Debug for RepairPlan {
 }
 
 fn only_advice_remains(node: &NodeReport) -> bool {
-    node.findings.iter().all(|finding| matches!(finding.remedy, Remedy::Advice(_)))
+    node.findings
+        .iter()
+        .all(|finding| matches!(finding.remedy, Remedy::Advice(_)) && finding.verdict < Verdict::Corrupt)
 }
 
 struct Planner<'a> {
@@ -215,7 +220,9 @@ impl Planner<'_> {
             return Ok(true);
         }
         let mut has_changed = false;
-        for finding in node.findings.iter().chain(&node.notes) {
+        let is_allowed =
+            |finding: &&Finding| self.options.accept_loss || finding.remedy != Remedy::CopyOrLoss;
+        for finding in node.findings.iter().chain(&node.notes).filter(is_allowed) {
             has_changed |= fix(view, finding).await?;
         }
         Ok(has_changed)
