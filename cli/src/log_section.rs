@@ -3,10 +3,10 @@
 use crate::commands::host_name;
 use crate::exit::chain;
 use crate::log_report::LogReport;
-use crate::verify::findings::{DOUBTS_MAX, sentence};
+use crate::verify::findings::{first_ones, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::check::{Cause, Effect, Server, damaged_snapshots};
-use kraftlog::offline::{Directory, Finding, Kind, Target, VerifyOptions};
+use kraftlog::offline::{Directory, Kind, Target, VerifyOptions};
 use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, old_files};
 use kraftlog_io::{Disk, rt};
 use std::path::Path;
@@ -80,10 +80,9 @@ impl LogSection {
                 .push(chain(&finding.cause));
             }
         }
-        let is_problem = |doubt: &Finding| !doubt.is_note() || Some(doubt) == report.lost_end();
-        for doubt in doubts.into_iter().take(DOUBTS_MAX) {
-            if is_problem(doubt) { &mut self.problems } else { &mut self.warnings }.push(sentence(doubt));
-        }
+        let (problems, warnings): (Vec<_>, Vec<_>) = doubts.into_iter().partition(|doubt| !doubt.is_note());
+        self.problems.extend(first_ones(problems.into_iter().map(sentence)));
+        self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));
     }
 
     fn add_unreadable(&mut self, error: &dyn std::error::Error) {

@@ -10,6 +10,7 @@ use crate::verify::progress::with_bar;
 use crate::verify::replace::{Way, is_zero_checkpoint, ways};
 use clap::Args;
 use indicatif::HumanBytes;
+use kraftlog::Epoch;
 use kraftlog::repair::{Action, Change, Kept, RepairError, RepairOptions, RepairPlan};
 use kraftlog::verify::{Finding, Kind, Remedy, Target};
 use kraftlog_io::{Disk, IoErrorKind, PortableDisk, rt};
@@ -37,7 +38,8 @@ pub(crate) struct RepairArgs {
     /// The cluster id for --rebuild-identity, if neither another log directory nor a copy has it.
     #[arg(long, value_name = "ID", requires = "rebuild_identity", allow_hyphen_values = true)]
     cluster_id: Option<String>,
-    /// Repair although an index names records that the log does not have: the machine lost power, or there is no copy of them.
+    /// Repair although an index names records that the log does not have: the machine lost power, or there is no copy of them. It does not
+    /// accept the finding LostRecords.
     #[arg(long, conflicts_with_all = ["undo", "discard"])]
     accept_loss: bool,
     /// Keep the old bytes in this directory, which is created if it is missing. On a full disk, files that no start needs move there, too.
@@ -193,7 +195,7 @@ fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<()
         print_summary(out, copy)?;
     }
     out.line(format_args!("\nRefused: {}. Nothing was changed.", refusal_reasons(&plan.after).join("; ")))?;
-    if ways.iter().any(|way| way.name == "accept-loss") {
+    if !ways.is_empty() && !plan.after.findings.iter().any(Finding::forbids_start) {
         out.line("Choose one of these ways.")?;
     } else if !ways.is_empty() {
         out.line("Do not start the node on these files. Choose one of these ways.")?;
@@ -216,6 +218,15 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
     print_notes(out, &warnings)?;
     if repaired.iter().any(|finding| finding.kind == Kind::LostRecords) {
         out.line("\nWarning: the lost end may have been longer than the files show. The copy must be newer than the node's last run.")?;
+        if plan.before.history.position().0 == Epoch::ZERO {
+            out.line("Nothing of the old log is left, so only the cluster id ties the copy to this node. Look whether it has your topics:")?;
+            for copy in &args.from {
+                line(
+                    out,
+                    format_args!("  {} shell {} ls /image/topics/byName", program(), quote_absolute(copy)),
+                )?;
+            }
+        }
     }
     if let Some(kept) = plan.kept() {
         print_changes(plan, kept, args, out)?;

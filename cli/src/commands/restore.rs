@@ -15,9 +15,10 @@ use crate::restore::report::{Report, print_copies, print_steps};
 use crate::restore::shell::{absolute, program, quote, quote_absolute};
 use crate::restore::situation::{Situation, controller_endpoint, own_address};
 use crate::restore::steps::{steps, steps_after_join};
-use crate::verify::findings::sentence as sentence_of;
+use crate::verify::findings::{fact, first_ones, sentence as sentence_of};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
+use kraftlog::Offset;
 use kraftlog::node::NodeConfig;
 use kraftlog::restore::{
     LogCopy, QuorumKind, RestoreError, RestorePlan, RestoreRequest, discard_old_files, finish_interrupted,
@@ -184,6 +185,7 @@ fn join(
     if let Some(warning) = lost_by_join(request, plan) {
         say(format_args!("warning: {warning}"));
     }
+    first_ones(plan.doubts().iter().map(fact)).iter().for_each(|doubt| say(format_args!("warning: {doubt}")));
     let (id, dir) = (plan.voter().id, plan.metadata_dir().display());
     let log = format!("the restored log of cluster {}, epoch {}, in {dir}", plan.cluster_id(), plan.epoch());
     if args.yes {
@@ -270,6 +272,10 @@ fn find(
     request.elsewhere = elsewhere.iter().map(KnownCopy::to_position).collect();
     request.histories =
         elsewhere.iter().filter_map(|copy| Some((copy.name.clone(), copy.report.history()?))).collect();
+    request.lost_ends = elsewhere
+        .iter()
+        .filter_map(|copy| Some((copy.name.clone(), Offset(copy.report.lost_end_offset?))))
+        .collect();
     request.older_copy = older;
     request.quorum = args.quorum;
     request.join = args.join;
@@ -433,7 +439,7 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
         }
         RestoreError::Incomplete { dir, .. }
         | RestoreError::LostElsewhere { dir, .. }
-        | RestoreError::Unsound { dir, is_lost: true, .. } => {
+        | RestoreError::Unsound { dir, lacks_records: true, .. } => {
             vec![("if there is no better copy, see what is missing in", dir)]
         }
         RestoreError::RestoredFromOlder { other: Some(other), .. } => {

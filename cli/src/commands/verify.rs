@@ -58,7 +58,7 @@ fn print(report: &Report, is_deep: bool, out: &mut Output) -> Result<(), Failure
     for comparison in &report.comparisons {
         let (text, object) = describe(report, comparison);
         line(out, text)?;
-        if !comparison.relation.is_one_history() {
+        if !comparison.relation.may_be_one_history() {
             for (node, topics) in comparison.nodes.iter().zip(&comparison.own_topics) {
                 line(
                     out,
@@ -78,7 +78,7 @@ fn print(report: &Report, is_deep: bool, out: &mut Output) -> Result<(), Failure
         )?;
         out.line("")?;
     }
-    if report.comparisons.iter().any(|pair| !pair.relation.is_one_history()) {
+    if report.comparisons.iter().any(|pair| !pair.relation.may_be_one_history()) {
         out.line("None of these logs is the newest one, because they do not come from one history.\n")?;
     }
     if report.verdict() == Verdict::Sound {

@@ -8,7 +8,7 @@ use super::step::{Step, nodes};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::time::time_and_age;
-use crate::verify::findings::{DOUBTS_MAX, fact};
+use crate::verify::findings::{fact, first_ones};
 use kraftlog::offline::Kind;
 use kraftlog::restore::RestorePlan;
 use serde_json::{Value, json};
@@ -96,7 +96,7 @@ impl Report<'_> {
                 end.0 - 1
             ));
         }
-        lost.extend(self.plan.doubts().iter().take(DOUBTS_MAX).map(fact));
+        lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
         let newest = chosen.newest_record_ms.map_or_else(String::new, |time| {
             format!(" The newest record here is from {}.", time_and_age(time, self.now_ms))
         });

@@ -5,7 +5,7 @@ use super::point::{Point, utc};
 use crate::dump::io_failure;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::say;
-use crate::verify::findings::{DOUBTS_MAX, sentence};
+use crate::verify::findings::{first_ones, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::Offset;
 use kraftlog::offline::{self, Finding, State, StateError, state_at};
@@ -36,7 +36,7 @@ pub(crate) fn load(path: &Path, at: Option<Point>) -> Result<Image, Failure> {
         image.incomplete().map(|incomplete| incomplete.to_string()),
         (image == Image::default()).then(|| "there are no metadata records up to this point".to_owned()),
     ];
-    for warning in doubts.iter().take(DOUBTS_MAX).map(sentence).chain(warnings.into_iter().flatten()) {
+    for warning in first_ones(doubts.iter().map(sentence)).into_iter().chain(warnings.into_iter().flatten()) {
         say(format_args!("warning: {}: {}", path.display(), printable(&warning)));
     }
     Ok(image)

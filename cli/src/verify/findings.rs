@@ -11,9 +11,6 @@ use std::fmt::Display;
 /// Text shows this many of one kind. JSON has all.
 const SHOWN_MAX: usize = 5;
 
-/// Other commands show this many, and leave the rest to `verify`.
-pub(crate) const DOUBTS_MAX: usize = 5;
-
 /// Prints a line that contains names from files.
 pub(crate) fn line(out: &mut Output, text: impl Display) -> Result<(), Failure> {
     out.line(printable(&text.to_string()))
@@ -71,6 +68,14 @@ pub(crate) fn sentence(finding: &Finding) -> String {
     } else {
         format!("{}; {}", fact(finding), finding.remedy)
     }
+}
+
+/// The first texts of a list of findings, and how many are left out.
+pub(crate) fn first_ones(texts: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut texts = Vec::from_iter(texts);
+    let more = texts.drain(SHOWN_MAX.min(texts.len())..).count();
+    texts.extend((more > 0).then(|| format!("{more} more findings; `kraftlog verify` shows them")));
+    texts
 }
 
 /// The same without the next step.

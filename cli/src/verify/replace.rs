@@ -1,6 +1,7 @@
 //! The ways out of damage that a repair must not touch.
 
 use crate::restore::shell::{program, quote, quote_absolute};
+use kraftlog::Epoch;
 use kraftlog::restore::OBSERVER_MARKER;
 use kraftlog::verify::{Finding, Kind, NodeReport, Remedy};
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, checkpoint_name};
@@ -84,7 +85,7 @@ fn restore(node: &NodeReport, config: &str, is_rest_usable: bool) -> Way {
         "If no majority of the voters is left, restore the quorum from the newest copy of the log. The command prints a plan.",
     ];
     let mut commands = vec![format!("{} restore -c {config} --from /PATH/OF/COPY", program())];
-    if is_rest_usable && node.voters.len() <= 1 {
+    if is_rest_usable && node.voters.len() <= 1 && node.history.position().0 > Epoch::ZERO {
         text.push("Only if there is no copy at all, use the second command. It goes back to what is left, and its plan shows the loss.");
         commands.push(format!(
             "{} restore -c {config} --older-copy {}",

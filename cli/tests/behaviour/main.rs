@@ -29,6 +29,7 @@ mod kafka_storage_texts;
 mod manual;
 #[cfg(feature = "observe")]
 mod observe;
+mod one_verdict;
 mod repair;
 mod repair_identity;
 mod repair_keep_in;

@@ -40,6 +40,20 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
         &["identity/lost", "one_damaged_line_is_damage_and_the_node_gets_all_its_ids_back"],
     ),
     ("`--cluster-id ID`", &["a_single_node_without_a_copy_takes_its_cluster_id_from_the_option"]),
+    ("`--accept-loss`", SIGN),
+    ("`accept-loss`", SIGN),
+    (
+        "a producer snapshot",
+        &[
+            "segment/last-batches-lost",
+            "an_only_voter_that_has_lost_its_end_goes_back_to_its_newest_snapshot_on_request",
+        ],
+    ),
+    ("`leader-epoch-checkpoint` with", &["small_files_prove_a_log_of_which_nothing_is_left"]),
+    ("a snapshot beyond", &["a_copy_fills_the_end_of_a_log_that_is_before_its_snapshot"]),
+    ("a partition beside", &["partitions_show_that_the_log_beside_them_began_again"]),
+    ("the last index", SIGN),
+    ("the index that a killed", &["an_index_entry_that_a_truncation_leaves_is_a_note"]),
     ("`--keep-in DIR`", &["nodes_with_one_path_undo_and_discard_only_their_own_bytes"]),
     ("`recovery-point-", OFFSET_FILES),
     ("`replication-offset-", OFFSET_FILES),
@@ -62,6 +76,7 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
     ("several changed bits", &["a_last_batch_with_a_sector_of_zeros_comes_from_a_copy"]),
     ("another valid id", &["identity/other-node", "another_node_shows_a_changed_cluster_id"]),
 ];
+const SIGN: &[&str] = &["a_repair_erases_the_only_sign_of_missing_records_only_on_request"];
 const OFFSET_FILES: &[&str] =
     &["a_damaged_file_of_offsets_is_found_in_each_log_directory_and_set_aside_with_its_cost", "kafka-files"];
 

@@ -66,7 +66,7 @@ fn three_voters() -> Place {
     let place = Place::new(&config);
     place.write("G", config.replace("node.id=1", "node.id=2").replace("=d1", "=d2"));
     place.unpack(OLD, "copy");
-    for name in ["quorum-state", "00000000000000000036.snapshot"] {
+    for name in ["quorum-state", "00000000000000000036.snapshot", "00000000000000000000.timeindex"] {
         std::fs::remove_file(place.path("copy/__cluster_metadata-0").join(name)).unwrap();
     }
     place.write(&segment("copy"), &place.read(&segment("copy"))[..2570]);

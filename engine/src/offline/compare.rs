@@ -24,7 +24,7 @@ use std::path::PathBuf;
 const AFTER_ELECTION: &str =
     "after an election this is normal; the node removes these records when it follows the leader";
 const FORMATTED_AGAIN: Remedy = Remedy::Operator(
-    "probably one was formatted again with the same cluster id, or damaged; start neither, choose by their topics, and name it with `kraftlog restore --older-copy`",
+    "probably one was formatted again with the same cluster id, restored separately, or damaged; start neither, choose by their topics, and name it with `kraftlog restore --older-copy`",
 );
 const RESTORED: Remedy = Remedy::Operator(
     "one was restored from an older copy; to keep the records of the other, start no broker, and name it with `kraftlog restore --older-copy`",
@@ -160,7 +160,9 @@ impl Pair {
                 Relation::DifferentHistories(*at)
             }
             (Some((at, _)), Relation::Restored(_)) => Relation::Restored(*at),
-            (Some((at, _)), by_epochs) if *at < both[older].map.committed || !by_epochs.is_one_history() => {
+            (Some((at, _)), by_epochs)
+                if *at < both[older].map.committed || !by_epochs.may_be_one_history() =>
+            {
                 Relation::DifferentHistories(*at)
             }
             (Some((at, _)), _) => Relation::Diverged(*at),
@@ -168,14 +170,14 @@ impl Pair {
         let mut own_topics = [Vec::new(), Vec::new()];
         let shares_nothing =
             self.equal.is_none() && matches!(relation, Relation::Diverged(_) | Relation::Unknown);
-        if shares_nothing || !relation.is_one_history() {
+        if shares_nothing || !relation.may_be_one_history() {
             let topics = [Topics::of(disk, both[0]).await?, Topics::of(disk, both[1]).await?];
             if shares_nothing && topics[older].are_unknown_to(&topics[1 - older]) {
                 relation = Relation::DifferentHistories(
                     self.difference.as_ref().map_or(Offset::ZERO, |(at, _)| *at),
                 );
             }
-            if !relation.is_one_history() {
+            if !relation.may_be_one_history() {
                 own_topics = [topics[0].without(&topics[1]), topics[1].without(&topics[0])];
             }
         }
@@ -203,7 +205,7 @@ impl Pair {
             Finding::new(Kind::LogsDiffer, &batches[side].1, expected, text(&batches[side]))
                 .at(batches[side].2, *at)
         };
-        if !relation.is_one_history() {
+        if !relation.may_be_one_history() {
             let remedy = if matches!(relation, Relation::Restored(_)) { RESTORED } else { FORMATTED_AGAIN };
             for side in 0..2 {
                 let finding = Finding { remedy, ..finding(side, nodes) };

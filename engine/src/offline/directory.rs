@@ -23,7 +23,8 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Reads every byte of the metadata log. If a node holds the lock, this implies [`live`](VerifyOptions::live).
+    /// Reads every byte of the metadata log. If a node holds the lock, this implies [`live`](VerifyOptions::live): it
+    /// reads again, at most eight times, until two passes have the same findings.
     /// [`deep`](VerifyOptions::deep) has an effect only with the feature `image`.
     ///
     /// # Errors
@@ -50,6 +51,7 @@ impl Directory {
 
     /// Visits the metadata records of the newest sound snapshot, and then those of the log with their offsets, up to its end or its
     /// first damage. Returns the offset after the last batch. [`NodeReport::doubts`] says what is left out.
+    /// The records of open and aborted transactions are visited, too.
     ///
     /// # Errors
     /// Those of the disk, also if a file has changed since it was read.

@@ -83,7 +83,12 @@ impl Finding {
 
     /// Returns true if no node should start before the operator has taken the next step.
     pub fn forbids_start(&self) -> bool {
-        matches!(self.remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace | Remedy::Operator(_))
+        match self.remedy {
+            Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace | Remedy::Operator(_) => true,
+            // A start does what such a repair would do, or it fails before it changes anything.
+            Remedy::Repair | Remedy::RepairLater | Remedy::CopyOrLoss | Remedy::Identity => false,
+            Remedy::Advice(_) | Remedy::Nothing => false,
+        }
     }
 
     /// Two findings with the same place are about the same damage.

@@ -10,6 +10,9 @@ use kraftlog_codecs::batch::BatchHeader;
 /// reach the epoch of the restored quorum.
 pub const EPOCH_DISTANCE: i32 = 1_000_000;
 
+/// A restore appends kraft.version, the voters, the end of a transaction, and the next producer id.
+const RESTORE_RECORDS_MAX: i64 = 4;
+
 /// How one log is related to another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -31,8 +34,8 @@ pub enum Relation {
 }
 
 impl Relation {
-    /// Returns true if the log with the higher epoch and end offset has all committed records of the other one.
-    pub fn is_one_history(self) -> bool {
+    /// Returns false if the files show that the log with the higher epoch and end offset lacks committed records of the other one.
+    pub fn may_be_one_history(self) -> bool {
         !matches!(self, Relation::Restored(_) | Relation::DifferentHistories(_))
     }
 }
@@ -119,7 +122,9 @@ impl History {
     /// Returns how this log is related to another one. [`relation`](super::relation) also compares all batches and the topics.
     pub fn relation(&self, other: &History) -> Relation {
         let common = self.common_end(other);
-        if let Some(at) = self.has_other_leader(other) {
+        if let Some(at) =
+            self.has_other_leader(other).or(self.rival_restore(other)).or(other.rival_restore(self))
+        {
             return Relation::DifferentHistories(at.min(common));
         }
         if let Some(at) = self.restored_without(other).or(other.restored_without(self)) {
@@ -180,6 +185,16 @@ impl History {
             .then_some(restore.copy_end)
     }
 
+    /// Where the other log has a restore of its own, with a lower epoch, and with records that this one lacks. Which of two restores has the
+    /// higher epoch is chance.
+    fn rival_restore(&self, other: &History) -> Option<Offset> {
+        let (ours, theirs) = (self.restores(), other.restores().pop()?);
+        let rival = ours.iter().find(|own| own.copy_epoch < theirs.epoch && own.epoch > theirs.epoch)?;
+        let has_run = other.end - theirs.copy_end > RESTORE_RECORDS_MAX || other.position().0 > theirs.epoch;
+        (has_run || (theirs.copy_epoch, theirs.copy_end) > (rival.copy_epoch, rival.copy_end))
+            .then_some(theirs.copy_end.min(rival.copy_end))
+    }
+
     /// Where this log contradicts the snapshot of the other one. Every later leader has the records of that snapshot.
     fn contradicts_snapshot(&self, other: &History) -> Option<Offset> {
         let id = other.snapshot?;
@@ -199,5 +214,55 @@ impl History {
             spans.insert(0, Span { epoch: id.epoch, first: id.end_offset - 1 });
         }
         spans
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Relation::*;
+    use super::*;
+
+    const RESTORED: i32 = 2 + EPOCH_DISTANCE;
+
+    /// Each start is an epoch, an offset, and a CRC. A snapshot is an end offset and an epoch.
+    fn history(starts: &[(i32, i64, u32)], end: i64, snapshot: Option<(i64, i32)>) -> History {
+        let start = |(number, &(epoch, offset, crc))| {
+            EpochStart::new(Epoch(epoch), Offset(offset), crc, number > 0 || offset == 0)
+        };
+        let snapshot =
+            snapshot.map(|(end, epoch)| SnapshotId { end_offset: Offset(end), epoch: Epoch(epoch) });
+        History::new(starts.iter().enumerate().map(start).collect(), Offset(end), snapshot)
+    }
+
+    #[test]
+    fn of_two_restores_the_higher_epoch_is_newer_only_if_the_other_one_has_nothing_of_its_own() {
+        let restored = |epoch, from, end| history(&[(2, 0, 7), (RESTORED + epoch, from, 1)], end, None);
+        assert_eq!(restored(9, 20, 23).relation(&restored(5, 20, 23)), Diverged(Offset(20)));
+        assert_eq!(restored(9, 20, 23).relation(&restored(5, 20, 70)), DifferentHistories(Offset(20)));
+        assert_eq!(restored(5, 30, 33).relation(&restored(9, 20, 23)), DifferentHistories(Offset(20)));
+    }
+
+    #[test]
+    fn each_relation_follows_from_the_epochs_in_both_directions() {
+        let log = history(&[(1, 0, 7), (2, 10, 8)], 20, Some((12, 2)));
+        for (other, expected) in [
+            (log.clone(), Equal),
+            (history(&[(1, 0, 7)], 9, None), Ahead),
+            (history(&[(2, 15, 9), (3, 20, 1)], 25, Some((15, 2))), Behind),
+            (history(&[(1, 0, 7), (2, 10, 8), (3, 17, 1)], 25, None), Diverged(Offset(17))),
+            (history(&[(4, 50, 1)], 60, Some((50, 4))), Unknown),
+            (history(&[(1, 0, 7), (2, 10, 8), (RESTORED, 20, 1)], 23, None), Behind),
+            (history(&[(1, 0, 7), (2, 10, 8), (RESTORED, 15, 1)], 23, None), Restored(Offset(15))),
+            (history(&[(1, 0, 6)], 5, None), DifferentHistories(Offset(0))),
+            (history(&[(1, 0, 7), (2, 11, 8)], 20, None), DifferentHistories(Offset(10))),
+            (history(&[(5, 0, 1)], 4, None), DifferentHistories(Offset(0))),
+        ] {
+            assert_eq!(log.relation(&other), expected, "{other:?}");
+            let mirrored = [(Ahead, Behind), (Behind, Ahead)]
+                .iter()
+                .find(|(one, _)| *one == expected)
+                .map_or(expected, |pair| pair.1);
+            assert_eq!(other.relation(&log), mirrored, "{other:?}");
+        }
     }
 }

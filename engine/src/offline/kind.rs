@@ -55,7 +55,7 @@ pub enum Remedy {
     Nothing,
     /// A repair from another copy of the log, or one that accepts that the end of the log may be lost.
     CopyOrLoss,
-    /// A repair, but not alone: another finding prevents it, or says that records may be missing.
+    /// A repair can correct it after the other findings are resolved.
     RepairLater,
 }
 
@@ -218,8 +218,6 @@ kinds! {
     StateInvalid: Inconsistent, NEWER;
     /// Kafka would read this file as a part of the log.
     MisleadingName: Inconsistent, Operator("move the file out of the directory");
-    /// A file in which a broker has an offset for each partition, such as `replication-offset-checkpoint`, cannot be read.
-    OffsetCheckpointInvalid: Inconsistent, Repair;
 
     /// Two logs have different batches at one offset.
     LogsDiffer: Inconsistent, Operator("do not let both join one quorum; `kraftlog diff` shows what each has");
@@ -240,6 +238,10 @@ kinds! {
     LittleSpace: Sound, Advice("delete no file of the node; `kraftlog repair` says whether old files can move to another disk");
     /// A part of the checks was not possible.
     NotChecked: Sound, Nothing;
+
+    // New kinds go last, so that the others keep their numbers.
+    /// A file in which a broker has an offset for each partition, such as `replication-offset-checkpoint`, cannot be read.
+    OffsetCheckpointInvalid: Inconsistent, Repair;
 }
 
 impl Kind {

@@ -82,20 +82,24 @@ impl Place {
     /// # Errors
     /// The lock cannot be asked, so a node may run.
     pub fn holder(&self) -> Result<Option<LockHolder>, IoError> {
-        holder_of(&self.home)
+        DirLock::probe(&self.home)
     }
 
     pub(crate) fn refuse_if_locked(&self) -> Result<(), LockError> {
         for dir in &self.dirs {
-            if let Some(LockHolder { pid, this_process }) = holder_of(dir).map_err(LockError::Io)? {
-                return Err(LockError::Locked { path: dir.clone(), holder_pid: pid, this_process });
+            match DirLock::probe(dir) {
+                Ok(Some(LockHolder { pid, this_process })) => {
+                    return Err(LockError::Locked { path: dir.clone(), holder_pid: pid, this_process });
+                }
+                Err(error) if error.kind() != IoErrorKind::NotFound => return Err(LockError::Io(error)),
+                _ => {}
             }
         }
         Ok(())
     }
 
     /// True if the partition directory exists. A link without a target is an error: the log is somewhere, but cannot be read.
-    pub(super) async fn has_log(&self, disk: &dyn Disk) -> Result<bool, IoError> {
+    pub(crate) async fn has_log(&self, disk: &dyn Disk) -> Result<bool, IoError> {
         if disk.stat(&self.part_dir).await?.is_some() {
             return Ok(true);
         }
@@ -121,13 +125,6 @@ fn part_dir_named(path: &Path) -> Option<PathBuf> {
     [path.to_path_buf(), real_path(path)]
         .into_iter()
         .find(|path| path.ends_with(names::METADATA_PARTITION_DIR))
-}
-
-fn holder_of(dir: &Path) -> Result<Option<LockHolder>, IoError> {
-    match DirLock::probe(dir) {
-        Err(error) if error.kind() == IoErrorKind::NotFound => Ok(None),
-        holder => holder,
-    }
 }
 
 /// The path without links, if it exists on this machine.

@@ -31,17 +31,22 @@ impl Report {
         self.nodes.iter().flat_map(|node| &node.findings)
     }
 
-    /// Returns the first of the logs with the highest epoch and end offset. It may be damaged, but its epochs are not.
+    /// Returns the first of the logs with the highest epoch and end offset. Of equal ones, an undamaged one comes first. Logs with a
+    /// damaged epoch are skipped.
     ///
     /// `None` if two logs have no order, because they do not come from one history.
     pub fn newest(&self) -> Option<&NodeReport> {
-        if self.comparisons.iter().any(|pair| !pair.relation.is_one_history()) {
+        if self.comparisons.iter().any(|pair| !pair.relation.may_be_one_history()) {
             return None;
         }
         let has_order = |node: &&NodeReport| {
             node.log.is_some() && node.findings.iter().all(|finding| finding.kind != Kind::WrongEpoch)
         };
-        self.nodes.iter().rev().filter(has_order).max_by_key(|node| node.position())
+        self.nodes
+            .iter()
+            .rev()
+            .filter(has_order)
+            .max_by_key(|node| (node.position(), node.doubts().next().is_none()))
     }
 }
 
@@ -65,7 +70,7 @@ pub struct NodeReport {
     pub findings: Vec<Finding>,
     /// What a sound directory can have, too.
     pub notes: Vec<Finding>,
-    /// If the log has lost its end, or may have: the highest offset that its other files name.
+    /// If the log has lost its end, or may have: the end offset that it had reached, as its other files say.
     pub reached: Option<Offset>,
     /// What another log is compared with.
     pub history: History,
@@ -100,11 +105,20 @@ impl NodeReport {
         self.findings.iter().chain(&self.notes).filter(|finding| finding.kind.concerns_records())
     }
 
-    /// Returns the finding which says that the log has lost its end, or that nothing but a power cut explains its files otherwise.
+    /// Returns the finding which says that the log has lost its end, or that it has unless the machine lost power.
     pub fn lost_end(&self) -> Option<&Finding> {
         let is_erased = self.findings.iter().any(|finding| finding.remedy == Remedy::CopyOrLoss);
-        self.doubts()
-            .find(|one| one.kind == Kind::LostRecords || (one.kind == Kind::LogMayBeShort && is_erased))
+        let is_loss = |doubt: &&Finding| match doubt.kind {
+            Kind::LostRecords => doubt.forbids_start(),
+            Kind::LogMayBeShort => is_erased,
+            // Damage up to the end of the file hides how long the log was.
+            _ => {
+                self.reached.is_some()
+                    && doubt.offset.is_some()
+                    && doubt.offset >= self.log.as_ref().map(|log| log.end)
+            }
+        };
+        self.doubts().find(is_loss)
     }
 
     /// Returns where its log ends. The greater one is the newer log.

@@ -91,7 +91,11 @@ pub async fn state_at(
     loop {
         let files = StateFiles::read(disk, path, progress).await?;
         match build(disk, &files, point, progress).await {
-            Err(_) if files.is_in_use && attempts < ATTEMPTS_MAX => attempts += 1,
+            Err(StateError::Io(_) | StateError::Missing { .. } | StateError::Snapshot { .. })
+                if files.is_in_use && attempts < ATTEMPTS_MAX =>
+            {
+                attempts += 1
+            }
             built => return built,
         }
     }

@@ -2,6 +2,7 @@
 
 use super::directory::Directory;
 use super::finding::Finding;
+use super::judge::partitions::UnknownTopics;
 use super::judge::segments;
 use super::kind::Kind;
 use super::place::{Place, Target};
@@ -71,6 +72,7 @@ impl StateFiles {
             let log = segments::read(
                 Job { disk, place: &Place::of_folder(&dir), options, progress },
                 &found,
+                UnknownTopics::default(),
                 &mut report,
             )
             .await?;

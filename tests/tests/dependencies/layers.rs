@@ -29,6 +29,15 @@ fn each_layer_imports_only_from_those_below_it() {
     assert!(upwards.is_empty(), "{upwards:#?}");
 }
 
+/// `restore` is in every build, and the others are not.
+#[test]
+fn no_tool_imports_another_one() {
+    for (from, imported) in imports().iter().filter(|(from, _)| from.len() > 1 && from[0] == "tools") {
+        let other = imported.iter().find(|to| to.len() > 1 && to[0] == "tools" && to[1] != from[1]);
+        assert_eq!(other, None, "{from:?}");
+    }
+}
+
 #[test]
 fn no_files_import_each_other_in_a_circle() {
     let (imports, mut visited, mut circles) = (imports(), BTreeSet::new(), Vec::new());
@@ -57,9 +66,52 @@ fn the_path_of_a_file_tells_what_runs_it() {
     assert!(loose.len() <= LOOSE_FILES_MAX, "{loose:?} are in no folder");
 }
 
-/// The text of each file, except files that have only tests.
+#[test]
+fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
+    for (module, text) in sources() {
+        let banned: &[&str] = match module.first().map(String::as_str) {
+            Some("offline") => &[
+                "OpenHow::Create",
+                "OpenHow::Write",
+                "disk.rename(",
+                "disk.remove",
+                "create_dir",
+                "atomic::",
+                "lock_dir",
+            ],
+            Some("tools") => &["BatchReader", "BatchScan"],
+            _ => &[],
+        };
+        assert_eq!(banned.iter().find(|name| text.contains(**name)), None, "{module:?}");
+    }
+}
+
+#[test]
+fn of_the_commands_only_dump_reads_batches() {
+    for (module, text) in sources_of("cli") {
+        let path = module.join("/");
+        let reads = [
+            "Batch::check",
+            "Batch::parse",
+            "BatchHeader::parse",
+            "Batches::new",
+            "SnapshotLoader",
+            "Replayer",
+        ];
+        let reader = reads.iter().find(|name| text.contains(**name));
+        // The demo checks what it reads from its open log.
+        let is_allowed = ["dump", "commands/dump", "demo"].iter().any(|start| path.starts_with(start));
+        assert!(reader.is_none() || is_allowed, "{path} uses {reader:?}; kraftlog::offline has the reader");
+    }
+}
+
 fn sources() -> BTreeMap<Module, String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../engine/src");
+    sources_of("engine")
+}
+
+/// The text of each file, except files that have only tests.
+fn sources_of(folder: &str) -> BTreeMap<Module, String> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../{folder}/src"));
     let (mut sources, mut folders) = (BTreeMap::new(), vec![(root, Module::new())]);
     while let Some((folder, parent)) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("a folder") {

@@ -127,7 +127,10 @@ impl Follower<'_, '_> {
         }
         // Without a choice, there is nothing to restore, and the node is to start on its own files.
         let chosen = plan.json["chosen"].as_str().unwrap_or(&node);
-        if let Some(damage) = plain.log_damage().filter(|_| chosen == node) {
+        if let Some(damage) = plain
+            .log_damage()
+            .filter(|damage| chosen == node && !(plain.has_snapshot_after_damage() && plan.has(damage)))
+        {
             round.forbid(
                 true,
                 plan,
@@ -163,7 +166,9 @@ impl Follower<'_, '_> {
                 let is_named = own.sign.is_none() && done.has("newer");
                 is_related && as_own.reach < other.reach.min(story.node.origin.end) && !is_named
             };
-        let hidden_loss = own.lost_end.filter(|sign| !sign.may_be_truncation && as_own.reach < sign.end);
+        let hidden_loss = own
+            .lost_end
+            .filter(|sign| !sign.may_be_truncation && as_own.reach < sign.end.min(story.node.origin.end));
         let is_known = |base: &i64| own.hidden.contains(base) || other.hidden.contains(base);
         let keeps_change = is_related && !as_own.changed.iter().all(is_known);
         let mut rules =
@@ -175,7 +180,18 @@ impl Follower<'_, '_> {
             // The first offset that is lost, or the directory that has more.
             let is_stated = done.has(&kept.to_string()) || done.has(if takes_copy { NODE } else { COPY });
             let is_lost = lacks_own || (lacks_other && step.is_restore) || hidden_loss.is_some();
-            rules.push((kept < had, format!("3: {name} loses more than the operator has accepted")));
+            // A batch with a wrong epoch has its records, but only a copy can tell whether it or the one before it is wrong.
+            let (changed, origin) = if takes_copy {
+                (&other.changed, story.copy.origin)
+            } else {
+                (&own.changed, story.node.origin)
+            };
+            let after = origin.history.batches.get(&kept).map_or(kept, |batch| batch.next());
+            let ends_at_change = changed.contains(&kept) || changed.contains(&after);
+            rules.push((
+                kept < had && !ends_at_change,
+                format!("3: {name} loses more than the operator has accepted"),
+            ));
             rules.push((
                 is_lost && !is_stated,
                 format!("3: {name} does not state the loss that the operator accepts"),

@@ -139,6 +139,7 @@ impl Reader<'_> {
                     log.torn_bytes = content.data.len().saturating_sub(at + batch.0.len());
                 }
             } else if (next < self.origin.end || at == 0)
+                && !is_cut_and_unchecked(content, at, batch, &differing)
                 && !differing.iter().all(|byte| is_unwritten(content, at, at + byte))
             {
                 log.other_bytes.insert(next);
@@ -255,4 +256,10 @@ fn is_unwritten(content: &Content, batch_at: usize, at: usize) -> bool {
     let sector = at - at % SECTOR_BYTES;
     at >= content.data.len()
         || (sector.max(batch_at)..sector + SECTOR_BYTES).all(|at| content.byte(at).unwrap_or(0) == 0)
+}
+
+/// The file ends inside of the batch, so its CRC shows nothing, and the fields before the CRC are right.
+fn is_cut_and_unchecked(content: &Content, at: usize, batch: &Batch, differing: &[usize]) -> bool {
+    content.byte(at + batch.0.len() - 1).is_none()
+        && differing.iter().all(|byte| *byte > EPOCH_BYTES.end || is_unwritten(content, at, at + byte))
 }

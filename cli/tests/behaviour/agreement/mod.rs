@@ -11,7 +11,7 @@
 //!
 //! | if `verify` says | then |
 //! | --- | --- |
-//! | `corrupt`, about records of the log or a missing snapshot | no `verify` or `repair` says `sound`; `check-start` and `info` fail; `shell` and `diff` warn or fail; `restore` uses the directory only with `--older-copy` |
+//! | `corrupt`, about records of the log or a missing snapshot | no `verify` or `repair` says `sound`; `check-start` and `info` fail; `shell` and `diff` warn or fail; `restore` uses the directory only with `--older-copy`, or names the damage if a snapshot has the result of those records |
 //! | `LogMayBeShort` | `check-start`, `info`, `shell`, `diff`, and a `restore` that uses the directory warn or fail |
 //! | `sound`, also with `-c` and `--deep` | `info`, `shell`, `diff`, and `repair` succeed; `check-start` has no problem with a file of the log; `restore` can use it; identity and log end are the same |
 //! | "loses nothing" at each finding | `repair` does not refuse |

@@ -36,6 +36,15 @@ impl Report<'_> {
         corrupt.find_map(|finding| LOG_DAMAGE.iter().find(|name| finding["name"] == **name).copied())
     }
 
+    pub(super) fn has_snapshot_after_damage(self) -> bool {
+        let mut damage = list(&self.0["findings"])
+            .iter()
+            .filter(|finding| LOG_DAMAGE.iter().any(|name| finding["name"] == *name));
+        damage.all(|finding| {
+            finding["nextStep"].as_str().is_some_and(|step| step.contains("--start-at-snapshot"))
+        })
+    }
+
     pub(super) fn may_be_short(self) -> bool {
         list(&self.0["notes"])
             .iter()

@@ -1,7 +1,8 @@
 //! A directory without records: is it new, or has it lost its log?
 
+use crate::node::ProcessRole;
 use crate::offline::finding::Finding;
-use crate::offline::kind::Kind;
+use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::names::{self, PartitionDir};
@@ -17,12 +18,23 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     let has_partitions = has_partitions(job.disk, &job.place.home).await?;
     let found = if has_partitions { "no records, but partitions of topics beside it" } else { "no records" };
     let note = Finding::new(Kind::NotChecked, &job.place.part_dir, "a metadata log", found);
-    // Without the configuration, this may be a directory that has only the partitions of topics.
-    let is_lost = has_partitions && job.place.config.is_some() && !job.options.live;
-    report.add(if is_lost {
-        Finding::new(Kind::LostRecords, note.path, note.expected, note.found)
+    // Without the configuration, this may be a directory that has only the partitions of topics. A broker only keeps a copy of the log.
+    let config = job.place.config.as_ref().filter(|config| config.has_role(ProcessRole::Controller));
+    let Some(config) = config.filter(|_| has_partitions && !job.options.live) else {
+        report.add(note.as_note("if a node has run on this metadata directory, its log is lost"));
+        return Ok(());
+    };
+    let lost = Finding::new(Kind::LostRecords, note.path, note.expected, note.found);
+    let has_others = [report.voters.len(), config.static_voters().len(), config.bootstrap_servers().len()]
+        .iter()
+        .any(|count| *count > 1);
+    report.add(if has_others {
+        let remedy = Remedy::Advice(
+            "start the node only while the other voters have a leader; it then fetches the log again",
+        );
+        Finding { verdict: Verdict::Inconsistent, remedy, ..lost }
     } else {
-        note.as_note("if a node has run on this metadata directory, its log is lost")
+        lost
     });
     Ok(())
 }

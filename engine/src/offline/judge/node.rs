@@ -1,5 +1,6 @@
 //! The order of the checks of one node.
 
+use super::partitions::UnknownTopics;
 use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
@@ -18,11 +19,13 @@ use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::head::Inspected;
+use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{Entry, EntryKind, IoError};
 use std::collections::HashSet;
+use std::path::PathBuf;
 use std::thread::{self, Scope, ScopedJoinHandle};
 
 /// What was read on the way, for the tools that use the log.
@@ -32,6 +35,8 @@ pub(crate) struct Details {
     pub(crate) unusable: Option<OpenError>,
     /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
     pub(crate) damage: Option<OpenError>,
+    /// File, position, and cause of the first record in the log that cannot be decoded.
+    pub(crate) undecodable: Option<(PathBuf, u64, DecodeError)>,
     pub(crate) vote: Option<QuorumState>,
     /// The newest voter set in the log or a snapshot.
     pub(crate) voters: Option<VoterSet>,
@@ -153,6 +158,7 @@ async fn check_log(
         report.add_all(refusal::finding(part_dir, error)?);
     }
     report.add_all(log.records.unfinished_migration());
+    log.records.unknown_topics.check(report);
     #[cfg(feature = "image")]
     if job.options.deep {
         super::deep::check(job, &log, replacement, report).await?;
@@ -165,6 +171,7 @@ async fn check_log(
     Ok(Details {
         unusable,
         damage: log.refusal,
+        undecodable: log.records.undecodable.map(|bad| (bad.path, bad.position, bad.value)),
         vote: found.quorum.clone(),
         voters: voter_set.map(|set| set.value),
         kraft_version: log.records.kraft_version,
@@ -181,19 +188,22 @@ async fn read_files(
     found: &FoundDir,
     report: &mut NodeReport,
 ) -> Result<(Log, Snapshots), IoError> {
-    let (cluster_id, node_id) = (report.cluster_id.clone(), report.node_id);
-    let read_snapshots = || snapshots::read_all(job, found, Records::new(cluster_id.clone(), node_id));
+    // Beside a running node, partitions come and go.
+    let dirs = if job.options.live || job.place.is_log_only { &[][..] } else { &job.place.dirs };
+    let topics = UnknownTopics::in_dirs(job.disk, dirs).await;
+    let of_snapshots = Records::new(report, topics.clone());
+    let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
     let both = job.options.two_threads.then(|| {
         thread::scope(|scope| {
             // Without threads, the caller reads one after the other.
             let snapshots = spawn(scope, read_snapshots)?;
-            let log = spawn(scope, || segments::read(job, found, report))?;
+            let log = spawn(scope, || segments::read(job, found, topics.clone(), report))?;
             Some((join(log), join(snapshots)))
         })
     });
     Ok(match both.flatten() {
         Some((log, snapshots)) => (log?, snapshots?),
-        None => (segments::read(job, found, report).await?, read_snapshots().await?),
+        None => (segments::read(job, found, topics.clone(), report).await?, read_snapshots().await?),
     })
 }
 

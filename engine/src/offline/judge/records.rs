@@ -1,8 +1,10 @@
 //! Decodes every record of the log and of the snapshots, and notes what the other checks need.
 
 use super::identity::other_cluster;
+use super::partitions::UnknownTopics;
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
+use crate::offline::report::NodeReport;
 use crate::recover::survey::refuse_migration;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{NodeId, Offset, VoterSet};
@@ -36,7 +38,7 @@ pub(super) struct Located<T> {
     pub(super) value: T,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Records {
     cluster_id: Option<String>,
     node_id: Option<NodeId>,
@@ -53,13 +55,21 @@ pub(super) struct Records {
     /// A metadata.version has taken effect.
     pub(super) is_bootstrapped: bool,
     in_transaction: bool,
+    pub(super) unknown_topics: UnknownTopics,
+    /// The first batch with a record that cannot be decoded.
+    pub(super) undecodable: Option<Located<DecodeError>>,
     /// Why recovery refuses the first record of a newer release.
     newer: Option<OpenError>,
 }
 
 impl Records {
-    pub(super) fn new(cluster_id: Option<String>, node_id: Option<NodeId>) -> Records {
-        Records { cluster_id, node_id, ..Records::default() }
+    pub(super) fn new(report: &NodeReport, unknown_topics: UnknownTopics) -> Records {
+        Records {
+            cluster_id: report.cluster_id.clone(),
+            node_id: report.node_id,
+            unknown_topics,
+            ..Records::default()
+        }
     }
 
     /// Returns true if the batch has a leader change.
@@ -72,6 +82,7 @@ impl Records {
             }
         });
         checked.unwrap_or_else(|cause| {
+            self.undecodable.get_or_insert_with(|| source.locate(batch.header().base_offset, cause));
             let kind = if source.snapshot.is_some() { Kind::SnapshotInvalid } else { Kind::BadRecord };
             self.add(
                 source,
@@ -85,6 +96,7 @@ impl Records {
     /// Adds what the snapshots have shown to what the log has.
     pub(super) fn add_snapshots(&mut self, other: Records) {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
+        self.unknown_topics.keep_common(&other.unknown_topics);
         self.is_bootstrapped |= other.is_bootstrapped;
         other.migration.into_iter().for_each(|state| state.replace_older(&mut self.migration));
         other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
@@ -154,6 +166,7 @@ impl Records {
 
     #[inline]
     fn check_record(&mut self, source: Source<'_>, offset: i64, record: &MetadataRecord<'_>) {
+        self.unknown_topics.add(record);
         match record {
             MetadataRecord::Unknown(unknown) => {
                 let (api_key, version) = (unknown.api_key, unknown.version);

@@ -2,6 +2,7 @@
 
 use super::epochs::{EpochCheck, Seen};
 use super::indexes::IndexCheck;
+use super::partitions::UnknownTopics;
 use super::records::{Records, Source};
 use super::{refusal, torn};
 use crate::offline::finding::{Finding, Fix};
@@ -96,11 +97,12 @@ impl Log {
 pub(in crate::offline) async fn read(
     job: Job<'_>,
     found: &FoundDir,
+    topics: UnknownTopics,
     report: &mut NodeReport,
 ) -> Result<Log, IoError> {
     let log = Log {
         gathered: from_scratch(&found.segments).gathered,
-        records: Records::new(report.cluster_id.clone(), report.node_id),
+        records: Records::new(report, topics),
         is_whole: true,
         whole_from: Offset::ZERO,
         torn: Vec::new(),

@@ -59,15 +59,16 @@ impl Signs {
         let deleted = found.catalog.deleted().iter().map(|id| Sign::of_snapshot(*id));
         signs.proofs.extend(deleted.map(|sign| Sign { file: sign.file + ".deleted", ..sign }));
         // Kafka removes indexes before their segment. An interrupted truncation of kraftlog leaves them, and the epoch checkpoint.
-        let may_be_old =
-            found.current_state().is_some() && !report.is_only_voter() && !found.segments.is_empty();
+        // Only a voter syncs its log.
+        let is_follower = found.current_state().is_some() && !report.is_only_voter();
+        let may_be_old = (is_follower || report.is_voter() == Some(false)) && !found.segments.is_empty();
         let without_segment = index_without_segment(job, found).await?;
         if job.options.live {
             signs.proofs.extend(without_segment.filter(|_| found.current_state().is_none()));
             return Ok(signs);
         }
-        let derived = without_segment.into_iter().chain(later_epoch(found, log));
-        if may_be_old { &mut signs.hints } else { &mut signs.proofs }.extend(derived);
+        if is_follower && may_be_old { &mut signs.hints } else { &mut signs.proofs }.extend(without_segment);
+        if may_be_old { &mut signs.hints } else { &mut signs.proofs }.extend(later_epoch(found, log));
         signs.hints.push(Sign::new(log.indexed_end, "the last index"));
         signs.add_vote(found, log, report);
         Ok(signs)

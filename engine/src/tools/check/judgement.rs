@@ -86,8 +86,9 @@ pub(super) fn unreadable(error: IoError) -> Box<Finding> {
 
 /// The end of the log is lost, or may be.
 pub(super) fn lost_end(report: &NodeReport) -> Option<Finding> {
-    let doubt =
-        report.doubts().find(|doubt| matches!(doubt.kind, Kind::LostRecords | Kind::LogMayBeShort))?;
+    let doubt = report.doubts().find(|doubt| {
+        matches!(doubt.kind, Kind::LostRecords | Kind::LogMayBeShort) && doubt.offset.is_some()
+    })?;
     let cause = Cause::LostEnd { dir: report.part_dir.clone(), end: doubt.offset?, reached: report.reached? };
     Some(Finding::both(if doubt.forbids_start() { Effect::Unsafe } else { Effect::Warning }, cause))
 }

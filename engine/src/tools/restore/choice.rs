@@ -1,4 +1,4 @@
-//! Which copy is restored. Without a word of the caller it is the newest one, and only if nothing shows that records are missing in it.
+//! Which copy is restored. Unless the caller names one, it is the newest one, and only if nothing shows that records are missing in it.
 
 use super::copy::{LogCopy, read_directory};
 use super::difference::difference;
@@ -6,7 +6,8 @@ use super::error::RestoreError;
 use super::join;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
-use crate::offline::{Comparison, NodeReport, Relation, relation};
+use crate::offline::judge::partitions::UnknownTopics;
+use crate::offline::{Comparison, Finding, NodeReport, Relation, relation};
 use kraftlog_io::Disk;
 
 /// The newest copy, or the one that the caller wants.
@@ -67,6 +68,10 @@ pub(super) fn refuse_loss(
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<(), RestoreError> {
     let here = newest.path.clone();
+    // What a joining node loses of its own log is in `missing`.
+    if request.join {
+        return refuse_incomplete(newest);
+    }
     let local = compared.iter().map(|(other, both)| {
         (
             other.path.display().to_string(),
@@ -103,32 +108,64 @@ pub(super) fn refuse_loss(
             _ => {}
         }
     }
-    if let Some(known) = newest.lost_end {
-        return Err(RestoreError::Incomplete { dir: here, end: newest.end, known });
-    }
-    if let Some(finding) = newest.loss() {
-        return Err(RestoreError::Unsound { dir: here, finding: Box::new(finding.clone()), is_lost: true });
-    }
-    if let Some((lost, reached)) =
-        longer_losses(request, newest).find_map(|lost| Some((lost.path.clone(), lost.reached?)))
-    {
-        return Err(RestoreError::LostElsewhere { dir: here, end: newest.end, lost, reached });
+    refuse_incomplete(newest)?;
+    let local = longer_losses(request, newest)
+        .filter_map(|lost| Some((lost.path.display().to_string(), lost.reached?)));
+    let remote = request
+        .lost_ends
+        .iter()
+        .filter(|(_, reached)| **reached > newest.end)
+        .map(|(name, reached)| (name.clone(), *reached));
+    if let Some((name, reached)) = local.chain(remote).next() {
+        return Err(RestoreError::LostElsewhere { dir: here, end: newest.end, name, reached });
     }
     refuse_newer_elsewhere(request, newest)
 }
 
-/// The other directories whose files prove that they had more records than `chosen`. Those of an earlier leader may never have been committed.
+fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
+    let dir = copy.path.clone();
+    match (copy.lost_end, copy.loss()) {
+        (Some(known), _) => Err(RestoreError::Incomplete { dir, end: copy.end, known }),
+        (None, Some(finding)) => {
+            Err(RestoreError::Unsound { dir, finding: Box::new(finding.clone()), lacks_records: true })
+        }
+        (None, None) => Ok(()),
+    }
+}
+
+/// The other directories whose files prove that they had more records than `chosen`.
 pub(super) fn longer_losses<'a>(
     request: &'a RestoreRequest,
     chosen: &'a LogCopy,
 ) -> impl Iterator<Item = &'a NodeReport> {
     request.lost.iter().filter(|lost| {
-        let epoch =
-            lost.map.last_recorded_epoch().max(Some(lost.history.position().0)).filter(|epoch| epoch.0 > 0);
-        lost.part_dir != chosen.report.part_dir
-            && lost.reached > Some(chosen.end)
-            && epoch.is_none_or(|epoch| epoch >= chosen.last_epoch)
+        let has_later_epoch = lost.map.last_recorded_epoch() > Some(chosen.last_epoch);
+        lost.part_dir != chosen.report.part_dir && (lost.reached > Some(chosen.end) || has_later_epoch)
     })
+}
+
+/// The partitions of this node whose topics the chosen copy does not have. Some may have been deleted while the node was stopped. If the
+/// copy has none of the topics, it probably began again, and is used only on request.
+pub(super) async fn unknown_partitions(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    chosen: &LogCopy,
+) -> Result<Option<Finding>, RestoreError> {
+    let mut topics = UnknownTopics::in_dirs(disk, &request.config.all_dirs()).await;
+    let all = topics.count();
+    if all > 0 {
+        chosen.chain.records(disk, |_, record| topics.add(&record)).await?;
+    }
+    match topics.finding(&chosen.report.part_dir) {
+        Some(finding) if topics.count() == all && request.older_copy.is_none() && !request.join => {
+            Err(RestoreError::Unsound {
+                dir: chosen.path.clone(),
+                finding: Box::new(finding),
+                lacks_records: true,
+            })
+        }
+        finding => Ok(finding.filter(|finding| !chosen.report.findings.contains(finding))),
+    }
 }
 
 /// Refuses if another machine has a newer copy, or if the owner of the newest one still follows a leader.
@@ -177,7 +214,7 @@ pub(super) async fn missing(
     } else {
         let mut all = compared.iter().map(|(other, both)| (*other, both.relation));
         all.find(|(other, relation)| {
-            (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !relation.is_one_history()
+            (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !relation.may_be_one_history()
         })
     };
     let Some((newer, relation)) = newer else { return Ok(None) };

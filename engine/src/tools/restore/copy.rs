@@ -282,6 +282,9 @@ fn damage(Directory { report, details, .. }: &Directory) -> Option<CopyError> {
         _ => is_at_end(finding) && (last_run.is_some() || !report.map.snapshots.is_empty()),
     };
     let finding = report.doubts().find(|finding| finding.forbids_start() && !is_harmless(finding))?;
+    if let (Kind::BadRecord, Some((path, position, cause))) = (finding.kind, details.undecodable.clone()) {
+        return Some(CopyError::Damaged { path, position, cause });
+    }
     Some(details.damage.clone().map_or_else(|| CopyError::Unsound(Box::new(finding.clone())), CopyError::Log))
 }
 

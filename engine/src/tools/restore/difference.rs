@@ -6,6 +6,7 @@ use super::copy::LogCopy;
 use super::error::CopyError;
 use super::missing::Missing;
 use crate::offline::Relation;
+use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
@@ -20,8 +21,17 @@ pub(super) async fn difference(
     older: &LogCopy,
     relation: Relation,
 ) -> Result<Missing, CopyError> {
-    let new = State::of(disk, newer).await?;
-    let old = State::of(disk, older).await?;
+    // A log that was restored from an older copy has nothing of its own but what came after the restore.
+    let restore = newer.last_restore().filter(|restore| {
+        matches!(relation, Relation::Restored(_))
+            && restore.epoch > older.last_epoch
+            && newer.chain.start() <= restore.copy_end
+    });
+    let new = State::of(disk, newer, newer.end).await?;
+    let old = match restore {
+        Some(restore) => State::of(disk, newer, restore.copy_end).await?,
+        None => State::of(disk, older, older.end).await?,
+    };
     let only_in = |one: &State, other: &State| {
         let gone = one.topics.iter().filter(|(id, _)| !other.topics.contains_key(*id));
         let mut names: Vec<String> = gone.map(|(_, name)| name.clone()).collect();
@@ -32,7 +42,7 @@ pub(super) async fn difference(
         old.topics.contains_key(&key.0) && old.partitions.get(key) != Some(version)
     };
     // What another history lacks was not removed there.
-    let is_other_history = !relation.is_one_history();
+    let is_other_history = !relation.may_be_one_history();
     let mut settings: Vec<String> = Vec::new();
     for (name, value) in &new.settings {
         match old.settings.get(name) {
@@ -70,9 +80,15 @@ struct State {
 }
 
 impl State {
-    async fn of(disk: &dyn Disk, copy: &LogCopy) -> Result<State, CopyError> {
+    async fn of(disk: &dyn Disk, copy: &LogCopy, end: Offset) -> Result<State, CopyError> {
         let mut state = State::default();
-        copy.chain.records(disk, |_, record| state.add(record)).await?;
+        copy.chain
+            .records(disk, |place, record| {
+                if place.is_none_or(|(offset, _)| offset < end) {
+                    state.add(record);
+                }
+            })
+            .await?;
         Ok(state)
     }
 

@@ -224,13 +224,13 @@ pub enum RestoreError {
         missing.newer.display(), missing.from
     )]
     NewerOwnLog { missing: Box<Missing> },
-    /// `is_lost` is true if the copy can be used, but lacks records.
+    /// `lacks_records` is true if the copy can be used, but lacks records.
     #[error("the log in {} is not sound", dir.display())]
     Unsound {
         dir: PathBuf,
         #[source]
         finding: Box<Finding>,
-        is_lost: bool,
+        lacks_records: bool,
     },
     #[error("no controller could replay the log in {}, so it is not restored", dir.display())]
     NotReplayable {
@@ -238,15 +238,15 @@ pub enum RestoreError {
         #[source]
         finding: Box<Finding>,
     },
-    /// `lost` is a directory that has lost the end of its log.
+    /// `name` is a directory or a report. Its log has lost its end, which had a later offset or epoch.
     #[error(
-        "the log in {} had reached offset {reached}, but the newest copy, {}, ends at offset {end}",
-        lost.display(), dir.display()
+        "the log in {name} had reached offset {reached}, with records that the newest copy lacks; that is {}, which ends at offset {end}",
+        dir.display()
     )]
-    LostElsewhere { dir: PathBuf, end: Offset, lost: PathBuf, reached: Offset },
+    LostElsewhere { dir: PathBuf, end: Offset, name: String, reached: Offset },
     /// `other` is `None` for a copy on another machine, whose topics are not known.
     #[error(
-        "the logs in {} and {name} differ from offset {from} on, and do not come from one quorum, so neither is the newer one; probably a controller was formatted again with the same cluster id",
+        "the logs in {} and {name} differ from offset {from} on, and do not come from one quorum, so neither is the newer one; probably a controller was formatted again with the same cluster id, or restored separately",
         here.display()
     )]
     OtherHistory {
@@ -264,6 +264,8 @@ pub enum RestoreError {
     RestoredFromOlder { here: PathBuf, name: String, other: Option<PathBuf>, from: Offset, to: Offset },
     #[error("the new log is damaged, so the copy was damaged on its way; try again")]
     ResultDamaged(#[source] Box<Finding>),
+    #[error("{} has no metadata of a cluster; name the log of a broker or a backup", dir.display())]
+    NothingLeft { dir: PathBuf },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

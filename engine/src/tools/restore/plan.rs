@@ -1,4 +1,4 @@
-//! As what a copy is restored. Everything that can be refused is refused here, before the first write.
+//! The identity, epoch, and voters of the restored log. Everything that can be refused is refused here, before the first write.
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
@@ -10,8 +10,8 @@ use super::{choice, install, join, quorum, result};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::judge::no_log::has_partitions;
-use crate::offline::{Finding, Kind, Remedy};
-use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
+use crate::offline::{Finding, Kind, Place, Remedy, Target};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{DirLock, Disk};
@@ -72,6 +72,7 @@ impl RestorePlan {
             return Err(RestoreError::NotAController { node_id: config.node_id() });
         }
         refuse_running(request)?;
+        Place::of(disk, &Target::node(config.clone())).await?.has_log(disk).await?;
         let own = target(disk, config).await?;
         let chosen = &choice::choose(disk, request).await?;
         let wanted = if request.join { Some(QuorumKind::Static) } else { request.quorum };
@@ -95,22 +96,34 @@ impl RestorePlan {
         if is_restored || own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own)) {
             refuse_needless(request, !is_restored)?;
         }
+        if chosen.end == Offset::ZERO || (chosen.metadata_version.is_none() && chosen.loss().is_some()) {
+            return Err(RestoreError::NothingLeft { dir: chosen.path.clone() });
+        }
         if own.is_some() {
             install::refuse_other_mount(disk, config.metadata_dir()).await?;
         }
         let cluster_id = cluster_id(request, chosen, own.as_ref())?;
         check_other_dirs(disk, config, &ensemble, &cluster_id).await?;
         let missing = choice::missing(disk, request, chosen, &compared).await?;
+        let partitions = choice::unknown_partitions(disk, request, chosen).await?;
         let migration =
             chosen.report.findings.iter().filter(|finding| finding.kind == Kind::MigrationUnfinished);
         let of_others = choice::longer_losses(request, chosen).filter_map(|lost| lost.lost_end());
-        let doubts =
-            chosen.report.doubts().chain(of_others).chain(migration).cloned().chain(replayed.doubt).collect();
+        let doubts = chosen
+            .report
+            .doubts()
+            .chain(of_others)
+            .chain(migration)
+            .cloned()
+            .chain(replayed.doubt)
+            .chain(partitions)
+            .collect();
         let (epoch, next_producer_id) = if request.join {
             (chosen.last_epoch, chosen.next_producer_id)
         } else {
-            let known_ids = request.usable().iter().map(|copy| copy.next_producer_id).max();
-            let epoch = new_epoch(request, &mut random).ok_or(RestoreError::NoEpochLeft)?;
+            let known_ids =
+                request.usable().into_iter().chain([chosen]).map(|copy| copy.next_producer_id).max();
+            let epoch = new_epoch(request, chosen, &mut random).ok_or(RestoreError::NoEpochLeft)?;
             (epoch, known_ids.unwrap_or(0).saturating_add(PRODUCER_ID_DISTANCE))
         };
         let directory_id = match own.as_ref().and_then(|props| props.directory_id) {
@@ -203,8 +216,8 @@ impl RestorePlan {
 }
 
 /// Above every epoch that is known, or `None` if none is left.
-fn new_epoch(request: &RestoreRequest, random: &mut dyn FnMut() -> u64) -> Option<Epoch> {
-    let copies = request.usable().into_iter().map(LogCopy::known_epoch);
+fn new_epoch(request: &RestoreRequest, chosen: &LogCopy, random: &mut dyn FnMut() -> u64) -> Option<Epoch> {
+    let copies = request.usable().into_iter().chain([chosen]).map(LogCopy::known_epoch);
     let elsewhere = request.elsewhere.iter().map(|other| other.known_epoch);
     let known = copies.chain(elsewhere).fold(request.voted_epoch, Epoch::max);
     let distance = EPOCH_DISTANCE + i32::try_from(random() % EPOCH_SPREAD).unwrap_or_default();
@@ -236,7 +249,7 @@ fn is_only_voter(request: &RestoreRequest, chosen: &LogCopy, own: &MetaPropertie
 }
 
 /// The node has the log already. It is told to start only if its directory is sound. Otherwise an only voter may restore what is left.
-fn refuse_needless(request: &RestoreRequest, is_only_voter: bool) -> Result<(), RestoreError> {
+fn refuse_needless(request: &RestoreRequest, may_restore_again: bool) -> Result<(), RestoreError> {
     let (dir, node_id) = (request.config.metadata_dir().to_path_buf(), request.config.node_id());
     let own = request.own_copy();
     let finding = own.and_then(|own| {
@@ -244,11 +257,11 @@ fn refuse_needless(request: &RestoreRequest, is_only_voter: bool) -> Result<(), 
     });
     match (own, finding) {
         (Some(_), None) => Err(RestoreError::NotNeeded { node_id, dir }),
-        (Some(own), Some(finding)) if !is_only_voter || request.older_copy.is_none() => {
+        (Some(own), Some(finding)) if !may_restore_again || request.older_copy.is_none() => {
             Err(RestoreError::Unsound {
                 dir,
                 finding: Box::new(finding.clone()),
-                is_lost: own.loss().is_some(),
+                lacks_records: own.loss().is_some(),
             })
         }
         _ => Ok(()),

@@ -67,6 +67,8 @@ pub struct RestoreRequest {
     pub accept_loss: bool,
     /// The epochs of the copies on other machines, by their names. Without them, only their ends are compared.
     pub histories: BTreeMap<String, History>,
+    /// For those of them that have lost their end: the end offset that they had reached.
+    pub lost_ends: BTreeMap<String, Offset>,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
 }
@@ -113,6 +115,7 @@ impl RestoreRequest {
             join: false,
             accept_loss: false,
             histories: BTreeMap::new(),
+            lost_ends: BTreeMap::new(),
             lost,
         })
     }
@@ -131,7 +134,7 @@ impl RestoreRequest {
     pub(super) fn usable(&self) -> Vec<&LogCopy> {
         let mut usable: Vec<&LogCopy> =
             self.copies.iter().filter_map(|found| found.copy.as_ref().ok()).collect();
-        usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end)));
+        usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end, copy.loss().is_none())));
         usable
     }
 }

@@ -28,10 +28,7 @@ fn every_changed_bit_is_found_and_repaired_from_a_copy() {
         // A repair takes ten times as long.
         if number % 7 == 0 {
             assert_eq!(operator::run(&disk, Command::Repair, options.clone()), Ok(()), "{place}");
-            let mut expected = node_files(&sound);
-            // Each node has a zero checkpoint of its own, so a damaged one is set aside.
-            expected.retain(|path, _| !(path.ends_with(&name) && name.ends_with("-0000000000.checkpoint")));
-            assert!(node_files(&disk) == expected, "{place}: other bytes after the repair");
+            assert!(node_files(&disk) == node_files(&sound), "{place}: other bytes after the repair");
         }
     }
 }

@@ -1,0 +1,367 @@
+//! Directories about which the commands once contradicted each other. `agreement` generates more of them.
+
+use super::check_start_table::prepared;
+use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, topics};
+use super::support::{DYNAMIC, Place, Ran, STATIC};
+use super::verify::{names, unchanged_json};
+use kraftlog_io::DirLock;
+
+const M: &str = "d1/__cluster_metadata-0";
+
+/// Node 1 has the files of a real Kafka in `d1` and in `backup`; then the commands change `d1`, whose partition is `$M`.
+fn node(config: &str, capture: &str, commands: &str) -> Place {
+    let place = Place::new(config);
+    place.unpack(capture, "d1");
+    place.unpack(capture, "backup");
+    does(&place, &format!("M={M}; chmod -R u+w d1; {commands}"));
+    place
+}
+
+fn does(place: &Place, commands: &str) {
+    let ran = place.shell(commands);
+    assert_eq!(ran.code, 0, "{commands}: {}{}", ran.out, ran.err);
+}
+
+#[track_caller]
+fn refused(place: &Place, args: &[&str], parts: &[&str]) -> Ran {
+    let before = place.tree();
+    let ran = place.run(&[args, &["-c", "F", "--yes"]].concat());
+    assert!(ran.code == 5 && place.tree() == before, "{args:?}: {} {}{}", ran.code, ran.out, ran.err);
+    let all = format!("{}{}", ran.out, ran.err);
+    assert!(parts.iter().all(|part| all.contains(part)), "{parts:?} in {all}");
+    ran
+}
+
+/// Runs the first printed command that has `option`, with `--yes`.
+fn follow(place: &Place, ran: &Ran, option: &str) -> Ran {
+    let is_command = |line: &&str| line.contains(option) && line.contains(" -c /");
+    let command = ran
+        .out
+        .lines()
+        .chain(ran.err.lines())
+        .find(is_command)
+        .unwrap_or_else(|| panic!("{}{}", ran.out, ran.err));
+    let done = place.shell(&format!("{command} --yes"));
+    assert_eq!(done.code, 0, "{command}: {}{}", done.out, done.err);
+    assert_eq!(place.run(&["verify", "-c", "F", "--deep"]).code, 0, "{command}");
+    done
+}
+
+/// No command calls the directory good, and none changes it.
+#[track_caller]
+fn all_say(place: &Place, finding: &str) {
+    let (code, report) = unchanged_json(place, &["verify", "-c", "F"]);
+    assert!(code == 1 && names(&report, "findings").contains(&finding), "{report:#}");
+    assert!(!report.to_string().contains("loses nothing"), "{report:#}");
+    for command in ["check-start", "info"] {
+        let ran = place.run(&[command, "-c", "F"]);
+        assert_eq!(ran.code, 1, "{command}: {}{}", ran.out, ran.err);
+    }
+    let ran = place.run(&["shell", "d1", "ls"]);
+    assert!(ran.err.contains(finding), "shell: {}", ran.err);
+    refused(place, &["repair"], &[finding]);
+    assert_ne!(unchanged_json(place, &["restore", "-c", "F", "--yes"]).0, 0);
+}
+
+/// `old` has the topic `orders` in epoch 1. `d1` was formatted again with its cluster id, and has three epochs without a topic.
+fn began_again() -> Place {
+    let place = Place::new(STATIC);
+    place.unpack("lived-3.9.1/n1-stopped", "old");
+    place.unpack("began-again-4.4.0/static", "d1");
+    does(
+        &place,
+        "sed -i /^cluster.id/d d1/meta.properties; grep ^cluster.id old/meta.properties >>d1/meta.properties",
+    );
+    place
+}
+
+/// Follows the row "do not come from one quorum".
+#[test]
+fn a_log_that_began_again_is_not_the_newest_one() {
+    let place = began_again();
+    let (code, report) = unchanged_json(&place, &["verify", "d1", "old"]);
+    assert_eq!((code, names(&report, "findings")), (1, vec!["LogsDiffer"; 2]));
+    assert!(
+        report["newest"].is_null() && report["comparisons"][0]["onlyInSecond"][0] == "orders",
+        "{report:#}"
+    );
+    assert!(report.to_string().contains("formatted again"));
+
+    let ran = refused(
+        &place,
+        &["restore", "--from", "old"],
+        &["do not come from one quorum", "only old has: orders", "only d1 has: none"],
+    );
+    let done = follow(&place, &ran, "--older-copy");
+    assert!(done.out.contains("d1 has another history"), "{}", done.out);
+    assert!(!done.out.contains("which come back") && !done.out.contains(": removed"), "{}", done.out);
+    assert_eq!(topics(&place, "d1"), ["orders"]);
+}
+
+#[test]
+fn the_report_of_another_machine_shows_a_log_that_began_again() {
+    let place = began_again();
+    place.write("old.json", place.run(&["info", "old", "--output", "json"]).out);
+    refused(
+        &place,
+        &["restore", "--from", "old.json"],
+        &["old.json differ from offset 0", "copy the log directory"],
+    );
+}
+
+#[test]
+fn a_log_that_began_again_is_found_without_a_common_offset() {
+    let place = node(DYNAMIC, "began-again-4.4.0/standalone", "true");
+    place.unpack("lived-4.4.0/n1-killed", "old");
+    does(
+        &place,
+        "cp d1/meta.properties old/; cd old/__cluster_metadata-0; rm *000.* *364.* *[345]??-*.checkpoint",
+    );
+    refused(&place, &["restore", "--from", "old"], &["do not come from one quorum"]);
+}
+
+#[test]
+fn small_files_prove_a_log_of_which_nothing_is_left() {
+    let epochs = r"printf '0\n2\n1 0\n2 47\n' >$M/leader-epoch-checkpoint";
+    for (config, capture, commands) in [
+        (STATIC, "lived-3.9.1/n1-stopped", format!("rm $M/0*; {epochs}")),
+        (STATIC, "lived-3.9.1/n1-stopped", format!("rm $M/0* $M/quorum-state; {epochs}; mkdir d1/orders-0")),
+        (STATIC, "lived-3.9.1/n1-stopped", "rm $M/0* $M/leader-epoch-checkpoint".to_owned()),
+        (DYNAMIC, "lived-4.4.0/n1-stopped", "rm $M/0*".to_owned()),
+    ] {
+        all_say(&node(config, capture, &commands), "LostRecords");
+    }
+    let place = node(STATIC, "lived-3.9.1/n1-stopped", "rm -r $M/*; mkdir d1/orders-0");
+    refused(&place, &["repair"], &["LostRecords"]);
+}
+
+#[test]
+fn an_only_voter_that_has_lost_its_end_goes_back_to_its_newest_snapshot_on_request() {
+    for commands in ["rm $M/*.log", "rm $M/*760.log", "rm $M/*760.*"] {
+        let place = node(DYNAMIC, "lived-4.4.0/n1-killed", commands);
+        all_say(&place, "LostRecords");
+        let done = follow(&place, &refused(&place, &["restore"], &[]), "--older-copy");
+        assert!(done.out.contains("LostRecords"), "{}", done.out);
+        assert_eq!(
+            log_of(&place, "d1")["endOffset"],
+            1103 + 3,
+            "the snapshot, the voter set, and the next producer id"
+        );
+        assert_eq!(place.run(&["diff", "d1", "backup", "--from", "1102", "--to", "1102"]).code, 0);
+    }
+}
+
+/// Follows the row "is not sound".
+#[test]
+fn an_only_voter_is_told_to_start_only_if_its_directory_is_sound() {
+    let place =
+        node(DYNAMIC, "lived-4.4.0/n1-killed", "echo x >>$M/00000000000000001103-0000000001.checkpoint");
+    refused(&place, &["restore"], &["is not sound", "run `kraftlog repair`"]);
+    assert_eq!(place.run(&["repair", "-c", "F", "--yes"]).code, 0);
+    assert!(restore(&place, &[]).out.contains("Nothing to restore"));
+}
+
+#[test]
+fn an_only_voter_without_a_copy_keeps_the_records_before_its_damage() {
+    let place = node(
+        DYNAMIC,
+        "lived-4.4.0/n1-killed",
+        "printf xxxx | dd of=$M/00000000000000000760.log bs=1 seek=27500 conv=notrunc",
+    );
+    all_say(&place, "CorruptBatch");
+    let (_, report) = unchanged_json(&place, &["verify", "d1"]);
+    let first_lost = report["directories"][0]["findings"][0]["offset"].as_i64().unwrap();
+    follow(&place, &refused(&place, &["restore"], &[]), "--older-copy");
+    assert!(first_lost > 1103 && log_of(&place, "d1")["endOffset"] == first_lost + 3);
+}
+
+#[test]
+fn a_copy_fills_the_end_of_a_log_that_is_before_its_snapshot() {
+    let place = node(DYNAMIC, "quorum-4.4.0/c3-killed", "rm $M/*889.* $M/*1037.*");
+    let (_, report) = unchanged_json(&place, &["verify", "d1"]);
+    assert!(names(&report, "notes").contains(&"SnapshotAhead"), "{report:#}");
+    assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
+    assert_eq!(log_of(&place, "d1")["endOffset"], log_of(&place, "backup")["endOffset"]);
+}
+
+#[test]
+fn a_repair_erases_the_only_sign_of_missing_records_only_on_request() {
+    let cut = "rm $M/*1103-*.checkpoint; truncate -s 22000 $M/00000000000000000760.log";
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", cut);
+    let text = place.run(&["verify", "d1"]).out;
+    assert!(text.contains("LogMayBeShort") && !text.contains("loses nothing"), "{text}");
+    assert!(place.run(&["check-start", "-c", "F"]).out.contains("it had reached"));
+    follow(&place, &refused(&place, &["repair"], &["only sign"]), "--accept-loss");
+
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", cut);
+    assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1131);
+}
+
+#[test]
+fn an_index_entry_that_a_truncation_leaves_is_a_note() {
+    let entry = r"printf '\0\0\0\073\0\0\020\173' | dd of=$M/00000000000000001037.index conv=notrunc";
+    let place = node(DYNAMIC, "quorum-4.4.0/c3-killed", entry);
+    let (code, report) = unchanged_json(&place, &["verify", "d1"]);
+    assert!(code == 0 && names(&report, "notes").contains(&"LogMayBeShort"), "{report:#}");
+}
+
+/// Follows the row "had reached offset".
+#[test]
+fn a_lost_log_shows_that_a_copy_is_old() {
+    let place = node(DYNAMIC, "quorum-4.4.0/c1-stopped", "rm $M/*.log $M/*.checkpoint");
+    place.unpack(OLD_CONTROLLER, "old");
+    place.unpack(BROKER, "broker");
+    refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "--older-copy"]);
+    assert!(restore(&place, &["--older-copy", "old"]).out.contains("LostRecords"));
+    restore(&place, &["--from", "old", "--from", "broker", "--from", "backup", "--yes"]);
+
+    // The end is overwritten, and the directory is on another machine.
+    let place = node(
+        DYNAMIC,
+        "lived-4.4.0/n1-stopped",
+        "for f in $M/*.log; do :; done; yes | head -c 9000 | dd of=$f bs=1 seek=24000 conv=notrunc; rm $M/*11??-*.checkpoint",
+    );
+    place.write("lost.json", place.run(&["info", "d1", "--output", "json"]).out);
+    does(
+        &place,
+        "cp -r d1 old; cd old/__cluster_metadata-0; for f in *.log; do :; done; truncate -s 23990 $f; rm *index *.snapshot",
+    );
+    assert_eq!(place.run(&["repair", "old", "--yes"]).code, 0);
+    does(&place, "mv d1 lost");
+    for name in ["lost", "lost.json"] {
+        refused(&place, &["restore", "--from", "old", "--from", name], &["had reached offset"]);
+    }
+}
+
+/// Follows the row "that the restored log".
+#[test]
+fn a_better_copy_is_not_ignored_after_a_restore() {
+    let place = lost_controller();
+    place.unpack("quorum-4.4.0/c3-killed", "old");
+    restore(&place, &["--from", "old", "--yes"]);
+    let lacking = 1134 - log_of(&place, "old")["endOffset"].as_i64().unwrap();
+    let (_, report) = unchanged_json(&place, &["verify", "d1", "broker"]);
+    assert!(
+        report["newest"].is_null() && report.to_string().contains("restored from an older copy"),
+        "{report:#}"
+    );
+
+    place.write("broker.json", place.run(&["info", "broker", "--output", "json"]).out);
+    refused(&place, &["restore", "--from", "broker.json"], &[&format!("broker.json has {lacking} records")]);
+    let ran = refused(
+        &place,
+        &["restore", "--from", "broker"],
+        &[&format!("broker has {lacking} records"), "start no broker"],
+    );
+    assert!(!follow(&place, &ran, "--older-copy").out.contains("which come back"));
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1134 + 3);
+    assert!(restore(&place, &["--from", "broker", "--from", "old"]).out.contains("Nothing to restore"));
+}
+
+/// Follows the row "no controller could replay".
+#[test]
+fn a_log_that_no_controller_can_replay_is_not_restored() {
+    let place = prepared("three_runs; append $REMOVE; cp c F");
+    refused(&place, &["restore"], &["no controller could replay", "name a copy"]);
+    assert_eq!(json(&place, &["--older-copy", "copy", "--yes"])["replayed"], true);
+    assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
+
+    let place = prepared("snapshot_at_end; append $BEGIN $TOPIC $END; cp c F; printf %s $NEWEST >name");
+    refused(&place, &["restore"], &["no controller could replay", "move this snapshot out"]);
+    does(&place, "cp -r d other; rm other/$(cut -d/ -f2- name)");
+    restore(&place, &["--older-copy", "other", "--yes"]);
+    assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
+}
+
+#[test]
+fn a_wrong_epoch_is_blamed_on_its_batch_and_makes_no_log_the_newest() {
+    // The second byte of the epoch of the last batch, which has no witness but the vote.
+    let place = node(DYNAMIC, "demo-d5ff223/killed-once", "true");
+    let batches = place.run(&["dump", "d1", "--output", "json"]).lines("batch");
+    let last = batches.iter().rfind(|batch| batch["baseOffset"].as_i64() > Some(10)).unwrap();
+    let segment = format!("{M}/00000000000000000000.log");
+    let mut bytes = place.read(&segment);
+    bytes[usize::try_from(last["position"].as_u64().unwrap()).unwrap() + 13] ^= 1;
+    place.write(&segment, bytes);
+    all_say(&place, "WrongEpoch");
+    assert_eq!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"], "backup");
+    assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
+
+    // Recovery does not read the middle of a log that was closed.
+    let place = node(DYNAMIC, "demo-d5ff223/closed", "true");
+    let batches = place.run(&["dump", &segment, "--output", "json"]).lines("batch");
+    let mut bytes = place.read(&segment);
+    bytes[usize::try_from(batches[batches.len() - 3]["position"].as_u64().unwrap()).unwrap() + 14] ^= 1;
+    place.write(&segment, bytes);
+    all_say(&place, "WrongEpoch");
+}
+
+#[test]
+fn every_command_finds_the_node_under_each_name_of_its_log() {
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", "ln -s $M link");
+    let lock = DirLock::acquire(&place.path("d1")).unwrap();
+    let log = log_of(&place, "link");
+    assert!(log["running"] == true && log["clusterId"].is_string(), "{log}");
+    drop(lock);
+    let inside = Ran::from(place.command(&["info", "."]).current_dir(place.path(M)).output().unwrap());
+    assert!(inside.out.contains("node.id=1"), "{}{}", inside.out, inside.err);
+}
+
+#[test]
+fn a_link_to_a_disk_that_is_not_mounted_is_an_error_for_every_command() {
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", "rm -r $M; ln -s ../not-mounted $M");
+    for args in [
+        "verify -c F",
+        "repair -c F",
+        "check-start -c F",
+        "info -c F",
+        "shell d1 ls",
+        "restore -c F --older-copy backup",
+    ] {
+        let ran = place.run(&Vec::from_iter(args.split(' ')));
+        assert!(
+            ran.code != 0 && format!("{}{}", ran.out, ran.err).contains("mount its disk"),
+            "{args}: {}{}",
+            ran.out,
+            ran.err
+        );
+    }
+}
+
+#[test]
+fn partitions_show_that_the_log_beside_them_began_again() {
+    let place = prepared("cp c F; cp -r d backup");
+    place.unpack("began-again-4.4.0/static", "again");
+    does(
+        &place,
+        "cp d/meta.properties again/; rm -r d/__cluster_metadata-0; cp -r again/__cluster_metadata-0 d/",
+    );
+    let (code, report) = unchanged_json(&place, &["verify", "d"]);
+    assert_eq!((code, names(&report, "findings")), (1, vec!["LostRecords"]));
+    refused(&place, &["repair"], &["orders-0"]);
+    refused(&place, &["restore"], &["orders-0"]);
+
+    does(&place, "rm d/__cluster_metadata-0/0*");
+    refused(&place, &["repair", "--from", "again"], &["orders-0"]);
+    refused(&place, &["restore", "--from", "again"], &["orders-0"]);
+    restore(&place, &["--from", "backup", "--yes"]);
+    assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
+}
+
+/// A controller stops at a producer id that does not rise.
+#[test]
+fn a_second_restore_from_a_damaged_log_raises_the_epoch_and_the_producer_id_again() {
+    let place = lost_controller();
+    let first = json(&place, &["--from", "broker", "--yes"]);
+    does(
+        &place,
+        &format!(
+            "rm {M}/quorum-state; printf xxxx | dd of={M}/00000000000000001037.log bs=1 seek=70 conv=notrunc"
+        ),
+    );
+    let second = json(&place, &["--older-copy", "d1", "--yes"]);
+    assert!(second["epoch"].as_i64().unwrap() >= first["epoch"].as_i64().unwrap() + 1_000_000, "{second}");
+    assert!(second["nextProducerId"].as_i64() > first["nextProducerId"].as_i64(), "{second}");
+    assert_eq!(place.run(&["verify", "d1", "--deep"]).code, 0);
+}

@@ -1,0 +1,92 @@
+//! The partitions of topics beside a metadata log. Each one proves that the log had its topic.
+
+use crate::offline::finding::Finding;
+use crate::offline::kind::Kind;
+use crate::offline::report::NodeReport;
+use crate::recover::found::small_file;
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::Disk;
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+
+const FILE_BYTES_MAX: usize = 4096;
+
+/// The topics that no record has named so far, each with one of its partitions.
+#[derive(Clone, Default)]
+pub(crate) struct UnknownTopics(HashMap<Uuid, PathBuf>);
+
+impl UnknownTopics {
+    /// All topics with a partition in use. What cannot be read proves nothing, and is left to the check of a start.
+    pub(crate) async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf]) -> UnknownTopics {
+        let mut topics = HashMap::new();
+        for dir in log_dirs {
+            for entry in disk.list(dir).await.unwrap_or_default() {
+                let is_live = PartitionDir::parse(&entry.name)
+                    .is_some_and(|name| name.state == PartitionDirState::Live);
+                let path = dir.join(&entry.name);
+                if is_live
+                    && entry.name != names::METADATA_PARTITION_DIR
+                    && let Ok(Some(bytes)) =
+                        small_file(disk, &path.join(names::PARTITION_METADATA), FILE_BYTES_MAX).await
+                    && let Ok(file) = PartitionMetadata::parse(&bytes)
+                {
+                    topics.entry(file.topic_id).or_insert(path);
+                }
+            }
+        }
+        UnknownTopics(topics)
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    /// The directories of a removed topic may still exist.
+    #[inline]
+    pub(crate) fn add(&mut self, record: &MetadataRecord<'_>) {
+        match record {
+            _ if self.0.is_empty() => {}
+            MetadataRecord::Topic(topic) => drop(self.0.remove(&topic.topic_id)),
+            MetadataRecord::RemoveTopic(topic) => drop(self.0.remove(&topic.topic_id)),
+            _ => {}
+        }
+    }
+
+    /// Keeps those that `other` does not know either.
+    pub(super) fn keep_common(&mut self, other: &UnknownTopics) {
+        self.0.retain(|id, _| other.0.contains_key(id));
+    }
+
+    pub(crate) fn finding(&self, part_dir: &Path) -> Option<Finding> {
+        let expected = format!("the topic of the partition {}", self.0.values().min()?.display());
+        Some(Finding::new(
+            Kind::LostRecords,
+            part_dir,
+            expected,
+            format!("a log without {} such topic(s)", self.count()),
+        ))
+    }
+
+    /// Any other node can be ahead of its log, and gets the rest from the leader.
+    pub(super) fn check(&self, report: &mut NodeReport) {
+        let is_explained = report.findings.iter().any(|finding| finding.forbids_start());
+        let Some(finding) =
+            self.finding(&report.part_dir).filter(|_| report.is_only_voter() && !is_explained)
+        else {
+            return;
+        };
+        let was_accepted = report
+            .history
+            .restores()
+            .last()
+            .is_some_and(|restore| restore.epoch == report.history.position().0);
+        report.add(if was_accepted {
+            finding.as_note("the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray")
+        } else {
+            finding
+        });
+    }
+}
