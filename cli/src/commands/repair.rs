@@ -236,11 +236,11 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
     }
     let is_sound = plan.before.findings.is_empty() && little_space(plan).is_none();
     let newest = plan.copies.iter().max_by_key(|copy| copy.position());
-    let newer = newest.filter(|copy| copy.position() > plan.before.position());
+    let newer = newest.filter(|copy| copy.position() > plan.after.position());
     if is_sound && plan.kept().is_none() {
         out.line("\nThere is nothing to repair. If the node does not start, run `kraftlog check-start`.")?;
     }
-    if is_sound && (plan.kept().is_none() || newer.is_some()) {
+    if (is_sound && plan.kept().is_none()) || newer.is_some() {
         out.line("If the quorum has lost its majority, use `kraftlog restore`.")?;
         if let Some(copy) = newer {
             line(

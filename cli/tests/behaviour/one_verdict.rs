@@ -220,12 +220,12 @@ fn a_lost_log_shows_that_a_copy_is_old() {
     let place = node(
         DYNAMIC,
         "lived-4.4.0/n1-stopped",
-        "for f in $M/*.log; do :; done; yes | head -c 9000 | dd of=$f bs=1 seek=24000 conv=notrunc; rm $M/*11??-*.checkpoint",
+        "for f in $M/*.log; do :; done; yes | head -c 9000 | dd of=$f bs=1 seek=13000 conv=notrunc",
     );
     place.write("lost.json", place.run(&["info", "d1", "--output", "json"]).out);
     does(
         &place,
-        "cp -r d1 old; cd old/__cluster_metadata-0; for f in *.log; do :; done; truncate -s 23990 $f; rm *index *.snapshot",
+        "cp -r d1 old; cd old/__cluster_metadata-0; for f in *.log; do :; done; truncate -s 12500 $f; rm -f *index *.snapshot",
     );
     assert_eq!(place.run(&["repair", "old", "--yes"]).code, 0);
     does(&place, "mv d1 lost");
@@ -345,7 +345,7 @@ fn partitions_show_that_the_log_beside_them_began_again() {
     does(&place, "rm d/__cluster_metadata-0/0*");
     refused(&place, &["repair", "--from", "again"], &["orders-0"]);
     refused(&place, &["restore", "--from", "again"], &["orders-0"]);
-    restore(&place, &["--from", "backup", "--yes"]);
+    restore(&place, &["--older-copy", "backup", "--yes"]);
     assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
 }
 

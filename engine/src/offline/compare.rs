@@ -114,12 +114,15 @@ fn identities(first: &NodeReport, second: &NodeReport) -> Option<Finding> {
     })
 }
 
+/// A batch with its segment and position.
+type PlacedBatch = (BatchHeader, PathBuf, u64);
+
 struct Pair {
     nodes: [usize; 2],
     /// The offsets with equal batches before the first difference.
     equal: Option<std::ops::Range<Offset>>,
     /// The first offset with different batches, and each of them with its place.
-    difference: Option<(Offset, [(BatchHeader, PathBuf, u64); 2])>,
+    difference: Option<(Offset, [PlacedBatch; 2])>,
 }
 
 impl Pair {
@@ -198,7 +201,7 @@ impl Pair {
                 let expected = format!("epochs and topics that fit those of {other}");
                 return Finding::new(Kind::LogsDiffer, &own.part_dir, expected, "another history");
             };
-            let text = |(header, ..): &(BatchHeader, _, _)| {
+            let text = |(header, ..): &PlacedBatch| {
                 format!("a batch of epoch {} with CRC {:08x}", header.leader_epoch, header.crc)
             };
             let expected = format!("{}, as in {other}", text(&batches[1 - side]));

@@ -112,11 +112,7 @@ impl NodeReport {
             Kind::LostRecords => doubt.forbids_start(),
             Kind::LogMayBeShort => is_erased,
             // Damage up to the end of the file hides how long the log was.
-            _ => {
-                self.reached.is_some()
-                    && doubt.offset.is_some()
-                    && doubt.offset >= self.log.as_ref().map(|log| log.end)
-            }
+            _ => self.reached.is_some() && doubt.offset.is_some() && doubt.forbids_start(),
         };
         self.doubts().find(is_loss)
     }

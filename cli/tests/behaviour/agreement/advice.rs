@@ -169,6 +169,8 @@ impl Follower<'_, '_> {
         let hidden_loss = own
             .lost_end
             .filter(|sign| !sign.may_be_truncation && as_own.reach < sign.end.min(story.node.origin.end));
+        // The offsets of another history say nothing about the copy.
+        let hidden_loss = hidden_loss.filter(|_| is_related || !step.names(&copy));
         let is_known = |base: &i64| own.hidden.contains(base) || other.hidden.contains(base);
         let keeps_change = is_related && !as_own.changed.iter().all(is_known);
         let mut rules =

@@ -92,6 +92,7 @@ impl RestorePlan {
         if request.older_copy.is_none() {
             choice::refuse_loss(request, chosen, &compared)?;
         }
+        let cluster_id = cluster_id(request, chosen, own.as_ref())?;
         let replayed = result::replay(disk, chosen).await?;
         if is_restored || own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own)) {
             refuse_needless(request, !is_restored)?;
@@ -102,7 +103,6 @@ impl RestorePlan {
         if own.is_some() {
             install::refuse_other_mount(disk, config.metadata_dir()).await?;
         }
-        let cluster_id = cluster_id(request, chosen, own.as_ref())?;
         check_other_dirs(disk, config, &ensemble, &cluster_id).await?;
         let missing = choice::missing(disk, request, chosen, &compared).await?;
         let partitions = choice::unknown_partitions(disk, request, chosen).await?;

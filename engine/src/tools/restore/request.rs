@@ -141,6 +141,10 @@ impl RestoreRequest {
 
 async fn read(disk: &dyn Disk, path: &Path, lost: &mut Vec<NodeReport>) -> Result<LogCopy, CopyError> {
     let directory = read_directory(disk, path).await?;
-    lost.extend(directory.report.lost_end().map(|_| directory.report.clone()));
-    LogCopy::of(disk, path, &directory).await
+    let copy = LogCopy::of(disk, path, &directory).await;
+    let mut report = directory.report;
+    let copy_reached = copy.as_ref().ok().and_then(|copy| copy.lost_end);
+    report.reached = report.reached.max(copy_reached);
+    lost.extend(report.lost_end().is_some().then_some(report));
+    copy
 }
