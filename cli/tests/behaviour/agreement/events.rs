@@ -60,11 +60,8 @@ impl Subject {
             (2, copy_backup),
             (3, link),
         ];
-        loop {
-            if let Some(text) = dice.weighted(events)(self, dice) {
-                return text;
-            }
-        }
+        // Earlier events may have left no file to which one applies.
+        (0..200).find_map(|_| dice.weighted(events)(self, dice)).unwrap_or_else(|| "nothing".to_owned())
     }
 
     fn segments(&self) -> Vec<String> {
