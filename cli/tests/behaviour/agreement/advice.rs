@@ -163,8 +163,10 @@ impl Follower<'_, '_> {
                 as_other.reach < other.has
             } else {
                 // A repair gives back what the node had. If none of its files shows a loss, it need only name the newer copy.
-                let is_named = own.sign.is_none() && done.has("newer");
-                is_related && as_own.reach < other.reach.min(story.node.origin.end) && !is_named
+                let is_named = own.lost_end.is_none() && done.has("newer");
+                // A repair takes no batch whose epoch is in doubt.
+                let usable = other.changed.first().map_or(other.reach, |first| other.reach.min(*first));
+                is_related && as_own.reach < usable.min(story.node.origin.end) && !is_named
             };
         let hidden_loss = own
             .lost_end
