@@ -163,7 +163,7 @@ impl Follower<'_, '_> {
                 as_other.reach < other.has
             } else {
                 // A repair gives back what the node had. If none of its files shows a loss, it need only name the newer copy.
-                let is_named = own.lost_end.is_none() && done.has("newer");
+                let is_named = own.lost_end.is_none_or(|sign| sign.end <= as_own.reach) && done.has("newer");
                 // A repair takes no batch whose epoch is in doubt.
                 let usable = other.changed.first().map_or(other.reach, |first| other.reach.min(*first));
                 is_related && as_own.reach < usable.min(story.node.origin.end) && !is_named
