@@ -193,6 +193,14 @@ fn a_repair_erases_the_only_sign_of_missing_records_only_on_request() {
     assert!(place.run(&["check-start", "-c", "F"]).out.contains("it had reached"));
     follow(&place, &refused(&place, &["repair"], &["only sign"]), "--accept-loss");
 
+    let early_damage =
+        format!("{cut}; printf xxxx | dd of=$M/00000000000000000364.log bs=1 seek=70 conv=notrunc");
+    refused(
+        &node(DYNAMIC, "lived-4.4.0/n1-killed", &early_damage),
+        &["repair", "--start-at-snapshot"],
+        &["LogMayBeShort"],
+    );
+
     let place = node(DYNAMIC, "lived-4.4.0/n1-killed", cut);
     assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
     assert_eq!(log_of(&place, "d1")["endOffset"], 1131);

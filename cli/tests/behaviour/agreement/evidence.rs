@@ -258,10 +258,12 @@ fn is_unwritten(content: &Content, batch_at: usize, at: usize) -> bool {
         || (sector.max(batch_at)..sector + SECTOR_BYTES).all(|at| content.byte(at).unwrap_or(0) == 0)
 }
 
-/// The file ends inside of the batch, so its CRC shows nothing; and it has no complete header, or the fields before the CRC are right.
+/// The file ends inside of the batch, so its CRC shows nothing; and it has no complete header, or its offset, length, and magic byte are right.
 fn is_cut_and_unchecked(content: &Content, at: usize, batch: &Batch, differing: &[usize]) -> bool {
     const HEADER_BYTES: usize = 61;
-    let is_unchecked = |byte: &usize| *byte > EPOCH_BYTES.end || is_unwritten(content, at, at + byte);
+    let is_unchecked = |byte: &usize| {
+        EPOCH_BYTES.contains(byte) || *byte > EPOCH_BYTES.end || is_unwritten(content, at, at + byte)
+    };
     content.byte(at + HEADER_BYTES - 1).is_none()
         || (content.byte(at + batch.0.len() - 1).is_none() && differing.iter().all(is_unchecked))
 }

@@ -65,7 +65,10 @@ pub(super) fn list(value: &Value) -> &[Value] {
 
 /// True if `check-start` has a problem that names a file of the metadata log.
 pub(super) fn blames_log(check_start: &Said) -> bool {
-    list(&check_start.json["problems"]).iter().any(|problem| problem["text"].to_string().contains(PART_DIR))
+    // `NoVoters` is about the bootstrap servers of the configuration, which has only this node.
+    let mut problems =
+        list(&check_start.json["problems"]).iter().filter(|problem| problem["name"] != "NoVoters");
+    problems.any(|problem| problem["text"].to_string().contains(PART_DIR))
 }
 
 /// The captures of brokers lack the directories of their topics, so that warning of `check-start` does not count.

@@ -53,7 +53,7 @@ pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
     Ok(read(job).await?.0)
 }
 
-pub(in crate::offline) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError> {
+pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError> {
     let Job { disk, place, .. } = job;
     let mut report =
         NodeReport { path: place.home.clone(), part_dir: place.part_dir.clone(), ..NodeReport::default() };
@@ -258,7 +258,9 @@ fn summarize(
 /// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
 fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
     let sound = log.whole_from..=log.gathered.end;
-    if report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset)) {
+    if report.reached.is_none()
+        && report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset))
+    {
         let in_log = report
             .findings
             .iter_mut()

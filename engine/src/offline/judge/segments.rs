@@ -32,7 +32,7 @@ const SEARCHES_MAX: usize = 32;
 const PROGRESS_BYTES: u64 = 1 << 20;
 
 /// What the segments contain.
-pub(in crate::offline) struct Log {
+pub(crate) struct Log {
     pub(super) gathered: Gathered,
     pub(super) records: Records,
     /// Nothing is damaged or missing, except for a torn end.
@@ -40,7 +40,7 @@ pub(in crate::offline) struct Log {
     /// The same holds from this offset on.
     pub(super) whole_from: Offset,
     /// The torn end. It is only that if no other file proves that the log was longer.
-    pub(in crate::offline) torn: Vec<Finding>,
+    pub(crate) torn: Vec<Finding>,
     /// About derived files. They count only if the log is whole.
     pub(super) derived: Vec<Finding>,
     /// The offset after the last one in the indexes of the last segment, if that is beyond its batches.
@@ -94,7 +94,7 @@ impl Log {
     }
 }
 
-pub(in crate::offline) async fn read(
+pub(crate) async fn read(
     job: Job<'_>,
     found: &FoundDir,
     topics: UnknownTopics,

@@ -58,7 +58,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
     Ok(all)
 }
 
-pub(in crate::offline) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
+pub(crate) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
     let position = match fault {
         SnapshotFault::UnsupportedKRaftVersion { found } => return newer_kraft_version(path, *found),
         SnapshotFault::NoHeader { .. } | SnapshotFault::Removed => 0,

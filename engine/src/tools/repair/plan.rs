@@ -211,7 +211,11 @@ impl Planner<'_> {
                 return Ok(true);
             }
         }
+        // The new first segment gets new indexes, so those that name missing records would be gone.
+        let erases_sign =
+            !self.options.accept_loss && node.notes.iter().any(|note| note.kind == Kind::LogMayBeShort);
         if (self.options.start_at_snapshot
+            && !erases_sign
             && old_files::start_at_snapshot(view, part_dir, node, progress).await?)
             || (self.options.rebuild_identity
                 && identity::rebuild(view, self.rt, node, &self.copies, self.options.cluster_id.as_deref())
