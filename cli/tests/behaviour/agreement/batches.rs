@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(super) const HEADER_BYTES: usize = 61;
+pub(super) const LENGTH_BYTES: Range<usize> = 8..12;
 /// The bytes of a header that hold the leader epoch. No checksum covers them.
 pub(super) const EPOCH_BYTES: Range<usize> = 12..16;
 const CONTROL_FLAG: u8 = 0x20;

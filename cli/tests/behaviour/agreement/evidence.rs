@@ -1,11 +1,12 @@
 //! What the files of a directory have and show, by a comparison with the truth. The module doc has the definitions.
 
-use super::batches::{Batch, EPOCH_BYTES, int};
+use super::batches::{Batch, EPOCH_BYTES, HEADER_BYTES, LENGTH_BYTES, int, split};
 use super::files::{Content, Dir, EPOCHS, Link, META, STATE, VOTE};
 use super::truth::{Origin, Role};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SECTOR_BYTES: usize = 512;
+const BATCH_BYTES_MAX: usize = 8 << 20;
 /// The records that `restore` appends have at least this epoch.
 const RESTORED_EPOCH_MIN: i64 = 1_000_000;
 
@@ -45,6 +46,8 @@ struct Log {
     other_epoch: BTreeSet<i64>,
     other_bytes: BTreeSet<i64>,
     has_gap: bool,
+    /// The end of the intact batches in segments that have the name of another offset.
+    misnamed_end: i64,
     /// The rest is about the last segment. This is the end of its batches before any damage.
     end: i64,
     base: Option<i64>,
@@ -99,7 +102,7 @@ impl Reader<'_> {
         let lost_end = (reach < self.origin.end).then(|| self.lost_end(&log, reach, snapshot_end)).flatten();
         Evidence {
             reach,
-            has: if last > log.end && !has_hole { reach } else { reach.max(last) },
+            has: log.misnamed_end.max(if last > log.end && !has_hole { reach } else { reach.max(last) }),
             sign: damage.or(lost_end),
             lost_end,
             has_changed_snapshot: !damaged.is_empty(),
@@ -112,6 +115,11 @@ impl Reader<'_> {
     fn add(&self, log: &mut Log, base: i64, content: &Content) {
         log.has_gap |= log.base.is_some() && log.end < base && base > self.origin.start;
         (log.base, log.end, log.torn_bytes) = (Some(base), base, content.data.len());
+        let unchanged = split(content).into_iter().map(|(_, batch)| batch);
+        let unchanged = Vec::from_iter(unchanged.take_while(|batch| self.batch(batch.base()) == Some(batch)));
+        if let Some(last) = unchanged.last().filter(|_| unchanged[0].base() != base) {
+            log.misnamed_end = log.misnamed_end.max(last.next());
+        }
         let (mut at, mut next) = (0, base);
         while at < content.data.len() {
             let epoch = Vec::from_iter(EPOCH_BYTES.map(|byte| content.byte(at + byte).unwrap_or(0)));
@@ -258,11 +266,18 @@ fn is_unwritten(content: &Content, batch_at: usize, at: usize) -> bool {
         || (sector.max(batch_at)..sector + SECTOR_BYTES).all(|at| content.byte(at).unwrap_or(0) == 0)
 }
 
-/// The file ends inside of the batch, so its CRC shows nothing; and it has no complete header, or its offset, length, and magic byte are right.
+/// The file ends inside of the batch, so its CRC shows nothing; and it has no complete header, or its offset and magic byte are right
+/// and its length reaches beyond the file.
 fn is_cut_and_unchecked(content: &Content, at: usize, batch: &Batch, differing: &[usize]) -> bool {
-    const HEADER_BYTES: usize = 61;
+    let length = Vec::from_iter(LENGTH_BYTES.map(|byte| content.byte(at + byte).unwrap_or(0)));
+    let last_byte = usize::try_from(int(&length, 0)).ok().map(|length| LENGTH_BYTES.end + length - 1);
+    let may_be_length =
+        last_byte.is_some_and(|last| last < BATCH_BYTES_MAX && content.byte(at + last).is_none());
     let is_unchecked = |byte: &usize| {
-        EPOCH_BYTES.contains(byte) || *byte > EPOCH_BYTES.end || is_unwritten(content, at, at + byte)
+        (may_be_length && LENGTH_BYTES.contains(byte))
+            || EPOCH_BYTES.contains(byte)
+            || *byte > EPOCH_BYTES.end
+            || is_unwritten(content, at, at + byte)
     };
     content.byte(at + HEADER_BYTES - 1).is_none()
         || (content.byte(at + batch.0.len() - 1).is_none() && differing.iter().all(is_unchecked))
