@@ -1,5 +1,6 @@
 //! Exit status and advice for each error.
 
+use super::replace::is_of_another;
 use crate::exit::{Exit, Failure, next_step};
 use kraftlog::repair::RepairError;
 use kraftlog::verify::{Finding, Kind, NodeReport, Remedy, Verdict, VerifyError};
@@ -34,9 +35,7 @@ pub(crate) fn of_repair(error: RepairError) -> Failure {
 /// Why a repair does not begin. `node` has the findings that would remain.
 pub(crate) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
     let mut reasons = Vec::new();
-    // With these, no option rebuilds an identity.
-    let is_of_another =
-        node.findings.iter().any(|one| matches!(one.kind, Kind::NodeIdMismatch | Kind::ClusterIdMismatch));
+    let is_of_another = is_of_another(node);
     let findings = node.findings.iter().filter(|one| !is_of_another || one.remedy != Remedy::Identity);
     for reason in findings.filter_map(refusal_reason) {
         if !reasons.contains(&reason) {

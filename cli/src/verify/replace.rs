@@ -20,6 +20,9 @@ pub(crate) struct Way {
 
 /// `repair` is the command line that was used.
 pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Vec<Way> {
+    if is_of_another(node) {
+        return Vec::new();
+    }
     let has = |remedy| node.findings.iter().any(|finding| finding.remedy == remedy);
     let needs_copy = has(Remedy::Copy) || has(Remedy::CopyOrSnapshot);
     let config = config.map_or("/PATH/OF/server.properties".to_owned(), quote_absolute);
@@ -73,6 +76,11 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
         }
     }
     ways
+}
+
+/// True if the wrong disk may be mounted. No repair changes such a directory, and no advice may.
+pub(super) fn is_of_another(node: &NodeReport) -> bool {
+    node.findings.iter().any(|one| matches!(one.kind, Kind::NodeIdMismatch | Kind::ClusterIdMismatch))
 }
 
 pub(crate) fn is_zero_checkpoint(finding: &Finding) -> bool {

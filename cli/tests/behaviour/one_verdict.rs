@@ -4,6 +4,9 @@ use super::check_start_table::prepared;
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, topics};
 use super::support::{DYNAMIC, Place, Ran, STATIC};
 use super::verify::{names, unchanged_json};
+use kraftlog_codecs::batch::{BatchBuilder, BatchHeader, BatchOptions, CRC_FROM};
+use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
+use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::DirLock;
 
 const M: &str = "d1/__cluster_metadata-0";
@@ -286,22 +289,21 @@ fn a_log_that_no_controller_can_replay_is_not_restored() {
 fn a_wrong_epoch_is_blamed_on_its_batch_and_makes_no_log_the_newest() {
     // The second byte of the epoch of the last batch, which has no witness but the vote.
     let place = node(DYNAMIC, "demo-d5ff223/killed-once", "true");
-    let batches = place.run(&["dump", "d1", "--output", "json"]).lines("batch");
-    let last = batches.iter().rfind(|batch| batch["baseOffset"].as_i64() > Some(10)).unwrap();
-    let segment = format!("{M}/00000000000000000000.log");
-    let mut bytes = place.read(&segment);
-    bytes[usize::try_from(last["position"].as_u64().unwrap()).unwrap() + 13] ^= 1;
-    place.write(&segment, bytes);
+    change_epoch(&place, "00000000000000000000.log", i64::MAX, 1);
     all_say(&place, "WrongEpoch");
     assert_eq!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"], "backup");
     assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
 
     // Recovery does not read the middle of a log that was closed.
     let place = node(DYNAMIC, "demo-d5ff223/closed", "true");
-    let batches = place.run(&["dump", &segment, "--output", "json"]).lines("batch");
-    let mut bytes = place.read(&segment);
-    bytes[usize::try_from(batches[batches.len() - 3]["position"].as_u64().unwrap()).unwrap() + 14] ^= 1;
-    place.write(&segment, bytes);
+    let batches =
+        place.run(&["dump", &format!("{M}/00000000000000000000.log"), "--output", "json"]).lines("batch");
+    change_epoch(
+        &place,
+        "00000000000000000000.log",
+        batches[batches.len() - 3]["baseOffset"].as_i64().unwrap(),
+        2,
+    );
     all_say(&place, "WrongEpoch");
 }
 
@@ -372,4 +374,114 @@ fn a_second_restore_from_a_damaged_log_raises_the_epoch_and_the_producer_id_agai
     assert!(second["epoch"].as_i64().unwrap() >= first["epoch"].as_i64().unwrap() + 1_000_000, "{second}");
     assert!(second["nextProducerId"].as_i64() > first["nextProducerId"].as_i64(), "{second}");
     assert_eq!(place.run(&["verify", "d1", "--deep"]).code, 0);
+}
+
+/// Changes one bit in the epoch of the batch that has this offset.
+fn change_epoch(place: &Place, segment: &str, offset: i64, byte: usize) {
+    let segment = format!("{M}/{segment}");
+    let batches = place.run(&["dump", &segment, "--output", "json"]).lines("batch");
+    let batch = batches.iter().rfind(|batch| batch["baseOffset"].as_i64() <= Some(offset)).unwrap();
+    let mut bytes = place.read(&segment);
+    bytes[usize::try_from(batch["position"].as_u64().unwrap()).unwrap() + 12 + byte] ^= 1;
+    place.write(&segment, bytes);
+}
+
+#[test]
+fn a_wrong_epoch_costs_no_batch_beside_it_if_the_epoch_checkpoint_knows_which_is_wrong() {
+    // Epoch 12 becomes 13 in the last batch that the newest snapshot covers.
+    let config = DYNAMIC.replace("node.id=1", "node.id=3");
+    let place = node(&config, "quorum-4.4.0/c3-stopped", "true");
+    change_epoch(&place, "00000000000000001037.log", 1182, 3);
+    follow(&place, &refused(&place, &["repair"], &["WrongEpoch"]), "--start-at-snapshot");
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1199);
+
+    // Epoch 13 becomes 12.
+    let place = node(&config, "quorum-4.4.0/c3-stopped", "true");
+    change_epoch(&place, "00000000000000001037.log", 1198, 3);
+    restore(&place, &["--older-copy", "d1", "--yes"]);
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1198 + 3);
+}
+
+/// Follows the row "has no metadata of a cluster".
+#[test]
+fn a_log_that_ends_before_its_bootstrap_does_is_not_restored() {
+    let damaged = node(DYNAMIC, "demo-d5ff223/killed-twice", "true");
+    change_epoch(&damaged, "00000000000000000000.log", 3, 0);
+    let short = "rm -r d1/*; mkdir short; cd backup/__cluster_metadata-0; cp ../meta.properties ../../short; \
+                 mkdir ../../short/__cluster_metadata-0; cp *0.checkpoint ../../short/__*; head -c 174 *.log >../../short/__cluster_metadata-0/$(echo *.log)";
+    let short = node(DYNAMIC, "demo-d5ff223/killed-twice", short);
+    for (place, copy) in [(damaged, "d1"), (short, "short")] {
+        refused(
+            &place,
+            &["restore", "--from", copy, "--older-copy", copy],
+            &["has no metadata of a cluster"],
+        );
+        restore(&place, &["--older-copy", "backup", "--yes"]);
+        assert_eq!(place.run(&["verify", "d1", "--deep"]).code, 0);
+    }
+}
+
+#[test]
+fn a_kraft_version_of_a_newer_release_is_not_restored() {
+    let newer = |offset| {
+        let mut bytes = Vec::new();
+        let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 1, 0));
+        let version = KRaftVersion { kraft_version: 2, ..KRaftVersion::default() };
+        batch.append_control(&ControlRecord::KRaftVersion(version)).unwrap();
+        batch.finish();
+        bytes
+    };
+    for (name, in_snapshot) in
+        [("00000000000000000760.log", false), ("00000000000000001103-0000000001.checkpoint", true)]
+    {
+        let place = node(DYNAMIC, "lived-4.4.0/n1-killed", "rm -r d1/*");
+        let path = format!("backup/__cluster_metadata-0/{name}");
+        let mut bytes = place.read(&path);
+        if in_snapshot {
+            // The second record of the first batch: its key, the length of its value, version 0, and kraft.version 1.
+            let level = bytes.windows(9).position(|at| at == [0, 0, 0, 5, 10, 0, 0, 0, 1]).unwrap() + 8;
+            bytes[level] = 2;
+            let crc = crc32c(&bytes[CRC_FROM..BatchHeader::frame(&bytes).unwrap()]);
+            bytes[CRC_FROM - 4..CRC_FROM].copy_from_slice(&crc.to_be_bytes());
+        } else {
+            bytes.extend(newer(1131));
+        }
+        place.write(&path, bytes);
+        let (_, report) = unchanged_json(&place, &["verify", "backup"]);
+        assert!(names(&report, "findings").contains(&"UnsupportedKRaftVersion"), "{report:#}");
+        for more in [&[][..], &["--older-copy", "backup"]] {
+            let ran = place.run(&[&["restore", "-c", "F", "--from", "backup"], more].concat());
+            assert!(
+                ran.code == 5 && ran.err.contains("kraft.version 2"),
+                "{name}: {} {}{}",
+                ran.code,
+                ran.out,
+                ran.err
+            );
+        }
+    }
+}
+
+#[test]
+fn the_damaged_log_of_another_node_gets_no_advice_that_moves_it() {
+    let place = node(DYNAMIC, "quorum-4.4.0/c3-stopped", "true");
+    change_epoch(&place, "00000000000000001037.log", 1100, 0);
+    let ran = refused(&place, &["repair"], &["NodeIdMismatch", "which disk is mounted"]);
+    assert!(!ran.out.contains("these ways") && !ran.out.contains("mv "), "{}", ran.out);
+}
+
+#[test]
+fn a_voter_with_a_damaged_log_is_a_voter_for_every_command() {
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", "true");
+    change_epoch(&place, "00000000000000000760.log", 1100, 0);
+    assert_eq!(unchanged_json(&place, &["verify", "-c", "F"]).1["directories"][0]["isVoter"], true);
+    assert_eq!(unchanged_json(&place, &["check-start", "-c", "F"]).1["isVoter"], true);
+}
+
+#[test]
+fn a_repair_of_a_log_of_which_nothing_is_left_prints_how_to_see_the_topics_of_the_copy() {
+    let place = node(STATIC, "lived-3.9.1/n1-stopped", "rm $M/0*");
+    let plan = place.run(&["repair", "-c", "F", "--from", "backup"]);
+    let command = plan.out.lines().find(|line| line.contains(" shell ")).expect(&plan.out);
+    assert_eq!(place.shell(command).out.trim(), "orders");
 }

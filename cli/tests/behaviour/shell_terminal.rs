@@ -64,6 +64,9 @@ fn a_terminal_has_a_progress_bar_completion_ctrl_c_and_ctrl_d() {
     terminal.enter("", "not UTF-8");
     terminal.enter("pwd\r", "/image/configs/GROUP:a b\r\n");
 
+    // Lines that arrive together all run.
+    terminal.enter("cd /\rcd local\rpwd\r", "/local\r\n");
+
     // This output is larger than all buffers. The shell has no controlling terminal, so the test sends the signal of Ctrl-C.
     terminal.press(&format!("tree{}\r", " /".repeat(200)), "StandardAcl");
     kill_process(Pid::from_child(&shell), Signal::INT).unwrap();

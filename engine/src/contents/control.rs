@@ -257,7 +257,7 @@ impl ControlHistory {
     }
 }
 
-fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlError> {
+pub(crate) fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlError> {
     if (0..=KRAFT_VERSION_MAX).contains(&found) {
         return Ok(());
     }

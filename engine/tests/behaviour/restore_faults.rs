@@ -117,6 +117,25 @@ fn a_copy_that_grows_after_it_was_read_is_refused() {
     assert!(machine.disk().files().into_keys().all(|path| !path.starts_with(DIR)), "the new log is removed");
 }
 
+/// An open reads only the head of a snapshot.
+#[test]
+fn a_snapshot_that_is_damaged_on_its_way_does_not_become_the_log_of_the_node() {
+    let machine = machine(false);
+    let plan = plan(&machine, 1).unwrap();
+    let id = plan.chosen().snapshot().unwrap().id;
+    let path = Path::new(COPY).join(format!("{id}.checkpoint"));
+    let mut bytes = machine.disk().read(&path).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    machine.disk().write(&path, &bytes).unwrap();
+    let (rt, backend) = (machine.rt(), machine.backend());
+    let restored = machine.block_on(in_lane(&machine, move |disk| async move {
+        plan.execute(&*disk, &rt, backend, &mut |_| {}).await
+    }));
+    assert!(matches!(restored, Err(RestoreError::ResultDamaged(_))), "{restored:?}");
+    assert!(machine.disk().files().into_keys().all(|path| !path.starts_with(DIR)), "the new log is removed");
+}
+
 #[test]
 fn a_copy_in_the_directory_of_an_unfinished_restore_is_not_deleted() {
     let machine = machine(false);

@@ -3,7 +3,8 @@
 //! A damaged file usually has lines that can still be read. Their ids count as much as those of a valid file.
 
 use crate::node::{
-    DirState, Ensemble, IdentityError, LogDir, LogDirError, NodeConfig, cluster_id_fault, misplaced_log,
+    DirState, Ensemble, IdentityError, LogDir, LogDirError, META_PROPERTIES_BYTES_MAX, NodeConfig,
+    cluster_id_fault, misplaced_log,
 };
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy};
@@ -19,7 +20,6 @@ use std::path::Path;
 
 const EXPECTED: &str = "a meta.properties with the ids of a KRaft node";
 /// A real file has less than 1 KiB.
-const FILE_BYTES_MAX: usize = 1 << 20;
 const KEYS: [&str; 4] = ["version", "node.id", "cluster.id", "directory.id"];
 
 /// What can be read of one `meta.properties`, even if it is damaged.
@@ -40,7 +40,7 @@ pub(crate) struct Ids {
 impl Ids {
     /// A missing file has none.
     pub(crate) async fn read(disk: &dyn Disk, path: &Path) -> Result<Ids, IoError> {
-        Ok(Ids::parse(&small_file(disk, path, FILE_BYTES_MAX).await?.unwrap_or_default()))
+        Ok(Ids::parse(&small_file(disk, path, META_PROPERTIES_BYTES_MAX).await?.unwrap_or_default()))
     }
 
     /// False if the file had another directory id.

@@ -133,7 +133,7 @@ async fn check_log(
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
     let (mut log, read) = read_files(job, found, report).await?;
-    let (unusable, snapshots) = (log.records.refusal(), read.inspected);
+    let (unusable, snapshots) = (log.records.refusal().or(read.refusal()), read.inspected);
     log.records.add_snapshots(read.records);
     report.map.snapshots = read.sound;
     report.add_all(read.findings);

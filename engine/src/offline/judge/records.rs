@@ -2,6 +2,7 @@
 
 use super::identity::other_cluster;
 use super::partitions::UnknownTopics;
+use crate::contents::control::check_kraft_version;
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
 use crate::offline::report::NodeReport;
@@ -134,7 +135,8 @@ impl Records {
                 }
                 ControlRecord::KRaftVersion(version) => {
                     self.kraft_version = self.kraft_version.max(version.kraft_version);
-                    if !(0..=KRAFT_VERSION_MAX).contains(&version.kraft_version) {
+                    if let Err(error) = check_kraft_version(Offset(record.offset), version.kraft_version) {
+                        self.newer.get_or_insert(error.into());
                         self.add(
                             source,
                             record.offset,

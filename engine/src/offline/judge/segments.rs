@@ -199,7 +199,12 @@ impl Pass<'_> {
                 Ok(end) => self.torn(segment, fault, scanned.valid, end),
                 Err(error) => {
                     searches += 1;
-                    self.refused(fault, error)?;
+                    let is_sound = self.refused(fault, error)?;
+                    if is_sound && searches < SEARCHES_MAX {
+                        self.continue_at(self.log.gathered.end);
+                        position = scanned.valid;
+                        continue;
+                    }
                     position =
                         self.skip_damage(file, segment, &scanned, intact, searches < SEARCHES_MAX).await?;
                     if position < scanned.file_len {
@@ -307,8 +312,16 @@ impl Pass<'_> {
         });
     }
 
-    fn refused(&mut self, fault: Fault, error: OpenError) -> Result<(), IoError> {
-        if let (Fault::EpochGoesDown { .. }, Some(before)) = (fault, self.epochs.last) {
+    /// Returns true if the batch at the fault is sound, because only the one before it has a wrong epoch.
+    fn refused(&mut self, fault: Fault, error: OpenError) -> Result<bool, IoError> {
+        // If no file says which of two neighbours is wrong, neither is believed.
+        let blames_before = match error {
+            OpenError::WrongEpoch { offset, .. } => Some(offset < self.log.gathered.end),
+            _ => None,
+        };
+        if let (Fault::EpochGoesDown { .. }, Some(before), None | Some(true)) =
+            (fault, self.epochs.last, blames_before)
+        {
             self.report.map.add_gap(before.gap());
         }
         self.end_run();
@@ -316,7 +329,7 @@ impl Pass<'_> {
         if let Some(finding) = refusal::finding(&self.job.place.part_dir, error)? {
             self.damaged(finding);
         }
-        Ok(())
+        Ok(blames_before == Some(true))
     }
 
     /// Notes the gap at the end of a scan. Returns the position of the next valid batch, or the length of the file.

@@ -12,6 +12,8 @@ use crate::offline::walk::snapshot_batches;
 use crate::recover::choose_snapshot::{LogExtent, is_redundant};
 use crate::recover::found::FoundDir;
 use crate::values::ids::{SnapshotId, VoterSet};
+use crate::values::outcome::control::ControlError;
+use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::Inspected;
 use kraftlog_io::IoError;
@@ -25,6 +27,18 @@ pub(super) struct Snapshots {
     pub(super) sound: Vec<SnapshotId>,
     pub(super) findings: Vec<Finding>,
     pub(super) records: Records,
+}
+
+impl Snapshots {
+    /// Why recovery refuses a snapshot of a newer release. No older snapshot may take its place.
+    pub(super) fn refusal(&self) -> Option<OpenError> {
+        self.inspected.iter().find_map(|one| match one.content {
+            Err(SnapshotFault::UnsupportedKRaftVersion { found }) => {
+                Some(ControlError::UnsupportedKRaftVersion { offset: one.id.end_offset - 1, found }.into())
+            }
+            _ => None,
+        })
+    }
 }
 
 /// One file is open at a time.

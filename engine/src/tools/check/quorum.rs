@@ -4,6 +4,7 @@ use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use crate::node::{Ensemble, LoopbackVoter, NodeConfig, ProcessRole};
+use crate::offline::NodeReport;
 use crate::values::ids::Offset;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
@@ -58,6 +59,12 @@ pub(super) fn check(
         findings.push(Finding::both(Effect::Warning, Cause::VoteMissing { path }));
     }
     true
+}
+
+/// For a log that cannot be replayed: true if the voters that are left in its files have this directory.
+pub(super) fn has_vote(report: &NodeReport) -> bool {
+    let own = report.node_id.and_then(|id| report.voters.get(&id));
+    own.is_some_and(|expected| expected.is_none() || *expected == report.directory_id)
 }
 
 /// True if all bootstrap servers are addresses of this node.

@@ -16,7 +16,7 @@ pub struct StartCheck {
     pub plan: Option<StartPlan>,
     /// The data directories that the node would not use.
     pub offline: Vec<OfflineDir>,
-    /// True if the node is in its newest voter set. False if the log was not read.
+    /// True if the node is in its newest voter set. False if the log was not read, or if that set is lost.
     pub is_voter: bool,
     /// What affects the start.
     pub findings: Vec<Finding>,
@@ -100,6 +100,8 @@ impl StartCheck {
             self.is_voter = quorum::check(config, self.found.ensemble(), log, findings);
             self.not_checked.extend(log.content.image().incomplete().map(|_| NotChecked::OtherRecords));
         } else {
+            self.is_voter = config.has_role(ProcessRole::Controller)
+                && directory.as_ref().is_ok_and(|directory| quorum::has_vote(&directory.report));
             self.not_checked.push(NotChecked::Logs);
         }
         if config.has_role(ProcessRole::Broker) {

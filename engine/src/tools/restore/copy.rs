@@ -6,6 +6,7 @@
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
 use crate::files::steps::list_through_links;
+use crate::node::META_PROPERTIES_BYTES_MAX;
 use crate::offline::chain::Chain;
 use crate::offline::judge::node::log_files;
 use crate::offline::judge::segments::intact_batch;
@@ -93,6 +94,8 @@ pub struct LogCopy {
     pub report: NodeReport,
     /// True if a restore of a static quorum wrote the last record: no controller has led this log since.
     pub(super) ends_with_static_restore: bool,
+    /// False if it ends before its bootstrap does. The records of the zero checkpoint count only when a leader has written them to the log.
+    pub(super) has_metadata: bool,
     /// False if it is certain that no process has locked the directory.
     pub(super) may_be_in_use: bool,
     /// The newest snapshot, and the batches after it.
@@ -131,8 +134,9 @@ impl LogCopy {
     ) -> Result<LogCopy, CopyError> {
         let Directory { place, report, details } = directory;
         let identity_path = place.home.join(names::META_PROPERTIES);
-        let identity =
-            read_file(disk, &identity_path, 1 << 20).await?.map(|bytes| MetaProperties::parse(&bytes));
+        let identity = read_file(disk, &identity_path, META_PROPERTIES_BYTES_MAX)
+            .await?
+            .map(|bytes| MetaProperties::parse(&bytes));
         let identity =
             identity.transpose().map_err(|cause| CopyError::Identity { path: identity_path, cause })?;
         if let Some(error) = &details.unusable {
@@ -190,6 +194,7 @@ impl LogCopy {
             end,
             last_epoch,
             newest_record_ms: facts.newest_ms.or(snapshot_ms),
+            has_metadata: chain.start() > Offset::ZERO || facts.has_applied_record,
             static_only_nodes: facts.static_only_nodes(),
             ends_with_static_restore: details.kraft_version == 0 && facts.restore_end == Some(end),
             vote: details.vote.clone(),

@@ -53,6 +53,8 @@ pub(super) struct Facts {
     pub(super) controllers: BTreeMap<NodeId, Vec<Endpoint>>,
     pub(super) next_producer_id: i64,
     pub(super) open_transaction: Option<Offset>,
+    /// A record of the log has taken effect.
+    pub(super) has_applied_record: bool,
     /// The offset after the last record that a restore has appended.
     pub(super) restore_end: Option<Offset>,
     /// For each node, whether its newest registration offers kraft.version 1.
@@ -77,6 +79,8 @@ impl Facts {
         self.newest_ms = self.newest_ms.max(place.map(|(_, batch)| batch.header().max_timestamp));
         // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
         let _ = self.state.apply_record(offset.unwrap_or_default(), &record);
+        let is_without_effect =
+            matches!(record, MetadataRecord::AbortTransaction(_) | MetadataRecord::NoOp(_));
         let own = |id: i32| self.node_id == Some(NodeId(id));
         match record {
             MetadataRecord::ProducerIds(ids) => {
@@ -117,6 +121,7 @@ impl Facts {
             }
             _ => {}
         }
+        self.has_applied_record |= offset.is_some() && self.open_transaction.is_none() && !is_without_effect;
     }
 
     pub(super) fn role(&self, voters: Option<&VoterSet>, vote: Option<&QuorumState>) -> CopyRole {

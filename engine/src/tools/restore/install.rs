@@ -17,7 +17,7 @@ use super::error::RestoreError;
 use super::event::RestoreEvent;
 use super::old_files::{new_old_dir, newest_old_dir};
 use crate::files::steps::{remove_tree, write_meta_properties};
-use crate::node::{DirState, Ensemble, NodeConfig};
+use crate::node::{DirState, Ensemble, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD};
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
@@ -166,7 +166,7 @@ async fn identify_other_dirs(
     identity: &Path,
     on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
-    let bytes = read_file(disk, identity, 1 << 20).await?.unwrap_or_default();
+    let bytes = read_file(disk, identity, META_PROPERTIES_BYTES_MAX).await?.unwrap_or_default();
     let mut props = MetaProperties::parse(&bytes)
         .map_err(|cause| super::error::CopyError::Identity { path: identity.to_path_buf(), cause })?;
     let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;

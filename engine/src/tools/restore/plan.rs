@@ -11,11 +11,12 @@ use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::{Finding, Kind, Place, Remedy, Target};
-use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, Voter};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{DirLock, Disk};
 use std::path::Path;
+
 /// Up to this much is added, at random. If the same copy is restored twice, both logs have other records at the same offsets; with
 /// the same epochs, a broker that followed the first one would take them for equal.
 const EPOCH_SPREAD: u64 = 100_000;
@@ -97,7 +98,7 @@ impl RestorePlan {
         if is_restored || own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own)) {
             refuse_needless(request, !is_restored)?;
         }
-        if chosen.end == Offset::ZERO || (chosen.metadata_version.is_none() && chosen.loss().is_some()) {
+        if !chosen.has_metadata || (chosen.metadata_version.is_none() && chosen.loss().is_some()) {
             return Err(RestoreError::NothingLeft { dir: chosen.path.clone() });
         }
         if own.is_some() {

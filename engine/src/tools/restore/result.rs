@@ -17,7 +17,7 @@ pub(super) struct Replayed {
     pub(super) doubt: Option<Finding>,
 }
 
-/// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state.
+/// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state that has metadata.
 #[cfg(feature = "image")]
 pub(super) async fn replay(disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
     use crate::offline::chain::Stop;
