@@ -148,7 +148,9 @@ impl Reader<'_> {
                 }
             } else if (next < self.origin.end || at == 0)
                 && !is_cut_and_unchecked(content, at, batch, &differing)
-                && !differing.iter().all(|byte| is_unwritten(content, at, at + byte))
+                && !differing
+                    .iter()
+                    .all(|byte| EPOCH_BYTES.contains(byte) || is_unwritten(content, at, at + byte))
             {
                 log.other_bytes.insert(next);
             }
@@ -204,6 +206,7 @@ impl Reader<'_> {
             })
             && (!self.origin.is_static() || self.witness(VOTE).is_some());
         let (indexed, is_torn) = (self.indexed_end(log), log.torn_bytes > 0);
+        let last = log.intact.values().copied().fold(log.end, i64::max);
         let is_own_snapshot = is_alone || is_torn || indexed > Some(log.end);
         let epoch_start =
             self.witness(EPOCHS).and_then(|text| text.split_whitespace().skip(2).last()?.parse().ok());
@@ -218,7 +221,7 @@ impl Reader<'_> {
                 "the index of a missing segment",
                 after.filter(|_| dir.last_named("index").max(dir.last_named("timeindex")) > log.base),
             ),
-            ("a snapshot beyond the log", after.filter(|_| snapshot_end > log.end && is_own_snapshot)),
+            ("a snapshot beyond the log", after.filter(|_| snapshot_end > last && is_own_snapshot)),
             (EPOCHS, epoch_start),
             ("a vote without a log", after.filter(|_| is_empty && self.voted_epoch() > Some(0))),
             (LAST_INDEX, indexed),

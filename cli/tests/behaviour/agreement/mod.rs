@@ -22,7 +22,8 @@
 //! # 2. A loss that a file shows is not hidden
 //!
 //! Every record of the real directory counts as committed. The files *show a change* if
-//! - a batch has other bytes, unless a crash can leave them: the file ends there, or has zeros up to its end or in that sector;
+//! - a batch has other bytes, unless a crash can leave them: the file ends there, or has zeros up to its end or in that sector.
+//!   No checksum shows a change in what is left of such a batch;
 //! - only the epoch of a batch is changed, and its neighbours, `quorum-state`, `kraftlog.state` (below `durable`), or, without that
 //!   file, `leader-epoch-checkpoint` contradict it;
 //! - offsets are missing between two segments, or before an intact batch that cannot be part of kraftlog's last write;
