@@ -12,7 +12,7 @@ use clap::Args;
 use indicatif::HumanBytes;
 use kraftlog::Epoch;
 use kraftlog::repair::{Action, Change, Kept, RepairError, RepairOptions, RepairPlan};
-use kraftlog::verify::{Finding, Kind, Remedy, Target};
+use kraftlog::verify::{Finding, Kind, NodeReport, Remedy, Target};
 use kraftlog_io::{Disk, IoErrorKind, PortableDisk, rt};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -235,8 +235,11 @@ fn print_plan(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> Result<
         print_space(plan, note, args, out)?;
     }
     let is_sound = plan.before.findings.is_empty() && little_space(plan).is_none();
-    let newest = plan.copies.iter().max_by_key(|copy| copy.position());
-    let newer = newest.filter(|copy| copy.position() > plan.after.position());
+    // A copy that has lost the end of its log may still have a snapshot with those records.
+    let reach =
+        |node: &NodeReport| node.position().max(node.history.snapshot.map(|id| (id.epoch, id.end_offset)));
+    let newest = plan.copies.iter().max_by_key(|copy| reach(copy));
+    let newer = newest.filter(|copy| reach(copy) > reach(&plan.after));
     if is_sound && plan.kept().is_none() {
         out.line("\nThere is nothing to repair. If the node does not start, run `kraftlog check-start`.")?;
     }

@@ -485,3 +485,34 @@ fn a_repair_of_a_log_of_which_nothing_is_left_prints_how_to_see_the_topics_of_th
     let command = plan.out.lines().find(|line| line.contains(" shell ")).expect(&plan.out);
     assert_eq!(place.shell(command).out.trim(), "orders");
 }
+
+#[test]
+fn a_last_segment_without_a_batch_after_a_gap_costs_no_record_before_the_gap() {
+    let commands = "rm $M/*1037.log; head -c 115 /dev/zero >$M/00000000000000001039.log";
+    let place = node(&DYNAMIC.replace("node.id=1", "node.id=3"), "quorum-4.4.0/c3-killed", commands);
+    let (_, report) = unchanged_json(&place, &["verify", "d1"]);
+    assert!(!names(&report, "notes").contains(&"SnapshotAhead"), "{report:#}");
+    restore(&place, &["--older-copy", "d1", "--yes"]);
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1037 + 3);
+}
+
+#[test]
+fn a_repair_names_a_copy_of_which_only_a_snapshot_is_newer() {
+    let commands = "truncate -s 664 $M/*1141.log; rm d1/*/*1141.*index";
+    let place = node(DYNAMIC, "lived-4.4.0-upgraded/n1-killed", commands);
+    place.unpack("lived-4.4.0-upgraded/n2-broker-stopped", "broker");
+    does(&place, "rm broker/*/*1141.log");
+    let plan = place.run(&["repair", "d1", "--from", "broker"]);
+    assert!(plan.out.contains("the log of broker is newer"), "{}{}", plan.out, plan.err);
+}
+
+#[test]
+fn of_two_damaged_directories_with_one_end_the_one_with_all_batches_is_the_newest() {
+    let place = node(
+        DYNAMIC,
+        "lived-4.4.0/n1-killed",
+        "chmod -R u+w backup; truncate -s -1 backup/*/*1103-*.checkpoint",
+    );
+    does(&place, &format!("printf xxxx | dd of={M}/00000000000000000760.log bs=1 seek=70 conv=notrunc"));
+    assert_eq!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"], "backup");
+}

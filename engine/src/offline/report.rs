@@ -31,8 +31,8 @@ impl Report {
         self.nodes.iter().flat_map(|node| &node.findings)
     }
 
-    /// Returns the first of the logs with the highest epoch and end offset. Of equal ones, an undamaged one comes first. Logs with a
-    /// damaged epoch are skipped.
+    /// Returns the first of the logs with the highest epoch and end offset. Of equal ones, one with all its batches comes first,
+    /// and then one without other damage. Logs with a damaged epoch are skipped.
     ///
     /// `None` if two logs have no order, because they do not come from one history.
     pub fn newest(&self) -> Option<&NodeReport> {
@@ -46,7 +46,7 @@ impl Report {
             .iter()
             .rev()
             .filter(has_order)
-            .max_by_key(|node| (node.position(), node.doubts().next().is_none()))
+            .max_by_key(|node| (node.position(), node.map.gaps.is_empty(), node.doubts().next().is_none()))
     }
 }
 

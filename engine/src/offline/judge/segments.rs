@@ -129,6 +129,10 @@ pub(crate) async fn read(
         pass.read_segment(segment, &found.segments[number + 1..]).await?;
     }
     pass.end_run();
+    // No batch follows the last damage. With epoch 0, every snapshot would seem to replace the log.
+    if let (Epoch::ZERO, Some(last)) = (pass.log.gathered.last_epoch, pass.log.gathered.last) {
+        pass.log.gathered.last_epoch = last.epoch;
+    }
     pass.report.findings.append(&mut pass.log.records.findings);
     Ok(pass.log)
 }
