@@ -516,3 +516,19 @@ fn of_two_damaged_directories_with_one_end_the_one_with_all_batches_is_the_newes
     does(&place, &format!("printf xxxx | dd of={M}/00000000000000000760.log bs=1 seek=70 conv=notrunc"));
     assert_eq!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"], "backup");
 }
+
+#[test]
+fn damage_that_reaches_into_the_base_offset_of_the_next_batch_does_not_make_a_log_longer() {
+    // The first batch has 72 bytes.
+    let across = "printf xxxx | dd of=$M/00000000000000000760.log bs=1 seek=70 conv=notrunc";
+    let misnamed = "mv $M/00000000000000000760.log $M/00000000000000002808.log";
+    for commands in [misnamed, across] {
+        let place = node(DYNAMIC, "lived-4.4.0/n1-killed", commands);
+        assert_eq!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"], "backup", "{commands}");
+    }
+    let place = node(DYNAMIC, "lived-4.4.0/n1-killed", across);
+    assert_eq!(unchanged_json(&place, &["verify", "d1"]).1["directories"][0]["log"]["endOffset"], 1131);
+    assert_eq!(place.run(&["repair", "d1", "--from", "backup", "--yes"]).code, 0);
+    let segment = "__cluster_metadata-0/00000000000000000760.log";
+    assert!(place.read(&format!("d1/{segment}")) == place.read(&format!("backup/{segment}")));
+}

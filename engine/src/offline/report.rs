@@ -117,9 +117,9 @@ impl NodeReport {
         self.doubts().find(is_loss)
     }
 
-    /// Returns where its log ends. The greater one is the newer log.
+    /// Returns where its records end. The greater one is the newer log.
     pub fn position(&self) -> Option<(Epoch, Offset)> {
-        self.log.as_ref().map(|log| (log.last_epoch, log.end))
+        self.log.as_ref().map(|log| (log.last_epoch, self.history.end))
     }
 
     pub(super) fn add(&mut self, finding: Finding) {

@@ -157,11 +157,14 @@ fn cut(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
     Some(format!("cut {name} to {at} bytes"))
 }
 
-/// A sector, a page, or everything from a sector on becomes zeros or random bytes.
+/// A sector, a page, everything from a sector on, or a few bytes at the border of two batches become zeros or random bytes.
 fn overwrite(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
     let name = subject.pick_file(dice)?;
-    let (unit, count) = dice.pick(&[(512, 512), (4096, 4096), (512, usize::MAX)])?;
-    let at = subject.pick_position(&name, dice)? / unit * unit;
+    let (unit, count) = dice.pick(&[(512, 512), (4096, 4096), (512, usize::MAX), (1, 8)])?;
+    let at = match unit {
+        1 => subject.pick_batch(&name, dice)?.saturating_sub(1 + dice.below(count - 1)),
+        _ => subject.pick_position(&name, dice)? / unit * unit,
+    };
     let (content, is_random) = (subject.file(&name), dice.one_in(2));
     let mut bytes = content.padded(16);
     let end = at.saturating_add(count).min(bytes.len());

@@ -62,10 +62,13 @@ pub(super) async fn check(
     report.reached = signs.reached().filter(|reached| *reached > end);
 
     let gap = gap_at_end(found, &report.map, extent.end);
+    let beyond = report.map.snapshots.last().map(|id| id.end_offset).filter(|end| *end > extent.end);
+    let beyond =
+        beyond.map_or_else(String::new, |end| format!(", and a snapshot with the state before offset {end}"));
     let short = |kind, Sign { reached, file }: Sign| {
         let path = part_dir.join(names::segment_name(gap.segment.0));
         let expected = format!("records up to offset {reached}, as {file} says");
-        Finding::new(kind, path, expected, format!("a log that ends at offset {}", extent.end))
+        Finding::new(kind, path, expected, format!("a log that ends at offset {}{beyond}", extent.end))
             .at(gap.bytes.start, extent.end)
     };
     let highest = |signs: Vec<Sign>| signs.into_iter().max().filter(|sign| sign.reached > end);

@@ -16,6 +16,7 @@ pub(crate) mod node;
 pub(crate) mod partitions;
 mod records;
 mod refusal;
+pub(crate) mod resume;
 #[cfg(feature = "image")]
 mod same_state;
 pub(crate) mod segments;

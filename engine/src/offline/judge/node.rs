@@ -242,7 +242,9 @@ fn summarize(
         replacement.is_none() && gaps.binary_search_by_key(&start.offset, |gap| gap.from).is_err()
     };
     let starts = log.starts.iter().filter(is_sound).copied().collect();
-    report.history = History::new(starts, last.end_offset, newest);
+    let of_records = log.batches_end.max(newest.map(|id| id.end_offset));
+    let end = of_records.map_or(last.end_offset, |end| end.min(last.end_offset));
+    report.history = History::new(starts, end, newest);
     report.map.epochs = log.gathered.epochs.clone();
     report.map.recorded = match found.current_state() {
         Some(state) => (state.epochs.clone(), state.durable_end),

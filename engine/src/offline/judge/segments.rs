@@ -4,6 +4,7 @@ use super::epochs::{EpochCheck, Seen};
 use super::indexes::IndexCheck;
 use super::partitions::UnknownTopics;
 use super::records::{Records, Source};
+use super::resume::{self, intact_batch};
 use super::{refusal, torn};
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::history::EpochStart;
@@ -12,11 +13,10 @@ use crate::offline::log_map::{Gap, LogMap};
 use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use crate::recover::batch_reader::BatchReader;
 use crate::recover::begin::from_scratch;
 use crate::recover::choose_snapshot::LogExtent;
 use crate::recover::damage::Damage;
-use crate::recover::following::{DataEnd, Following, find_follower};
+use crate::recover::following::DataEnd;
 use crate::recover::found::{FoundDir, FoundSegment};
 use crate::recover::index_files::IndexFiles;
 use crate::recover::scan::{Expected, Fault, Gathered, Scanned, SegmentStart, scan};
@@ -39,6 +39,8 @@ pub(crate) struct Log {
     pub(super) is_whole: bool,
     /// The same holds from this offset on.
     pub(super) whole_from: Offset,
+    /// The offset after the last valid batch. After damage, `gathered` can end later, at the name of a segment.
+    pub(super) batches_end: Option<Offset>,
     /// The torn end. It is only that if no other file proves that the log was longer.
     pub(crate) torn: Vec<Finding>,
     /// About derived files. They count only if the log is whole.
@@ -105,6 +107,7 @@ pub(crate) async fn read(
         records: Records::new(report, topics),
         is_whole: true,
         whole_from: Offset::ZERO,
+        batches_end: None,
         torn: Vec::new(),
         derived: Vec::new(),
         indexed_end: Offset::ZERO,
@@ -209,8 +212,9 @@ impl Pass<'_> {
                         position = scanned.valid;
                         continue;
                     }
-                    position =
-                        self.skip_damage(file, segment, &scanned, intact, searches < SEARCHES_MAX).await?;
+                    position = self
+                        .skip_damage(file, segment, later, &scanned, intact, searches < SEARCHES_MAX)
+                        .await?;
                     if position < scanned.file_len {
                         continue;
                     }
@@ -264,6 +268,9 @@ impl Pass<'_> {
             }
         };
         let scanned = scan(file, start, &expected, gathered, visit).await?;
+        if scanned.valid > position {
+            self.log.batches_end = Some(self.log.gathered.end);
+        }
         (self.job.progress)(Progress::Bytes(scanned.valid - reported));
         Ok(scanned)
     }
@@ -341,23 +348,29 @@ impl Pass<'_> {
         &mut self,
         file: &dyn File,
         segment: &FoundSegment,
+        later: &[FoundSegment],
         scanned: &Scanned,
         intact: Option<BatchHeader>,
         may_search: bool,
     ) -> Result<u64, IoError> {
         let (from, mut end) = (self.log.gathered.end, scanned.file_len);
         let after = scanned.valid + intact.map_or(1, |header| header.size() as u64);
+        let mut intact = Vec::from_iter(intact.map(|header| header.crc));
         if !may_search {
             let expected = format!("fewer than {SEARCHES_MAX} damaged places");
             self.report.add(
                 Finding::new(Kind::NotChecked, &segment.path, expected, "more; the rest was not read")
                     .at(after, from),
             );
-        } else if let Following::Valid(next) = find_follower(file, end, after, from, Epoch::ZERO).await? {
-            self.continue_at(next.base);
-            end = next.position;
+        } else {
+            let skipped =
+                resume::search(file, scanned, after, from, later.first().map(|next| next.base)).await?;
+            intact.extend(skipped.intact);
+            if let Some((position, base)) = skipped.next {
+                self.continue_at(base);
+                end = position;
+            }
         }
-        let intact = Vec::from_iter(intact.map(|header| header.crc));
         self.report.map.add_gap(Gap {
             segment: segment.base,
             bytes: scanned.valid..end,
@@ -388,11 +401,4 @@ impl Pass<'_> {
             self.report.add(finding);
         }
     }
-}
-
-/// The header at `position`, if its batch has a right CRC.
-pub(crate) async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
-    let mut reader = BatchReader::new(file.len().await?, position, 0);
-    let header = reader.next(file).await?.and_then(Result::ok);
-    Ok(header.filter(|header| Batch::check(reader.bytes(header)).is_ok()))
 }

@@ -8,7 +8,7 @@ use crate::contents::epochs::epoch_at;
 use crate::node::{NodeConfig, ProcessRole};
 use crate::offline::Directory;
 use crate::offline::content::Content;
-use crate::offline::judge::segments::intact_batch;
+use crate::offline::judge::resume::intact_batch;
 use crate::recover::found::{self, FoundDir};
 use crate::recover::survey::{Survey, survey};
 use crate::recover::voters::{check_static_voters, control_history};

@@ -9,7 +9,7 @@ use crate::files::steps::list_through_links;
 use crate::node::META_PROPERTIES_BYTES_MAX;
 use crate::offline::chain::Chain;
 use crate::offline::judge::node::log_files;
-use crate::offline::judge::segments::intact_batch;
+use crate::offline::judge::resume::intact_batch;
 use crate::offline::{
     Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };
