@@ -532,3 +532,23 @@ fn damage_that_reaches_into_the_base_offset_of_the_next_batch_does_not_make_a_lo
     let segment = "__cluster_metadata-0/00000000000000000760.log";
     assert!(place.read(&format!("d1/{segment}")) == place.read(&format!("backup/{segment}")));
 }
+
+#[test]
+fn a_log_with_a_wrong_epoch_does_not_make_a_shorter_one_the_newest() {
+    let place = node(DYNAMIC, "demo-d5ff223/killed-twice", "truncate -s 0 backup/*/*.log");
+    change_epoch(&place, "00000000000000000000.log", i64::MAX, 1);
+    assert!(unchanged_json(&place, &["verify", "d1", "backup"]).1["newest"].is_null());
+}
+
+#[test]
+fn damage_after_the_newest_snapshot_does_not_cost_the_records_before_it() {
+    // The batch at 462 is damaged, and the one after it has a lower epoch than the snapshot.
+    let flip = r"printf '\377' | dd of=$M/00000000000000000450.log bs=1 seek=1137 conv=notrunc";
+    let lower = r"printf '\2' | dd of=$M/00000000000000000450.log bs=1 seek=1165 conv=notrunc";
+    let misnamed = "mv $M/00000000000000000450.log $M/00000000000000000194.log";
+    for (commands, end) in [(format!("{flip}; {lower}"), 462), (misnamed.to_owned(), 450)] {
+        let place = node(DYNAMIC, "quorum-4.4.0/c1-running-after-truncation", &commands);
+        restore(&place, &["--older-copy", "d1", "--yes"]);
+        assert_eq!(log_of(&place, "d1")["endOffset"], end + 3, "{commands}");
+    }
+}

@@ -1,5 +1,6 @@
 //! A snapshot, and then the log after it: the one way from files to the records of a state.
 
+use super::kind::Kind;
 use super::log_map::Run;
 use super::progress::OnProgress;
 use super::report::NodeReport;
@@ -60,7 +61,11 @@ impl Chain {
     /// The newest sound snapshot of a directory, and the sound batches that continue it without a gap.
     pub(crate) async fn newest(disk: &dyn Disk, report: &NodeReport) -> Result<Chain, IoError> {
         let snapshot = report.map.snapshots.last().map(|id| (*id, checkpoint_path(&report.part_dir, *id)));
-        let mut chain = Chain::new(snapshot, if report.is_replaced { Vec::new() } else { report.map.runs() });
+        let runs = if report.is_replaced { Vec::new() } else { report.map.runs() };
+        // Then the name of a segment does not say which offsets it has, and a later one may continue the log.
+        let overlaps = report.findings.iter().any(|finding| finding.kind == Kind::SegmentOverlap);
+        let mut chain =
+            if overlaps { Chain { snapshot, runs, log_end: None } } else { Chain::new(snapshot, runs) };
         let start = chain.start();
         let (mut kept, mut end): (Vec<Run>, _) = (Vec::new(), start);
         let mut walk = Walk::new(disk, std::mem::take(&mut chain.runs), &|_| {}).await?;
@@ -68,7 +73,11 @@ impl Chain {
             let (base, bytes_end) =
                 (Offset(batch.header().base_offset), run.bytes.start + batch.header().size() as u64);
             if base != end || kept.is_empty() {
-                if base > start || end > start {
+                let is_apart = base > start || end > start;
+                if is_apart && overlaps {
+                    walk.advance().await?;
+                    continue;
+                } else if is_apart {
                     break;
                 }
                 kept.clear();

@@ -34,7 +34,7 @@ impl Report {
     /// Returns the first of the logs with the highest epoch and end offset. Of equal ones, one with all its batches comes first,
     /// and then one without other damage. Logs with a damaged epoch are skipped.
     ///
-    /// `None` if two logs have no order, because they do not come from one history.
+    /// `None` if two logs have no order, because they do not come from one history, or if a skipped log is longer.
     pub fn newest(&self) -> Option<&NodeReport> {
         if self.comparisons.iter().any(|pair| !pair.relation.may_be_one_history()) {
             return None;
@@ -42,11 +42,11 @@ impl Report {
         let has_order = |node: &&NodeReport| {
             node.log.is_some() && node.findings.iter().all(|finding| finding.kind != Kind::WrongEpoch)
         };
-        self.nodes
-            .iter()
-            .rev()
-            .filter(has_order)
-            .max_by_key(|node| (node.position(), node.map.gaps.is_empty(), node.doubts().next().is_none()))
+        let rank =
+            |node: &&NodeReport| (node.position(), node.map.gaps.is_empty(), node.doubts().next().is_none());
+        let newest = self.nodes.iter().rev().filter(has_order).max_by_key(rank)?;
+        let may_be_newer = |node: &NodeReport| !has_order(&node) && node.history.end > newest.history.end;
+        (!self.nodes.iter().any(may_be_newer)).then_some(newest)
     }
 }
 

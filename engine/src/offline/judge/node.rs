@@ -8,7 +8,7 @@ use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snaps
 use crate::files::steps::list_through_links;
 use crate::node::NodeConfig;
 use crate::offline::finding::Finding;
-use crate::offline::history::{EpochStart, History};
+use crate::offline::history::History;
 use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::{Progress, Task};
 use crate::offline::report::{LogSummary, NodeReport};
@@ -237,11 +237,7 @@ fn summarize(
         bytes,
     });
     report.is_replaced = replacement.is_some();
-    let is_sound = |start: &&EpochStart| {
-        let gaps = &report.map.gaps;
-        replacement.is_none() && gaps.binary_search_by_key(&start.offset, |gap| gap.from).is_err()
-    };
-    let starts = log.starts.iter().filter(is_sound).copied().collect();
+    let starts = if replacement.is_some() { Vec::new() } else { log.starts.clone() };
     let of_records = log.batches_end.max(newest.map(|id| id.end_offset));
     let end = of_records.map_or(last.end_offset, |end| end.min(last.end_offset));
     report.history = History::new(starts, end, newest);

@@ -26,6 +26,7 @@ use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::names;
 use kraftlog_io::{File, IoError, OpenHow};
+use std::collections::HashSet;
 
 /// After each damaged place, up to 64 MiB are searched. The rest of a segment with more such places counts as damaged.
 const SEARCHES_MAX: usize = 32;
@@ -51,7 +52,7 @@ pub(crate) struct Log {
     pub(super) preallocated: Option<Offset>,
     /// Why recovery refuses the first damage.
     pub(super) refusal: Option<OpenError>,
-    /// The first batch of each epoch, and the first one after damage.
+    /// The first batch of each epoch, and the first one after damage, unless its epoch is in doubt.
     pub(super) starts: Vec<EpochStart>,
 }
 
@@ -115,7 +116,8 @@ pub(crate) async fn read(
         refusal: None,
         starts: Vec::new(),
     };
-    let mut pass = Pass { job, found, report, log, epochs: EpochCheck::new(&job.place.part_dir, found) };
+    let epochs = EpochCheck::new(&job.place.part_dir, found);
+    let mut pass = Pass { job, found, report, log, epochs, doubted: HashSet::new() };
     for (number, segment) in found.segments.iter().enumerate() {
         if !pass.log.torn.is_empty() || segment.is_failed_roll(pass.log.gathered.end) {
             let finding = Finding::new(
@@ -132,9 +134,12 @@ pub(crate) async fn read(
         pass.read_segment(segment, &found.segments[number + 1..]).await?;
     }
     pass.end_run();
-    // No batch follows the last damage. With epoch 0, every snapshot would seem to replace the log.
-    if let (Epoch::ZERO, Some(last)) = (pass.log.gathered.last_epoch, pass.log.gathered.last) {
-        pass.log.gathered.last_epoch = last.epoch;
+    pass.log.starts.retain(|start| !pass.doubted.contains(&start.offset));
+    // After damage, the last batch may be missing or have any epoch. With a low one, a snapshot would seem to replace the log.
+    let last =
+        pass.log.gathered.last.filter(|last| !pass.doubted.contains(&last.base)).map(|last| last.epoch);
+    if let Some(highest) = pass.log.starts.iter().map(|start| start.epoch).chain(last).max() {
+        pass.log.gathered.last_epoch = highest;
     }
     pass.report.findings.append(&mut pass.log.records.findings);
     Ok(pass.log)
@@ -158,6 +163,8 @@ struct Pass<'a> {
     report: &'a mut NodeReport,
     log: Log,
     epochs: EpochCheck<'a>,
+    /// The base offsets of the batches whose epochs are not believed.
+    doubted: HashSet<Offset>,
 }
 
 impl Pass<'_> {
@@ -333,7 +340,7 @@ impl Pass<'_> {
         if let (Fault::EpochGoesDown { .. }, Some(before), None | Some(true)) =
             (fault, self.epochs.last, blames_before)
         {
-            self.report.map.add_gap(before.gap());
+            self.doubt(before.gap());
         }
         self.end_run();
         self.log.refusal.get_or_insert_with(|| error.clone());
@@ -391,8 +398,13 @@ impl Pass<'_> {
         self.epochs.end();
         if let Some((finding, gaps)) = self.epochs.suspect.take() {
             self.damaged(finding);
-            gaps.into_iter().for_each(|gap| self.report.map.add_gap(gap));
+            gaps.into_iter().for_each(|gap| self.doubt(gap));
         }
+    }
+
+    fn doubt(&mut self, batch: Gap) {
+        self.doubted.insert(batch.from);
+        self.report.map.add_gap(batch);
     }
 
     fn damaged(&mut self, finding: Finding) {
