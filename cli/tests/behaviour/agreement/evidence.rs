@@ -25,6 +25,8 @@ pub(super) struct Evidence {
     pub(super) reach: i64,
     /// The end of the last record that must not get lost: `reach`, or that of intact batches after damage.
     pub(super) has: i64,
+    /// The end of the last intact batch.
+    pub(super) log_end: i64,
     /// The first sign of a change, or else `lost_end`.
     pub(super) sign: Option<Sign>,
     pub(super) lost_end: Option<Sign>,
@@ -103,6 +105,7 @@ impl Reader<'_> {
         Evidence {
             reach,
             has: log.misnamed_end.max(if last > log.end && !has_hole { reach } else { reach.max(last) }),
+            log_end: last,
             sign: damage.or(lost_end),
             lost_end,
             has_changed_snapshot: !damaged.is_empty(),
@@ -269,8 +272,8 @@ fn is_unwritten(content: &Content, batch_at: usize, at: usize) -> bool {
         || (sector.max(batch_at)..sector + SECTOR_BYTES).all(|at| content.byte(at).unwrap_or(0) == 0)
 }
 
-/// The file ends inside of the batch, so its CRC shows nothing; and it has no complete header, or its offset and magic byte are right
-/// and its length reaches beyond the file.
+/// The data ends inside of the header. Or the file ends inside of the batch, so that its CRC shows nothing, its offset and magic byte
+/// are right, and its length reaches beyond the file.
 fn is_cut_and_unchecked(content: &Content, at: usize, batch: &Batch, differing: &[usize]) -> bool {
     let length = Vec::from_iter(LENGTH_BYTES.map(|byte| content.byte(at + byte).unwrap_or(0)));
     let last_byte = usize::try_from(int(&length, 0)).ok().map(|length| LENGTH_BYTES.end + length - 1);
@@ -282,6 +285,6 @@ fn is_cut_and_unchecked(content: &Content, at: usize, batch: &Batch, differing: 
             || *byte > EPOCH_BYTES.end
             || is_unwritten(content, at, at + byte)
     };
-    content.byte(at + HEADER_BYTES - 1).is_none()
+    content.data.len() < at + HEADER_BYTES
         || (content.byte(at + batch.0.len() - 1).is_none() && differing.iter().all(is_unchecked))
 }

@@ -225,7 +225,7 @@ impl Statements {
         // A changed epoch that no file shows makes a log look like that of another leader.
         let is_worse = named.has < rest.reach && rest.sign.is_none() && named.hidden.is_empty();
         let has_wrong_epoch = named.changed.len() > named.hidden.len()
-            && rest.reach >= named.has
+            && rest.reach.min(rest.log_end) >= named.has
             && rest.changed.is_empty()
             && rest.sign.is_none();
         round.forbid(
