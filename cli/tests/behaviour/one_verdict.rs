@@ -552,3 +552,10 @@ fn damage_after_the_newest_snapshot_does_not_cost_the_records_before_it() {
         assert_eq!(log_of(&place, "d1")["endOffset"], end + 3, "{commands}");
     }
 }
+
+#[test]
+fn the_name_of_a_producer_snapshot_proves_an_end_also_as_a_dangling_link() {
+    let commands = "ln -sf nowhere $M/00000000000000001179.snapshot; truncate -s 6617 $M/*1084.log";
+    let place = node(&DYNAMIC.replace("node.id=1", "node.id=2"), "quorum-4.4.0/c2-stopped", commands);
+    refused(&place, &["repair"], &["LostRecords", "1179.snapshot"]);
+}

@@ -57,6 +57,8 @@ pub(crate) struct FoundDir {
     pub(crate) partition_metadata_exists: bool,
     /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory.
     pub(crate) producer_snapshots: Vec<String>,
+    /// The highest offset in the name of such a file, also of a link that cannot be followed.
+    pub(crate) producer_end: Option<Offset>,
     pub(crate) kafka_sign: Option<KafkaSign>,
     /// Index files, sorted. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
@@ -79,6 +81,7 @@ impl FoundDir {
             epochs_exist: false,
             partition_metadata_exists: false,
             producer_snapshots: Vec::new(),
+            producer_end: None,
             kafka_sign: None,
             indexes: Vec::new(),
             temporary: Vec::new(),
@@ -137,7 +140,10 @@ pub(crate) async fn look_at_all(
             Name::OffsetIndex(base) | Name::TimeIndex(base) | Name::TxnIndex(base) if is_file => {
                 found.indexes.push((Offset(base), entry.name));
             }
-            Name::ProducerSnapshot(_) if is_file => found.producer_snapshots.push(entry.name),
+            Name::ProducerSnapshot(end) => {
+                found.producer_end = found.producer_end.max(Some(Offset(end)));
+                found.producer_snapshots.extend(is_file.then_some(entry.name));
+            }
             Name::Deleted(..) | Name::Cleaned(..) | Name::Temporary if is_file => {
                 found.temporary.push(entry.name);
             }

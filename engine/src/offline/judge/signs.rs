@@ -11,7 +11,7 @@ use crate::offline::request::Job;
 use crate::recover::found::FoundDir;
 use crate::recover::index_files::IndexFiles;
 use crate::values::ids::{Offset, SnapshotId};
-use kraftlog_codecs::names::{self, Name};
+use kraftlog_codecs::names;
 use kraftlog_io::IoError;
 
 /// A file which says that the log has reached an offset.
@@ -47,11 +47,9 @@ impl Signs {
     ) -> Result<Signs, IoError> {
         let mut signs = Signs::default();
         // Kafka writes its producer state when it opens, rolls, or closes the log.
-        for name in &found.producer_snapshots {
-            if let Name::ProducerSnapshot(end) = Name::parse(name) {
-                signs.proofs.push(Sign::new(Offset(end), name));
-            }
-        }
+        signs
+            .proofs
+            .extend(found.producer_end.map(|end| Sign::new(end, names::producer_snapshot_name(end.0))));
         // The other files describe the log that the snapshot of an intent replaces.
         if found.intent().is_some() {
             return Ok(signs);
