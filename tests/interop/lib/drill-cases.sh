@@ -1,0 +1,128 @@
+# Sourced by ../drill: the seeded drill, and other ways to lose and restore a cluster.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
+
+seeded() { # SEED
+    seed_random "$1"
+    # With the long delay, the disks still have *-delete directories at the loss.
+    pick 100 600000
+    start_cluster "$random" separate "log.segment.delete.delay.ms=$picked" || return 1
+    pick 1 1 2 3
+    play_history "$picked" || return 1
+    pick killed killed killed stopped
+    [ "$picked" = killed ] || stop_brokers || return 1
+    pick all all controller
+    story+=" LOSS($picked)"
+    lose_metadata "$picked"
+    restore_with_surveys --from "$cluster/backup" && start_restored && check_restored && conclude "history:$story"
+}
+
+stop_brokers() { # one after the other, so that the ISRs shrink
+    local id
+    shuffle "${up[@]}"
+    for id in "${shuffled[@]}"; do
+        story+=" TERM($id)"
+        stop_node "$id" || return 1
+    done
+}
+
+rebuild() {
+    start_cluster rebuild separate && play_history 1 && lose_metadata all || return 1
+    restore_with_surveys --rebuild --release-version "${version%.*}" --add-scram "$SCRAM_1" || return 1
+    ! grep -q secret-of-a-test "$desk/plan" "$plan" || { why="the plan shows the password" where=$plan; return 1; }
+    start_restored && ask await-user operator && check_restored && conclude "no copy was used, and the new user exists"
+}
+
+second_loss() { # the producers between the two losses have ids and epochs that the backup does not know
+    start_cluster second-loss separate && play_history 1 && lose_metadata all || return 1
+    restore_with_surveys --from "$cluster/backup" && start_restored && check_restored || return 1
+    add_topic between 13:11 && produce && stop_broker 12 TERM && produce && lose_metadata all || return 1
+    restore_with_surveys --from "$cluster/backup" && start_restored 12 11 13 && check_restored && conclude "one backup was restored twice"
+}
+
+combined() { # combined|combined-static
+    start_cluster "$1" "$1" && play_history 1 && lose_metadata all || return 1
+    restore_with_surveys --from "$cluster/backup" && start_restored && check_restored || return 1
+    [ "$quorum" = static ] || follow '. Make node.* voters? again' 12 13 || return 1
+    ask await-voters 11:12:13 && stop_broker 11 KILL && produce && check_records && no_faults_ever &&
+        conclude "the $quorum quorum has three voters, and continued after the restored node was killed"
+}
+
+strays() { # a restore without surveys comes first. No broker is behind and no move keeps a replica, so Kafka cuts nothing.
+    local id missing_records
+    start_cluster strays separate && first_topics && use_coordinators || return 1
+    add_topic grown 12:13 && add_topic moved 12 && add_topic again 12:13 && produce && take_backup observe || return 1
+    ask grow grown 13:11 && ask move moved 13 && drop_topic again && add_topic again 13:12 || return 1
+    add_topic aged 11:12 retention.ms=-1 && ask age aged 30 && produce && ask commit-offsets readers orders && lose_metadata all || return 1
+
+    new_desk
+    restore_log --from "$cluster/backup" && launch 1 && wait_active 1 && start_brokers "${brokers[@]}" || return 1
+    ask check-records orders compacted || return 1
+    # This also shows that the checks can fail.
+    ! ask check-topics || { why="the check of the topics passed after a restore without surveys"; return 1; }
+    ask check-records moved again
+    missing_records=$answer
+    [[ $missing_records == 'moved lacks 10 '*'again lacks 5 '* ]] || { why="after a restore without surveys, the ledger says: $answer"; return 1; }
+    for id in 11/?/aged-0 11/?/grown-1 13/?/moved-0 12/?/again-0; do
+        compgen -G "$cluster/$id.*-stray" >/dev/null || { why="Kafka made no stray directory of $id" where=$cluster; return 1; }
+    done
+
+    kill_cluster
+    doubts=newer-log
+    restore_with_surveys --from "$cluster/backup" && start_restored && check_restored &&
+        conclude "a restore without surveys had failed the checks, and left *-stray directories"
+}
+
+lost_broker() {
+    local lost name
+    start_cluster lost-broker separate && play_history 2 || return 1
+    pick "${brokers[@]}"
+    lost=$picked
+    pick_pair "$lost"
+    # No copy and no disk knows the partition in the middle.
+    add_topic gap "${picked%:*},$lost,${picked#*:}" && produce && ask expect-lost gap 1 && lose_metadata all || return 1
+    rm -rf "${cluster:?}/$lost"
+    brokers=("${picked%:*}" "${picked#*:}") doubts=lost-broker
+    restore_with_surveys --from "$cluster/backup" || return 1
+    [[ $chosen == *--lost-broker* ]] || { why="restore did not ask for broker $lost" where=$desk/plan; return 1; }
+    start_restored || return 1
+    for name in orders compacted aged "${pool[@]}"; do ask await-isr-size "$name" 2 || return 1; done
+    check_restored && conclude "broker $lost stayed lost, its replicas were replaced, and a gap became an empty partition"
+}
+
+offline_replica() { # back to the time before a deletion; only a broker that was offline still has the topic
+    start_cluster offline-replica separate log.segment.delete.delay.ms=100 && first_topics && use_coordinators || return 1
+    add_topic payments 11:13,13:12 && produce && take_backup observe && produce && stop_broker 13 KILL && drop_topic payments && produce || return 1
+    await_no_path "$cluster/1[12]/?/payments-*" && lose_metadata controller && ask expect-undeleted payments || return 1
+    topics+=(payments)
+    restore_with_surveys --from "$cluster/backup" --undelete payments && start_restored 11 12 13 && check_restored &&
+        conclude "the deleted topic is back from its last replica, whose broker started last"
+}
+
+earlier_state() { # --at before a deletion, and before a record on which the controller dies
+    local at segments
+    start_cluster earlier-state separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
+    add_topic payments 11:13,13:12 retention.ms=-1 && ask age payments 30 && produce && ask metadata-offset || return 1
+    at=$answer
+    drop_topic payments && add_topic aged 12:11 retention.ms=-1 && ask age aged 30 && produce || return 1
+    mkdir "$cluster/saved"
+    (cd "$cluster" && cp -a --parents 1?/?/payments-*-delete saved/) || { why="the brokers have no *-delete directories" where=$cluster; return 1; }
+    kill_cluster
+    rm -rf "$cluster"/1?/?/payments-*-delete
+
+    segments=("$cluster"/1/a/__cluster_metadata-0/*.log)
+    ask append-bad-record "${segments[-1]}" && launch 1 && wait_log 1 'Encountered fatal fault' && wait_end 1 || return 1
+    mv "$cluster/1.log" "$cluster/died.log"
+
+    cp -a "$cluster"/saved/* "$cluster/"
+    ask expect-undeleted payments && topics+=(payments)
+    restore_with_surveys --at "$at" --undelete payments && start_restored && check_restored && ask await-setting payments retention.ms=-1 &&
+        conclude "the controller that died runs again, the deleted topic is back from saved directories, and a newer topic was adopted"
+}
+
+await_no_path() { # PATTERN
+    local end=$((SECONDS + step_seconds_max))
+    while compgen -G "$1" >/dev/null; do
+        [ "$SECONDS" -lt "$end" ] || { why="Kafka did not remove $1" where=$cluster; return 1; }
+        sleep 0.2
+    done
+}

@@ -1,0 +1,150 @@
+# Sourced by ../drill: surveys the brokers, answers the refusals of `kraftlog restore`, and runs the commands of its plan.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
+
+restores=0  # how many this cluster had
+desk=''     # the current directory of the operator, one for each restore
+plan=''     # the file with the steps
+doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker
+chosen=''   # the options that answered refusals
+SCRAM_1='SCRAM-SHA-256=[name=operator,password=secret-of-a-test]'
+
+new_desk() {
+    restores=$((restores + 1))
+    desk=$cluster/restore-$restores chosen=''
+    mkdir "$desk"
+}
+
+restore_with_surveys() { # OPTION...: up to the restored log; `plan` then has the steps that are left
+    local id surveys=()
+    new_desk
+    for id in "${brokers[@]}"; do
+        where=$desk/broker-$id.err
+        # A combined node without its metadata log is reported with status 1.
+        "$kraftlog" info -c "$cluster/$id.properties" --partitions --output json >"$desk/broker-$id.json" 2>"$where" ||
+            [[ $? == 1 && ${controllers[0]} != 1 ]] || { why="the survey of broker $id failed: $(tail -1 "$where")"; return 1; }
+        surveys+=(--from "$desk/broker-$id.json")
+    done
+    restore_log "$@" "${surveys[@]}"
+}
+
+restore_log() { # OPTION...
+    local options=("$@") code more
+    [ "$quorum" = dynamic ] || [ "$version" = 3.7.2 ] || options+=(--quorum static)
+    plan=$desk/plan
+    while true; do
+        where=$desk/refusal-$(wc -w <<<"$chosen")
+        (cd "$desk" && "$kraftlog" restore -c "$cluster/${controllers[0]}.properties" "${options[@]}") >"$plan" 2>"$where"
+        code=$?
+        [ $code -ne 0 ] || break
+        if [ $code -ne 5 ] || ! answer_refusal "$where"; then
+            why="restore ended with status $code, which the history does not justify: $(head -c 600 "$where" | tr '\n' ' ')"
+            return 1
+        fi
+        options+=("${more[@]}") chosen+=" ${more[*]}"
+    done
+    follow '. Restore node ' || return 1
+    cp "$desk/step.out" "$desk/plan-after"
+    plan=$desk/plan-after
+}
+
+answer_refusal() { # FILE: sets more to an option that it offers, if the history justifies the doubt
+    local name
+    for name in "${topics[@]}"; do
+        ask topic-id "$name" || return 1
+        more=(--choose-topic "$answer")
+        ! { is_offered "$1" "${more[@]}" && has_other_id "$name" "$answer"; } || return 0
+    done
+    more=(--older-copy "$cluster/backup")
+    ! { [[ $doubts == *newer-log* ]] && is_offered "$1" --older-copy; } || return 0
+    more=(--lost-broker "${lost:-}")
+    [[ $doubts == *lost-broker* ]] && is_offered "$1" "${more[@]}"
+}
+
+is_offered() { # FILE OPTION [VALUE]: and not yet chosen
+    [[ $chosen != *"${*:2}"* ]] && grep -qE -e "$2${3:+[ =]$3}" "$1"
+}
+
+has_other_id() { # TOPIC ID: a broker has records of this name with another id, which it has not marked as deleted
+    local dir
+    for dir in "$cluster"/1?/[ab]/"$1"-[0-9]*; do
+        [[ $dir == *-delete || -z $(find "$dir" -name '*.log' -size +0) ]] || grep -qF -e "$2" "$dir/partition.metadata" || return 0
+    done
+    return 1
+}
+
+start_restored() { # [BROKER]...: joins the brokers and starts all nodes; the brokers in this order, or in that of the seed
+    shuffle "${brokers[@]}"
+    local order=("${shuffled[@]}") first=("${controllers[0]}") id
+    [ $# -eq 0 ] || order=("$@")
+    if [ "$quorum" = dynamic ]; then
+        follow '. (Check|Change) the configuration' "${controllers[0]}" || return 1
+    elif [ ${#controllers[@]} -gt 1 ]; then
+        first=("${order[@]}")
+    fi
+    follow '. Save the restored log' || return 1
+    [ ${#first[@]} -eq 1 ] || follow '. Give the restored log' "${controllers[@]:1}" || return 1
+    follow '. Join broker' "${order[@]}" || return 1
+    kept_files >"$desk/kept"
+    follow '. Start (node|controller)' "${first[@]}" && follow '. Start broker' "${order[@]}" || return 1
+    for id in "${order[@]}"; do wait_started "$id" || return 1; done
+    settle && follow '. Compare the ends'
+}
+
+kept_files() { # prints the checksum and the name of each file that --join has kept
+    find "$cluster"/1?/ -type f \( -path '*/kraftlog-kept-*' -o -path '*/kraftlog.before-restore-*' \) -exec cksum {} + | sort
+}
+
+end_suspension() { # the operator has looked at the script, and removed the lines that would bring back old settings
+    local script=$cluster/${controllers[0]}/a/__cluster_metadata-0/kraftlog.settings.sh
+    cp "$script" "$desk/settings.sh" || { why="the restore wrote no script with settings" where=$plan; return 1; }
+    grep -vwE "$changed_topics" "$desk/settings.sh" >"$script"
+    PATH=$cluster/bin:$PATH follow '. End the suspension'
+}
+
+follow() { # TITLE [ID]...: runs the commands of the step whose title matches; those with the variables of a node run for each ID
+    local commands command ids ID CONFIG LOG_DIR before=$PWD code
+    # shellcheck disable=SC2016 # an awk program
+    commands=$(awk -v title="$1" '/^[0-9]+\. / { found = $0 ~ title } /^$/ { found = 0 } found && /^       / { print substr($0, 8) }' "$plan")
+    [ -n "$commands" ] || { why="the plan has no step '$1'" where=$plan; return 1; }
+    while IFS= read -r command; do
+        # The operator sets these variables for each node.
+        [[ $command != *=/PATH/* ]] || continue
+        ids=("${2:-${controllers[0]}}")
+        [[ ! $command =~ \$\{?(ID|CONFIG|LOG_DIR) ]] || ids+=("${@:3}")
+        for ID in "${ids[@]}"; do
+            CONFIG=$cluster/$ID.properties LOG_DIR=$cluster/$ID/a why=''
+            cd "$desk" || return 1
+            eval "$command" >"$desk/step.out" 2>&1 </dev/null
+            code=$?
+            cd "$before" || return 1
+            { echo "[$(date +%T)] node $ID: $command"; cat "$desk/step.out"; } >>"$desk/followed"
+            [ $code -ne 0 ] || continue
+            [ -n "$why" ] || why="step '$1' ended with status $code: $command: $(tail -3 "$desk/step.out" | tr '\n' ' ')" where=$desk/followed
+            return 1
+        done
+    done <<<"$commands"
+}
+
+kraftlog() { "$kraftlog" "$@"; }
+
+kafka-server-start.sh() { # -daemon PROPERTIES
+    local id
+    id=$(basename "$2" .properties)
+    ! is_running "$id" || return 0
+    launch "$id"
+    # A static voter is not ready before a second one runs. Any other node gets its chance to do harm before the next one starts.
+    [[ "$quorum" == static && ${#controllers[@]} -gt 1 ]] || wait_started "$id"
+}
+
+kafka-storage.sh() { run_tool kafka.tools.StorageTool "$@"; }
+
+kafka-get-offsets.sh() { run_tool org.apache.kafka.tools.GetOffsetShell "$@"; }
+
+kafka-metadata-quorum.sh() { # ARGUMENT...
+    local end=$((SECONDS + step_seconds_max))
+    until run_tool org.apache.kafka.tools.MetadataQuorumCommand "$@"; do
+        # The voters may still start, or elect their leader.
+        [[ $* == *--status && $SECONDS -lt $end ]] || return 1
+        sleep 0.5
+    done
+}
