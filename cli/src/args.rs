@@ -14,11 +14,11 @@ use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::repair::RepairArgs;
-use crate::commands::restore::RestoreArgs;
 use crate::commands::shell::ShellArgs;
 use crate::commands::verify::VerifyArgs;
 use crate::exit::Exit;
 use crate::output::{OutputFormat, say};
+use crate::restore::args::RestoreArgs;
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
@@ -86,7 +86,7 @@ pub(crate) enum Command {
     /// Show what differs between two snapshots or directories, or between two points of one log.
     Diff(DiffArgs),
     /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
-    Restore(RestoreArgs),
+    Restore(Box<RestoreArgs>),
     /// Keep a live copy of a cluster's metadata, as an observer of its quorum.
     #[cfg(feature = "observe")]
     Observe(crate::observe::args::ObserveArgs),
@@ -112,6 +112,9 @@ pub(crate) struct InfoArgs {
     /// The server.properties file of the node.
     #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf(), required_unless_present = "dir")]
     pub(crate) config: Option<PathBuf>,
+    /// Also list the replicas in all log directories. For a stopped broker, the JSON output is the survey that `restore` takes.
+    #[arg(long, conflicts_with = "dir")]
+    pub(crate) partitions: bool,
 }
 
 #[derive(Args)]

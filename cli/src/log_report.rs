@@ -11,7 +11,6 @@ use kraftlog::restore::LogCopy;
 use kraftlog::{Endpoint, Epoch, Offset, SnapshotId};
 use kraftlog_codecs::features::MetadataVersion;
 use serde::{Deserialize, Serialize};
-use std::path::Path;
 
 /// One copy of the metadata log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -169,18 +168,17 @@ impl LogReport {
         }
     }
 
-    /// Reads the output of `info --output json`.
+    /// Reads the output of `info --output json`. Without a metadata log, the inner error says why there is none.
     ///
     /// # Errors
     /// A text that says what is wrong with the file.
-    pub(crate) fn from_info(path: &Path) -> Result<LogReport, String> {
-        let bytes = kraftlog::settings::read_file(path).map_err(|error| error.fault.to_string())?;
-        let info: InfoFile = serde_json::from_slice(&bytes).map_err(|error| {
+    pub(crate) fn from_info(bytes: &[u8]) -> Result<Result<LogReport, String>, String> {
+        let info: InfoFile = serde_json::from_slice(bytes).map_err(|error| {
             format!("it is neither a directory nor the output of `kraftlog info DIR --output json`: {error}")
         })?;
         let Some(report) = info.metadata_log else {
             let problem = info.problems.first().map_or_else(String::new, |problem| format!(": {problem}"));
-            return Err(format!("`kraftlog info` found no metadata log on that machine{problem}"));
+            return Ok(Err(format!("`kraftlog info` found no metadata log on that machine{problem}")));
         };
         let texts = [&report.path, &report.host];
         // They are printed, also as a part of commands.
@@ -197,7 +195,7 @@ impl LogReport {
         let of_epochs = report.epochs.iter().flatten().flat_map(|start| [start.offset, start.epoch.into()]);
         match numbers.into_iter().chain(of_epochs).chain(report.lost_end_offset).find(|number| *number < 0) {
             Some(number) => Err(format!("it has the offset or epoch {number}")),
-            None => Ok(report),
+            None => Ok(Ok(report)),
         }
     }
 

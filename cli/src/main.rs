@@ -17,6 +17,7 @@ mod restore;
 mod secrets;
 mod shell;
 mod state;
+mod survey_section;
 mod temporary_dir;
 mod verify;
 

@@ -10,12 +10,15 @@ use crate::args::InfoArgs;
 use crate::exit::{Exit, Failure, chain};
 use crate::log_section::LogSection;
 use crate::output::{Output, say};
+use crate::survey_section;
+use crate::verify::progress::with_bar;
 use kraftlog::NodeId;
 use kraftlog::check::odd_cluster_id;
-use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
-use kraftlog::offline::{self, Place};
+use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError, NodeConfig};
+use kraftlog::offline::{self, Place, Survey};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_io::{BackendChoice, BackendError, BackendReport, DirLock, Disk, PortableDisk, rt};
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 
@@ -26,6 +29,17 @@ struct Target {
     /// The configured id.
     node_id: Option<NodeId>,
     log: offline::Target,
+    /// With `--partitions`.
+    surveyed: Option<NodeConfig>,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+struct Report {
+    #[serde(flatten)]
+    rest: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    survey: Option<Survey>,
 }
 
 pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -67,6 +81,8 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         );
     }
     problems.extend(log.problems.clone());
+    let survey = target.surveyed.as_ref().map(|config| survey(&*disk, config)).transpose()?;
+    problems.extend(survey.iter().flat_map(|survey| survey.problems.clone()));
     let odd_id = odd_cluster_id(&ensemble).map(|finding| chain(&finding.cause));
     log.warnings.iter().chain(&odd_id).for_each(|warning| say(format_args!("warning: {warning}")));
     if first.is_some_and(|props| props.cluster_id.is_none() && props.version == MetaVersion::V2) {
@@ -87,6 +103,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     }
     section(out, "Found problem", "", "s", &problems)?;
     section(out, "Found metadata log", "", "", &log.lines(now_ms()?))?;
+    section(out, "Found replicas", "", "", &survey.as_ref().map(survey_section::lines).unwrap_or_default())?;
     let metadata: Option<Map<String, Value>> =
         first.map(|props| metadata(props).into_iter().map(|(k, v)| (k.to_owned(), Value::from(v))).collect());
     let all: Vec<Value> = ensemble.dirs().iter().map(describe).collect();
@@ -96,7 +113,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     {
         say(format_args!("note: back end of the metadata log: {text}"));
     }
-    out.object(&json!({
+    let rest = json!({
         "logDirectories": found,
         "metadata": metadata,
         "directories": all,
@@ -105,8 +122,18 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         "metadataLog": log.report,
         "oldFiles": log.old_files,
         "interruptedRestore": log.is_interrupted,
-    }))?;
+    });
+    out.object(&Report { rest, survey })?;
     Ok(if problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
+}
+
+fn survey(disk: &dyn Disk, config: &NodeConfig) -> Result<Survey, Failure> {
+    let mut survey = with_bar(|bar| rt::block_on(Survey::read(disk, config, bar)));
+    survey.time_ms = now_ms()?;
+    if survey.running {
+        say("warning: the broker runs, so `restore` does not take this report for a survey; stop it first");
+    }
+    Ok(survey)
 }
 
 fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
@@ -116,6 +143,7 @@ fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
             dirs: config.all_dirs(),
             metadata_dir: config.metadata_dir().to_path_buf(),
             node_id: Some(config.node_id()),
+            surveyed: args.partitions.then(|| config.clone()),
             log: offline::Target::metadata_dir(config),
         });
     }
@@ -123,7 +151,7 @@ fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
     let log = offline::Target::dir(&path);
     // What is wrong with the path is reported with the identity.
     let dir = rt::block_on(Place::of(disk, &log)).map_or(path, |place| place.home);
-    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None, log })
+    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None, log, surveyed: None })
 }
 
 /// The back end that a node would choose for its metadata log, and the reason. This writes nothing.

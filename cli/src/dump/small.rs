@@ -2,18 +2,17 @@
 
 use super::printer::Printer;
 use crate::exit::Failure;
-use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::cursor::Reader;
 use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::producer_snapshot::{self, Producer};
 use std::path::Path;
 
 type Entry = Vec<(&'static str, i64)>;
 
 /// The metadata log has no producers, so its snapshots have no entries.
 pub(super) fn producers(printer: &mut Printer<'_>, path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let mut reader = Reader::new(bytes);
-    match producer_count(&mut reader) {
-        Ok(count) => print(printer, path, (0..count).map(|_| producer(&mut reader))),
+    match producer_snapshot::parse(bytes) {
+        Ok(entries) => print(printer, path, entries.map(|entry| entry.map(producer))),
         Err(error) => print(printer, path, [Err(error)].into_iter()),
     }
 }
@@ -66,38 +65,25 @@ fn print(
     printer.end_entries(count)
 }
 
-fn producer_count(reader: &mut Reader<'_>) -> Result<i32, DecodeError> {
-    let (version, crc) = (reader.i16()?, reader.i32()?.cast_unsigned());
-    if version != 1 {
-        return Err(DecodeError::BadFieldValue);
-    }
-    if crc != crc32c(reader.rest()) {
-        return Err(DecodeError::BadCrc);
-    }
-    reader.i32()
-}
-
-fn producer(reader: &mut Reader<'_>) -> Result<Entry, DecodeError> {
-    let (id, epoch, last_sequence, last_offset) =
-        (reader.i64()?, reader.i16()?, reader.i32()?, reader.i64()?);
-    let (delta, timestamp, coordinator_epoch) = (reader.i32()?, reader.i64()?, reader.i32()?);
+fn producer(producer: Producer) -> Entry {
+    let Producer { last_sequence, last_offset, offset_delta, timestamp, .. } = producer;
     let mut entry = vec![
-        ("producerId", id),
-        ("producerEpoch", epoch.into()),
-        ("coordinatorEpoch", coordinator_epoch.into()),
-        (super::text::OPTIONAL_OFFSET, reader.i64()?),
+        ("producerId", producer.id),
+        ("producerEpoch", producer.epoch.into()),
+        ("coordinatorEpoch", producer.coordinator_epoch.into()),
+        (super::text::OPTIONAL_OFFSET, producer.transaction_first_offset),
         ("lastTimestamp", timestamp),
     ];
     if last_offset >= 0 {
         entry.extend([
-            ("firstSequence", (last_sequence.wrapping_sub(delta) & i32::MAX).into()),
+            ("firstSequence", (last_sequence.wrapping_sub(offset_delta) & i32::MAX).into()),
             ("lastSequence", last_sequence.into()),
             ("lastOffset", last_offset),
-            ("offsetDelta", delta.into()),
+            ("offsetDelta", offset_delta.into()),
             ("timestamp", timestamp),
         ]);
     }
-    Ok(entry)
+    entry
 }
 
 fn aborted_transaction(reader: &mut Reader<'_>) -> Result<Entry, DecodeError> {

@@ -1,6 +1,7 @@
 //! Prints data to standard output and messages to standard error.
 
 pub(crate) mod kafka_text;
+pub(crate) mod table;
 pub(crate) mod time;
 
 use crate::exit::{Exit, Failure};

@@ -2,6 +2,7 @@
 
 use crate::exit::chain;
 use crate::log_report::LogReport;
+use crate::output::table::table;
 use crate::output::time::time_and_age;
 use kraftlog::restore::{CopyPosition, RestoreRequest};
 use kraftlog::{Epoch, Offset};
@@ -122,15 +123,4 @@ impl KnownCopy {
             known_epoch: Epoch(self.report.known_epoch.max(self.report.last_epoch)),
         }
     }
-}
-
-/// Aligns all columns except the last one.
-fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]]) -> Vec<String> {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: [usize; COLUMNS] = std::array::from_fn(width);
-    let line = |row: &[String; COLUMNS]| {
-        let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    rows.iter().map(line).collect()
 }

@@ -1,5 +1,6 @@
 //! The exit status and the advice for each error of a restore.
 
+use super::doubts;
 use super::loss::{missing_lines, topics_line};
 use crate::exit::{Exit, Failure, chain, io_cause, next_step};
 use kraftlog::ErrorKind;
@@ -12,7 +13,13 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         RestoreError::NoCopy
         | RestoreError::NotOneCopy
         | RestoreError::NoClusterId { .. }
-        | RestoreError::NoOlderCopy { .. } => (Exit::USAGE, "UsageError"),
+        | RestoreError::NoSuchPoint { .. }
+        | RestoreError::Rebuild(_)
+        | RestoreError::NoOlderCopy { .. }
+            if io_cause(error).is_none() =>
+        {
+            (Exit::USAGE, "UsageError")
+        }
         error if error.kind() == ErrorKind::Locked => (Exit::LOCKED, "Locked"),
         error if io_cause(error).is_some() => (Exit::IO, "IoError"),
         _ => (Exit::REFUSED, "Refused"),
@@ -21,6 +28,19 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         RestoreError::NewerOwnLog { missing } => missing_lines(missing),
         RestoreError::OtherHistory { here, name, other: Some(_), own_topics, .. } => {
             vec![topics_line(&here.display().to_string(), &own_topics[0]), topics_line(name, &own_topics[1])]
+        }
+        RestoreError::Fit(refusal) => doubts::lines(&refusal.doubts),
+        RestoreError::NoCopy => vec![format!(
+            "without any copy, survey each stopped broker ({}), and add --rebuild",
+            doubts::SURVEY
+        )],
+        RestoreError::NotReplayable { finding, .. } => {
+            Vec::from_iter(finding.offset.filter(|at| at.0 > 0).map(|at| {
+                format!(
+                    "to restore the state before this record, survey the stopped brokers, and add: --at {}",
+                    at - 1
+                )
+            }))
         }
         _ => Vec::new(),
     };
@@ -80,6 +100,9 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
         ),
         RestoreError::NewerOwnLog { .. } => Some(
             "to continue without these records, add --accept-loss. To keep them, if no restored controller has started: move __cluster_metadata-0 away on each controller that has the restored log, and begin the restore again on this node",
+        ),
+        RestoreError::BrokerChanged { .. } => Some(
+            "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again. Otherwise stop all nodes, survey all brokers, and restore again",
         ),
         _ => None,
     }

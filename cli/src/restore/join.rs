@@ -1,4 +1,4 @@
-//! The steps that bring the restored log to the other controllers of a static quorum.
+//! The steps that bring the restored log to other nodes.
 
 use super::shell::{program, quote_absolute};
 use super::situation::Situation;
@@ -8,18 +8,20 @@ use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 /// The first command of a step that is done on several machines.
 pub(super) const SET_CONFIG: &str = "CONFIG=/PATH/OF/ITS/server.properties";
 /// The folder that the operator copies to the other machines.
-const FOLDER: &str = "restored-log";
+pub(super) const FOLDER: &str = "restored-log";
 
 impl Situation<'_> {
     pub(super) fn save_restored_log(&self) -> Option<Step> {
         let [identity, log] = [META_PROPERTIES, METADATA_PARTITION_DIR]
             .map(|name| quote_absolute(&self.config.metadata_dir().join(name)));
-        (!self.joining_voters().is_empty()).then(|| {
+        let has_brokers =
+            self.fit.is_some_and(|fit| fit.brokers.iter().any(|broker| broker.id != self.config.node_id().0));
+        (has_brokers || !self.joining_voters().is_empty()).then(|| {
             step(
                 "Save the restored log, before any controller starts.".to_owned(),
                 &[
                     "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, rename it first, on all machines.",
-                    "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder.",
+                    if has_brokers { "It contains the secrets of the cluster: delete it when all nodes run." } else { "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder." },
                 ],
                 vec![format!("mkdir -m 700 {FOLDER} && cp -rpL {identity} {log} {FOLDER}/")],
             )

@@ -1,11 +1,9 @@
 //! The records that a restore or a join loses, as text and as JSON.
 
+use super::names::list;
 use crate::exit::chain;
 use kraftlog::restore::{Missing, RestorePlan, RestoreRequest};
 use serde_json::{Value, json};
-
-/// Longest list in the text. JSON has everything.
-const NAMES_MAX: usize = 10;
 
 /// A warning if the joining node has records that the restored log lacks, or may have some.
 pub(crate) fn lost_by_join(request: &RestoreRequest, plan: &RestorePlan) -> Option<String> {
@@ -66,11 +64,4 @@ pub(crate) fn topics_line(name: &str, topics: &[String]) -> String {
         "Topics that only {name} has: {}",
         if topics.is_empty() { "none".to_owned() } else { list(topics) }
     )
-}
-
-fn list(names: &[String]) -> String {
-    let more = names.len().saturating_sub(NAMES_MAX);
-    let rest = if more > 0 { format!(", and {more} more (see --output json)") } else { String::new() };
-    let shown = Vec::from_iter(names.iter().take(NAMES_MAX).map(|name| name.escape_debug().to_string()));
-    shown.join(", ") + &rest
 }

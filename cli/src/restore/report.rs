@@ -1,17 +1,23 @@
 //! The plan of a restore and its result, as text and as JSON.
 
+use super::args::RestoreArgs;
 use super::copies::{Copies, KnownCopy};
 use super::loss::{missing_json, missing_lines};
+use super::names::list;
 use super::outlook::{self, COSTS_OF_AGE};
+use super::returns;
+use super::shell::{program, quote_absolute};
 use super::situation::Situation;
 use super::step::{Step, nodes};
+use super::steps::steps;
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::output::time::time_and_age;
 use crate::verify::findings::{fact, first_ones};
 use kraftlog::offline::Kind;
-use kraftlog::restore::RestorePlan;
+use kraftlog::restore::{Fit, FitReport, RestorePlan};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// A leader writes records all the time, so a newer one than this means that it may still run.
 const RECENT_MS: i64 = 60_000;
@@ -21,15 +27,79 @@ const LINE_WIDTH: usize = 100;
 /// Everything that an operator must know.
 pub(crate) struct Report<'a> {
     pub(crate) plan: &'a RestorePlan,
-    pub(crate) copies: &'a Copies,
     pub(crate) about: &'a Situation<'a>,
-    pub(crate) steps: &'a [Step],
-    pub(crate) now_ms: i64,
+    copies: &'a Copies,
+    args: &'a RestoreArgs,
+    steps: Vec<Step>,
+    now_ms: i64,
 }
 
-impl Report<'_> {
-    /// Prints which copy is used, what it lacks, and what can be better, if the choice is not final.
+impl<'a> Report<'a> {
+    pub(crate) fn new(
+        plan: &'a RestorePlan,
+        copies: &'a Copies,
+        about: &'a Situation<'a>,
+        args: &'a RestoreArgs,
+        now_ms: i64,
+    ) -> Report<'a> {
+        let mut report = Report { plan, about, copies, args, steps: steps(about), now_ms };
+        if report.is_old() {
+            // It has the number 0, because the plan works without it.
+            report.steps.insert(0, Step { is_done_after_restore: true, ..about.survey() });
+        }
+        report
+    }
+
+    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final.
     pub(crate) fn print_choice(&self, is_final: bool, out: &mut Output) -> Result<(), Failure> {
+        match self.plan.fit() {
+            Some(fit) => self.print_fit(fit.report(), out)?,
+            None => self.print_copy(out)?,
+        }
+        let warnings = self.warnings();
+        if !is_final && !warnings.is_empty() {
+            print_section("Before you continue:", &warnings, out)?;
+        }
+        Ok(())
+    }
+
+    fn print_fit(&self, fit: &FitReport, out: &mut Output) -> Result<(), Failure> {
+        let chosen = self.plan.chosen();
+        let time = chosen
+            .newest_record_ms
+            .map_or_else(String::new, |time| format!(", {}", time_and_age(time, self.now_ms)));
+        let source = if self.args.rebuild {
+            format!("no copy. Cluster {} is rebuilt from the disks.", self.plan.cluster_id())
+        } else {
+            format!("{}, up to offset {}{time}.", chosen.path.display(), chosen.end - 1)
+        };
+        print_wrapped("Chosen: ", &source, out)?;
+        print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
+        let lost = if fit.lost_brokers.is_empty() {
+            String::new()
+        } else {
+            format!(" Lost: {}.", nodes("broker", &fit.lost_brokers))
+        };
+        print_wrapped(
+            "Surveys: ",
+            &format!(
+                "{}.{lost} With --yes, you confirm that there is no other broker.",
+                nodes("broker", &fit.brokers)
+            ),
+            out,
+        )?;
+        out.line("")?;
+        print_section("Comes back:", &returns::comes_back(self.plan), out)?;
+        print_section("Does not come back:", &self.lost(), out)?;
+        print_wrapped(
+            "Suspended: ",
+            "retention, compaction, and unclean elections, until you have looked at the settings.",
+            out,
+        )?;
+        out.line("")
+    }
+
+    fn print_copy(&self, out: &mut Output) -> Result<(), Failure> {
         print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
         let chosen = self.plan.chosen();
         // Without --older-copy, all of these are refused.
@@ -42,24 +112,15 @@ impl Report<'_> {
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;
-        out.line("What may be lost:")?;
-        print_list(&self.lost(), out)?;
-        out.line("")?;
+        print_section("Comes back:", &returns::comes_back(self.plan), out)?;
+        print_section("What may be lost:", &self.lost(), out)?;
         if let Some(time) = chosen.newest_record_ms
             && self.is_old()
         {
             out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
-            out.line(
-                "If the controllers were lost at that time, this costs nothing. If they worked longer:",
-            )?;
-            print_list(&COSTS_OF_AGE.map(str::to_owned), out)?;
-            out.line("")?;
-        }
-        let warnings = self.warnings();
-        if !is_final && !warnings.is_empty() {
-            out.line("Before you continue:")?;
-            print_list(&warnings, out)?;
-            out.line("")?;
+            let head =
+                "If the controllers were lost at that time, this costs nothing. If they worked longer:";
+            print_section(head, &COSTS_OF_AGE.map(str::to_owned), out)?;
         }
         Ok(())
     }
@@ -69,15 +130,44 @@ impl Report<'_> {
         self.plan.chosen().newest_record_ms.map(|time| self.now_ms.saturating_sub(time))
     }
 
-    /// True if the cluster may have changed much since the copy was made.
+    /// True if the partitions on the brokers may have changed since the copy was made, and no surveys say how.
     fn is_old(&self) -> bool {
+        let chosen = self.plan.chosen();
         // If the clocks differ, the age is not known.
         let is_recent = self.age_ms().is_some_and(|age| (0..RECENT_MS).contains(&age));
-        !is_recent || self.plan.missing().is_some() || self.newer_elsewhere().is_some()
+        let all_are_compared = !chosen.brokers.is_empty()
+            && self.brokers_not_compared().is_empty()
+            && self.plan.doubts().is_empty();
+        let has_newer = self.plan.missing().is_some() || self.newer_elsewhere().is_some();
+        self.plan.fit().is_none() && (has_newer || !(is_recent || all_are_compared))
+    }
+
+    fn brokers_not_compared(&self) -> BTreeSet<i32> {
+        self.copies.not_compared(self.plan.chosen().brokers.keys().map(|broker| broker.0))
     }
 
     /// What the cluster forgets.
     fn lost(&self) -> Vec<String> {
+        let Some(fit) = self.plan.fit() else { return self.lost_with_copy() };
+        let (chosen, mut lost) = (self.plan.chosen(), returns::left_behind(fit.report()));
+        if self.args.rebuild {
+            lost.push("All configs, ACLs, SCRAM users, quotas, and delegation tokens. With an authorizer, only super.users can work.".to_owned());
+        } else if self.args.at.is_some() {
+            let diff =
+                format!("{} diff {} --from {}", program(), quote_absolute(&chosen.path), chosen.end - 1);
+            lost.push(format!("Later changes of configs, users, ACLs, and quotas. To list them: {diff}"));
+        } else {
+            lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
+            let settings = self.plan.missing().filter(|missing| !missing.settings.is_empty());
+            let known = settings.map_or_else(String::new, |missing| {
+                format!(" {} has these: {}.", missing.newer.display(), list(&missing.settings))
+            });
+            lost.push(format!("Changes of configs, users, ACLs, and quotas since the copy was made.{known}"));
+        }
+        lost
+    }
+
+    fn lost_with_copy(&self) -> Vec<String> {
         let chosen = self.plan.chosen();
         let mut lost = Vec::new();
         if let Some(missing) = self.plan.missing() {
@@ -144,8 +234,15 @@ impl Report<'_> {
                     .to_owned(),
             );
         }
-        let brokers = self.copies.not_compared(chosen.brokers.keys().map(|broker| broker.0));
-        if !brokers.is_empty() {
+        warnings.extend(self.plan.fit().iter().flat_map(|fit| returns::warnings(fit.report())));
+        let better = if self.args.rebuild { self.copies.good.first() } else { self.newer_elsewhere() };
+        if let Some(KnownCopy { name, .. }) =
+            better.filter(|_| self.plan.fit().is_some() && self.args.at.is_none())
+        {
+            warnings.push(format!("{name} has a metadata log that may know newer configs, users, and ACLs. To keep them, restore from that log."));
+        }
+        let brokers = self.brokers_not_compared();
+        if !brokers.is_empty() && self.plan.fit().is_none() {
             warnings.push(format!(
                 "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
                 nodes("broker", &brokers)
@@ -193,7 +290,7 @@ impl Report<'_> {
 
     /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
-        print_steps(self.steps, is_done, out)?;
+        print_steps(&self.steps, is_done, out)?;
         print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
         out.line(format_args!("         {}", self.about.leader_command()))?;
         out.line("")
@@ -204,6 +301,7 @@ impl Report<'_> {
         let plan = self.plan;
         let mut warnings = self.warnings();
         warnings.push(format!("{} {}", self.leader_warning(is_done), self.about.leader_command()));
+        let (later, steps): (Vec<_>, Vec<_>) = self.steps.iter().partition(|step| step.is_later);
         json!({
             "restored": is_done,
             "copies": self.copies.good,
@@ -224,7 +322,10 @@ impl Report<'_> {
             "inPlace": plan.is_in_place(),
             "epoch": plan.epoch().0,
             "nextProducerId": plan.next_producer_id(),
-            "steps": self.steps,
+            "comesBack": returns::comes_back(plan),
+            "fit": plan.fit().map(Fit::report),
+            "steps": steps,
+            "laterSteps": later,
             "command": self.about.command,
         })
     }
@@ -244,9 +345,11 @@ pub(crate) fn print_copies(
     out.line("")
 }
 
-/// Prints each text as an item, in lines that fit into a terminal.
-fn print_list(items: &[String], out: &mut Output) -> Result<(), Failure> {
-    items.iter().try_for_each(|item| print_wrapped("  - ", item, out))
+/// Prints a heading, each text as an item in lines that fit into a terminal, and an empty line.
+fn print_section(head: &str, items: &[String], out: &mut Output) -> Result<(), Failure> {
+    out.line(head)?;
+    items.iter().try_for_each(|item| print_wrapped("  - ", item, out))?;
+    out.line("")
 }
 
 /// Prints a text in lines that fit into a terminal. The first one begins with `head`, the others with as many spaces.
@@ -266,9 +369,10 @@ fn print_wrapped(head: &str, text: &str, out: &mut Output) -> Result<(), Failure
     out.line(&line)
 }
 
-/// Prints the steps: all of them, or those after the restore.
+/// Prints the steps after the restore if it is done. Otherwise it prints all, but only the titles of those that can wait.
 pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Result<(), Failure> {
-    for step in steps.iter().filter(|step| !(is_done && step.is_done_after_restore)) {
+    for step in steps.iter().filter(|step| if is_done { !step.is_done_after_restore } else { !step.is_later })
+    {
         out.line(format_args!("{}. {}", step.number, step.title))?;
         for sentence in &step.text {
             print_wrapped("   ", sentence, out)?;
@@ -278,5 +382,11 @@ pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Re
         }
         out.line("")?;
     }
-    Ok(())
+    let later =
+        Vec::from_iter(steps.iter().filter(|step| step.is_later && !is_done).map(|step| step.title.clone()));
+    if later.is_empty() {
+        Ok(())
+    } else {
+        print_section("When the cluster works (the restore prints these steps in full):", &later, out)
+    }
 }

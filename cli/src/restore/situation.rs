@@ -4,7 +4,7 @@ use super::copies::KnownCopy;
 use super::shell::quote;
 use crate::log_report::address;
 use kraftlog::node::{NodeConfig, StaticVoter};
-use kraftlog::restore::LogCopy;
+use kraftlog::restore::{FitSummary, LogCopy};
 use kraftlog::{Endpoint, Epoch, NodeId, Offset};
 use kraftlog_codecs::features::MetadataVersion;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +21,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) address: String,
     /// The restored copy, or what it has become.
     pub(crate) copy: &'a LogCopy,
+    /// What the surveys have added.
+    pub(crate) fit: Option<&'a FitSummary>,
     /// Where the copy ended before it was restored.
     pub(crate) end: Offset,
     /// The epoch of its last record then.
@@ -37,6 +39,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) is_static: bool,
     /// The command that restores.
     pub(crate) command: String,
+    /// The number of passwords for which it has a variable.
+    pub(crate) secrets: usize,
 }
 
 impl Situation<'_> {
@@ -46,6 +50,7 @@ impl Situation<'_> {
         for copy in self.copies.iter().filter(|copy| copy.report.role.is_controller()) {
             all.extend(copy.report.node_id.map(|id| (id, None)));
         }
+        all.extend(self.joined_controllers().into_iter().map(|id| (id, None)));
         for (NodeId(id), endpoints) in &self.copy.controllers {
             all.insert(*id, controller_endpoint(self.config, endpoints).map(address));
         }
@@ -57,6 +62,15 @@ impl Situation<'_> {
         }
         all.remove(&self.config.node_id().0);
         all
+    }
+
+    /// The other nodes with both roles that have a survey.
+    pub(super) fn joined_controllers(&self) -> Vec<i32> {
+        let brokers = self.fit.iter().flat_map(|fit| &fit.brokers);
+        brokers
+            .filter(|broker| broker.is_controller && broker.id != self.config.node_id().0)
+            .map(|broker| broker.id)
+            .collect()
     }
 
     /// The other voters of a restored static quorum, which need the restored log, too.
@@ -72,8 +86,14 @@ impl Situation<'_> {
 
     /// The option with which a tool reaches a broker.
     pub(super) fn broker_option(&self) -> String {
-        let broker = self.copy.brokers.values().find_map(|listeners| listeners.first());
-        format!("--bootstrap-server {}", quote(&broker.map_or("BROKER:9092".to_owned(), address)))
+        let surveyed = self.fit.iter().flat_map(|fit| &fit.brokers).find_map(|broker| broker.address.clone());
+        let mut alive = self
+            .copy
+            .brokers
+            .iter()
+            .filter(|(id, _)| self.fit.is_none_or(|fit| !fit.lost_brokers.contains(&id.0)));
+        let registered = alive.find_map(|(_, listeners)| listeners.first()).map(address);
+        format!("--bootstrap-server {}", quote(&surveyed.or(registered).unwrap_or("BROKER:9092".to_owned())))
     }
 
     /// The option with which a tool reaches the quorum.

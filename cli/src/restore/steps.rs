@@ -33,27 +33,43 @@ pub(crate) fn steps_after_join(about: &Situation<'_>) -> Vec<Step> {
 
 /// All steps, in order.
 pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
-    let before =
-        [Some(about.find_leader()), about.stop_controllers(), about.stop_brokers(), Some(about.restore())];
-    let after = [
+    let stop_brokers = about.stop_brokers().filter(|_| about.fit.is_none());
+    let before = [Some(about.find_leader()), about.stop_controllers(), stop_brokers, Some(about.restore())];
+    let mut after = vec![
         (!about.is_static).then(|| about.configure()),
         about.save_restored_log(),
         about.give_restored_log(),
-        Some(about.start()),
-        about.empty_brokers(),
-        Some(about.start_brokers()),
-        Some(about.find_stray_partitions()),
-        Some(copy_stray_partitions()),
-        (!about.is_static).then(|| about.add_controllers()),
-        Some(about.check()),
-        about.discard_old_files(),
     ];
-    let before = before.into_iter().flatten().map(|step| (true, step));
-    let after = after.into_iter().flatten().map(|step| (false, step));
-    let numbered = before.chain(after).zip(1..);
-    numbered
-        .map(|((is_done_after_restore, step), number)| Step { number, is_done_after_restore, ..step })
-        .collect()
+    let mut later = Vec::new();
+    if let Some(fit) = about.fit {
+        after.extend([
+            about.join_brokers(fit),
+            Some(about.start()),
+            about.start_joined_brokers(fit),
+            Some(about.compare_ends()),
+        ]);
+        later.extend([
+            about.add_combined_nodes(),
+            about.add_controllers(),
+            Some(about.end_suspension()),
+            about.discard_old_files(),
+        ]);
+    } else {
+        after.extend([
+            Some(about.start()),
+            about.empty_brokers(),
+            Some(about.start_brokers()),
+            Some(about.find_stray_partitions()),
+            Some(copy_stray_partitions()),
+            about.add_controllers(),
+            Some(about.check()),
+            about.discard_old_files(),
+        ]);
+    }
+    let before = before.into_iter().flatten().map(|step| Step { is_done_after_restore: true, ..step });
+    let later = later.into_iter().flatten().map(|step| Step { is_later: true, ..step });
+    let all = before.chain(after.into_iter().flatten()).chain(later);
+    all.zip(1..).map(|(step, number)| Step { number, ..step }).collect()
 }
 
 impl Situation<'_> {
@@ -141,7 +157,14 @@ impl Situation<'_> {
     fn restore(&self) -> Step {
         step(
             format!("Restore node {} on this machine.", self.config.node_id()),
-            &["This is the command that you have run, with --yes."],
+            &[
+                "This is the command that you have run, with --yes.",
+                if self.secrets > 0 {
+                    "Passwords are not printed: first set each SCRAM_N to the value of its --add-scram."
+                } else {
+                    ""
+                },
+            ],
             vec![self.command.clone()],
         )
     }
@@ -247,8 +270,12 @@ impl Situation<'_> {
         )
     }
 
-    fn add_controllers(&self) -> Step {
-        let old = self.old_controllers();
+    fn add_controllers(&self) -> Option<Step> {
+        let (mut old, combined) = (self.old_controllers(), self.joined_controllers());
+        old.retain(|id, _| !combined.contains(id));
+        if self.is_static || (old.is_empty() && !combined.is_empty()) {
+            return None;
+        }
         let title = if old.is_empty() {
             "Add more controllers: with three, the cluster survives the loss of one.".to_owned()
         } else {
@@ -282,7 +309,7 @@ impl Situation<'_> {
             ));
         }
         commands.push(format!("{} describe --replication", self.quorum_tool()));
-        step(
+        Some(step(
             title,
             &[
                 "Do this on the machine of the new controller, with its own Kafka release and server.properties.",
@@ -299,7 +326,7 @@ impl Situation<'_> {
                 },
             ],
             commands,
-        )
+        ))
     }
 
     fn check(&self) -> Step {
@@ -348,6 +375,7 @@ fn copy_stray_partitions() -> Step {
         &[
             "They may have the only records of these partitions. Do not move or delete them, and do not put them in the place of other partitions: a broker can then remove all their records.",
             "Run the commands for each directory of log.dirs that has some. Then start the broker again.",
+            "To bring their records back, stop all nodes, and restore again with surveys: see `kraftlog info --help` for --partitions.",
             ABOUT_SAVE_IN,
         ],
         vec![

@@ -16,11 +16,7 @@ use std::path::Path;
 /// The image at a point, or at the end. Says on standard error what it lacks.
 pub(crate) fn load(path: &Path, at: Option<Point>) -> Result<Image, Failure> {
     path.metadata().map_err(|error| io_failure(path, "open", &error))?;
-    let point = match at {
-        None => offline::Point::End,
-        Some(Point::Offset(offset)) => offline::Point::Offset(Offset(offset)),
-        Some(Point::Time(time_ms)) => offline::Point::TimeMs(time_ms),
-    };
+    let point = at.map_or(offline::Point::End, offline::Point::from);
     let state = with_bar(|bar| rt::block_on(state_at(&*PortableDisk::new(), path, point, bar)));
     let State { image, end, open_transaction, is_at_point, stopped_at, doubts, .. } =
         state.map_err(|error| failure(path, at, &error))?;

@@ -2,6 +2,7 @@
 
 use crate::output::say;
 use jiff::{Span, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
+use kraftlog::{Offset, offline};
 use std::fmt;
 use std::str::FromStr;
 
@@ -42,6 +43,25 @@ impl fmt::Display for Point {
         match *self {
             Point::Offset(offset) => write!(f, "offset {offset}"),
             Point::Time(time_ms) => f.write_str(&utc(time_ms)),
+        }
+    }
+}
+
+impl From<Point> for offline::Point {
+    fn from(point: Point) -> offline::Point {
+        match point {
+            Point::Offset(offset) => offline::Point::Offset(Offset(offset)),
+            Point::Time(time_ms) => offline::Point::TimeMs(time_ms),
+        }
+    }
+}
+
+impl Point {
+    /// A text that means the same point later, and in every time zone.
+    pub(crate) fn argument(self) -> String {
+        match self {
+            Point::Offset(offset) => offset.to_string(),
+            Point::Time(time_ms) => utc(time_ms),
         }
     }
 }

@@ -34,6 +34,8 @@ pub use checkpoint::{CheckpointTimes, zero_checkpoint};
 pub use error::FormatError;
 pub use execute::{FormatEvent, FormatFailure};
 pub use levels::ReleaseVersion;
+#[cfg(feature = "image")]
+pub(crate) use options::first_records;
 pub use plan::{DirKind, FormatPlan, PlannedDir};
 pub use request::{FormatRequest, Layout, QuorumArgument};
 pub use voters::{

@@ -6,6 +6,7 @@
 //! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
 //! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
 //! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
+//! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
 //!
 //! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`. It writes nothing and holds
@@ -37,6 +38,7 @@ pub(crate) mod history;
 pub(crate) mod judge;
 mod kind;
 pub(crate) mod log_map;
+pub(crate) mod partition_dir;
 pub(crate) mod place;
 pub(crate) mod progress;
 #[cfg(feature = "image")]
@@ -48,6 +50,8 @@ pub(crate) mod run;
 mod state;
 #[cfg(feature = "loader")]
 mod state_files;
+#[cfg(feature = "image")]
+pub(crate) mod survey;
 pub(crate) mod walk;
 
 pub use compare::relation;
@@ -61,3 +65,5 @@ pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
 #[cfg(feature = "loader")]
 pub use state::{Point, State, StateError, state_at};
+#[cfg(feature = "image")]
+pub use survey::{BrokerSettings, InternalTopic, Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};

@@ -19,7 +19,6 @@ use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
 const EXPECTED: &str = "a meta.properties with the ids of a KRaft node";
-/// A real file has less than 1 KiB.
 const KEYS: [&str; 4] = ["version", "node.id", "cluster.id", "directory.id"];
 
 /// What can be read of one `meta.properties`, even if it is damaged.

@@ -2,6 +2,7 @@
 
 use crate::recover::found::small_file;
 use kraftlog_codecs::names::{self, Name, SegmentFile};
+use kraftlog_codecs::offsets_file::{self, PartitionOffset};
 use kraftlog_io::{Disk, Entry, EntryKind, IoError};
 use std::path::{Path, PathBuf};
 
@@ -11,18 +12,18 @@ pub(crate) const COMPANION_PREFIX: &str = "._";
 /// The files in which a broker has an offset for each partition of a log directory, and what happens without each.
 const OFFSET_FILES: [(&str, &str); 4] = [
     (
-        "recovery-point-offset-checkpoint",
+        offsets_file::RECOVERY_POINTS,
         "a start after a crash checks all segments of the topics, which takes longer",
     ),
     (
-        "log-start-offset-checkpoint",
+        offsets_file::LOG_STARTS,
         "records that were deleted on request can be read again until their segment is removed",
     ),
     (
-        "replication-offset-checkpoint",
+        offsets_file::HIGH_WATERMARKS,
         "consumers see the records of a partition only when its replicas have confirmed them again",
     ),
-    ("cleaner-offset-checkpoint", "the compaction of each topic begins again at its first record"),
+    (offsets_file::CLEANER_OFFSETS, "the compaction of each topic begins again at its first record"),
 ];
 const OFFSET_FILE_BYTES_MAX: usize = 64 << 20;
 
@@ -80,25 +81,16 @@ pub(crate) async fn damaged_offsets(disk: &dyn Disk, log_dir: &Path) -> Result<V
     let mut damaged = Vec::new();
     for (name, cost) in OFFSET_FILES {
         let path = log_dir.join(name);
-        let bytes = small_file(disk, &path, OFFSET_FILE_BYTES_MAX).await?.unwrap_or_default();
-        damaged.extend(invalid_offsets_line(&bytes).map(|line| DamagedOffsets { path, line, cost }));
+        let invalid = read_offsets(disk, &path).await?.err();
+        damaged.extend(invalid.map(|line| DamagedOffsets { path, line, cost }));
     }
     Ok(damaged)
 }
 
-/// The lines are: the version 0, the number of entries, and `topic partition offset` for each. The file may end before the number.
-fn invalid_offsets_line(bytes: &[u8]) -> Option<usize> {
-    let text = String::from_utf8_lossy(bytes);
-    let mut lines = text.lines();
-    if lines.next()?.parse() != Ok(0) {
-        return Some(1);
-    }
-    if lines.next()?.parse() != Ok(lines.clone().count()) {
-        return Some(2);
-    }
-    let is_entry = |line: &str| match line.split_ascii_whitespace().take(4).collect::<Vec<_>>()[..] {
-        [_, partition, offset] => partition.parse::<i32>().is_ok() && offset.parse::<i64>().is_ok(),
-        _ => false,
-    };
-    lines.position(|line| !is_entry(line)).map(|index| index + 3)
+/// The entries of one of these files, or the number of its first invalid line. A missing file has no entries.
+pub(crate) async fn read_offsets(
+    disk: &dyn Disk,
+    path: &Path,
+) -> Result<Result<Vec<PartitionOffset>, usize>, IoError> {
+    Ok(offsets_file::parse(&small_file(disk, path, OFFSET_FILE_BYTES_MAX).await?.unwrap_or_default()))
 }

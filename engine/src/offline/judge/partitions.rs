@@ -2,17 +2,14 @@
 
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
+use crate::offline::partition_dir::{TopicId, partition_names};
 use crate::offline::report::NodeReport;
-use crate::recover::found::small_file;
 use kraftlog_codecs::metadata::MetadataRecord;
-use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
-use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-
-const FILE_BYTES_MAX: usize = 4096;
 
 /// The topics that no record has named so far, each with one of its partitions.
 #[derive(Clone, Default)]
@@ -23,17 +20,12 @@ impl UnknownTopics {
     pub(crate) async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf]) -> UnknownTopics {
         let mut topics = HashMap::new();
         for dir in log_dirs {
-            for entry in disk.list(dir).await.unwrap_or_default() {
-                let is_live = PartitionDir::parse(&entry.name)
-                    .is_some_and(|name| name.state == PartitionDirState::Live);
-                let path = dir.join(&entry.name);
-                if is_live
-                    && entry.name != names::METADATA_PARTITION_DIR
-                    && let Ok(Some(bytes)) =
-                        small_file(disk, &path.join(names::PARTITION_METADATA), FILE_BYTES_MAX).await
-                    && let Ok(file) = PartitionMetadata::parse(&bytes)
+            for name in partition_names(disk, dir).await.unwrap_or_default() {
+                let path = dir.join(&name);
+                if PartitionDir::parse(&name).is_some_and(|name| name.state == PartitionDirState::Live)
+                    && let Ok(TopicId::Known(id)) = TopicId::read(disk, &path).await
                 {
-                    topics.entry(file.topic_id).or_insert(path);
+                    topics.entry(id).or_insert(path);
                 }
             }
         }

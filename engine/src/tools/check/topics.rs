@@ -6,10 +6,10 @@ use super::log::LogFacts;
 use super::{access, partition_files};
 use crate::node::{NodeConfig, OfflineDir, ProcessRole};
 use crate::offline::judge::kafka_files::{DamagedOffsets, damaged_offsets, is_reserved_dir};
+use crate::offline::partition_dir::TopicId;
 use crate::recover::found::small_file;
 use kraftlog_codecs::epochs;
 use kraftlog_codecs::names::{self, Name, PartitionDir, PartitionDirState};
-use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::BTreeMap;
@@ -85,13 +85,13 @@ impl Walk<'_> {
             self.findings.push(partition_files::damaged_epochs(&dir, fault, Effect::Unsafe));
         }
         let path = dir.join(names::PARTITION_METADATA);
-        let file = self.read(&path).await?;
-        let topic_id = file.as_ref().and_then(|bytes| Some(PartitionMetadata::parse(bytes).ok()?.topic_id));
+        let file = TopicId::read(self.disk, &dir).await?;
+        let topic_id = file.known();
         let is_live = name.state == PartitionDirState::Live;
         // Kafka writes the file before the first record, and a partition without records has nothing to lose.
         let has_records =
             entries.iter().any(|entry| matches!(Name::parse(&entry.name), Name::Segment(_)) && entry.len > 0);
-        if topic_id.is_none() && (file.is_some() || (is_live && has_records)) {
+        if file == TopicId::Damaged || (file == TopicId::Missing && is_live && has_records) {
             self.findings.push(Finding::kafka(Effect::Unsafe, Cause::TopicIdLost { path }));
         }
         if is_live

@@ -22,8 +22,8 @@ pub(super) async fn choose(disk: &dyn Disk, request: &RestoreRequest) -> Result<
             |cause| RestoreError::UnusableCopy { dir: path.clone(), cause: Box::new(cause), next: None };
         return match wanted.map(|found| &found.copy) {
             Some(Ok(copy)) => Ok(copy.clone()),
-            // A single node may have nothing else. Its files are kept.
-            Some(Err(cause)) if path == request.config.metadata_dir() => {
+            // A single node may have nothing else. Its files are kept. An earlier point may be before the damage.
+            Some(Err(cause)) if path == request.config.metadata_dir() || !request.takes_whole_copy() => {
                 let directory = read_directory(disk, path).await.map_err(unusable)?;
                 LogCopy::up_to_damage(disk, path, &directory).await.map_err(|_| unusable(cause.clone()))
             }
@@ -107,6 +107,9 @@ pub(super) fn refuse_loss(
             }
             _ => {}
         }
+    }
+    if !request.takes_whole_copy() {
+        return Ok(());
     }
     refuse_incomplete(newest)?;
     let local = longer_losses(request, newest)

@@ -246,10 +246,71 @@ impl LogCopy {
         segments + self.snapshot().map_or(0, |snapshot| snapshot.len)
     }
 
+    /// No copy: it stands for the state of a rebuilt cluster, with [`without_files`](LogCopy::without_files).
+    #[cfg(feature = "image")]
+    pub(super) fn none() -> LogCopy {
+        LogCopy {
+            path: PathBuf::new(),
+            identity: None,
+            role: CopyRole::Unknown,
+            is_observer: false,
+            running: None,
+            start: Offset::ZERO,
+            end: Offset::ZERO,
+            last_epoch: Epoch::ZERO,
+            newest_record_ms: None,
+            vote: None,
+            voters: None,
+            kraft_version: 0,
+            metadata_version: None,
+            brokers: BTreeMap::new(),
+            controllers: BTreeMap::new(),
+            next_producer_id: 0,
+            open_transaction: None,
+            torn: None,
+            lost_end: None,
+            static_only_nodes: BTreeSet::new(),
+            report: NodeReport::default(),
+            ends_with_static_restore: false,
+            has_metadata: false,
+            may_be_in_use: false,
+            chain: Chain::default(),
+            snapshot: None,
+            files: Vec::new(),
+        }
+    }
+
+    /// The same owner and nodes, with a state that ends here and is not copied from files.
+    #[cfg(feature = "image")]
+    pub(super) fn without_files(
+        &self,
+        end: Offset,
+        last_epoch: Epoch,
+        metadata_version: Option<i16>,
+    ) -> LogCopy {
+        let has_metadata = metadata_version.is_some();
+        let (chain, snapshot, open_transaction, torn, lost_end) = Default::default();
+        LogCopy {
+            start: end,
+            end,
+            last_epoch,
+            metadata_version,
+            has_metadata,
+            chain,
+            snapshot,
+            open_transaction,
+            torn,
+            lost_end,
+            ..self.clone()
+        }
+    }
+
     /// True if a node has appended to the log or removed a part of it since the copy was read.
     pub(super) async fn has_changed(&self, disk: &dyn Disk) -> Result<bool, CopyError> {
         let report = &self.report;
-        if log_files(&list_through_links(disk, &report.part_dir).await?) != self.files {
+        if report.log.is_none() {
+            return Ok(false);
+        } else if log_files(&list_through_links(disk, &report.part_dir).await?) != self.files {
             return Ok(true);
         }
         // A log that prepares space for its appends does not grow.

@@ -5,6 +5,11 @@ use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 
+/// The summary of a fit, beside the restored log. The names of the orders for the brokers begin with it.
+pub(super) const FIT: &str = "kraftlog.fit";
+/// The name of `meta.properties` while a broker joins.
+pub(super) const JOINING_IDENTITY: &str = "kraftlog.joining";
+
 /// The directories of one restore.
 pub(super) struct RestoreDirs {
     /// The log directory.
@@ -52,4 +57,13 @@ pub async fn is_interrupted(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError
 /// Those of the disk.
 pub async fn is_incomplete(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
     Ok(disk.stat(&RestoreDirs::new(dir).stage).await?.is_some() && !is_interrupted(disk, dir).await?)
+}
+
+/// True if a broker stopped while it moved files to join a restored cluster, or to undo that. `dir` is its metadata directory. It has no
+/// `meta.properties` until the join is finished or undone.
+///
+/// # Errors
+/// Those of the disk.
+pub async fn is_join_interrupted(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
+    Ok(disk.stat(&dir.join(JOINING_IDENTITY)).await?.is_some())
 }

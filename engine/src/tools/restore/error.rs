@@ -266,6 +266,42 @@ pub enum RestoreError {
     ResultDamaged(#[source] Box<Finding>),
     #[error("{} has no metadata of a cluster; name the log of a broker or a backup", dir.display())]
     NothingLeft { dir: PathBuf },
+    #[cfg(feature = "image")]
+    #[error(transparent)]
+    Fit(super::fit::FitError),
+    #[cfg(feature = "image")]
+    #[error("{} does not have the state at this point", dir.display())]
+    NoSuchPoint {
+        dir: PathBuf,
+        #[source]
+        cause: Box<crate::offline::StateError>,
+    },
+    #[error("the state at this point cannot be written as a snapshot: {cause}; name another point")]
+    StateNotWritable { cause: String },
+    #[error("the first records of the rebuilt cluster cannot be made")]
+    Rebuild(#[source] Box<crate::format::FormatError>),
+    #[error(
+        "the survey of broker {broker} was used for the last restore, and the controller has run since; stop all brokers, and survey them again"
+    )]
+    OldSurvey { broker: i32 },
+    #[error("{} cannot be used: {fault}; copy it again, and use the same release of kraftlog on all machines", path.display())]
+    BadFitFile { path: PathBuf, fault: String },
+    #[error("{} was not restored with surveys, so it has no tasks for a broker; name the log of the restored controller, or follow the plan of its restore", dir.display())]
+    NotFitted { dir: PathBuf },
+    #[error(
+        "the restore had no survey of broker {node_id}, so a start could remove its records; if it has partitions, stop all nodes, survey all brokers, and restore again"
+    )]
+    NotSurveyed { node_id: NodeId },
+    #[error("broker {node_id} is not as its survey says: {change}; start no broker")]
+    BrokerChanged { node_id: NodeId, change: String },
+    #[error("{} is from an earlier join of this restore; move it out of the log directory, and try again", folder.display())]
+    KeptEarlier { folder: PathBuf },
+    #[error("broker {node_id} has no join that can be undone")]
+    NothingToUndo { node_id: NodeId },
+    #[error(
+        "broker {node_id} has run since its join, so the join cannot be undone: {change}; what it has kept is still there"
+    )]
+    StartedSinceJoin { node_id: NodeId, change: String },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -10,12 +10,12 @@ use super::install::install;
 use super::plan::RestorePlan;
 use super::quorum::QuorumKind;
 use super::result::check_written;
+use super::transfer::copy_file;
 use crate::files::dir::MetadataDir;
 use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
 use crate::values::ids::VoterSet;
-use bytes::BytesMut;
 use kraftlog_codecs::batch::{self, BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::metadata::{AbortTransactionRecord, MetadataRecord, ProducerIdsRecord};
@@ -23,13 +23,12 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::atomic::{create_dir_all_durably, remove_durably};
 use kraftlog_io::{BackendReport, Disk, IoError, OpenHow, Rt};
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Bytes that are copied at once.
-const CHUNK_BYTES: usize = 1 << 20;
+/// The records of a fit are appended in batches of about this size.
+const FIT_BATCH_BYTES: usize = 512 << 10;
 /// Mode of a snapshot, as in Kafka.
 const SNAPSHOT_MODE: u32 = 0o400;
 /// If a copy does not change for this long, nobody leads the cluster: a leader appends a record at least every 500 ms.
@@ -42,7 +41,7 @@ impl RestorePlan {
     ///
     /// # Errors
     /// [`RestoreError`]. If [`is_interrupted`](super::is_interrupted) is true then, [`finish_interrupted`](super::finish_interrupted)
-    /// continues. Otherwise the files of the node are unchanged.
+    /// continues. Otherwise the metadata of the node is unchanged. If it is a broker, too, that part comes first: see `BrokerJoin::execute`.
     ///
     /// # Cancel safety
     /// As after a crash: call [`finish_interrupted`](super::finish_interrupted), then [`RestorePlan::make`];
@@ -68,6 +67,7 @@ impl RestorePlan {
         backend: BackendReport,
         mut on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
+        self.fitting.join_broker(disk, &**rt, &mut on_event).await?;
         let dirs = RestoreDirs::new(self.metadata_dir());
         let created = topmost_missing(disk, &dirs.part).await?.unwrap_or_else(|| dirs.stage.clone());
         create_dir_all_durably(disk, &dirs.home).await?;
@@ -102,7 +102,9 @@ impl RestorePlan {
         on_event: &mut impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
-        copy_files(disk, &self.chosen, &staged, on_event).await?;
+        if !self.fitting.write_state(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
+            copy_files(disk, &self.chosen, &staged, on_event).await?;
+        }
         if self.chosen.may_be_in_use {
             rt.sleep(LEADER_SILENCE_MIN).await;
         }
@@ -119,6 +121,7 @@ impl RestorePlan {
         appended?;
         closed?;
         check_written(disk, &staged).await?;
+        self.fitting.write_files(disk, self.is_join.then_some(&self.chosen.report.part_dir), &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
@@ -132,7 +135,7 @@ impl RestorePlan {
             if self.quorum == QuorumKind::Dynamic {
                 self.append_voter(log).await?;
             }
-            self.append_producer_id(log).await?;
+            self.append_records(log).await?;
         }
         let version_data = match self.quorum {
             QuorumKind::Dynamic => VersionData::V1,
@@ -161,29 +164,34 @@ impl RestorePlan {
         Ok(())
     }
 
-    /// Appends the next producer id, outside of any transaction. It is the last record of a restore.
-    async fn append_producer_id(&self, log: &MetadataLog) -> Result<(), RestoreError> {
-        let mut records = Vec::new();
-        if self.chosen.open_transaction.is_some() {
-            let reason = Some("the controllers were lost");
-            records.push(MetadataRecord::AbortTransaction(AbortTransactionRecord {
-                reason,
-                ..Default::default()
-            }));
-        }
-        records.push(MetadataRecord::ProducerIds(ProducerIdsRecord {
+    /// Appends the records of the fit and the next producer id, outside of any transaction. That id is the last record of a restore.
+    async fn append_records(&self, log: &MetadataLog) -> Result<(), RestoreError> {
+        let encode = |record: MetadataRecord<'_>| {
+            let mut bytes = Vec::new();
+            record.encode(0, &mut bytes).map(|()| bytes).map_err(batch::AppendError::from)
+        };
+        let abort =
+            AbortTransactionRecord { reason: Some("the controllers were lost"), ..Default::default() };
+        let abort = self.chosen.open_transaction.map(|_| encode(abort.into())).transpose()?;
+        let ids = ProducerIdsRecord {
             broker_id: NO_BROKER,
             broker_epoch: -1,
             next_producer_id: self.next_producer_id,
             ..Default::default()
-        }));
-        let mut encoded = Vec::new();
-        for record in records {
-            let mut bytes = Vec::new();
-            record.encode(0, &mut bytes).map_err(batch::AppendError::from)?;
-            encoded.push(bytes);
+        };
+        let ids = encode(ids.into())?;
+        let (mut batch, mut bytes) = (Vec::from_iter(abort.as_deref()), 0);
+        for record in self.fitting.records() {
+            batch.push(record);
+            bytes += record.len();
+            if bytes >= FIT_BATCH_BYTES {
+                let ticket = log.append_records(self.epoch, std::mem::take(&mut batch))?;
+                ticket.durable().await?;
+                bytes = 0;
+            }
         }
-        log.append_records(self.epoch, encoded)?.durable().await?;
+        batch.push(&ids);
+        log.append_records(self.epoch, batch)?.durable().await?;
         Ok(())
     }
 }
@@ -235,33 +243,4 @@ async fn copy_files(
         }
     }
     Ok(disk.sync_dir(to).await?)
-}
-
-async fn copy_file(
-    disk: &dyn Disk,
-    from: &Path,
-    bytes: Range<u64>,
-    to: &Path,
-    mode: u32,
-    progress: &mut impl FnMut(u64),
-) -> Result<(), IoError> {
-    let source = disk.open(from, OpenHow::Read).await?;
-    let file = disk.open(to, OpenHow::CreateNew { mode: FILE_MODE }).await?;
-    let (mut position, start, len) = (0, bytes.start, bytes.end - bytes.start);
-    while position < len {
-        let want = CHUNK_BYTES.min(usize::try_from(len - position).unwrap_or(usize::MAX));
-        let bytes = source.read_at(start + position, want, BytesMut::new()).await?;
-        if bytes.is_empty() {
-            let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
-            return Err(IoError::new(kraftlog_io::Op::Read, from, cause));
-        }
-        let read = bytes.len() as u64;
-        file.write_at(position, vec![bytes.freeze()]).await?;
-        position += read;
-        progress(read);
-    }
-    if mode != FILE_MODE {
-        file.set_mode(mode).await?;
-    }
-    file.sync_all().await
 }

@@ -16,14 +16,15 @@ use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
 use super::event::RestoreEvent;
 use super::old_files::{new_old_dir, newest_old_dir};
+use super::transfer::move_files;
 use crate::files::steps::{remove_tree, write_meta_properties};
 use crate::node::{DirState, Ensemble, META_PROPERTIES_BYTES_MAX, NodeConfig};
-use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD};
+use crate::recover::found::{RESTORE_MOVES_NEW, RESTORE_MOVES_OLD};
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_io::atomic::{create_dir_all_durably, publish};
 use kraftlog_io::disk::read_file;
-use kraftlog_io::{Disk, EntryKind, IoError, Rt};
+use kraftlog_io::{Disk, IoError, Rt};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -139,25 +140,6 @@ async fn move_all(
     Ok(())
 }
 
-/// Moves all files except the identity of this restore. Directories stay.
-///
-/// # Errors
-/// [`RestoreError::InTheWay`] for a file that would be replaced. Then somebody else has written into the directory.
-async fn move_files(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), RestoreError> {
-    for entry in disk.list(from).await? {
-        if entry.kind == EntryKind::Dir || RESTORE_MARKS.contains(&entry.name.as_str()) {
-            continue;
-        }
-        let (from, to) = (from.join(&entry.name), to.join(&entry.name));
-        if disk.stat(&to).await?.is_some() {
-            return Err(RestoreError::InTheWay { from, to });
-        }
-        disk.rename(&from, &to).await?;
-    }
-    disk.sync_dir(to).await?;
-    Ok(disk.sync_dir(from).await?)
-}
-
 /// Gives the other log directories of the node the same identity, if they have none.
 async fn identify_other_dirs(
     disk: &dyn Disk,
@@ -167,16 +149,26 @@ async fn identify_other_dirs(
     on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
     let bytes = read_file(disk, identity, META_PROPERTIES_BYTES_MAX).await?.unwrap_or_default();
-    let mut props = MetaProperties::parse(&bytes)
+    let props = MetaProperties::parse(&bytes)
         .map_err(|cause| super::error::CopyError::Identity { path: identity.to_path_buf(), cause })?;
     let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
     let others = ensemble.dirs().iter().filter(|dir| dir.path != config.metadata_dir());
     for dir in others.filter(|dir| matches!(dir.state, DirState::Blank | DirState::Missing)) {
-        create_dir_all_durably(disk, &dir.path).await?;
-        props.directory_id =
-            Some(ensemble.new_directory_id(props.directory_id.as_slice(), &mut || rt.random()));
-        write_meta_properties(disk, rt, &dir.path, &props).await?;
+        identify(disk, rt, &ensemble, &dir.path, props.clone()).await?;
         on_event(RestoreEvent::Created(&dir.path));
     }
     Ok(())
+}
+
+/// Writes `props` into an empty directory of the node, with a new directory id.
+pub(super) async fn identify(
+    disk: &dyn Disk,
+    rt: &dyn Rt,
+    ensemble: &Ensemble,
+    dir: &Path,
+    mut props: MetaProperties,
+) -> Result<(), IoError> {
+    create_dir_all_durably(disk, dir).await?;
+    props.directory_id = Some(ensemble.new_directory_id(props.directory_id.as_slice(), &mut || rt.random()));
+    write_meta_properties(disk, rt, dir, &props).await
 }

@@ -11,7 +11,13 @@
 //! - `plan`: everything that can be refused ([`RestorePlan::make`]); nothing is written; `result`: judges the new log;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
-//! - `old_files`: removes the old files later.
+//! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
+//!
+//! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
+//!
+//! - `fit/`: from an image and surveys to records, without I/O; `fitting`: its place in a plan;
+//! - `source`, `made_state`: an earlier point, or no copy at all; `summary`, `json_file`: the files beside the restored log;
+//! - `broker/`: what each broker does before its start (`BrokerJoin`).
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
 //! The steps and their order are in `docs/durability.md`.
@@ -44,27 +50,48 @@
 //! # }
 //! ```
 
+#[cfg(feature = "image")]
+mod broker;
 mod choice;
 mod copy;
 mod difference;
 mod dirs;
+mod distance;
 mod error;
 mod event;
 mod execute;
 mod facts;
+#[cfg(feature = "image")]
+mod fit;
+#[cfg(feature = "image")]
+mod fitting;
 mod install;
 mod join;
+#[cfg(feature = "image")]
+mod json_file;
+#[cfg(feature = "image")]
+mod made_state;
 mod missing;
+#[cfg(not(feature = "image"))]
+mod no_fitting;
 mod old_files;
 mod plan;
 mod quorum;
 mod request;
 mod result;
+#[cfg(feature = "image")]
+mod source;
+#[cfg(feature = "image")]
+mod summary;
 mod target;
+mod transfer;
+
+#[cfg(not(feature = "image"))]
+use no_fitting as fitting;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
 pub use copy::{CopiedSnapshot, LogCopy, OBSERVER_MARKER, TornEnd};
-pub use dirs::{is_incomplete, is_interrupted};
+pub use dirs::{is_incomplete, is_interrupted, is_join_interrupted};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::CopyRole;
@@ -74,3 +101,13 @@ pub use old_files::{discard_old_files, old_files};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;
 pub use request::{CopyPosition, FoundCopy, RestoreRequest};
+#[cfg(feature = "image")]
+pub use {
+    broker::{BrokerJoin, JoinState},
+    fit::{
+        Action, BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport,
+        FittedTopic, KeptReplica, ReplicaChoice, ReplicaSide, SUSPENDED, TopicSide, fit,
+    },
+    source::{Rebuild, Source},
+    summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT},
+};

@@ -1,30 +1,22 @@
 //! The identity, epoch, and voters of the restored log. Everything that can be refused is refused here, before the first write.
 
 use super::copy::LogCopy;
+use super::distance::{PRODUCER_ID_DISTANCE, epoch_above};
 use super::error::RestoreError;
+use super::fitting::Fitting;
 use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::target::{check_other_dirs, target};
-use super::{choice, install, join, quorum, result};
+use super::{choice, install, join, quorum};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
-use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::judge::no_log::has_partitions;
-use crate::offline::{Finding, Kind, Place, Remedy, Target};
+use crate::offline::{Comparison, Finding, Kind, Place, Remedy, Target};
 use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{DirLock, Disk};
 use std::path::Path;
-
-/// Up to this much is added, at random. If the same copy is restored twice, both logs have other records at the same offsets; with
-/// the same epochs, a broker that followed the first one would take them for equal.
-const EPOCH_SPREAD: u64 = 100_000;
-/// The restored quorum needs epochs for its own elections.
-const EPOCH_MAX: i32 = i32::MAX - EPOCH_DISTANCE;
-/// The distance of the next producer id from the known one. If a producer id is given out twice, brokers take new records for
-/// duplicates and drop them.
-const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
 
 /// A restore that can be done.
 #[derive(Debug, Clone)]
@@ -37,6 +29,7 @@ pub struct RestorePlan {
     pub(super) next_producer_id: i64,
     pub(super) quorum: QuorumKind,
     pub(super) is_join: bool,
+    pub(super) fitting: Fitting,
     missing: Option<Missing>,
     doubts: Vec<Finding>,
     is_replayed: bool,
@@ -75,27 +68,33 @@ impl RestorePlan {
         refuse_running(request)?;
         Place::of(disk, &Target::node(config.clone())).await?.has_log(disk).await?;
         let own = target(disk, config).await?;
-        let chosen = &choice::choose(disk, request).await?;
+        let mut fitting = Fitting::default();
+        let rebuilt = fitting.rebuild(request, &mut random)?;
+        let is_rebuilt = rebuilt.is_some();
+        let whole = &match rebuilt {
+            Some(rebuilt) => rebuilt,
+            None => choice::choose(disk, request).await?,
+        };
         let wanted = if request.join { Some(QuorumKind::Static) } else { request.quorum };
-        let quorum = quorum::kind(config, chosen, wanted)?;
+        let quorum = quorum::kind(config, whole, wanted)?;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
         // Before it is found that nothing must be restored: Kafka does not start beside such a log.
         if let Some(found) = misplaced_log(disk, &ensemble).await {
             let metadata_dir = config.metadata_dir().to_path_buf();
             return Err(RestoreError::MisplacedLog { found, metadata_dir });
         }
-        let compared = if request.join { Vec::new() } else { choice::compare(disk, request, chosen).await? };
-        let repeated = join::refuse_repetition(disk, request, chosen, quorum).await;
-        let is_restored = matches!(repeated, Err(RestoreError::NotNeeded { .. }));
-        if !is_restored {
-            repeated?;
-        }
-        if request.older_copy.is_none() {
-            choice::refuse_loss(request, chosen, &compared)?;
-        }
-        let cluster_id = cluster_id(request, chosen, own.as_ref())?;
-        let replayed = result::replay(disk, chosen).await?;
-        if is_restored || own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own)) {
+        let compared = if request.join || is_rebuilt {
+            Vec::new()
+        } else {
+            choice::compare(disk, request, whole).await?
+        };
+        let is_restored = refuse_choice(disk, request, whole, quorum, &compared).await?;
+        let cluster_id = cluster_id(request, whole, own.as_ref())?;
+        let (chosen, replayed) = fitting.replay(disk, request, whole).await?;
+        let chosen = &chosen;
+        let leads_already =
+            !request.needs_fit() && own.as_ref().is_some_and(|own| is_only_voter(request, chosen, own));
+        if is_restored || leads_already {
             refuse_needless(request, !is_restored)?;
         }
         if !chosen.has_metadata || (chosen.metadata_version.is_none() && chosen.loss().is_some()) {
@@ -105,33 +104,36 @@ impl RestorePlan {
             install::refuse_other_mount(disk, config.metadata_dir()).await?;
         }
         check_other_dirs(disk, config, &ensemble, &cluster_id).await?;
-        let missing = choice::missing(disk, request, chosen, &compared).await?;
-        let partitions = choice::unknown_partitions(disk, request, chosen).await?;
-        let migration =
-            chosen.report.findings.iter().filter(|finding| finding.kind == Kind::MigrationUnfinished);
-        let of_others = choice::longer_losses(request, chosen).filter_map(|lost| lost.lost_end());
-        let doubts = chosen
-            .report
-            .doubts()
-            .chain(of_others)
-            .chain(migration)
-            .cloned()
-            .chain(replayed.doubt)
-            .chain(partitions)
-            .collect();
+        let missing = if request.takes_whole_copy() {
+            choice::missing(disk, request, chosen, &compared).await?
+        } else {
+            None
+        };
+        let mut doubts = Vec::from_iter(doubts(request, chosen).cloned().chain(replayed.doubt));
+        if !request.needs_fit() {
+            doubts.extend(choice::unknown_partitions(disk, request, chosen).await?);
+        }
         let (epoch, next_producer_id) = if request.join {
             (chosen.last_epoch, chosen.next_producer_id)
         } else {
             let known_ids =
-                request.usable().into_iter().chain([chosen]).map(|copy| copy.next_producer_id).max();
-            let epoch = new_epoch(request, chosen, &mut random).ok_or(RestoreError::NoEpochLeft)?;
+                request.usable().into_iter().chain([whole]).map(|copy| copy.next_producer_id).max();
+            let epoch = new_epoch(request, whole, &mut random).ok_or(RestoreError::NoEpochLeft)?;
             (epoch, known_ids.unwrap_or(0).saturating_add(PRODUCER_ID_DISTANCE))
         };
         let directory_id = match own.as_ref().and_then(|props| props.directory_id) {
-            // Partitions are assigned to this id.
-            Some(id) if has_partitions(disk, config.metadata_dir()).await? => id,
+            // Partitions are assigned to this id, and a survey names it.
+            Some(id)
+                if has_partitions(disk, config.metadata_dir()).await?
+                    || (request.needs_fit() && config.has_role(ProcessRole::Broker)) =>
+            {
+                id
+            }
             _ => Uuid::random(&mut random),
         };
+        fitting
+            .fit(disk, request, whole, (epoch, quorum), if request.needs_fit() { random() } else { 0 })
+            .await?;
         let (voter, is_host_guessed) = voter(request, directory_id)?;
         Ok(RestorePlan {
             config: config.clone(),
@@ -144,7 +146,8 @@ impl RestorePlan {
             },
             epoch,
             voter,
-            next_producer_id,
+            next_producer_id: next_producer_id.max(fitting.next_producer_id().unwrap_or(0)),
+            fitting,
             quorum,
             is_join: request.join,
             missing,
@@ -155,7 +158,7 @@ impl RestorePlan {
         })
     }
 
-    /// The copy that is restored.
+    /// The copy that is restored. For an earlier point, it ends there. For a rebuild, its path is empty.
     pub fn chosen(&self) -> &LogCopy {
         &self.chosen
     }
@@ -216,14 +219,68 @@ impl RestorePlan {
     }
 }
 
+#[cfg(feature = "image")]
+impl RestorePlan {
+    /// The state of the chosen copy, before the records of the restore. `None` if its records could not be replayed.
+    pub fn image(&self) -> Option<&kraftlog_image::Image> {
+        self.fitting.image.as_ref()
+    }
+
+    /// What the surveys add. `None` without them, and for a controller that joins.
+    pub fn fit(&self) -> Option<&super::fit::Fit> {
+        self.fitting.fitted.as_ref().map(|fitted| &fitted.fit)
+    }
+
+    /// What the restored log will say about that fit.
+    pub fn fit_summary(&self) -> Option<&super::summary::FitSummary> {
+        self.fitting.fitted.as_ref().map(|fitted| &fitted.summary)
+    }
+
+    /// What this node does first, if it is a broker with a survey.
+    pub fn broker_join(&self) -> Option<&super::broker::BrokerJoin> {
+        self.fitting.broker.as_ref()
+    }
+}
+
 /// Above every epoch that is known, or `None` if none is left.
 fn new_epoch(request: &RestoreRequest, chosen: &LogCopy, random: &mut dyn FnMut() -> u64) -> Option<Epoch> {
     let copies = request.usable().into_iter().chain([chosen]).map(LogCopy::known_epoch);
     let elsewhere = request.elsewhere.iter().map(|other| other.known_epoch);
     let known = copies.chain(elsewhere).fold(request.voted_epoch, Epoch::max);
-    let distance = EPOCH_DISTANCE + i32::try_from(random() % EPOCH_SPREAD).unwrap_or_default();
-    let epoch = known.0.checked_add(distance)?;
-    (epoch <= EPOCH_MAX).then_some(Epoch(epoch))
+    epoch_above(known.0, random()).map(Epoch)
+}
+
+/// Refuses a copy that would lose records or break a static quorum. Returns true if this node has the result of this restore already.
+async fn refuse_choice(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    chosen: &LogCopy,
+    quorum: QuorumKind,
+    compared: &[(&LogCopy, Comparison)],
+) -> Result<bool, RestoreError> {
+    let is_fitted = Fitting::is_repeated(disk, request).await?;
+    // Surveys make a new restore of a log that this node has from an earlier one.
+    let is_new_fit = request.needs_fit() && chosen.path == request.config.metadata_dir();
+    let is_restored = match join::refuse_repetition(disk, request, chosen, quorum).await {
+        _ if is_fitted || is_new_fit => is_fitted,
+        Err(RestoreError::NotNeeded { .. }) if request.needs_fit() => false,
+        Err(RestoreError::NotNeeded { .. }) => true,
+        checked => checked.map(|()| false)?,
+    };
+    if is_fitted && !request.takes_whole_copy() {
+        refuse_needless(request, false)?;
+    }
+    if request.older_copy.is_none() && chosen.report.log.is_some() {
+        choice::refuse_loss(request, chosen, compared)?;
+    }
+    Ok(is_restored)
+}
+
+/// What says that the chosen copy lacks records. After an earlier point, that does not matter.
+fn doubts<'a>(request: &'a RestoreRequest, chosen: &'a LogCopy) -> impl Iterator<Item = &'a Finding> {
+    let migration = chosen.report.findings.iter().filter(|finding| finding.kind == Kind::MigrationUnfinished);
+    let of_others = choice::longer_losses(request, chosen).filter_map(|lost| lost.lost_end());
+    chosen.report.doubts().chain(of_others).filter(|_| request.takes_whole_copy()).chain(migration)
 }
 
 /// Refuses if a node uses the metadata directory, or a controller uses one of the copies: it may still elect a leader.
@@ -285,6 +342,7 @@ fn cluster_id(
     known.extend(request.usable().into_iter().filter_map(of_copy));
     let elsewhere = request.elsewhere.iter();
     known.extend(elsewhere.filter_map(|other| Some((other.name.clone(), other.cluster_id.clone()?))));
+    known.extend(request.surveyed_clusters());
     if let Some(given) = request.cluster_id.clone() {
         return match known.into_iter().find(|(_, found)| *found != given) {
             Some((name, found)) => Err(RestoreError::OtherCluster { given, name, found }),

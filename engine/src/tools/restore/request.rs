@@ -69,6 +69,18 @@ pub struct RestoreRequest {
     pub histories: BTreeMap<String, History>,
     /// For those of them that have lost their end: the end offset that they had reached.
     pub lost_ends: BTreeMap<String, Offset>,
+    /// The surveys of the stopped brokers. With them, the restored metadata is made to fit their disks.
+    #[cfg(feature = "image")]
+    pub surveys: std::sync::Arc<[crate::offline::Survey]>,
+    /// The answers to the doubts of that fit.
+    #[cfg(feature = "image")]
+    pub choices: super::fit::FitChoices,
+    /// Brokers that the caller knows. The fit needs their surveys, also if no copy has them.
+    #[cfg(feature = "image")]
+    pub other_brokers: Vec<i32>,
+    /// An earlier point, or no copy at all.
+    #[cfg(feature = "image")]
+    pub source: super::source::Source,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
 }
@@ -116,6 +128,14 @@ impl RestoreRequest {
             accept_loss: false,
             histories: BTreeMap::new(),
             lost_ends: BTreeMap::new(),
+            #[cfg(feature = "image")]
+            surveys: Default::default(),
+            #[cfg(feature = "image")]
+            choices: Default::default(),
+            #[cfg(feature = "image")]
+            other_brokers: Vec::new(),
+            #[cfg(feature = "image")]
+            source: Default::default(),
             lost,
         })
     }
@@ -128,6 +148,36 @@ impl RestoreRequest {
     /// Why the log in the metadata directory of the node cannot be used. `None` if it can, or if there is none.
     pub fn own_damage(&self) -> Option<&CopyError> {
         self.copies.iter().find(|found| found.path == self.config.metadata_dir())?.copy.as_ref().err()
+    }
+
+    /// True if the restored metadata is made to fit the disks of the brokers.
+    pub(super) fn needs_fit(&self) -> bool {
+        #[cfg(feature = "image")]
+        return !self.join
+            && !(self.surveys.is_empty() && self.choices == Default::default() && self.takes_whole_copy());
+        #[cfg(not(feature = "image"))]
+        false
+    }
+
+    /// False for an earlier point, and without a copy. Then it does not matter what comes after the end of a copy.
+    pub(super) fn takes_whole_copy(&self) -> bool {
+        #[cfg(feature = "image")]
+        return matches!(self.source, super::source::Source::Copy);
+        #[cfg(not(feature = "image"))]
+        true
+    }
+
+    /// The cluster of each survey, with a name for messages.
+    pub(super) fn surveyed_clusters(&self) -> Vec<(String, String)> {
+        #[cfg(feature = "image")]
+        return self
+            .surveys
+            .iter()
+            .filter(|survey| !survey.cluster_id.is_empty())
+            .map(|survey| (format!("broker {}", survey.node_id), survey.cluster_id.clone()))
+            .collect();
+        #[cfg(not(feature = "image"))]
+        Vec::new()
     }
 
     /// The copies that can be used, newest first.

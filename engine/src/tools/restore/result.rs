@@ -1,5 +1,6 @@
 //! Judges the log that a restore would leave: the records before the first write, and the bytes before they replace anything.
 
+#[cfg(feature = "image")]
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use crate::offline::judge::node;
@@ -18,8 +19,12 @@ pub(super) struct Replayed {
 }
 
 /// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state that has metadata.
+/// The image is that of the last record.
 #[cfg(feature = "image")]
-pub(super) async fn replay(disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
+pub(super) async fn replay(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+) -> Result<(Replayed, Option<kraftlog_image::Image>), RestoreError> {
     use crate::offline::chain::Stop;
     use crate::offline::content::RecordFault;
     use crate::offline::replay::{Refused, replay};
@@ -27,7 +32,13 @@ pub(super) async fn replay(disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, 
     let refused = match replay(disk, &copy.chain, &|_| {}).await {
         Ok(content) => match Refused::before_transaction(&copy.chain, &content) {
             Some(refused) => refused,
-            None => return Ok(Replayed { is_complete: content.image().incomplete().is_none(), doubt: None }),
+            None => {
+                let image = content.image().clone();
+                return Ok((
+                    Replayed { is_complete: image.incomplete().is_none(), doubt: None },
+                    Some(image),
+                ));
+            }
         },
         Err(Stop::Visitor(refused)) => refused,
         Err(stop) => return Err(stop.into_io(&copy.chain).into()),
@@ -36,14 +47,9 @@ pub(super) async fn replay(disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, 
     let may_work = refused.fault.is_accepted_by_kafka()
         || matches!(refused.fault, RecordFault::UnknownType { .. } | RecordFault::NoMetadataVersion);
     if may_work {
-        return Ok(Replayed { is_complete: false, doubt: Some(refused.finding()) });
+        return Ok((Replayed { is_complete: false, doubt: Some(refused.finding()) }, None));
     }
     Err(RestoreError::NotReplayable { dir: copy.path.clone(), finding: Box::new(refused.finding()) })
-}
-
-#[cfg(not(feature = "image"))]
-pub(super) async fn replay(_: &dyn Disk, _: &LogCopy) -> Result<Replayed, RestoreError> {
-    Ok(Replayed::default())
 }
 
 /// Reads every byte of the new log.

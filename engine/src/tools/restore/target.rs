@@ -1,6 +1,6 @@
 //! The log directories of the node that is restored: whether a restore may write there.
 
-use super::dirs::is_interrupted;
+use super::dirs::{is_interrupted, is_join_interrupted};
 use super::error::RestoreError;
 use super::install;
 use crate::node::{DirState, Ensemble, NodeConfig};
@@ -16,7 +16,7 @@ pub(super) async fn target(
     config: &NodeConfig,
 ) -> Result<Option<MetaProperties>, RestoreError> {
     let dir = config.metadata_dir();
-    if is_interrupted(disk, dir).await? {
+    if is_interrupted(disk, dir).await? || is_join_interrupted(disk, dir).await? {
         return Err(RestoreError::Interrupted { dir: dir.to_path_buf() });
     }
     let ensemble = Ensemble::load(disk, std::slice::from_ref(&dir.to_path_buf()), dir).await;

@@ -1,0 +1,94 @@
+//! Why the fit refuses, with both sides of each doubt and the option that chooses one.
+
+use super::args::replica_text;
+use super::names::{count, list};
+use super::shell::quote;
+use kraftlog::restore::{Doubt, ReplicaSide, TopicSide};
+use kraftlog_codecs::properties::java_date_utc;
+
+/// More would push the first ones off the screen.
+const DOUBTS_MAX: usize = 20;
+
+pub(super) const SURVEY: &str =
+    "kraftlog info -c server.properties --partitions --output json > broker-ID.json";
+
+pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for doubt in doubts.iter().take(DOUBTS_MAX) {
+        lines.push(format!("{doubt}"));
+        lines.extend(sides(doubt).into_iter().map(|line| format!("  {line}")));
+    }
+    lines.extend(
+        (doubts.len() > DOUBTS_MAX).then(|| {
+            format!("and {} more; they are shown when these are decided", doubts.len() - DOUBTS_MAX)
+        }),
+    );
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
+        lines.push(format!(
+            "to survey a broker, stop it and run there: {SURVEY}; then add here: --from broker-ID.json"
+        ));
+    }
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::TwoTopics { .. } | Doubt::Diverged { .. })) {
+        lines.push("add the option of one side; the files of the other sides are kept, but the cluster does not use them".to_owned());
+    }
+    lines
+}
+
+fn sides(doubt: &Doubt) -> Vec<String> {
+    let at_risk = |partitions: &[String]| {
+        let known = if partitions.is_empty() { String::new() } else { format!("{}; and ", list(partitions)) };
+        format!("at risk: {known}every partition that it got after the copy was made")
+    };
+    match doubt {
+        Doubt::BrokerWithoutSurvey { broker, partitions } => {
+            vec![
+                at_risk(partitions),
+                format!("only if its disks are gone for good, add: --lost-broker {broker}"),
+            ]
+        }
+        Doubt::DirectoryWithoutSurvey { directory, partitions, .. } => vec![
+            at_risk(partitions),
+            format!(
+                "put it into log.dirs, and survey the broker again. Only if it is gone for good, add: --lost-directory {directory}"
+            ),
+        ],
+        Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
+        Doubt::Diverged { sides, .. } => sides.iter().map(replica_side).collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn topic_side(side: &TopicSide) -> String {
+    format!(
+        "--choose-topic {}   # {}, {} on {}, {}{}",
+        side.id,
+        count(side.records, "record"),
+        if side.is_in_use { "in use" } else { "set aside" },
+        super::step::nodes("broker", &side.brokers),
+        if side.is_in_copy { "in the copy" } else { "not in the copy" },
+        newest(side.last_batch_ms)
+    )
+}
+
+fn replica_side(ReplicaSide { broker, replica, .. }: &ReplicaSide) -> String {
+    let committed = if replica.high_watermark < 0 {
+        "not known".to_owned()
+    } else {
+        format!("up to {}", replica.high_watermark)
+    };
+    let epochs = &replica.epochs[replica.epochs.len().saturating_sub(3)..];
+    let epochs =
+        Vec::from_iter(epochs.iter().map(|one| format!("{} from {}", one.epoch, one.offset))).join(", ");
+    let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
+    format!(
+        "--choose-replica {}   # offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
+        quote(&replica_text(*broker, Some(&replica.name))),
+        replica.log_start,
+        replica.end,
+        newest(replica.last_batch_ms)
+    )
+}
+
+fn newest(time_ms: i64) -> String {
+    if time_ms < 0 { String::new() } else { format!(", last record of {}", java_date_utc(time_ms)) }
+}

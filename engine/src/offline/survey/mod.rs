@@ -1,0 +1,17 @@
+//! What the disks of one broker have of the topics. A [restore](crate::restore) uses it to bring back every record.
+//!
+//! - `content`: the [`Survey`], and its JSON form; `settings`: the part that comes from the configuration;
+//! - `read`: the log directories of a broker; `replica`: one partition, as Kafka will load it;
+//! - `segment`: the batches of one of its segments.
+
+mod content;
+mod read;
+mod replica;
+pub(crate) mod segment;
+mod settings;
+
+pub(crate) use content::{KEPT_TOPIC, is_topic_name};
+pub use content::{Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};
+pub(crate) use read::replica_sizes;
+pub(crate) use replica::tail;
+pub use settings::{BrokerSettings, InternalTopic};

@@ -1,0 +1,315 @@
+//! A broker joins a restored cluster. Everything that can be refused is refused here, before the first write.
+
+use super::kept::{Kept, old_log};
+use super::moves::{Moves, has_files};
+use super::order::{Journal, Order};
+use crate::node::{Ensemble, NodeConfig, ProcessRole};
+use crate::offline::survey::replica_sizes;
+use crate::offline::{Place, Progress, Survey, Target};
+use crate::tools::restore::dirs::is_join_interrupted;
+use crate::tools::restore::error::RestoreError;
+use crate::tools::restore::event::RestoreEvent;
+use crate::tools::restore::fit::BrokerTask;
+use crate::tools::restore::install::identify;
+use crate::tools::restore::summary::FitSummary;
+use crate::values::ids::Epoch;
+use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_codecs::names;
+use kraftlog_io::atomic::create_dir_all_durably;
+use kraftlog_io::{Disk, HeldLock, Rt};
+use std::path::{Path, PathBuf};
+
+/// What a broker must do before it starts on metadata that was made to fit its survey.
+#[derive(Debug, Clone)]
+pub struct BrokerJoin {
+    config: NodeConfig,
+    journal: Journal,
+    state: JoinState,
+}
+
+/// How far a [`BrokerJoin`] has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JoinState {
+    /// Nothing was changed yet.
+    Needed,
+    /// It stopped while it moved files. The broker cannot start before it is finished or undone.
+    Interrupted,
+    /// The broker may start.
+    Done,
+}
+
+impl BrokerJoin {
+    /// Reads the tasks from `restored`, which is the directory of the restored controller or a copy of it. Surveys the broker again, and
+    /// compares. Nothing is written.
+    ///
+    /// A controller of a static quorum needs the restored log, too: [`RestorePlan`](crate::restore::RestorePlan) with
+    /// [`join`](crate::restore::RestoreRequest::join) does both parts.
+    ///
+    /// # Errors
+    /// [`RestoreError`]. After [`RestoreError::Interrupted`], [`last`](BrokerJoin::last) has the join that must end first.
+    pub async fn make(
+        disk: &dyn Disk,
+        config: &NodeConfig,
+        restored: &Path,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<BrokerJoin, RestoreError> {
+        let part_dir = Place::of(disk, &Target::dir(restored)).await?.part_dir;
+        let Some(order) = Order::read(disk, &part_dir, config.node_id().0).await? else {
+            let dir = restored.to_path_buf();
+            return Err(match FitSummary::read(disk, restored).await? {
+                Some(_) => RestoreError::NotSurveyed { node_id: config.node_id() },
+                None => RestoreError::NotFitted { dir },
+            });
+        };
+        let own = FitSummary::read(disk, config.metadata_dir()).await?;
+        let gets_log = order.is_static || own.is_some_and(|own| own.epoch == order.epoch);
+        let moves_log = !(config.has_role(ProcessRole::Controller) && gets_log);
+        BrokerJoin::of(disk, config, order, moves_log, progress).await
+    }
+
+    /// The last join of this broker, if it is done or was interrupted.
+    ///
+    /// # Errors
+    /// Those of the disk; [`RestoreError::BadFitFile`].
+    pub async fn last(disk: &dyn Disk, config: &NodeConfig) -> Result<Option<BrokerJoin>, RestoreError> {
+        let Some(journal) = Journal::read(disk, config.metadata_dir()).await? else { return Ok(None) };
+        let state = match (is_join_interrupted(disk, config.metadata_dir()).await?, journal.is_done) {
+            (true, _) => JoinState::Interrupted,
+            (false, true) => JoinState::Done,
+            (false, false) => return Ok(None),
+        };
+        Ok(Some(BrokerJoin { config: config.clone(), journal, state }))
+    }
+
+    pub(crate) async fn of(
+        disk: &dyn Disk,
+        config: &NodeConfig,
+        order: Order,
+        moves_log: bool,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<BrokerJoin, RestoreError> {
+        Place::of(disk, &Target::node(config.clone())).await?.refuse_if_locked()?;
+        if let Some(last) = BrokerJoin::last(disk, config).await? {
+            let done = &last.journal.order;
+            // The restore was repeated, with the same result for this broker.
+            let is_same = (&done.survey, &done.tasks, last.journal.moves_log)
+                == (&order.survey, &order.tasks, moves_log);
+            if last.state == JoinState::Interrupted {
+                return Err(RestoreError::Interrupted { dir: config.metadata_dir().to_path_buf() });
+            } else if *done == order || (is_same && last.change(disk).await?.is_none()) {
+                return Ok(last);
+            }
+        }
+        let now = Survey::read(disk, config, progress).await;
+        if let Some(change) = difference(&order.survey, &now) {
+            return Err(RestoreError::BrokerChanged { node_id: config.node_id(), change });
+        }
+        let folder = old_log(config.metadata_dir(), order.epoch);
+        if disk.stat(&folder).await?.is_some() {
+            return Err(RestoreError::KeptEarlier { folder });
+        }
+        Ok(BrokerJoin {
+            config: config.clone(),
+            journal: Journal::new(order, moves_log),
+            state: JoinState::Needed,
+        })
+    }
+
+    /// Does the tasks, or finishes them. On return they are durable, and the broker may start. The future is `Send` if `on_event` is.
+    ///
+    /// # Errors
+    /// [`RestoreError`]. If [`last`](BrokerJoin::last) has an interrupted join then, execute or undo that one. Otherwise nothing has changed.
+    ///
+    /// # Cancel safety
+    /// As after an error.
+    pub async fn execute(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        mut on_event: impl FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        let _locks = self.lock(disk, rt, &mut on_event).await?;
+        if self.state == JoinState::Needed {
+            if let Some(change) = self.change(disk).await? {
+                return Err(RestoreError::BrokerChanged { node_id: self.config.node_id(), change });
+            }
+            self.identify_metadata_dir(disk, rt, &mut on_event).await?;
+        }
+        let mut moves = Moves { disk, config: &self.config, journal: &self.journal, on_event };
+        match self.state {
+            JoinState::Needed => moves.begin().await?,
+            JoinState::Interrupted => {}
+            // The process may have ended before its last sync.
+            JoinState::Done => return Ok(disk.sync_dir(self.config.metadata_dir()).await?),
+        }
+        moves.finish().await
+    }
+
+    /// Refuses an undo after a start of the broker: Kafka has changed the logs.
+    ///
+    /// # Errors
+    /// [`RestoreError::NothingToUndo`], [`RestoreError::StartedSinceJoin`], or those of the disk.
+    pub async fn check_undo(&self, disk: &dyn Disk) -> Result<(), RestoreError> {
+        let node_id = self.config.node_id();
+        match self.state {
+            JoinState::Needed => Err(RestoreError::NothingToUndo { node_id }),
+            JoinState::Interrupted => Ok(()),
+            JoinState::Done => self
+                .change(disk)
+                .await?
+                .map_or(Ok(()), |change| Err(RestoreError::StartedSinceJoin { node_id, change })),
+        }
+    }
+
+    /// Gives every directory, the offsets, and the metadata log of a broker their old places. A restored log stays.
+    ///
+    /// # Errors
+    /// Those of [`check_undo`](BrokerJoin::check_undo) and of [`execute`](BrokerJoin::execute).
+    ///
+    /// # Cancel safety
+    /// As after an error.
+    pub async fn undo(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        mut on_event: impl FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        let _locks = self.lock(disk, rt, &mut on_event).await?;
+        self.check_undo(disk).await?;
+        Moves { disk, config: &self.config, journal: &self.journal, on_event }.undo().await
+    }
+
+    /// How far it had come when this value was made.
+    pub fn state(&self) -> JoinState {
+        self.state
+    }
+
+    /// The epoch of the restore.
+    pub fn epoch(&self) -> Epoch {
+        Epoch(self.journal.order.epoch)
+    }
+
+    /// What happens to the directories.
+    pub fn tasks(&self) -> &[BrokerTask] {
+        &self.journal.order.tasks
+    }
+
+    /// The folders with replicas and parts of them, one for each log directory that has a task.
+    pub fn kept_in(&self) -> Vec<PathBuf> {
+        let order = &self.journal.order;
+        let dirs = self
+            .config
+            .log_dirs()
+            .iter()
+            .enumerate()
+            .filter(|(directory, _)| order.tasks_in(*directory).next().is_some());
+        dirs.map(|(_, dir)| Kept::new(dir, order.epoch).folder).collect()
+    }
+
+    /// The folder that gets the old metadata log, if there is one. `None` for a controller that gets the restored log.
+    pub fn old_log_in(&self) -> Option<PathBuf> {
+        self.journal.moves_log.then(|| old_log(self.config.metadata_dir(), self.journal.order.epoch))
+    }
+
+    /// Also refuses if another join has run since this value was made.
+    async fn lock(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        on_event: &mut impl FnMut(RestoreEvent<'_>),
+    ) -> Result<Vec<Box<dyn HeldLock>>, RestoreError> {
+        let changed = |change: &str| RestoreError::BrokerChanged {
+            node_id: self.config.node_id(),
+            change: change.to_owned(),
+        };
+        let paths = self.config.log_dirs().iter().map(|dir| dir.display().to_string());
+        if !paths.eq(self.journal.order.survey.directories.iter().map(|dir| dir.path.clone())) {
+            return Err(changed(OTHER_DIRS));
+        }
+        create_dir_all_durably(disk, self.config.metadata_dir()).await?;
+        let mut locks = Vec::new();
+        for dir in self.config.all_dirs() {
+            let file = dir.join(names::LOCK);
+            let is_new = disk.stat(&file).await?.is_none();
+            locks.push(rt.lock_dir(&dir)?);
+            if is_new {
+                on_event(RestoreEvent::Created(&file));
+            }
+        }
+        let last = BrokerJoin::last(disk, &self.config).await?.map(|last| (last.state, last.epoch()));
+        let is_expected = match self.state {
+            JoinState::Needed => {
+                last.is_none_or(|(state, epoch)| state == JoinState::Done && epoch != self.epoch())
+            }
+            state => last == Some((state, self.epoch())),
+        };
+        if is_expected { Ok(locks) } else { Err(changed("another join has run at the same time")) }
+    }
+
+    /// Compares only names and sizes with what they must be in this state.
+    async fn change(&self, disk: &dyn Disk) -> Result<Option<String>, RestoreError> {
+        let (order, is_done) = (&self.journal.order, self.state == JoinState::Done);
+        if order.survey.directories.len() != self.config.log_dirs().len() {
+            return Ok(Some(OTHER_DIRS.to_owned()));
+        }
+        for (directory, dir) in self.config.log_dirs().iter().enumerate() {
+            let (expected, found) = (order.sizes(directory, is_done), replica_sizes(disk, dir).await?);
+            if let Some(name) =
+                expected.keys().chain(found.keys()).find(|name| expected.get(*name) != found.get(*name))
+            {
+                return Ok(Some(format!("{} has changed", dir.join(name).display())));
+            }
+        }
+        let part_dir = self.config.metadata_dir().join(names::METADATA_PARTITION_DIR);
+        let has_new_log = is_done && self.journal.moves_log && has_files(disk, &part_dir).await?;
+        Ok(has_new_log.then(|| format!("{} has a new log", part_dir.display())))
+    }
+
+    /// A `metadata.log.dir` on a disk of its own may be lost with the log.
+    async fn identify_metadata_dir(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        on_event: &mut impl FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        let (survey, home) = (&self.journal.order.survey, self.config.metadata_dir());
+        if disk.stat(&home.join(names::META_PROPERTIES)).await?.is_none() {
+            let ensemble = Ensemble::load(disk, &self.config.all_dirs(), home).await;
+            let props = MetaProperties {
+                version: MetaVersion::V1,
+                cluster_id: Some(survey.cluster_id.clone()),
+                node_id: Some(survey.node_id),
+                directory_id: None,
+            };
+            identify(disk, rt, &ensemble, home, props).await?;
+            on_event(RestoreEvent::Created(home));
+        }
+        Ok(())
+    }
+}
+
+const OTHER_DIRS: &str = "log.dirs has other directories";
+
+/// The first thing on the disks that is not as in the survey.
+fn difference(then: &Survey, now: &Survey) -> Option<String> {
+    let places = |survey: &Survey| {
+        Vec::from_iter(survey.directories.iter().map(|dir| (dir.path.clone(), dir.directory_id)))
+    };
+    if let Some(problem) = now.problems.first() {
+        return Some(problem.clone());
+    } else if then.cluster_id != now.cluster_id {
+        return Some(format!(
+            "it belongs to cluster {}, and the restored log to cluster {}",
+            now.cluster_id, then.cluster_id
+        ));
+    } else if places(then) != places(now) {
+        return Some(OTHER_DIRS.to_owned());
+    }
+    then.directories.iter().zip(&now.directories).find_map(|(then, now)| {
+        let at = (0..then.replicas.len().max(now.replicas.len()))
+            .find(|at| then.replicas.get(*at) != now.replicas.get(*at))?;
+        let name = [then, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
+        Some(format!("{} has changed", Path::new(&now.path).join(&**name).display()))
+    })
+}

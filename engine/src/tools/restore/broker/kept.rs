@@ -1,0 +1,31 @@
+//! Where a join keeps files.
+//!
+//! Kafka does not start if a log directory has a folder that is no partition. So the folder has the name of a stray partition: Kafka never
+//! removes one, and does not look into its folders. It is on the disk of the replicas, so they get there by a rename.
+
+use crate::offline::survey::KEPT_TOPIC;
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
+use std::path::{Path, PathBuf};
+
+/// The folders of one join in one log directory.
+pub(super) struct Kept {
+    pub(super) folder: PathBuf,
+    /// Complete replicas.
+    pub(super) moved: PathBuf,
+    /// For each replica that Kafka will cut: its batches from there on.
+    pub(super) cut: PathBuf,
+    /// The files with an offset for each partition, as they were.
+    pub(super) offsets: PathBuf,
+}
+
+impl Kept {
+    pub(super) fn new(log_dir: &Path, epoch: i32) -> Kept {
+        let folder = log_dir.join(format!("{KEPT_TOPIC}-0.{epoch:032}-stray"));
+        Kept { moved: folder.join("moved"), cut: folder.join("cut"), offsets: folder.join("offsets"), folder }
+    }
+}
+
+/// For the old metadata log. With a copy of the identity, it is a directory that a restore can read.
+pub(super) fn old_log(home: &Path, epoch: i32) -> PathBuf {
+    home.join(METADATA_PARTITION_DIR).join(format!("kraftlog.before-restore-{epoch}"))
+}

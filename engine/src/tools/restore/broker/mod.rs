@@ -1,0 +1,11 @@
+//! The part of a fitted restore that happens on each broker.
+//!
+//! - `order`: the file with its survey and its tasks, and the journal of a join; `join`: what can be refused ([`BrokerJoin`]);
+//! - `moves`: the writes, forward and back; `kept`: where files are kept.
+
+mod join;
+mod kept;
+mod moves;
+pub(super) mod order;
+
+pub use join::{BrokerJoin, JoinState};

@@ -1,0 +1,329 @@
+//! The writes of a join, and of its undo. The caller has the locks of all directories.
+//!
+//! 1. Copies what Kafka will cut, and writes the journal. Kafka would not notice any of this.
+//! 2. Renames `meta.properties` of the metadata directory. No Kafka starts from here on.
+//! 3. Moves directories away; then gives others their names back; removes their old offsets; moves the metadata log away.
+//! 4. Marks the journal as done, and renames `meta.properties` back.
+//!
+//! Each part is durable before the next one begins. Each move of step 3 can be repeated or taken back, because the names show whether it
+//! was done. So after a crash between 2 and 4, the join can be finished or undone. No segment is opened for writing.
+
+use super::kept::{Kept, old_log};
+use super::order::{JOURNAL, Journal};
+use crate::files::steps::{FILE_MODE, remove_if_exists, remove_tree};
+use crate::node::{META_PROPERTIES_BYTES_MAX, NodeConfig};
+use crate::offline::judge::kafka_files::read_offsets;
+use crate::offline::survey::tail;
+use crate::tools::restore::dirs::JOINING_IDENTITY;
+use crate::tools::restore::error::RestoreError;
+use crate::tools::restore::event::RestoreEvent;
+use crate::tools::restore::fit::Action;
+use crate::tools::restore::transfer::{copy_file, move_files};
+use bytes::BytesMut;
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
+use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::offsets_file;
+use kraftlog_io::atomic::{self, create_dir_all_durably, publish, remove_durably};
+use kraftlog_io::disk::read_file;
+use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+pub(super) struct Moves<'a, E> {
+    pub(super) disk: &'a dyn Disk,
+    pub(super) config: &'a NodeConfig,
+    pub(super) journal: &'a Journal,
+    pub(super) on_event: E,
+}
+
+/// The renames in one log directory.
+struct Renames {
+    away: Vec<(PathBuf, PathBuf)>,
+    back: Vec<(PathBuf, PathBuf)>,
+}
+
+impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
+    /// Steps 1 and 2.
+    pub(super) async fn begin(&mut self) -> Result<(), RestoreError> {
+        self.discard_copies().await?;
+        if let Err(error) = self.copy().await {
+            // Frees the space. What is left is removed by the next join.
+            let _ = self.discard_copies().await;
+            return Err(error.into());
+        }
+        self.write_journal(false).await?;
+        Ok(publish(self.disk, &self.identity(), &self.hidden_identity()).await?)
+    }
+
+    /// Steps 3 and 4.
+    pub(super) async fn finish(&mut self) -> Result<(), RestoreError> {
+        let disk = self.disk;
+        for (directory, dir, kept) in self.dirs_with_tasks() {
+            let Renames { away, back } = self.renames(directory, dir, &kept);
+            // An interrupted undo may have removed it.
+            create_dir_all_durably(disk, &kept.moved).await?;
+            for (from, to) in &away {
+                if disk.stat(to).await?.is_none() {
+                    disk.rename(from, to).await?;
+                }
+            }
+            disk.sync_dir(&kept.moved).await?;
+            disk.sync_dir(dir).await?;
+            for (from, to) in &back {
+                if disk.stat(from).await?.is_some() {
+                    trim_indexes(disk, from).await?;
+                    self.rename_to_free_name(from, to).await?;
+                }
+            }
+            disk.sync_dir(dir).await?;
+            self.remove_offsets(directory, dir).await?;
+        }
+        if self.journal.moves_log {
+            self.move_log().await?;
+        }
+        self.write_journal(true).await?;
+        self.show_identity().await
+    }
+
+    /// Takes back a join that is done or was interrupted.
+    pub(super) async fn undo(&mut self) -> Result<(), RestoreError> {
+        let disk = self.disk;
+        if disk.stat(&self.hidden_identity()).await?.is_none() {
+            publish(disk, &self.identity(), &self.hidden_identity()).await?;
+        }
+        self.write_journal(false).await?;
+        for (directory, dir, kept) in self.dirs_with_tasks() {
+            let Renames { away, back } = self.renames(directory, dir, &kept);
+            for (from, to) in &back {
+                if disk.stat(from).await?.is_none() {
+                    disk.rename(to, from).await?;
+                }
+            }
+            disk.sync_dir(dir).await?;
+            for (from, to) in &away {
+                if disk.stat(to).await?.is_some() {
+                    self.rename_to_free_name(to, from).await?;
+                }
+            }
+            disk.sync_dir(dir).await?;
+            disk.sync_dir(&kept.moved).await?;
+            for name in offsets_file::NAMES {
+                if let Some(bytes) = read_file(disk, &kept.offsets.join(name), usize::MAX).await? {
+                    self.replace(&dir.join(name), &bytes).await?;
+                }
+            }
+        }
+        let old = old_log(self.home(), self.journal.order.epoch);
+        if disk.stat(&old).await?.is_some() {
+            let identity = old.join(names::META_PROPERTIES);
+            remove_if_exists(disk, &atomic::temporary(&identity)).await?;
+            remove_if_exists(disk, &identity).await?;
+            move_files(disk, &old, &self.part_dir()).await?;
+            disk.remove_dir(&old).await?;
+            disk.sync_dir(&self.part_dir()).await?;
+        }
+        self.show_identity().await?;
+        self.discard_copies().await?;
+        Ok(remove_durably(disk, &self.home().join(JOURNAL)).await?)
+    }
+
+    async fn copy(&mut self) -> Result<(), IoError> {
+        let (disk, mut copies) = (self.disk, Vec::new());
+        for (directory, dir, kept) in self.dirs_with_tasks() {
+            create_dir_all_durably(disk, &kept.moved).await?;
+            for name in offsets_file::NAMES {
+                let file = disk.stat(&dir.join(name)).await?;
+                copies.extend(
+                    file.map(|file| (dir.join(name), 0..file.len, kept.offsets.clone(), name.to_owned())),
+                );
+            }
+            for task in self.journal.order.tasks_in(directory) {
+                let Action::Use { cut_from: Some(offset), .. } = task.action else { continue };
+                let replica = dir.join(&task.name);
+                for (segment, position) in tail(disk, &replica, offset).await? {
+                    let name = names::segment_name(segment.base);
+                    copies.push((
+                        replica.join(&name),
+                        position..segment.len,
+                        kept.cut.join(&task.name),
+                        name,
+                    ));
+                }
+            }
+        }
+        let (total, mut bytes) = (copies.iter().map(|(_, part, ..)| part.end - part.start).sum(), 0);
+        for (from, part, folder, name) in copies {
+            create_dir_all_durably(disk, &folder).await?;
+            let mut progress = |more| {
+                bytes += more;
+                (self.on_event)(RestoreEvent::Copied { bytes, total });
+            };
+            copy_file(disk, &from, part, &folder.join(name), FILE_MODE, &mut progress).await?;
+            disk.sync_dir(&folder).await?;
+        }
+        for (.., kept) in self.dirs_with_tasks() {
+            (self.on_event)(RestoreEvent::Created(&kept.folder));
+        }
+        Ok(())
+    }
+
+    /// Only while the originals are in place. A folder with replicas in it is never removed.
+    async fn discard_copies(&mut self) -> Result<(), RestoreError> {
+        for (_, dir, kept) in self.dirs_with_tasks() {
+            if self.disk.stat(&kept.moved).await?.is_some() && !self.disk.list(&kept.moved).await?.is_empty()
+            {
+                return Err(RestoreError::KeptEarlier { folder: kept.folder });
+            }
+            remove_tree(self.disk, &kept.folder).await?;
+            self.disk.sync_dir(dir).await?;
+        }
+        Ok(())
+    }
+
+    /// The offsets under a name belong to the directory that had it. With them, Kafka could remove all segments of another one.
+    async fn remove_offsets(&mut self, directory: usize, dir: &Path) -> Result<(), IoError> {
+        let mut stale = HashSet::new();
+        for task in self.journal.order.tasks_in(directory) {
+            let Some(name) = PartitionDir::parse(&task.name) else { continue };
+            let is_set_aside = matches!(name.state, PartitionDirState::Stray | PartitionDirState::Delete);
+            match &task.action {
+                Action::MoveAway if !is_set_aside => stale.extend([name.to_string()]),
+                Action::Use { new_name, .. } if is_set_aside => stale.extend(new_name.clone()),
+                _ => {}
+            }
+        }
+        for path in offsets_file::NAMES.map(|name| dir.join(name)) {
+            let Ok(mut entries) = read_offsets(self.disk, &path).await? else { continue };
+            let count = entries.len();
+            entries.retain(|one| !stale.contains(&format!("{}-{}", one.topic, one.partition)));
+            if entries.len() < count {
+                self.replace(&path, offsets_file::format(&entries).as_bytes()).await?;
+            }
+        }
+        // An earlier attempt may have ended before this sync.
+        self.disk.sync_dir(dir).await
+    }
+
+    async fn move_log(&mut self) -> Result<(), RestoreError> {
+        let old = old_log(self.home(), self.journal.order.epoch);
+        if !has_files(self.disk, &self.part_dir()).await? && self.disk.stat(&old).await?.is_none() {
+            return Ok(());
+        }
+        create_dir_all_durably(self.disk, &old).await?;
+        let identity = read_file(self.disk, &self.hidden_identity(), META_PROPERTIES_BYTES_MAX).await?;
+        atomic::replace(
+            self.disk,
+            &old.join(names::META_PROPERTIES),
+            &identity.unwrap_or_default(),
+            FILE_MODE,
+        )
+        .await?;
+        (self.on_event)(RestoreEvent::Created(&old));
+        move_files(self.disk, &self.part_dir(), &old).await
+    }
+
+    fn renames(&self, directory: usize, dir: &Path, kept: &Kept) -> Renames {
+        let mut renames = Renames { away: Vec::new(), back: Vec::new() };
+        for task in self.journal.order.tasks_in(directory) {
+            let from = dir.join(&task.name);
+            match &task.action {
+                Action::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
+                Action::Use { new_name, .. } => {
+                    renames.back.extend(new_name.as_ref().map(|name| (from, dir.join(name))))
+                }
+            }
+        }
+        renames
+    }
+
+    fn dirs_with_tasks(&self) -> Vec<(usize, &'a Path, Kept)> {
+        let order = &self.journal.order;
+        let dirs = self
+            .config
+            .log_dirs()
+            .iter()
+            .enumerate()
+            .filter(|(directory, _)| order.tasks_in(*directory).next().is_some());
+        dirs.map(|(directory, dir)| (directory, dir.as_path(), Kept::new(dir, order.epoch))).collect()
+    }
+
+    async fn rename_to_free_name(&mut self, from: &Path, to: &Path) -> Result<(), RestoreError> {
+        if self.disk.stat(to).await?.is_some() {
+            return Err(RestoreError::InTheWay { from: to.to_path_buf(), to: from.to_path_buf() });
+        }
+        Ok(self.disk.rename(from, to).await?)
+    }
+
+    async fn show_identity(&mut self) -> Result<(), RestoreError> {
+        self.rename_to_free_name(&self.hidden_identity(), &self.identity()).await?;
+        Ok(self.disk.sync_dir(self.home()).await?)
+    }
+
+    async fn write_journal(&mut self, is_done: bool) -> Result<(), IoError> {
+        self.journal.write(self.disk, self.home(), is_done).await?;
+        let path = self.home().join(JOURNAL);
+        (self.on_event)(RestoreEvent::Created(&path));
+        Ok(())
+    }
+
+    async fn replace(&mut self, path: &Path, bytes: &[u8]) -> Result<(), IoError> {
+        atomic::replace(self.disk, path, bytes, FILE_MODE).await?;
+        (self.on_event)(RestoreEvent::Created(path));
+        Ok(())
+    }
+
+    fn home(&self) -> &'a Path {
+        self.config.metadata_dir()
+    }
+
+    fn part_dir(&self) -> PathBuf {
+        self.home().join(names::METADATA_PARTITION_DIR)
+    }
+
+    fn identity(&self) -> PathBuf {
+        self.home().join(names::META_PROPERTIES)
+    }
+
+    fn hidden_identity(&self) -> PathBuf {
+        self.home().join(JOINING_IDENTITY)
+    }
+}
+
+/// True if the directory exists, and has something else than directories.
+pub(super) async fn has_files(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
+    Ok(disk.stat(dir).await?.is_some()
+        && disk.list(dir).await?.iter().any(|entry| entry.kind != EntryKind::Dir))
+}
+
+/// A broker does not close a log that it has set aside, so the indexes of its last segment end with zeros. After a clean stop Kafka takes
+/// them for entries: the segment would be from 1970, and any retention would remove it. This removes only zeros, so an undo leaves it.
+async fn trim_indexes(disk: &dyn Disk, replica: &Path) -> Result<(), IoError> {
+    let bases =
+        disk.list(replica).await?.into_iter().filter_map(|entry| match names::Name::parse(&entry.name) {
+            names::Name::Segment(base) => Some(base),
+            _ => None,
+        });
+    let Some(base) = bases.max() else { return Ok(()) };
+    for (name, entry_bytes) in [
+        (names::offset_index_name(base), OFFSET_ENTRY_BYTES),
+        (names::time_index_name(base), TIME_ENTRY_BYTES),
+    ] {
+        let path = replica.join(name);
+        let Some(len) = disk.stat(&path).await?.map(|entry| entry.len) else { continue };
+        let (file, size) = (disk.open(&path, OpenHow::Read).await?, entry_bytes as u64);
+        let (mut low, mut high) = (0, len / size);
+        while low < high {
+            let middle = low + (high - low) / 2;
+            let is_zero = file
+                .read_at(middle * size, entry_bytes, BytesMut::new())
+                .await?
+                .iter()
+                .all(|byte| *byte == 0);
+            (low, high) = if is_zero { (low, middle) } else { (middle + 1, high) };
+        }
+        let file = disk.open(&path, OpenHow::Write).await?;
+        file.set_len(low * size).await?;
+        file.sync_all().await?;
+    }
+    Ok(())
+}

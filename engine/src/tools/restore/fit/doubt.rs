@@ -1,0 +1,110 @@
+//! Why the fit refuses.
+
+use super::disks::Found;
+use crate::offline::{Replica, SurveyError};
+use kraftlog_codecs::uuid::Uuid;
+
+/// The disks or the surveys leave doubts. There is at least one.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("the metadata cannot be made to fit the disks of the brokers yet")]
+#[non_exhaustive]
+pub struct FitError {
+    /// All that were found. Those about brokers come alone, because they can be the cause of others.
+    pub doubts: Vec<Doubt>,
+}
+
+/// One reason to refuse. `partitions` are those that the copy expects there.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum Doubt {
+    #[error("no broker has a survey")]
+    NoSurveys,
+    #[error("the report of broker {broker} cannot be used: {cause}")]
+    InvalidSurvey { broker: i32, cause: SurveyError },
+    #[error("broker {broker} ran during its survey; stop it, and survey it again")]
+    Running { broker: i32 },
+    #[error("the survey of broker {broker} is not complete: {problem}; then survey it again")]
+    Incomplete { broker: i32, problem: String },
+    #[error("broker {broker} has two surveys; name only the one from after its last stop")]
+    TwoSurveys { broker: i32 },
+    #[error("broker {broker} is declared lost, but has a survey; leave out one of the two")]
+    LostButSurveyed { broker: i32 },
+    /// Needs its survey, or [`FitChoices::lost_brokers`](super::FitChoices::lost_brokers).
+    #[error("broker {broker} has no survey, and may have the only good replica of a partition")]
+    BrokerWithoutSurvey { broker: i32, partitions: Vec<String> },
+    /// Needs another survey, or [`FitChoices::lost_directories`](super::FitChoices::lost_directories).
+    #[error(
+        "the log directory {directory} of broker {broker} is not in its survey, and may have the only good replica of a partition"
+    )]
+    DirectoryWithoutSurvey { broker: i32, directory: Uuid, partitions: Vec<String> },
+    #[error(
+        "{place} uses tiered storage. Its older records depend on settings and on a topic that may be lost, and kraftlog was not tested with it; restore from the newest metadata log of the brokers, without surveys"
+    )]
+    TieredStorage { place: String },
+    #[error(
+        "not all records of the copy could be replayed, so its state is not known; use a release of kraftlog that knows them, another copy, or an earlier point"
+    )]
+    UnknownState,
+    /// Needs [`FitChoices::topics`](super::FitChoices::topics).
+    #[error("{} topics have the name {name}, and only one can keep it", sides.len())]
+    TwoTopics { name: String, sides: Vec<TopicSide> },
+    /// Needs [`FitChoices::replicas`](super::FitChoices::replicas).
+    #[error("the replicas of {partition} differ, and none is known to have all committed records")]
+    Diverged { partition: String, sides: Vec<ReplicaSide> },
+    #[error("neither the copy nor a survey has the topic {topic:?}; check the spelling")]
+    UnknownTopic { topic: String },
+    #[error(
+        "the disks have {found} partitions of {topic}, and the brokers are configured for {}. With another number, groups and transactions are not found; give all brokers the setting with which the topic was created, and survey them again",
+        configured.iter().map(i32::to_string).collect::<Vec<_>>().join(" or ")
+    )]
+    InternalPartitions { topic: String, found: i64, configured: Vec<i32> },
+    #[error(
+        "{topic} would have {count} partitions, most of them on no disk; move a directory with a wrong name out of log.dirs, and survey that broker again"
+    )]
+    TooManyGaps { topic: String, count: i64 },
+    #[error(
+        "a replica or the copy has a leader epoch or a producer id near the largest possible one; no higher one is left"
+    )]
+    NoNumbersLeft,
+}
+
+/// One of several topics with one name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TopicSide {
+    /// Its id.
+    pub id: Uuid,
+    /// True if the copy has this one.
+    pub is_in_copy: bool,
+    /// The brokers with a directory of it.
+    pub brokers: Vec<i32>,
+    /// False if all of them have set it aside.
+    pub is_in_use: bool,
+    /// The offsets in the longest replicas.
+    pub records: i64,
+    /// The time of its newest batch in milliseconds, or -1.
+    pub last_batch_ms: i64,
+}
+
+/// One of several replicas that contradict each other.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ReplicaSide {
+    /// Its broker.
+    pub broker: i32,
+    /// What the survey says.
+    pub replica: Replica,
+}
+
+impl ReplicaSide {
+    pub(super) fn of(found: &Found<'_>) -> ReplicaSide {
+        ReplicaSide { broker: found.broker, replica: found.replica.clone() }
+    }
+}
+
+impl From<Doubt> for FitError {
+    fn from(doubt: Doubt) -> FitError {
+        FitError { doubts: vec![doubt] }
+    }
+}

@@ -1,0 +1,96 @@
+//! Which topic gets a name. The copy has at most one with that name, but the disks can have several.
+
+use super::brokers::{Surveyed, is_seen};
+use super::disks::OnDisks;
+use super::doubt::{Doubt, TopicSide};
+use super::input::FitInput;
+use kraftlog_codecs::names::PartitionDirState;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::Topic;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A topic of the copy, of the disks, or of both.
+pub(super) struct Candidate<'a> {
+    pub(super) id: Uuid,
+    pub(super) known: Option<&'a Topic>,
+    pub(super) disks: OnDisks<'a>,
+}
+
+/// All topics by their names.
+pub(super) fn by_name<'a>(
+    input: &FitInput<'a>,
+    mut disks: BTreeMap<Uuid, OnDisks<'a>>,
+) -> BTreeMap<&'a str, Vec<Candidate<'a>>> {
+    let mut names: BTreeMap<&str, Vec<Candidate<'_>>> = BTreeMap::new();
+    for topic in input.image.topics().iter() {
+        let disks = disks.remove(&topic.id()).unwrap_or_default();
+        names.insert(topic.name(), vec![Candidate { id: topic.id(), known: Some(topic), disks }]);
+    }
+    for (id, disks) in disks {
+        names.entry(disks.name).or_default().push(Candidate { id, known: None, disks });
+    }
+    names
+}
+
+/// The one that stays. `None` if all were deleted.
+pub(super) fn choose<'c, 'a>(
+    input: &FitInput<'_>,
+    surveyed: &Surveyed<'_>,
+    name: &str,
+    all: &'c [Candidate<'a>],
+) -> Result<Option<&'c Candidate<'a>>, Doubt> {
+    let chosen = Vec::from_iter(all.iter().filter(|one| input.choices.topics.contains(&one.id)));
+    let is_requested = |one: &Candidate<'_>| {
+        input.choices.undelete.contains(name) || (input.is_earlier_state && one.known.is_some())
+    };
+    let mut sides = if chosen.is_empty() {
+        Vec::from_iter(all.iter().filter(|one| is_requested(one) || !one.was_deleted(input, surveyed)))
+    } else {
+        chosen
+    };
+    if sides.len() > 1 {
+        let with_records = Vec::from_iter(sides.iter().copied().filter(|one| one.disks.records() > 0));
+        // A broker that was stopped still uses a topic that was deleted, and its successor may have no records yet.
+        let may_be_successor = |one: &Candidate<'_>| {
+            one.known.is_none()
+                && one.disks.is_in_use()
+                && with_records.iter().any(|other| other.disks.is_in_use())
+        };
+        if with_records.is_empty() {
+            return Ok(sides.into_iter().max_by_key(|one| (one.disks.is_in_use(), one.known.is_none())));
+        }
+        sides.retain(|one| one.disks.records() > 0 || may_be_successor(one));
+    }
+    if sides.len() > 1 {
+        return Err(Doubt::TwoTopics {
+            name: name.to_owned(),
+            sides: sides.into_iter().map(Candidate::side).collect(),
+        });
+    }
+    Ok(sides.pop())
+}
+
+impl Candidate<'_> {
+    /// A broker renames the directories of a deleted topic to `*-delete`, and removes them a minute later.
+    fn was_deleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>) -> bool {
+        let is_gone = self.disks.replicas.iter().all(|one| one.state == PartitionDirState::Delete);
+        let Some(topic) = self.known else { return is_gone || input.deleted_topics.contains(&self.id) };
+        // A disk that is lost proves nothing.
+        let mut places = topic.partitions().flat_map(|one| one.replicas.iter().zip(one.directories.iter()));
+        is_gone
+            && (!self.disks.replicas.is_empty()
+                || places.any(|(broker, directory)| is_seen(surveyed, broker, directory)))
+    }
+
+    fn side(&self) -> TopicSide {
+        let replicas = &self.disks.replicas;
+        TopicSide {
+            id: self.id,
+            is_in_copy: self.known.is_some(),
+            brokers: Vec::from_iter(BTreeSet::from_iter(replicas.iter().map(|one| one.broker))),
+            is_in_use: self.disks.is_in_use(),
+            records: self.disks.records(),
+            last_batch_ms: replicas.iter().map(|one| one.replica.last_batch_ms).max().unwrap_or(-1),
+        }
+    }
+}

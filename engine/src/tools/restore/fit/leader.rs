@@ -1,0 +1,138 @@
+//! Which replica of a partition has all committed records.
+//!
+//! One leader writes all records of an epoch. So two replicas with the same epoch at one offset are equal up to there. Where they differ,
+//! at most one side is committed, and only a high watermark tells which: a leader can commit older records without a record of its own
+//! epoch. An earlier restore may have used epochs twice. The CRCs in the surveys show that.
+
+use super::disks::Found;
+use super::input::ReplicaChoice;
+use crate::offline::{Replica, ReplicaEpoch};
+use kraftlog_codecs::names::PartitionDirState;
+use std::cmp::{Ordering, Reverse};
+
+/// The replica that can lead without the loss of a committed record, or else the one that the operator has chosen.
+/// Of equal ones, it is that with the lowest `preference`.
+pub(super) fn choose<'a>(
+    all: &[Found<'a>],
+    choices: &[ReplicaChoice],
+    preference: impl Fn(&Found<'_>) -> u32,
+) -> Option<Found<'a>> {
+    let mut ranked = all.to_vec();
+    ranked.sort_by_key(|one| {
+        let Replica { end, log_start, gap, .. } = *one.replica;
+        (Reverse(end), gap >= 0, log_start, one.state != PartitionDirState::Live, preference(one))
+    });
+    let has_all = |leader: &&Found<'_>| {
+        let committed = committed_end(leader, all);
+        all.iter().all(|other| can_follow(other, leader, committed))
+    };
+    let chosen = || {
+        choices.iter().find_map(|choice| {
+            ranked.iter().find(|one| {
+                one.broker == choice.broker
+                    && choice.name.as_deref().is_none_or(|name| name == &*one.replica.name)
+            })
+        })
+    };
+    ranked.iter().find(has_all).or_else(chosen).copied()
+}
+
+/// Below this offset, the records of `leader` are known to be committed.
+pub(super) fn committed_end(leader: &Found<'_>, all: &[Found<'_>]) -> i64 {
+    let witnesses = all.iter().filter(|other| !contradict(leader.replica, other.replica));
+    let known = witnesses.map(|other| {
+        other
+            .replica
+            .high_watermark
+            .max(other.replica.log_start)
+            .min(common_end(leader.replica, other.replica))
+    });
+    known.max().unwrap_or(0)
+}
+
+/// True if `other` has no committed record that `leader` lacks, except those before its log start.
+pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) -> bool {
+    let (ours, theirs) = (leader.replica, other.replica);
+    if other.is(leader) || theirs.records() == 0 {
+        return theirs.end <= ours.end;
+    }
+    if contradict(ours, theirs)
+        || (ours.gap != theirs.gap && (theirs.log_start..theirs.end).contains(&ours.gap))
+    {
+        return false;
+    }
+    let common = common_end(ours, theirs);
+    if common < theirs.end {
+        // Without a high watermark, everything may be committed.
+        return committed > common && (0..=common).contains(&theirs.high_watermark);
+    }
+    share_a_batch(ours, theirs) || !may_have_begun_again(other, leader)
+}
+
+/// The offset from which the epochs of two replicas differ, or at which one of them ends.
+pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
+    let before = |replica: &Replica, end: i64| {
+        let epochs = replica.written_epochs();
+        epochs[..epochs.partition_point(|one| one.offset < end)].last().copied()
+    };
+    let mut end = a.end.min(b.end);
+    while end > a.log_start.max(b.log_start)
+        && let (Some(of_a), Some(of_b)) = (before(a, end), before(b, end))
+    {
+        let (higher, other) = if of_a.epoch > of_b.epoch { (of_a, b) } else { (of_b, a) };
+        // A replica that copied a compacted log can have this epoch from a later offset on.
+        if entry(other, higher.epoch).is_some() {
+            break;
+        }
+        end = higher.offset;
+    }
+    end
+}
+
+/// True if two leaders have written in one epoch.
+fn contradict(a: &Replica, b: &Replica) -> bool {
+    let differ = |a: Option<u32>, b: Option<u32>| a.zip(b).is_some_and(|(a, b)| a != b);
+    let has_other_start = |(a, b): (ReplicaEpoch, ReplicaEpoch)| match a.offset.cmp(&b.offset) {
+        Ordering::Less => b.is_first,
+        Ordering::Equal => differ(a.crc, b.crc),
+        Ordering::Greater => a.is_first,
+    };
+    common_epochs(a, b).any(has_other_start)
+        || (a.end == b.end && last_epoch(a) == last_epoch(b) && differ(a.last_batch_crc, b.last_batch_crc))
+}
+
+fn share_a_batch(a: &Replica, b: &Replica) -> bool {
+    let same = |a: Option<u32>, b: Option<u32>| a.is_some() && a == b;
+    (a.end == b.end && same(a.last_batch_crc, b.last_batch_crc))
+        || common_epochs(a, b).any(|(a, b)| a.offset == b.offset && same(a.crc, b.crc))
+}
+
+/// After an earlier restore, a partition can begin again at offset 0 with its old epochs. If no batch can be compared, the epochs alone
+/// make one log look like an older state of the other.
+fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
+    let (ours, theirs) = (leader.replica, other.replica);
+    let is_newer = ours.epochs.last().is_some_and(|last| last_epoch(theirs) > Some(last.epoch))
+        || (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
+    match (leader.is_set_aside(), other.is_set_aside()) {
+        (true, false) => true,
+        (false, true) if theirs.log_start > ours.log_start => true,
+        _ => theirs.end <= ours.log_start && is_newer,
+    }
+}
+
+/// The epoch of the last record.
+pub(super) fn last_epoch(replica: &Replica) -> Option<i32> {
+    replica.written_epochs().last().map(|last| last.epoch)
+}
+
+fn common_epochs<'a>(
+    a: &'a Replica,
+    b: &'a Replica,
+) -> impl Iterator<Item = (ReplicaEpoch, ReplicaEpoch)> + 'a {
+    a.written_epochs().iter().filter_map(|ours| Some((*ours, entry(b, ours.epoch)?)))
+}
+
+fn entry(replica: &Replica, epoch: i32) -> Option<ReplicaEpoch> {
+    let epochs = replica.written_epochs();
+    epochs.binary_search_by_key(&epoch, |one| one.epoch).ok().map(|at| epochs[at])
+}

@@ -1,0 +1,157 @@
+//! The fit of a cluster.
+
+use super::brokers;
+use super::disks::by_topic;
+use super::doubt::{Doubt, FitError};
+use super::identity::{self, Candidate};
+use super::input::FitInput;
+use super::placement::Spare;
+use super::records::Records;
+use super::report::FitReport;
+use super::tasks::BrokerTask;
+use super::topic::Fitter;
+use crate::offline::Survey;
+use crate::tools::restore::distance::{PRODUCER_ID_DISTANCE, epoch_above};
+use kraftlog_codecs::uuid::Uuid;
+use std::collections::BTreeMap;
+
+/// The records that make an image fit the disks, and what the brokers must do.
+#[derive(Debug, Clone)]
+pub struct Fit {
+    records: Records,
+    tasks: BTreeMap<i32, Vec<BrokerTask>>,
+    report: FitReport,
+    next_producer_id: i64,
+}
+
+impl Fit {
+    /// The encoded records, to be appended after the image. They are in no transaction.
+    pub fn records(&self) -> impl Iterator<Item = &[u8]> {
+        self.records.iter()
+    }
+
+    /// What a broker must do before its start. Without this, Kafka may remove records.
+    pub fn tasks(&self, broker: i32) -> &[BrokerTask] {
+        self.tasks.get(&broker).map_or(&[], Vec::as_slice)
+    }
+
+    /// What returns, and what does not.
+    pub fn report(&self) -> &FitReport {
+        &self.report
+    }
+
+    /// A producer id far above all in the image and the surveys. The caller writes it in a record of its own.
+    pub fn next_producer_id(&self) -> i64 {
+        self.next_producer_id
+    }
+}
+
+/// Gives each partition the replica with all committed records as its leader, adopts what only the disks have, and suspends the settings that
+/// delete records. The same input gives the same result.
+///
+/// ```
+/// use kraftlog::image::Image;
+/// use kraftlog::offline::Survey;
+/// use kraftlog::restore::{FitInput, fit};
+///
+/// fn show(image: &Image, surveys: &[Survey]) {
+///     match fit(&FitInput::new(image, surveys)) {
+///         Ok(fit) => println!("{} topics, {} new records", fit.report().topics.len(), fit.records().count()),
+///         Err(refusal) => refusal.doubts.iter().for_each(|doubt| println!("{doubt}")),
+///     }
+/// }
+/// ```
+///
+/// # Errors
+/// [`FitError`], if the disks leave a doubt that [`FitInput::choices`] does not decide.
+pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
+    let image = input.image;
+    let version =
+        image.metadata_version().filter(|_| image.incomplete().is_none()).ok_or(Doubt::UnknownState)?;
+    let (surveyed, partitions_at_risk) = brokers::check(input)?;
+    let (leader_epoch, next_producer_id) =
+        leader_epoch(input).zip(next_producer_id(input)).ok_or(Doubt::NoNumbersLeft)?;
+    let load = |(id, survey): (&i32, &&Survey)| {
+        (*id, (survey.replicas().count(), image.brokers().get(id).and_then(|broker| broker.rack.as_deref())))
+    };
+    let mut fitter = Fitter {
+        input,
+        surveyed: &surveyed,
+        spare: Spare { brokers: surveyed.iter().map(load).collect() },
+        records: Records::new(version),
+        tasks: BTreeMap::new(),
+        report: FitReport {
+            brokers: surveyed.keys().copied().collect(),
+            lost_brokers: input.choices.lost_brokers.iter().copied().collect(),
+            leader_epoch,
+            partitions_at_risk,
+            ..FitReport::default()
+        },
+        doubts: Vec::new(),
+        gaps: 0,
+    };
+    // A registration that stays would block upgrades.
+    for broker in input.choices.lost_brokers.iter().filter_map(|id| image.brokers().get(id)) {
+        fitter.records.unregister(broker);
+    }
+    let mut disks = by_topic(input.surveys);
+    for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
+        fitter.leave_out(&found, found.replica.records());
+    }
+    let names = identity::by_name(input, disks);
+    fitter.doubts.extend(unknown_choices(input, &names));
+    for (name, all) in names {
+        if let Err(doubt) = add_name(&mut fitter, name, &all) {
+            fitter.doubts.push(doubt);
+        }
+    }
+    let Fitter { records, tasks, report, doubts, .. } = fitter;
+    if doubts.is_empty() {
+        Ok(Fit { records, tasks, report, next_producer_id })
+    } else {
+        Err(FitError { doubts })
+    }
+}
+
+/// Gives the name to one of the topics, and leaves the others out.
+fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Result<(), Doubt> {
+    let chosen = identity::choose(fitter.input, fitter.surveyed, name, all)?;
+    for other in all.iter().filter(|other| chosen.is_none_or(|chosen| chosen.id != other.id)) {
+        if other.known.is_some() {
+            fitter.records.remove_topic(other.id);
+        }
+        other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, found.replica.records()));
+    }
+    let Some(chosen) = chosen else {
+        fitter.report.deleted_topics.push(name.to_owned());
+        return Ok(());
+    };
+    fitter.report.replaced_topics.extend((all.len() > 1).then(|| name.to_owned()));
+    fitter.add_topic(name, chosen)
+}
+
+fn unknown_choices(input: &FitInput<'_>, names: &BTreeMap<&str, Vec<Candidate<'_>>>) -> Vec<Doubt> {
+    let by_name = input.choices.undelete.iter().filter(|name| !names.contains_key(name.as_str())).cloned();
+    let by_id =
+        input.choices.topics.iter().filter(|id| names.values().flatten().all(|topic| topic.id != **id));
+    by_name.chain(by_id.map(Uuid::to_string)).map(|topic| Doubt::UnknownTopic { topic }).collect()
+}
+
+/// One epoch for all partitions: the leader epoch of its partition also fences a coordinator. Clients can know higher ones than any disk.
+fn leader_epoch(input: &FitInput<'_>) -> Option<i32> {
+    let partitions = input.image.topics().iter().flat_map(|topic| topic.partitions());
+    let replicas = input.surveys.iter().flat_map(Survey::replicas);
+    let of_disks =
+        replicas.map(|one| one.coordinator_epoch_max.max(one.epochs.last().map_or(0, |last| last.epoch)));
+    epoch_above(
+        partitions.map(|one| one.leader_epoch.max(one.partition_epoch)).chain(of_disks).fold(0, i32::max),
+        input.random,
+    )
+}
+
+/// An earlier restore of this copy has given out ids that no partition has seen yet, so the distance is random, too.
+fn next_producer_id(input: &FitInput<'_>) -> Option<i64> {
+    let of_disks = input.surveys.iter().flat_map(Survey::replicas).map(|one| one.producer_id_max);
+    let known = of_disks.chain(input.image.next_producer_id()).fold(0, i64::max);
+    known.checked_add(PRODUCER_ID_DISTANCE + (input.random >> 1).cast_signed() % PRODUCER_ID_DISTANCE)
+}

@@ -1,0 +1,280 @@
+//! What surveys add to a restore. Each function is one point of [`RestorePlan`](super::RestorePlan) at which they matter; without the feature
+//! `image`, those of `no_fitting.rs` do nothing.
+
+use super::broker::BrokerJoin;
+use super::broker::order::Order;
+use super::copy::LogCopy;
+use super::dirs::FIT;
+use super::error::RestoreError;
+use super::event::RestoreEvent;
+use super::fit::{Fit, FitInput, fit};
+use super::json_file::{self, VERSION};
+use super::made_state;
+use super::quorum::QuorumKind;
+use super::request::RestoreRequest;
+use super::result::{self, Replayed};
+use super::source::Source;
+use super::summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT};
+use super::transfer::copy_file;
+use crate::files::steps::FILE_MODE;
+use crate::node::ProcessRole;
+use crate::offline::Survey;
+use crate::offline::judge::no_log::has_partitions;
+use crate::values::ids::Epoch;
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_image::Image;
+use kraftlog_io::{Disk, IoError, Rt, atomic};
+use std::path::Path;
+use std::sync::Arc;
+use twox_hash::XxHash64;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Fitting {
+    /// The state that is restored, if its records could be replayed.
+    pub(super) image: Option<Image>,
+    /// True if no files end with that state.
+    is_made: bool,
+    pub(super) fitted: Option<Arc<Fitted>>,
+    /// The part of a node that is a broker, too.
+    pub(super) broker: Option<BrokerJoin>,
+}
+
+#[derive(Debug)]
+pub(super) struct Fitted {
+    pub(super) fit: Fit,
+    pub(super) summary: FitSummary,
+    surveys: Arc<[Survey]>,
+}
+
+impl Fitting {
+    /// The stand-in for a copy, if the caller has none.
+    pub(super) fn rebuild(
+        &mut self,
+        request: &RestoreRequest,
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<Option<LogCopy>, RestoreError> {
+        let Source::Rebuild(rebuild) = &request.source else { return Ok(None) };
+        let (copy, image) = made_state::rebuilt(request, rebuild, random)?;
+        (self.image, self.is_made) = (Some(image), true);
+        Ok(Some(copy))
+    }
+
+    /// The copy up to the point that the caller wants, and what its replay has shown.
+    pub(super) async fn replay(
+        &mut self,
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        copy: &LogCopy,
+    ) -> Result<(LogCopy, Replayed), RestoreError> {
+        let mut copy = copy.clone();
+        if let Source::At(point) = request.source {
+            let (earlier, image) = made_state::at(disk, &copy, point).await?;
+            (copy, self.image, self.is_made) = (earlier, Some(image), true);
+        }
+        if self.is_made {
+            return Ok((copy, Replayed { is_complete: true, doubt: None }));
+        }
+        let (replayed, image) = result::replay(disk, &copy).await?;
+        self.image = image;
+        Ok((copy, replayed))
+    }
+
+    /// True if the log of this node was restored with these surveys and options. Refuses surveys from before its controller ran.
+    pub(super) async fn is_repeated(disk: &dyn Disk, request: &RestoreRequest) -> Result<bool, RestoreError> {
+        let Some(own) = request.own_copy().filter(|_| request.needs_fit()) else { return Ok(false) };
+        let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
+        let (brokers, has_run) = (fitted_brokers(&request.surveys), own.last_epoch > Epoch(summary.epoch));
+        // The hash has no passwords, so they may be other ones.
+        let may_differ =
+            matches!(&request.source, Source::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
+        if summary.brokers == brokers && summary.options_hash == options_hash(request) && !may_differ {
+            return Ok(true);
+        }
+        match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
+            Some(broker) => Err(RestoreError::OldSurvey { broker: broker.id }),
+            None => Ok(false),
+        }
+    }
+
+    /// `whole` is the chosen copy up to its end.
+    pub(super) async fn fit(
+        &mut self,
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        whole: &LogCopy,
+        (epoch, quorum): (Epoch, QuorumKind),
+        random: u64,
+    ) -> Result<(), RestoreError> {
+        let node_id = request.config.node_id();
+        let order = if request.join {
+            if FitSummary::read(disk, &whole.path).await?.is_none() {
+                return Ok(());
+            }
+            Order::read(disk, &whole.report.part_dir, node_id.0).await?
+        } else if request.needs_fit() {
+            let fitted = self.fitted(disk, request, whole, (epoch, quorum), random).await?;
+            let order = fitted
+                .surveys
+                .iter()
+                .find(|survey| survey.node_id == node_id.0)
+                .map(|survey| fitted.order(survey));
+            self.fitted = Some(Arc::new(fitted));
+            order
+        } else {
+            return Ok(());
+        };
+        if let Some(order) = order {
+            self.broker = Some(BrokerJoin::of(disk, &request.config, order, false, &|_| {}).await?);
+        } else if request.config.has_role(ProcessRole::Broker) {
+            for dir in request.config.log_dirs() {
+                if has_partitions(disk, dir).await? {
+                    return Err(RestoreError::NotSurveyed { node_id });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn fitted(
+        &self,
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        whole: &LogCopy,
+        (epoch, quorum): (Epoch, QuorumKind),
+        random: u64,
+    ) -> Result<Fitted, RestoreError> {
+        // The fit refuses an image without a metadata.version.
+        let image = self.image.clone().unwrap_or_default();
+        let mut input = FitInput::new(&image, &request.surveys);
+        (input.choices, input.random) = (request.choices.clone(), random);
+        input.is_earlier_state = matches!(request.source, Source::At(_));
+        let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
+        input.other_brokers = newest.map(|id| id.0).chain(request.other_brokers.iter().copied()).collect();
+        let removals = whole.chain.records(disk, |_, record| {
+            if let MetadataRecord::RemoveTopic(topic) = record {
+                input.deleted_topics.insert(topic.topic_id);
+            }
+        });
+        removals.await?;
+        if whole.report.log.is_some()
+            && let Some(earlier) = FitSummary::read(disk, &whole.path).await?
+        {
+            input.earlier_settings =
+                earlier.topics.into_iter().map(|topic| (topic.name, topic.earlier_settings)).collect();
+        }
+        let fit = fit(&input).map_err(RestoreError::Fit)?;
+        let summary = FitSummary {
+            version: VERSION,
+            epoch: epoch.0,
+            is_static: quorum == QuorumKind::Static,
+            options_hash: options_hash(request),
+            brokers: fitted_brokers(&request.surveys),
+            lost_brokers: fit.report().lost_brokers.clone(),
+            topics: fit.report().topics.clone(),
+        };
+        Ok(Fitted { fit, summary, surveys: Arc::clone(&request.surveys) })
+    }
+
+    pub(super) fn next_producer_id(&self) -> Option<i64> {
+        self.fitted.as_ref().map(|fitted| fitted.fit.next_producer_id())
+    }
+
+    pub(super) fn records(&self) -> Vec<&[u8]> {
+        self.fitted.iter().flat_map(|fitted| fitted.fit.records()).collect()
+    }
+
+    /// Comes before the new log: with that log, and with its partitions under the wrong names, a node would lose records.
+    pub(super) async fn join_broker(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        on_event: impl FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        let Some(broker) = &self.broker else { return Ok(()) };
+        broker.execute(disk, rt, on_event).await
+    }
+
+    /// Returns false if the state is in the files of the copy.
+    pub(super) async fn write_state(
+        &self,
+        disk: &dyn Disk,
+        copy: &LogCopy,
+        to: &Path,
+        now_ms: i64,
+    ) -> Result<bool, RestoreError> {
+        let Some(image) = self.image.as_ref().filter(|_| self.is_made) else { return Ok(false) };
+        made_state::write(disk, copy, image, to, now_ms).await.map(|()| true)
+    }
+
+    /// Writes the files for the brokers and the operator beside the new log. A controller that joins gets those of `joined`.
+    pub(super) async fn write_files(
+        &self,
+        disk: &dyn Disk,
+        joined: Option<&Path>,
+        to: &Path,
+    ) -> Result<(), IoError> {
+        if let Some(from) = joined {
+            for entry in disk
+                .list(from)
+                .await?
+                .iter()
+                .filter(|entry| entry.name.starts_with(FIT) || entry.name == SETTINGS_SCRIPT)
+            {
+                copy_file(
+                    disk,
+                    &from.join(&entry.name),
+                    0..entry.len,
+                    &to.join(&entry.name),
+                    FILE_MODE,
+                    &mut |_| {},
+                )
+                .await?;
+            }
+            return disk.sync_dir(to).await;
+        }
+        let Some(fitted) = &self.fitted else { return Ok(()) };
+        for survey in fitted.surveys.iter() {
+            json_file::write(disk, &Order::path(to, survey.node_id), &fitted.order(survey)).await?;
+        }
+        atomic::replace(
+            disk,
+            &to.join(SETTINGS_SCRIPT),
+            fitted.summary.settings_script().as_bytes(),
+            FILE_MODE,
+        )
+        .await?;
+        json_file::write(disk, &to.join(FIT), &fitted.summary).await
+    }
+}
+
+impl Fitted {
+    fn order(&self, survey: &Survey) -> Order {
+        let FitSummary { epoch, is_static, .. } = self.summary;
+        Order {
+            version: VERSION,
+            epoch,
+            is_static,
+            survey: survey.clone(),
+            tasks: self.fit.tasks(survey.node_id).to_vec(),
+        }
+    }
+}
+
+fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
+    let mut brokers = Vec::from_iter(surveys.iter().map(|survey| FittedBroker {
+        id: survey.node_id,
+        is_controller: survey.settings.is_controller,
+        address: survey.settings.address.clone(),
+        survey_hash: XxHash64::oneshot(0, &serde_json::to_vec(survey).expect("all keys are texts")),
+    }));
+    brokers.sort_by_key(|broker| broker.id);
+    brokers
+}
+
+fn options_hash(request: &RestoreRequest) -> u64 {
+    let older = request.older_copy.as_deref().map(crate::offline::place::real_path);
+    XxHash64::oneshot(
+        0,
+        format!("{:?}", (&request.choices, &request.source, older, request.quorum)).as_bytes(),
+    )
+}

@@ -1,0 +1,128 @@
+//! A state that no files have as their end: that of an earlier point, or of a new cluster. It is restored as one snapshot.
+
+use super::copy::LogCopy;
+use super::error::RestoreError;
+use super::request::RestoreRequest;
+use super::source::Rebuild;
+use crate::bootstrap::records_of_leader;
+use crate::files::snapshot::encode::{Head, SnapshotEncoder};
+use crate::files::steps::FILE_MODE;
+use crate::format::{FormatRequest, QuorumArgument, first_records};
+use crate::offline::{Point, state_at};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Offset};
+use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_codecs::names;
+use kraftlog_image::{Image, Listener, Replayer};
+use kraftlog_io::{Disk, OpenHow};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The state of a copy at a point, and the copy as if it ended there.
+pub(super) async fn at(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+    point: Point,
+) -> Result<(LogCopy, Image), RestoreError> {
+    let state = state_at(disk, &copy.path, point, &|_| {}).await;
+    let image = state
+        .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?
+        .image;
+    let at = image.provenance();
+    let endpoints = |listeners: &BTreeMap<String, Listener>| {
+        let endpoint = |(name, at): (&String, &Listener)| Endpoint {
+            name: name.clone(),
+            host: at.host.clone(),
+            port: at.port,
+            ..Endpoint::default()
+        };
+        listeners.iter().map(endpoint).collect()
+    };
+    let mut earlier = copy.without_files(
+        Offset(at.end_offset),
+        Epoch(at.epoch),
+        image.metadata_version().map(|version| version.0),
+    );
+    earlier.newest_record_ms = Some(at.timestamp_ms).filter(|time| *time >= 0);
+    // The nodes of today are those that the operator must look after.
+    for (id, broker) in image.brokers().iter() {
+        earlier.brokers.entry(NodeId(*id)).or_insert_with(|| endpoints(&broker.listeners));
+    }
+    Ok((earlier, image))
+}
+
+/// The state that the first leader of a new cluster would write, and a copy that stands for it.
+pub(super) fn rebuilt(
+    request: &RestoreRequest,
+    rebuild: &Rebuild,
+    random: &mut dyn FnMut() -> u64,
+) -> Result<(LogCopy, Image), RestoreError> {
+    let config = &request.config;
+    let first = request.surveys.first().ok_or(RestoreError::Fit(super::fit::Doubt::NoSurveys.into()))?;
+    let mut format = FormatRequest::new(config.clone(), &first.cluster_id);
+    format.release_version = Some(rebuild.release_version.clone());
+    (format.features, format.scram) = (rebuild.features.clone(), rebuild.scram.clone());
+    format.quorum = if config.static_voters().is_empty() {
+        QuorumArgument::NoInitialControllers
+    } else {
+        QuorumArgument::None
+    };
+    // With eligible leader replicas, the value in the log replaces that of the brokers.
+    let min_insync_replicas = request
+        .surveys
+        .iter()
+        .map(|survey| survey.settings.min_insync_replicas)
+        .fold(config.min_insync_replicas(), i32::max);
+    let records = first_records(&format, random).map_err(|cause| RestoreError::Rebuild(Box::new(cause)))?;
+    let mut replayer = Replayer::default();
+    for (offset, record) in (0..).zip(records_of_leader(&records, min_insync_replicas)) {
+        replayer.apply_record(offset, &record).expect("the records of a format fit an empty cluster");
+    }
+    let image = replayer.image().clone();
+    let mut copy = LogCopy::none().without_files(
+        Offset(replayer.next_offset()),
+        Epoch(1),
+        image.metadata_version().map(|version| version.0),
+    );
+    copy.identity = Some(MetaProperties {
+        version: MetaVersion::V1,
+        cluster_id: Some(first.cluster_id.clone()),
+        node_id: None,
+        directory_id: None,
+    });
+    Ok((copy, image))
+}
+
+/// Writes the snapshot and an empty segment after it, durably. The voters come with the records of the restore.
+pub(super) async fn write(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+    image: &Image,
+    to: &Path,
+    now_ms: i64,
+) -> Result<(), RestoreError> {
+    let unwritable =
+        |cause: &dyn std::error::Error| RestoreError::StateNotWritable { cause: cause.to_string() };
+    let file = disk
+        .open(
+            &to.join(names::checkpoint_name(copy.end.0, copy.last_epoch.0)),
+            OpenHow::CreateNew { mode: FILE_MODE },
+        )
+        .await?;
+    let head = Head {
+        last_contained_log_timestamp: copy.newest_record_ms.unwrap_or(now_ms),
+        kraft_version: 0,
+        voters: None,
+    };
+    let mut bytes = Vec::new();
+    let mut encoder = SnapshotEncoder::new(copy.last_epoch, &head, now_ms, &mut bytes);
+    for record in image.snapshot_records().map_err(|cause| unwritable(&cause))? {
+        bytes.extend(
+            encoder.append(&[record], || now_ms).map_err(|cause| unwritable(&cause))?.unwrap_or_default(),
+        );
+    }
+    bytes.extend(encoder.finish(now_ms));
+    file.write_at(0, vec![bytes.into()]).await?;
+    file.sync_all().await?;
+    disk.open(&to.join(names::segment_name(copy.end.0)), OpenHow::CreateNew { mode: FILE_MODE }).await?;
+    Ok(disk.sync_dir(to).await?)
+}

@@ -1,0 +1,116 @@
+//! What a restored log says about its fit, for the steps after the restore.
+
+use super::dirs::FIT;
+use super::error::RestoreError;
+use super::fit::{FittedTopic, SUSPENDED};
+use super::json_file;
+use crate::offline::{Place, Target};
+use kraftlog_io::Disk;
+use serde::{Deserialize, Serialize};
+use std::path::Path;
+
+/// The name of the script beside a restored log that ends the suspension of settings.
+pub const SETTINGS_SCRIPT: &str = "kraftlog.settings.sh";
+
+const SCRIPT_HEAD: &str = r#"#!/bin/sh
+# The restore has suspended retention, compaction, and unclean elections. This script ends that.
+#
+# Look at each line first. It gives a topic the settings that the restored copy had, and those may be old. A retention or a
+# compaction removes records within minutes, and nothing brings them back. --delete-config means the default of the brokers.
+# Change the lines that are wrong, in a copy of this file. Run it only when all replicas are in sync.
+#
+# Usage: sh FILE --bootstrap-server HOST:PORT [--command-config FILE]
+[ $# -gt 0 ] || { echo "usage: sh $0 --bootstrap-server HOST:PORT [--command-config FILE]" >&2; exit 2; }
+failed=0
+"#;
+
+/// The file `kraftlog.fit` beside a restored log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct FitSummary {
+    pub(super) version: u32,
+    /// The epoch of the restore.
+    pub epoch: i32,
+    /// True if the restored quorum is static.
+    pub is_static: bool,
+    /// A hash of the options of the restore.
+    pub(super) options_hash: u64,
+    /// The brokers that must join.
+    pub brokers: Vec<FittedBroker>,
+    /// Those that were declared lost.
+    pub lost_brokers: Vec<i32>,
+    /// The topics, by name.
+    pub topics: Vec<FittedTopic>,
+}
+
+/// A broker with a survey.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct FittedBroker {
+    /// Its node id.
+    pub id: i32,
+    /// True if it is a controller, too.
+    pub is_controller: bool,
+    /// Where clients reach it, if its configuration says that.
+    pub address: Option<String>,
+    pub(super) survey_hash: u64,
+}
+
+impl FitSummary {
+    /// Reads it from a log directory or its `__cluster_metadata-0`. `None` if the last restore there had no surveys.
+    ///
+    /// # Errors
+    /// Those of the disk; [`RestoreError::BadFitFile`].
+    pub async fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<FitSummary>, RestoreError> {
+        if disk.stat(dir).await?.is_none() {
+            return Ok(None);
+        }
+        let check = |summary: &FitSummary| {
+            let mut addresses = summary.brokers.iter().flat_map(|broker| &broker.address);
+            addresses
+                .find(|text| text.contains(char::is_control))
+                .map_or(Ok(()), |text| Err(format!("it has the address {text}")))
+        };
+        json_file::read(disk, &Place::of(disk, &Target::dir(dir)).await?.part_dir.join(FIT), check).await
+    }
+
+    /// The text of [`SETTINGS_SCRIPT`].
+    pub(super) fn settings_script(&self) -> String {
+        let (adopted, known): (Vec<_>, Vec<_>) = self
+            .topics
+            .iter()
+            .partition(|topic| !topic.is_internal && topic.earlier_settings.len() < SUSPENDED.len());
+        let mut script = SCRIPT_HEAD.to_owned();
+        script.extend(known.into_iter().filter_map(settings_line));
+        if !adopted.is_empty() {
+            script += "\n# The copy did not have these topics, so their settings are not known. They keep all records until you add what they had,\n";
+            script += "# for example: --add-config retention.ms=604800000,cleanup.policy=compact\n";
+            script.extend(adopted.into_iter().filter_map(settings_line));
+        }
+        script + "\nexit \"$failed\"\n"
+    }
+}
+
+fn settings_line(topic: &FittedTopic) -> Option<String> {
+    let quote = |word: &str| shlex::try_quote(&word.replace('\0', "")).unwrap_or_default().into_owned();
+    let (mut added, mut deleted) = (Vec::new(), Vec::new());
+    for (key, suspended) in SUSPENDED {
+        match topic.earlier_settings.get(key) {
+            Some(None) => deleted.push(key.to_owned()),
+            Some(Some(value)) if value.contains(',') => added.push(format!("{key}=[{value}]")),
+            Some(Some(value)) if value != suspended => added.push(format!("{key}={value}")),
+            _ => {}
+        }
+    }
+    let options = [("--add-config", added), ("--delete-config", deleted)]
+        .into_iter()
+        .filter(|(_, list)| !list.is_empty());
+    let options =
+        Vec::from_iter(options.map(|(option, list)| format!("{option} {}", quote(&list.join(",")))))
+            .join(" ");
+    (!options.is_empty()).then(|| {
+        format!("kafka-configs.sh \"$@\" --alter --topic {} {options} || failed=1\n", quote(&topic.name))
+    })
+}
