@@ -19,9 +19,9 @@ check_records() {
 }
 
 check_settings() {
-    # Without a copy, a topic gets Kafka's defaults.
+    # Without a copy, a topic keeps all records until the operator adds its settings.
     if grep -q -e --rebuild "$desk/plan"; then
-        ask await-setting orders retention.ms=604800000
+        ask await-setting orders retention.ms=-1
     else
         ask await-setting orders retention.ms=86400000 && ask await-setting compacted cleanup.policy=compact
     fi

@@ -6,8 +6,8 @@ answer=''              # the result of the last request
 
 prepare_drills() {
     local jars=${classpath#*:}
-    # Kafka's jars come first, because an archive of classes is valid only for the beginning of a class path.
-    jvm+=(-Xlog:disable -Xlog:all=warning:stderr -Xms128m "-Dstep.seconds.max=$step_seconds_max")
+    # Warnings must not mix with the answers of the clients. Nodes that live for seconds gain little from compiled code.
+    jvm+=(-Xlog:disable -Xlog:all=warning:stderr -Xms128m -XX:CompileThresholdScaling=4 "-Dstep.seconds.max=$step_seconds_max")
     compile_ledger "$jars" || exit 1
     use_class_archive "$jars"
 }
@@ -15,6 +15,7 @@ prepare_drills() {
 compile_ledger() { # JARS: once for each release and version of the sources; sets classpath
     local folder tmp
     folder=$here/target/ledger/$version-$(cat "$here"/ledger/*.java | cksum | tr -d ' ')
+    # Kafka's jars come first, because an archive of classes is valid only for the beginning of a class path.
     classpath=$1:$folder/classes
     [ ! -d "$folder" ] || return 0
     tmp=$folder.$$
@@ -30,7 +31,7 @@ compile_ledger() { # JARS: once for each release and version of the sources; set
     publish "$tmp" "$folder"
 }
 
-use_class_archive() { # JARS: a node starts in half the time with it. It is made once, from the classes that a small cluster loads.
+use_class_archive() { # JARS: nodes start faster with it. It is made once, from the classes that a small cluster loads.
     local archive why where case_name=class-archive
     archive=${1%/*}-$(java -version 2>&1 | cksum | tr -d ' ').jsa
     if [ ! -f "$archive" ]; then

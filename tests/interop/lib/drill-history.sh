@@ -8,8 +8,8 @@ pool=()    # the topics that events change; each has two replicas
 random=0
 declare -A pair=() # the brokers of partition 0 of each topic in the pool
 
-# The backup does not have the last settings of these topics. Its settings, or Kafka's defaults, would delete acknowledged records.
-changed_topics='aged|raised|uncompacted'
+# The backup does not have the last settings of these topics. Its settings would delete acknowledged records.
+changed_topics='raised|uncompacted'
 
 seed_random() { # SEED: $RANDOM differs between the releases of bash
     random=$(echo "$1" | cksum | cut -d' ' -f1)

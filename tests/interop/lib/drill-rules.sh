@@ -26,7 +26,7 @@ misleading_replicas() { # broker 13 is stale in each topic, and starts first
     topics+=(idle damaged)
     restore_with_surveys --from "$cluster/backup" && start_restored 13 12 11 || return 1
     for kept in tail damaged; do
-        grep -rqa uncertain "$cluster"/13/?/kraftlog-kept-*/*"$kept"* || { why="--join did not keep what Kafka cut from $kept-0" where=$desk/kept; return 1; }
+        grep -rqa uncertain "$cluster"/13/?/kraftlog-kept-*/cut/"$kept-0" || { why="--join did not keep what Kafka cut from $kept-0" where=$desk/kept; return 1; }
     done
     check_restored && ask await-setting unclean unclean.leader.election.enable=true &&
         conclude "no stale, longer, damaged, or future replica was taken, and what Kafka cut is kept"
