@@ -74,7 +74,7 @@ strays() { # a restore without surveys comes first. No broker is behind and no m
 
 lost_broker() {
     local lost name
-    start_cluster lost-broker separate && play_history 2 || return 1
+    start_cluster lost-broker separate && add_topic pairs 11:12,12:13,13:11 && play_history 2 || return 1
     pick "${brokers[@]}"
     lost=$picked
     pick_pair "$lost"
@@ -85,7 +85,8 @@ lost_broker() {
     restore_with_surveys --from "$cluster/backup" || return 1
     [[ $chosen == *--lost-broker* ]] || { why="restore did not ask for broker $lost" where=$desk/plan; return 1; }
     start_restored || return 1
-    for name in orders compacted aged "${pool[@]}"; do ask await-isr-size "$name" 2 || return 1; done
+    # Only a copy can tell how many replicas a partition had.
+    for name in orders compacted pairs; do ask await-isr-size "$name" 2 || return 1; done
     check_restored && conclude "broker $lost stayed lost, its replicas were replaced, and a gap became an empty partition"
 }
 

@@ -50,7 +50,7 @@ configure_node() { # ID CONTROLLER_ADDRESS VOTERS [SETTING]...: prints its serve
     local settings=(
         auto.create.topics.enable=false auto.leader.rebalance.enable=false
         offsets.topic.replication.factor=3 offsets.topic.num.partitions=3 transaction.state.log.num.partitions=2
-        group.initial.rebalance.delay.ms=0 broker.session.timeout.ms=4000 broker.heartbeat.interval.ms=500
+        group.initial.rebalance.delay.ms=0 broker.heartbeat.interval.ms=1000
         controller.quorum.fetch.timeout.ms=5000 controller.quorum.append.linger.ms=1 replica.fetch.backoff.ms=100
         num.network.threads=1 num.io.threads=2 background.threads=2 replica.high.watermark.checkpoint.interval.ms=1000
         # Retention and compaction run all the time, so that a wrong setting does its harm during the drill.
