@@ -113,7 +113,7 @@ pub(crate) struct InfoArgs {
     #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf(), required_unless_present = "dir")]
     pub(crate) config: Option<PathBuf>,
     /// Also list the replicas in all log directories. For a stopped broker, the JSON output is the survey that `restore` takes.
-    #[arg(long, conflicts_with = "dir")]
+    #[arg(long)]
     pub(crate) partitions: bool,
 }
 

@@ -7,7 +7,7 @@ use crate::verify::findings::{first_ones, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::check::{Cause, Effect, Server, damaged_snapshots};
 use kraftlog::offline::{Directory, Kind, Target, VerifyOptions};
-use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, is_join_interrupted, old_files};
+use kraftlog::restore::{CopyError, LogCopy, is_incomplete, is_interrupted, old_files};
 use kraftlog_io::{Disk, rt};
 use std::path::Path;
 
@@ -30,8 +30,7 @@ impl LogSection {
         // If the directory cannot be read, this is already reported.
         let old = rt::block_on(old_files(disk, dir)).unwrap_or_default();
         found.old_files = old.iter().map(|old| old.display().to_string()).collect();
-        found.is_interrupted = rt::block_on(is_interrupted(disk, dir)).unwrap_or(false)
-            || rt::block_on(is_join_interrupted(disk, dir)).unwrap_or(false);
+        found.is_interrupted = rt::block_on(is_interrupted(disk, dir)).unwrap_or(false);
         if found.is_interrupted {
             found.add_unfinished_restore(dir, "was interrupted");
         } else if dir.is_dir() {

@@ -6,6 +6,9 @@ use crate::error::DecodeError;
 
 const VERSION: i16 = 1;
 
+/// A file without producers.
+pub const EMPTY: [u8; 10] = [0, 1, 0x48, 0x67, 0x4b, 0xc7, 0, 0, 0, 0];
+
 /// The state of one producer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -54,4 +57,12 @@ pub fn parse(bytes: &[u8]) -> Result<impl Iterator<Item = Result<Producer, Decod
             transaction_first_offset: reader.i64()?,
         })
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_empty_file_is_valid() {
+        assert_eq!(super::parse(&super::EMPTY).unwrap().count(), 0);
+    }
 }

@@ -11,11 +11,13 @@ use crate::exit::{Exit, Failure, chain};
 use crate::log_section::LogSection;
 use crate::output::{Output, say};
 use crate::survey_section;
+use crate::verify::findings::first_ones;
 use crate::verify::progress::with_bar;
 use kraftlog::NodeId;
 use kraftlog::check::odd_cluster_id;
 use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError, NodeConfig};
 use kraftlog::offline::{self, Place, Survey};
+use kraftlog::restore::{BrokerJoin, JoinState};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_io::{BackendChoice, BackendError, BackendReport, DirLock, Disk, PortableDisk, rt};
 use serde::Serialize;
@@ -29,8 +31,8 @@ struct Target {
     /// The configured id.
     node_id: Option<NodeId>,
     log: offline::Target,
-    /// With `--partitions`.
-    surveyed: Option<NodeConfig>,
+
+    config: Option<NodeConfig>,
 }
 
 /// The JSON output.
@@ -81,7 +83,16 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         );
     }
     problems.extend(log.problems.clone());
-    let survey = target.surveyed.as_ref().map(|config| survey(&*disk, config)).transpose()?;
+    let survey = target
+        .config
+        .as_ref()
+        .filter(|_| args.partitions)
+        .map(|config| survey(&*disk, config, out.is_json()))
+        .transpose()?;
+    let join =
+        target.config.as_ref().and_then(|config| rt::block_on(BrokerJoin::last(&*disk, config)).ok()?);
+    let joined = join.filter(|join| join.state() == JoinState::Done).map(|join| join.epoch().0);
+    joined.inspect(|epoch| say(format_args!("note: this broker has joined the restore of epoch {epoch}")));
     problems.extend(survey.iter().flat_map(|survey| survey.problems.clone()));
     let odd_id = odd_cluster_id(&ensemble).map(|finding| chain(&finding.cause));
     log.warnings.iter().chain(&odd_id).for_each(|warning| say(format_args!("warning: {warning}")));
@@ -122,14 +133,19 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         "metadataLog": log.report,
         "oldFiles": log.old_files,
         "interruptedRestore": log.is_interrupted,
+    "joinedRestoreEpoch": joined,
     });
     out.object(&Report { rest, survey })?;
     Ok(if problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
-fn survey(disk: &dyn Disk, config: &NodeConfig) -> Result<Survey, Failure> {
+fn survey(disk: &dyn Disk, config: &NodeConfig, is_json: bool) -> Result<Survey, Failure> {
     let mut survey = with_bar(|bar| rt::block_on(Survey::read(disk, config, bar)));
     survey.time_ms = now_ms()?;
+    // The output goes into a file, where nobody would see them.
+    first_ones(survey.problems.iter().filter(|_| is_json).cloned())
+        .iter()
+        .for_each(|problem| say(format_args!("problem: {problem}")));
     if survey.running {
         say("warning: the broker runs, so `restore` does not take this report for a survey; stop it first");
     }
@@ -143,15 +159,22 @@ fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
             dirs: config.all_dirs(),
             metadata_dir: config.metadata_dir().to_path_buf(),
             node_id: Some(config.node_id()),
-            surveyed: args.partitions.then(|| config.clone()),
+            config: Some(config.clone()),
             log: offline::Target::metadata_dir(config),
         });
+    }
+    if args.partitions {
+        return Err(Failure::new(
+            Exit::FINDINGS,
+            "UsageError",
+            "--partitions reads all log directories of a broker; name its configuration with -c FILE",
+        ));
     }
     let path = args.dir.clone().unwrap_or_default();
     let log = offline::Target::dir(&path);
     // What is wrong with the path is reported with the identity.
     let dir = rt::block_on(Place::of(disk, &log)).map_or(path, |place| place.home);
-    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None, log, surveyed: None })
+    Ok(Target { dirs: vec![dir.clone()], metadata_dir: dir, node_id: None, log, config: None })
 }
 
 /// The back end that a node would choose for its metadata log, and the reason. This writes nothing.
@@ -193,6 +216,7 @@ fn problem(dir: &LogDir, error: &LogDirError) -> String {
             format!("{} is not a directory", dir.path.display())
         }
         LogDirError::Malformed { path, cause } => format!("Error loading {}: {cause}", path.display()),
+        LogDirError::JoinInterrupted { .. } => error.to_string(),
         other => format!("Error loading {}: {other}", dir.meta_path().display()),
     }
 }

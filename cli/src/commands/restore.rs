@@ -329,6 +329,12 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
         RestoreError::RestoredFromOlder { other: Some(other), .. } => {
             vec![("to keep them, stop the restored controller, and restore again from", other)]
         }
+        RestoreError::AlreadyRestored { dir } if dir == own => {
+            vec![(
+                "only if no controller has started yet, and you give the new log to all of them again, you can correct the restore in",
+                dir,
+            )]
+        }
         RestoreError::OtherHistory { here, other, own_topics, .. } => {
             let mut both = Vec::from_iter([here].into_iter().chain(other).zip(own_topics.iter()));
             both.sort_by_key(|(_, topics)| std::cmp::Reverse(topics.len()));
@@ -343,5 +349,12 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
                 args.command(is_json, &["--older-copy", &quote_absolute(dir)]),
             ]
         });
+    if let (RestoreError::NothingLeft { dir }, Some(at)) = (error, args.at) {
+        return Failure::new(
+            Exit::USAGE,
+            "UsageError",
+            format!("{} has no metadata of a cluster at {at}; name a later point", dir.display()),
+        );
+    }
     failure(error).with(commands)
 }

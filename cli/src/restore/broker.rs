@@ -9,7 +9,9 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::verify::progress::with_bar;
 use kraftlog::node::{NodeConfig, ProcessRole};
-use kraftlog::restore::{Action, BrokerJoin, FitSummary, JoinState, RestoreError, RestoreEvent};
+use kraftlog::restore::{
+    Action, BrokerJoin, FitSummary, JoinState, RestoreError, RestoreEvent, is_join_interrupted,
+};
 use kraftlog_io::{Disk, Rt, rt};
 use serde_json::json;
 
@@ -98,9 +100,7 @@ impl Broker<'_> {
 
     /// Finishes a join that was interrupted. Returns false if that needs `--yes` first.
     pub(crate) fn finish_interrupted(&self, out: &mut Output) -> Result<bool, Failure> {
-        if !rt::block_on(kraftlog::restore::is_join_interrupted(self.disk, self.config.metadata_dir()))
-            .unwrap_or(false)
-        {
+        if !rt::block_on(is_join_interrupted(self.disk, self.config.metadata_dir())).unwrap_or(false) {
             return Ok(true);
         }
         let Some(join) = self.last()? else { return Ok(true) };
@@ -131,7 +131,10 @@ impl Broker<'_> {
         let mut watch = Watch::new(self.config.metadata_dir());
         let done = work(&mut |event| watch.event(&event));
         watch.finish();
-        done.map_err(|error| failure(&error))
+        let is_stuck =
+            || rt::block_on(is_join_interrupted(self.disk, self.config.metadata_dir())).unwrap_or(false);
+        let next = "the broker cannot start now; remove the cause, and run the same command again";
+        done.map_err(|error| failure(&error).with(is_stuck().then(|| next.to_owned())))
     }
 
     fn undo_command(&self) -> String {

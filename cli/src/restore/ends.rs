@@ -39,6 +39,10 @@ pub(crate) fn compare(disk: &dyn Disk, dir: &Path, input: &Path, out: &mut Outpu
         Failure::new(Exit::IO, "IoError", format!("could not read {}: {error}", input.display()))
     })?;
     let ends: HashMap<(&str, usize), i64> = text.lines().filter_map(entry).collect();
+    if ends.is_empty() && !fit.topics.is_empty() {
+        let text = "the input has no line topic:partition:offset, so nothing was compared; run kafka-get-offsets.sh alone to see why";
+        return Err(Failure::new(Exit::IO, "IoError", text));
+    }
     let surveyed = fit
         .topics
         .iter()

@@ -44,7 +44,11 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         }
         _ => Vec::new(),
     };
-    Failure::new(exit, name, chain(error))
+    let sentence = match error {
+        RestoreError::Fit(_) => "the metadata cannot be made to fit the disks of the brokers yet:".to_owned(),
+        _ => chain(error),
+    };
+    Failure::new(exit, name, sentence)
         .with(lost)
         .with(advice(error).map(str::to_owned))
         .with(next_step(error))
@@ -101,6 +105,7 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
         RestoreError::NewerOwnLog { .. } => Some(
             "to continue without these records, add --accept-loss. To keep them, if no restored controller has started: move __cluster_metadata-0 away on each controller that has the restored log, and begin the restore again on this node",
         ),
+        RestoreError::NotAController { .. } => Some("if a controller was restored with surveys, add --join"),
         RestoreError::BrokerChanged { .. } => Some(
             "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again. Otherwise stop all nodes, survey all brokers, and restore again",
         ),

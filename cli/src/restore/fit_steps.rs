@@ -14,7 +14,7 @@ impl Situation<'_> {
             "Survey the brokers, if the cluster may have changed since this copy was made.".to_owned(),
             &[
                 "Only then does the restore keep every record that their disks have. Without surveys, brokers can remove acknowledged records, also those that a stopped broker still has of a deleted topic.",
-                "If no controller leads (step 1), stop all brokers. Run the first two commands on each, and bring the files here. The third one, with a --from for each file, prints a new plan.",
+                "If no controller leads (step 1), stop all brokers, and keep them from restarting. Run the first two commands on each, and bring the files here. The third one, with a --from for each file, prints a new plan.",
             ],
             vec![
                 format!("ID=ITS_NODE_ID {SET_CONFIG}"),
@@ -34,7 +34,7 @@ impl Situation<'_> {
                     "Join {}. Start no broker before it has joined: it could lose records.",
                     nodes("broker", &others)
                 ),
-                &[&format!("Copy the folder {FOLDER} to each machine, and run there:")],
+                &[&format!("Copy the folder {FOLDER} to each machine, and run there, as root or as the user of Kafka:")],
                 vec![
                     SET_CONFIG.to_owned(),
                     format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept} --yes"#, program()),

@@ -112,6 +112,14 @@ impl<'a> Report<'a> {
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;
+        if self.is_old() {
+            print_wrapped(
+                "Warning: ",
+                "if the brokers worked after this copy was made, acknowledged records can be lost. Step 0, the survey, prevents that.",
+                out,
+            )?;
+            out.line("")?;
+        }
         print_section("Comes back:", &returns::comes_back(self.plan), out)?;
         print_section("What may be lost:", &self.lost(), out)?;
         if let Some(time) = chosen.newest_record_ms
@@ -164,6 +172,17 @@ impl<'a> Report<'a> {
             });
             lost.push(format!("Changes of configs, users, ACLs, and quotas since the copy was made.{known}"));
         }
+        let better = if self.args.rebuild {
+            self.copies.good.first()
+        } else {
+            self.newer_elsewhere().filter(|_| self.args.at.is_none())
+        };
+        lost.extend(better.map(|copy| {
+            format!(
+                "What the metadata log in {} knows of them. To keep that, restore from this log.",
+                copy.name
+            )
+        }));
         lost
     }
 
@@ -235,12 +254,6 @@ impl<'a> Report<'a> {
             );
         }
         warnings.extend(self.plan.fit().iter().flat_map(|fit| returns::warnings(fit.report())));
-        let better = if self.args.rebuild { self.copies.good.first() } else { self.newer_elsewhere() };
-        if let Some(KnownCopy { name, .. }) =
-            better.filter(|_| self.plan.fit().is_some() && self.args.at.is_none())
-        {
-            warnings.push(format!("{name} has a metadata log that may know newer configs, users, and ACLs. To keep them, restore from that log."));
-        }
         let brokers = self.brokers_not_compared();
         if !brokers.is_empty() && self.plan.fit().is_none() {
             warnings.push(format!(

@@ -2,7 +2,7 @@
 
 use super::names::{count, counted};
 use super::step::nodes;
-use kraftlog::restore::{FitReport, FittedTopic, RestorePlan};
+use kraftlog::restore::{FitReport, FittedTopic, KeptReplica, RestorePlan};
 use kraftlog_codecs::names::PartitionDir;
 use kraftlog_image::Image;
 
@@ -30,35 +30,39 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     let adopted = Vec::from_iter(
         report.topics.iter().filter(|topic| topic.is_adopted && !topic.is_internal).map(|topic| &topic.name),
     );
-    let kept =
-        Vec::from_iter(report.kept.iter().map(|kept| format!("{} on {}", short(&kept.name), kept.broker)));
-    let records = report.kept.iter().map(|kept| kept.records).fold(0, i64::saturating_add);
+    let describe = |kept: &KeptReplica| {
+        let amount = if kept.records > 0 {
+            count(kept.records, "record")
+        } else {
+            count(kept.invalid_bytes, "invalid byte")
+        };
+        format!("{amount} of {} on {}", short(&kept.name), kept.broker)
+    };
+    let kept = Vec::from_iter(report.kept.iter().filter(|kept| !kept.is_other_topic).map(describe));
+    let has_lost = !report.lost_brokers.is_empty() || !report.partitions_at_risk.is_empty();
     let lost = if report.lost_brokers.is_empty() {
         "the lost disk".to_owned()
     } else {
         nodes("the lost broker", &report.lost_brokers)
     };
+    let or_moved = if has_lost { format!(", or moved to {lost}") } else { String::new() };
+    let committed = if report.committed_records_lost > 0 {
+        count(report.committed_records_lost, "ACKNOWLEDGED record")
+    } else {
+        "Records in a gap".to_owned()
+    };
     let lines = [
-        (!report.lost_brokers.is_empty() || !report.partitions_at_risk.is_empty()).then(|| {
-            format!(
-                "What only {lost} had. At risk: {}, and newer ones.",
-                counted(&report.partitions_at_risk, "partition")
-            )
-        }),
-        about(&report.empty_partitions, "partition", |which| {
-            format!("The records of {which}: no disk has them.")
-        }),
-        about(&report.shortened_partitions, "partition", |which| {
-            format!("Some committed records of {which}.")
-        }),
-        about(&report.deleted_topics, "deleted topic", |which| {
-            format!("{which}. To get one back, add --undelete NAME.")
-        }),
-        about(&report.replaced_topics, "name", |which| format!("Other topics with {which} of those above.")),
-        about(&kept, "replica", |which| {
-            format!("{} and any invalid bytes in {which}. Their files are kept.", count(records, "record"))
-        }),
-        about(&adopted, "topic", |which| format!("The configs of {which}.")),
+        about(&report.shortened_partitions, "partition", |which| format!("{committed} of {which}.")),
+        has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
+        about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
+        about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
+        about(&report.replaced_topics, "topic", |which| format!("For {which}, another topic that had the same name. Its files are kept.")),
+        about(&kept, "replica", |which| format!("What the leaders do not have of {which}. A copy is kept.")),
+        about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
+        (!report.brokers_with_kept_replicas.is_empty()).then(|| format!(
+            "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use it, take that join back with --join --undo, and survey again.",
+            nodes("broker", &report.brokers_with_kept_replicas)
+        )),
     ];
     lines.into_iter().flatten().collect()
 }
@@ -82,7 +86,7 @@ fn of_disks(report: &FitReport) -> Vec<String> {
     let found = [
         about(&adopted, "new topic", str::to_owned),
         about(&report.new_partitions, "new partition", str::to_owned),
-        about(&report.moved_partitions, "moved partition", str::to_owned),
+        about(&report.moved_partitions, "partition", |which| format!("{which} on other brokers")),
         about(&report.revived_partitions, "set-aside partition", str::to_owned),
     ];
     let found = Vec::from_iter(found.into_iter().flatten());

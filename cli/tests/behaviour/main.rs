@@ -21,6 +21,7 @@ mod dump_of_kafka;
 mod dump_options;
 mod dump_running;
 mod earlier_versions;
+mod fit;
 mod format;
 mod format_order;
 mod identity_warnings;

@@ -164,6 +164,7 @@ fn an_only_voter_is_told_to_start_only_if_its_directory_is_sound() {
     assert!(restore(&place, &[]).out.contains("Nothing to restore"));
 }
 
+/// Follows the row "the damaged log of a single node".
 #[test]
 fn an_only_voter_without_a_copy_keeps_the_records_before_its_damage() {
     let place = node(

@@ -386,14 +386,14 @@ fn a_copy_whose_lock_cannot_be_checked_is_watched_like_that_of_a_running_node() 
     assert!(begun.elapsed() >= std::time::Duration::from_millis(1500));
 }
 
-/// The answer to `--at` was "a similar argument exists: '--accept-loss'".
+/// The answer to such an option was "a similar argument exists: '--accept-loss'".
 #[test]
 fn an_option_for_a_point_in_the_log_gets_the_ways_that_exist() {
     let place = survivor();
-    for point in [&["--at", "754"][..], &["--at=754"], &["--until", "754"]] {
+    for point in [&["--to", "754"][..], &["--offset=754"], &["--until", "754"]] {
         let ran = place.run(&[&["restore", "-c", "F", "--from", "broker"], point].concat());
         assert!(ran.code == 2 && !ran.err.contains("--accept-loss"), "{}", ran.err);
-        for text in ["cannot stop at an offset or a time", "--older-copy DIR", "kraftlog shell DIR --at"] {
+        for text in ["--at OFFSET|TIME", "--partitions", "kraftlog shell DIR --at"] {
             assert!(ran.err.contains(text), "{}", ran.err);
         }
     }

@@ -6,7 +6,7 @@
 //! To add a step, the line is ``Follows the step `NAME`.`` NAME is the function that returns the step. Or begin the last line of the
 //! comment of that function with "Not tried:", and name the step at the end of `docs/restore.md`.
 //!
-//! The test is one of `cli/tests/behaviour` or `engine/tests/behaviour`, or a case of `tests/interop/restore`.
+//! The test is one of `cli/tests/behaviour` or `engine/tests/behaviour`, or a case of `tests/interop/restore` or `tests/interop/drill`.
 
 use std::path::{Path, PathBuf};
 
@@ -26,10 +26,15 @@ fn sources(folder: &str) -> Vec<String> {
 
 /// What is between `begin` and `end` in the comments of all tests.
 fn followed(begin: &str, end: &str) -> Vec<String> {
-    let cases = read("tests/interop/restore");
-    let is_case = |name: &str| cases.lines().any(|line| line.ends_with(&format!(" {name}")));
+    let cases = read("tests/interop/restore") + &read("tests/interop/drill");
+    let is_case = |name: &str| {
+        cases.lines().any(|line| line.contains("\"$call\"") && line.split(' ').any(|word| word == name))
+    };
     let mut found = Vec::new();
-    for source in ["cli/tests/behaviour", "engine/tests/behaviour", "tests/interop/lib"].map(sources).concat()
+    for source in
+        ["cli/tests/behaviour", "cli/tests/behaviour/fit", "engine/tests/behaviour", "tests/interop/lib"]
+            .map(sources)
+            .concat()
     {
         let lines = Vec::from_iter(source.lines());
         for (at, line) in lines.iter().enumerate() {

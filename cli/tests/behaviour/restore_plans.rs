@@ -227,7 +227,7 @@ fn the_step_names_the_line_if_the_command_would_be_wrong() {
 #[test]
 fn the_plan_has_the_age_of_the_copy_and_what_it_costs() {
     let place = survivor();
-    let text = restore(&place, &["--from", "broker"]).out;
+    let text = restore(&place, &[]).out;
     assert!(text.contains("The metadata goes back to ") && text.contains("an old password"), "{text}");
     let [newer, older] = [&["--from", "broker"][..], &[]].map(|more| json(&place, more));
     assert!(newer["ageMs"].as_i64().unwrap() < older["ageMs"].as_i64().unwrap());

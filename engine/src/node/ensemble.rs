@@ -16,6 +16,11 @@ pub(crate) const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
 
 /// The `meta.properties` of a directory that is being formatted. Format renames it when everything else is complete.
 pub(crate) const FORMAT_MARKER: &str = "kraftlog.format";
+/// The name of `meta.properties` while a broker joins a restored cluster.
+pub(crate) const JOINING_IDENTITY: &str = "kraftlog.joining";
+/// The journal of its last join.
+pub(crate) const JOIN_JOURNAL: &str = "kraftlog.join";
+pub(crate) const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";
 
 /// All log directories of a node, sorted by path. The name is that of Kafka's `MetaPropertiesEnsemble`.
 #[derive(Debug, Clone)]
@@ -106,6 +111,12 @@ pub enum LogDirError {
         /// The failed operation.
         error: IoError,
     },
+    /// A broker stopped while it moved files to join a restored cluster. A start could lose records.
+    #[error("{}: {JOIN_INTERRUPTED}", path.display())]
+    JoinInterrupted {
+        /// The file that has the identity meanwhile.
+        path: PathBuf,
+    },
 }
 
 impl LogDirError {
@@ -113,6 +124,7 @@ impl LogDirError {
     pub fn name(&self) -> &'static str {
         match self {
             LogDirError::NotADirectory { .. } | LogDirError::Io { .. } => "LogDirUnavailable",
+            LogDirError::JoinInterrupted { .. } => "JoinInterrupted",
             LogDirError::Malformed { cause, .. } => match cause {
                 MetaPropertiesError::EmptyMetaProperties => "EmptyMetaProperties",
                 MetaPropertiesError::UnsupportedMetaVersion { .. } => "UnsupportedMetaVersion",
@@ -370,6 +382,10 @@ async fn load_dir(disk: &dyn Disk, dir: &Path) -> Result<DirState, LogDirError> 
             return Err(LogDirError::NotADirectory { path: kraftlog_io::disk::parent(&error.path) });
         }
         Err(error) => return Err(LogDirError::Io { error }),
+    }
+    let path = dir.join(JOINING_IDENTITY);
+    if matches!(disk.stat(&path).await, Ok(Some(_))) {
+        return Err(LogDirError::JoinInterrupted { path });
     }
     if let Some(props) = load_identity(disk, dir.join(names::META_PROPERTIES)).await? {
         return Ok(DirState::Props(props));

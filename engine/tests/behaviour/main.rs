@@ -74,6 +74,7 @@ mod reported_faults;
 mod restore;
 mod restore_evidence;
 mod restore_faults;
+mod restore_join;
 mod restore_static;
 mod snapshot_beside_log;
 mod snapshot_content;

@@ -2,6 +2,7 @@
 //!
 //! A damaged file usually has lines that can still be read. Their ids count as much as those of a valid file.
 
+use crate::node::JOIN_INTERRUPTED;
 use crate::node::{
     DirState, Ensemble, IdentityError, LogDir, LogDirError, META_PROPERTIES_BYTES_MAX, NodeConfig,
     cluster_id_fault, misplaced_log,
@@ -152,6 +153,15 @@ fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Opt
             finding(Kind::NotFormatted, "no directory")
         }
         DirState::Interrupted(_) => finding(Kind::Interrupted, "a `kraftlog format` that has not ended"),
+        DirState::Error(LogDirError::JoinInterrupted { path }) => {
+            let finding = Finding::new(
+                Kind::Interrupted,
+                path,
+                "no such file",
+                "the identity of a broker in the middle of a join",
+            );
+            Finding { remedy: Remedy::Advice(JOIN_INTERRUPTED), ..finding }
+        }
         DirState::Error(LogDirError::Io { error }) => return Err(error.clone()),
         DirState::Error(LogDirError::Malformed { cause, .. }) => {
             let kind = match cause {

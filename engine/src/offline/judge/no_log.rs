@@ -1,6 +1,6 @@
 //! A directory without records: is it new, or has it lost its log?
 
-use crate::node::ProcessRole;
+use crate::node::{JOIN_JOURNAL, ProcessRole};
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
 use crate::offline::report::NodeReport;
@@ -21,7 +21,12 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
     // Without the configuration, this may be a directory that has only the partitions of topics. A broker only keeps a copy of the log.
     let config = job.place.config.as_ref().filter(|config| config.has_role(ProcessRole::Controller));
     let Some(config) = config.filter(|_| has_partitions && !job.options.live) else {
-        report.add(note.as_note("if a node has run on this metadata directory, its log is lost"));
+        let has_joined = job.disk.stat(&job.place.home.join(JOIN_JOURNAL)).await?.is_some();
+        report.add(note.as_note(if has_joined {
+            "this is normal after `kraftlog restore --join`; the broker fetches the log at its start"
+        } else {
+            "if a node has run on this metadata directory, its log is lost"
+        }));
         return Ok(());
     };
     let lost = Finding::new(Kind::LostRecords, note.path, note.expected, note.found);

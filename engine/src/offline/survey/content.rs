@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// The topic in the name of the folder in which a join keeps files. No survey lists this folder.
 pub(crate) const KEPT_TOPIC: &str = "kraftlog-kept";
+/// The folder in it with complete replicas.
+pub(crate) const KEPT_REPLICAS: &str = "moved";
 const TOPIC_NAME_BYTES_MAX: usize = 249;
 
 /// The replicas of one broker.
@@ -44,6 +46,9 @@ pub struct SurveyedDir {
     pub directory_id: Uuid,
     /// True if the broker has closed all logs, so that Kafka will not check them.
     pub clean_stop: bool,
+    /// The number of replicas that earlier joins have moved out of Kafka's reach. They are not in `replicas`.
+    #[serde(default)]
+    pub kept_replicas: usize,
     /// Sorted by name.
     pub replicas: Vec<Replica>,
 }

@@ -10,7 +10,7 @@ mod replica;
 pub(crate) mod segment;
 mod settings;
 
-pub(crate) use content::{KEPT_TOPIC, is_topic_name};
+pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name};
 pub use content::{Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};
 pub(crate) use read::replica_sizes;
 pub(crate) use replica::tail;

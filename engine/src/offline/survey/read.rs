@@ -1,10 +1,10 @@
 //! Surveys all log directories of a broker.
 
-use super::content::{KEPT_TOPIC, Survey, SurveyedDir, is_topic_name};
+use super::content::{KEPT_REPLICAS, KEPT_TOPIC, Survey, SurveyedDir, is_topic_name};
 use super::replica::{self, Checkpoints, Unreadable};
 use super::segment::Files;
 use super::settings::BrokerSettings;
-use crate::node::{Ensemble, NodeConfig, ProcessRole};
+use crate::node::{DirState, Ensemble, LogDirError, NodeConfig, ProcessRole};
 use crate::offline::finding::with_causes;
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::partition_dir::partition_names;
@@ -76,6 +76,12 @@ impl Survey {
         if let Err(error) = ensemble.verify(None, Some(config.node_id())) {
             self.add_problem(config.metadata_dir(), with_causes(&error));
         }
+        if let Some(DirState::Error(error @ LogDirError::JoinInterrupted { .. })) =
+            ensemble.dir(config.metadata_dir()).map(|dir| &dir.state)
+        {
+            self.problems.push(error.to_string().replace(char::is_control, "?"));
+            return Vec::new();
+        }
         let mut listed = Vec::new();
         for path in config.log_dirs() {
             let props = ensemble.dir(path).and_then(|dir| dir.props());
@@ -107,6 +113,7 @@ impl Survey {
             path: path.display().to_string(),
             directory_id,
             clean_stop: is_clean,
+            kept_replicas: kept_replicas(disk, path).await?,
             replicas: Vec::new(),
         });
         let mut offsets = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS].map(|name| (name, HashMap::new()));
@@ -160,8 +167,19 @@ pub(crate) async fn replica_sizes(disk: &dyn Disk, log_dir: &Path) -> Result<BTr
 }
 
 async fn replica_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<String>, IoError> {
-    let is_kept = |name: PartitionDir<'_>| name.topic == KEPT_TOPIC && name.state == PartitionDirState::Stray;
-    let mut names = partition_names(disk, log_dir).await?;
-    names.retain(|name| !PartitionDir::parse(name).is_some_and(is_kept));
-    Ok(names)
+    Ok(partition_names(disk, log_dir).await?.into_iter().filter(|name| !is_kept(name)).collect())
+}
+
+async fn kept_replicas(disk: &dyn Disk, log_dir: &Path) -> Result<usize, IoError> {
+    let mut count = 0;
+    for entry in disk.list(log_dir).await?.iter().filter(|entry| is_kept(&entry.name)) {
+        count += disk.list(&log_dir.join(&entry.name).join(KEPT_REPLICAS)).await.map_or(0, |all| all.len());
+    }
+    Ok(count)
+}
+
+/// True for the folder in which a join has kept files.
+fn is_kept(name: &str) -> bool {
+    PartitionDir::parse(name)
+        .is_some_and(|name| name.topic == KEPT_TOPIC && name.state == PartitionDirState::Stray)
 }

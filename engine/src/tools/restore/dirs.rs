@@ -1,5 +1,6 @@
 //! The directories that a restore uses, and what they say about one that was interrupted.
 
+use crate::node::JOINING_IDENTITY;
 use crate::recover::found::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoError};
@@ -7,8 +8,6 @@ use std::path::{Path, PathBuf};
 
 /// The summary of a fit, beside the restored log. The names of the orders for the brokers begin with it.
 pub(super) const FIT: &str = "kraftlog.fit";
-/// The name of `meta.properties` while a broker joins.
-pub(super) const JOINING_IDENTITY: &str = "kraftlog.joining";
 
 /// The directories of one restore.
 pub(super) struct RestoreDirs {

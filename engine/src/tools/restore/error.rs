@@ -276,7 +276,9 @@ pub enum RestoreError {
         #[source]
         cause: Box<crate::offline::StateError>,
     },
-    #[error("the state at this point cannot be written as a snapshot: {cause}; name another point")]
+    #[error(
+        "the restored state cannot be written as a snapshot: {cause}; name another copy or another point"
+    )]
     StateNotWritable { cause: String },
     #[error("the first records of the rebuilt cluster cannot be made")]
     Rebuild(#[source] Box<crate::format::FormatError>),
@@ -302,6 +304,17 @@ pub enum RestoreError {
         "broker {node_id} has run since its join, so the join cannot be undone: {change}; what it has kept is still there"
     )]
     StartedSinceJoin { node_id: NodeId, change: String },
+    #[error("{} is from the restore of epoch {restored}, but this node has a later one, of epoch {known}; name the log of the last restore", dir.display())]
+    OlderRestore { dir: PathBuf, known: Epoch, restored: Epoch },
+    #[error(
+        "the restored quorum is dynamic, but node {node_id} still has controller.quorum.voters, and could elect a leader without the restored log; change its configuration first, as the plan says"
+    )]
+    StillStatic { node_id: NodeId },
+    #[error(
+        "{} appeared while a join was interrupted. If the broker has not run since, move this file away and try again. Otherwise move it away, rename kraftlog.joining to meta.properties, move kraftlog.join away, and restore again with new surveys of all brokers",
+        path.display()
+    )]
+    IdentityDuringJoin { path: PathBuf },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -15,7 +15,7 @@ use crate::files::dir::MetadataDir;
 use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
-use crate::values::ids::VoterSet;
+use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use kraftlog_codecs::batch::{self, BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::metadata::{AbortTransactionRecord, MetadataRecord, ProducerIdsRecord};
@@ -118,15 +118,25 @@ impl RestorePlan {
         let appended = self.append(&log).await;
         // Also after a failure: the log would still write while the caller tries again.
         let closed = log.close().await;
-        appended?;
+        let fit_end = appended?;
         closed?;
+        let voters = (self.quorum == QuorumKind::Dynamic).then(|| self.voters());
+        self.fitting
+            .write_snapshot(
+                disk,
+                SnapshotId { end_offset: fit_end, epoch: self.epoch },
+                voters,
+                &staged,
+                now_ms(&**rt),
+            )
+            .await?;
         check_written(disk, &staged).await?;
         self.fitting.write_files(disk, self.is_join.then_some(&self.chosen.report.part_dir), &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
-    /// Writes the records and the vote file of the new epoch.
-    async fn append(&self, log: &MetadataLog) -> Result<(), RestoreError> {
+    /// Writes the records and the vote file of the new epoch. Returns the offset of the last record.
+    async fn append(&self, log: &MetadataLog) -> Result<Offset, RestoreError> {
         if log.end_offset() != self.chosen.end {
             return Err(RestoreError::CopyDiffers { found: log.end_offset(), expected: self.chosen.end });
         }
@@ -146,13 +156,17 @@ impl RestorePlan {
             },
         };
         let vote = QuorumState { leader_id: None, leader_epoch: self.epoch.0, voted: None, version_data };
-        Ok(log.quorum_state().write(&vote).await?)
+        log.quorum_state().write(&vote).await?;
+        Ok(log.end_offset() - 1)
+    }
+
+    fn voters(&self) -> VoterSet {
+        VoterSet { voters: vec![self.voter.clone()], ..VoterSet::default() }
     }
 
     /// Makes this node the only voter.
     async fn append_voter(&self, log: &MetadataLog) -> Result<(), RestoreError> {
-        let epoch = self.epoch;
-        let voters = VoterSet { voters: vec![self.voter.clone()], ..VoterSet::default() };
+        let (epoch, voters) = (self.epoch, self.voters());
         let mut batch = Vec::new();
         let options = BatchOptions::control(0, epoch.0, now_ms(&**log.rt()));
         let mut builder = BatchBuilder::new(&mut batch, options);
@@ -165,6 +179,7 @@ impl RestorePlan {
     }
 
     /// Appends the records of the fit and the next producer id, outside of any transaction. That id is the last record of a restore.
+    /// After a fit it has a batch of its own, because a snapshot ends before it.
     async fn append_records(&self, log: &MetadataLog) -> Result<(), RestoreError> {
         let encode = |record: MetadataRecord<'_>| {
             let mut bytes = Vec::new();
@@ -180,11 +195,11 @@ impl RestorePlan {
             ..Default::default()
         };
         let ids = encode(ids.into())?;
-        let (mut batch, mut bytes) = (Vec::from_iter(abort.as_deref()), 0);
-        for record in self.fitting.records() {
+        let (mut batch, mut bytes, fitted) = (Vec::from_iter(abort.as_deref()), 0, self.fitting.records());
+        for (number, record) in (1..).zip(&fitted) {
             batch.push(record);
             bytes += record.len();
-            if bytes >= FIT_BATCH_BYTES {
+            if bytes >= FIT_BATCH_BYTES || number == fitted.len() {
                 let ticket = log.append_records(self.epoch, std::mem::take(&mut batch))?;
                 ticket.durable().await?;
                 bytes = 0;

@@ -16,12 +16,14 @@ use super::result::{self, Replayed};
 use super::source::Source;
 use super::summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT};
 use super::transfer::copy_file;
+use crate::files::snapshot::encode::Head;
 use crate::files::steps::FILE_MODE;
 use crate::node::ProcessRole;
-use crate::offline::Survey;
 use crate::offline::judge::no_log::has_partitions;
-use crate::values::ids::Epoch;
+use crate::offline::{Point, Survey};
+use crate::values::ids::{Epoch, SnapshotId, VoterSet};
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Image;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
 use std::path::Path;
@@ -44,6 +46,8 @@ pub(super) struct Fitted {
     pub(super) fit: Fit,
     pub(super) summary: FitSummary,
     surveys: Arc<[Survey]>,
+    /// The state with the records of the fit.
+    image: Image,
 }
 
 impl Fitting {
@@ -67,7 +71,11 @@ impl Fitting {
         copy: &LogCopy,
     ) -> Result<(LogCopy, Replayed), RestoreError> {
         let mut copy = copy.clone();
-        if let Source::At(point) = request.source {
+        let point = match request.source {
+            Source::At(point) => Some(point),
+            _ => before_unused_fit(disk, request, &copy).await?,
+        };
+        if let Some(point) = point {
             let (earlier, image) = made_state::at(disk, &copy, point).await?;
             (copy, self.image, self.is_made) = (earlier, Some(image), true);
         }
@@ -84,10 +92,18 @@ impl Fitting {
         let Some(own) = request.own_copy().filter(|_| request.needs_fit()) else { return Ok(false) };
         let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
         let (brokers, has_run) = (fitted_brokers(&request.surveys), own.last_epoch > Epoch(summary.epoch));
+        let last_join = BrokerJoin::last(disk, &request.config).await?;
+        // The join of a node that is a broker, too, may have been undone.
+        let has_joined =
+            last_join.is_some() || brokers.iter().all(|broker| broker.id != request.config.node_id().0);
         // The hash has no passwords, so they may be other ones.
         let may_differ =
             matches!(&request.source, Source::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
-        if summary.brokers == brokers && summary.options_hash == options_hash(request) && !may_differ {
+        if summary.brokers == brokers
+            && summary.options_hash == options_hash(request)
+            && !may_differ
+            && has_joined
+        {
             return Ok(true);
         }
         match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
@@ -159,6 +175,9 @@ impl Fitting {
         if whole.report.log.is_some()
             && let Some(earlier) = FitSummary::read(disk, &whole.path).await?
         {
+            input
+                .deleted_topics
+                .extend(earlier.removed_topics.iter().filter_map(|id| id.parse::<Uuid>().ok()));
             input.earlier_settings =
                 earlier.topics.into_iter().map(|topic| (topic.name, topic.earlier_settings)).collect();
         }
@@ -168,11 +187,17 @@ impl Fitting {
             epoch: epoch.0,
             is_static: quorum == QuorumKind::Static,
             options_hash: options_hash(request),
+            removed_topics: input.deleted_topics.iter().map(Uuid::to_string).collect(),
             brokers: fitted_brokers(&request.surveys),
             lost_brokers: fit.report().lost_brokers.clone(),
             topics: fit.report().topics.clone(),
         };
-        Ok(Fitted { fit, summary, surveys: Arc::clone(&request.surveys) })
+        Ok(Fitted {
+            image: made_state::with_fit(&image, &fit)?,
+            fit,
+            summary,
+            surveys: Arc::clone(&request.surveys),
+        })
     }
 
     pub(super) fn next_producer_id(&self) -> Option<i64> {
@@ -204,6 +229,24 @@ impl Fitting {
     ) -> Result<bool, RestoreError> {
         let Some(image) = self.image.as_ref().filter(|_| self.is_made) else { return Ok(false) };
         made_state::write(disk, copy, image, to, now_ms).await.map(|()| true)
+    }
+
+    /// A broker without a log gets the newest snapshot, and may compare its partitions with that state before it has fetched the rest. It
+    /// would set aside all that only the fit knows. So the newest snapshot has the fit.
+    pub(super) async fn write_snapshot(
+        &self,
+        disk: &dyn Disk,
+        id: SnapshotId,
+        voters: Option<VoterSet>,
+        to: &Path,
+        now_ms: i64,
+    ) -> Result<(), RestoreError> {
+        let Some(fitted) = self.fitted.as_ref().filter(|fitted| fitted.fit.records().next().is_some()) else {
+            return Ok(());
+        };
+        let head =
+            Head { last_contained_log_timestamp: now_ms, kraft_version: voters.is_some().into(), voters };
+        made_state::write_snapshot(disk, id, &head, &fitted.image, to).await
     }
 
     /// Writes the files for the brokers and the operator beside the new log. A controller that joins gets those of `joined`.
@@ -258,6 +301,21 @@ impl Fitted {
             tasks: self.fit.tasks(survey.node_id).to_vec(),
         }
     }
+}
+
+/// A fit that no controller has run on may have been wrong, for example without one of the surveys. A new one begins before it.
+async fn before_unused_fit(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    copy: &LogCopy,
+) -> Result<Option<Point>, RestoreError> {
+    let Some(restore) =
+        copy.last_restore().filter(|restore| request.needs_fit() && restore.epoch == copy.last_epoch)
+    else {
+        return Ok(None);
+    };
+    let is_fitted = FitSummary::read(disk, &copy.path).await?.is_some();
+    Ok(is_fitted.then_some(Point::Offset(restore.copy_end - 1)))
 }
 
 fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {

@@ -58,10 +58,15 @@ pub(super) async fn refuse_repetition(
         if known > restored {
             return Err(RestoreError::LaterEpoch { dir, known, restored });
         }
-    } else if request.config.static_voters().len() > 1 || recorded_voters(chosen.vote.as_ref()).len() > 1 {
+    } else if has_other_voters(request, chosen) {
         return Err(RestoreError::AlreadyRestored { dir: chosen.path.clone() });
     }
     Ok(())
+}
+
+/// True if other controllers may have this restored log, too.
+pub(super) fn has_other_voters(request: &RestoreRequest, restored: &LogCopy) -> bool {
+    request.config.static_voters().len() > 1 || recorded_voters(restored.vote.as_ref()).len() > 1
 }
 
 /// The log of a joining node, if it is newer than a copy from which `restored` was made.

@@ -1,7 +1,8 @@
-//! A state that no files have as their end: that of an earlier point, or of a new cluster. It is restored as one snapshot.
+//! A state that no files have as their end: that of an earlier point, of a new cluster, or after a fit. It is written as one snapshot.
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
+use super::fit::{Doubt, Fit};
 use super::request::RestoreRequest;
 use super::source::Rebuild;
 use crate::bootstrap::records_of_leader;
@@ -9,7 +10,8 @@ use crate::files::snapshot::encode::{Head, SnapshotEncoder};
 use crate::files::steps::FILE_MODE;
 use crate::format::{FormatRequest, QuorumArgument, first_records};
 use crate::offline::{Point, state_at};
-use crate::values::ids::{Endpoint, Epoch, NodeId, Offset};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId};
+use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
 use kraftlog_image::{Image, Listener, Replayer};
@@ -57,7 +59,7 @@ pub(super) fn rebuilt(
     random: &mut dyn FnMut() -> u64,
 ) -> Result<(LogCopy, Image), RestoreError> {
     let config = &request.config;
-    let first = request.surveys.first().ok_or(RestoreError::Fit(super::fit::Doubt::NoSurveys.into()))?;
+    let first = request.surveys.first().ok_or(RestoreError::Fit(Doubt::NoSurveys.into()))?;
     let mut format = FormatRequest::new(config.clone(), &first.cluster_id);
     format.release_version = Some(rebuild.release_version.clone());
     (format.features, format.scram) = (rebuild.features.clone(), rebuild.scram.clone());
@@ -100,29 +102,63 @@ pub(super) async fn write(
     to: &Path,
     now_ms: i64,
 ) -> Result<(), RestoreError> {
-    let unwritable =
-        |cause: &dyn std::error::Error| RestoreError::StateNotWritable { cause: cause.to_string() };
-    let file = disk
-        .open(
-            &to.join(names::checkpoint_name(copy.end.0, copy.last_epoch.0)),
-            OpenHow::CreateNew { mode: FILE_MODE },
-        )
-        .await?;
     let head = Head {
         last_contained_log_timestamp: copy.newest_record_ms.unwrap_or(now_ms),
         kraft_version: 0,
         voters: None,
     };
-    let mut bytes = Vec::new();
-    let mut encoder = SnapshotEncoder::new(copy.last_epoch, &head, now_ms, &mut bytes);
+    disk.open(&to.join(names::segment_name(copy.end.0)), OpenHow::CreateNew { mode: FILE_MODE }).await?;
+    write_snapshot(disk, SnapshotId { end_offset: copy.end, epoch: copy.last_epoch }, &head, image, to).await
+}
+
+/// Writes a snapshot into a directory that no node uses yet, durably.
+pub(super) async fn write_snapshot(
+    disk: &dyn Disk,
+    id: SnapshotId,
+    head: &Head,
+    image: &Image,
+    to: &Path,
+) -> Result<(), RestoreError> {
+    let unwritable =
+        |cause: &dyn std::error::Error| RestoreError::StateNotWritable { cause: cause.to_string() };
+    let (mut bytes, time_ms) = (Vec::new(), head.last_contained_log_timestamp);
+    let mut encoder = SnapshotEncoder::new(id.epoch, head, time_ms, &mut bytes);
     for record in image.snapshot_records().map_err(|cause| unwritable(&cause))? {
         bytes.extend(
-            encoder.append(&[record], || now_ms).map_err(|cause| unwritable(&cause))?.unwrap_or_default(),
+            encoder.append(&[record], || time_ms).map_err(|cause| unwritable(&cause))?.unwrap_or_default(),
         );
     }
-    bytes.extend(encoder.finish(now_ms));
+    bytes.extend(encoder.finish(time_ms));
+    let file = disk
+        .open(
+            &to.join(names::checkpoint_name(id.end_offset.0, id.epoch.0)),
+            OpenHow::CreateNew { mode: FILE_MODE },
+        )
+        .await?;
     file.write_at(0, vec![bytes.into()]).await?;
     file.sync_all().await?;
-    disk.open(&to.join(names::segment_name(copy.end.0)), OpenHow::CreateNew { mode: FILE_MODE }).await?;
     Ok(disk.sync_dir(to).await?)
+}
+
+/// The state after the records of a fit. It is checked that a snapshot can have it.
+pub(super) fn with_fit(image: &Image, fit: &Fit) -> Result<Image, RestoreError> {
+    let unwritable =
+        |cause: &dyn std::error::Error| RestoreError::StateNotWritable { cause: cause.to_string() };
+    let mut replayer = Replayer::new(image.clone());
+    let mut records = fit.records().peekable();
+    while records.peek().is_some() {
+        let mut bytes = Vec::new();
+        let mut batch = BatchBuilder::new(
+            &mut bytes,
+            BatchOptions::data(replayer.next_offset(), image.provenance().epoch, 0),
+        );
+        while records.next_if(|record| batch.append(None, record).is_ok()).is_some() {}
+        assert!(!batch.is_empty(), "a record of a fit is smaller than a batch");
+        batch.finish();
+        replayer
+            .apply_batch(&Batch::parse(&bytes).map_err(|cause| unwritable(&cause))?)
+            .map_err(|cause| unwritable(&cause))?;
+    }
+    replayer.image().snapshot_records().map_err(|cause| unwritable(&cause))?;
+    Ok(replayer.image().clone())
 }

@@ -7,7 +7,7 @@ use super::event::RestoreEvent;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::Replayed;
-use crate::values::ids::Epoch;
+use crate::values::ids::{Epoch, SnapshotId, VoterSet};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::path::Path;
 
@@ -80,6 +80,17 @@ impl Fitting {
         _: i64,
     ) -> Result<bool, RestoreError> {
         Ok(false)
+    }
+
+    pub(super) async fn write_snapshot(
+        &self,
+        _: &dyn Disk,
+        _: SnapshotId,
+        _: Option<VoterSet>,
+        _: &Path,
+        _: i64,
+    ) -> Result<(), RestoreError> {
+        Ok(())
     }
 
     pub(super) async fn write_files(&self, _: &dyn Disk, _: Option<&Path>, _: &Path) -> Result<(), IoError> {

@@ -261,6 +261,14 @@ async fn refuse_choice(
     let is_fitted = Fitting::is_repeated(disk, request).await?;
     // Surveys make a new restore of a log that this node has from an earlier one.
     let is_new_fit = request.needs_fit() && chosen.path == request.config.metadata_dir();
+    if is_new_fit
+        && !is_fitted
+        && request.older_copy.is_none()
+        && chosen.ends_with_static_restore
+        && join::has_other_voters(request, chosen)
+    {
+        return Err(RestoreError::AlreadyRestored { dir: chosen.path.clone() });
+    }
     let is_restored = match join::refuse_repetition(disk, request, chosen, quorum).await {
         _ if is_fitted || is_new_fit => is_fitted,
         Err(RestoreError::NotNeeded { .. }) if request.needs_fit() => false,

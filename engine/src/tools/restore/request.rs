@@ -70,6 +70,9 @@ pub struct RestoreRequest {
     /// For those of them that have lost their end: the end offset that they had reached.
     pub lost_ends: BTreeMap<String, Offset>,
     /// The surveys of the stopped brokers. With them, the restored metadata is made to fit their disks.
+    ///
+    /// A survey says nothing about the metadata log of its broker. If that has survived, name it among the copies, or put it into
+    /// [`elsewhere`](RestoreRequest::elsewhere): it may have newer configs, users, and ACLs.
     #[cfg(feature = "image")]
     pub surveys: std::sync::Arc<[crate::offline::Survey]>,
     /// The answers to the doubts of that fit.

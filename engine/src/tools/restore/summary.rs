@@ -36,6 +36,8 @@ pub struct FitSummary {
     pub is_static: bool,
     /// A hash of the options of the restore.
     pub(super) options_hash: u64,
+    /// The ids of the topics whose removal was in the copy. The snapshot of the fit hides these records.
+    pub(super) removed_topics: Vec<String>,
     /// The brokers that must join.
     pub brokers: Vec<FittedBroker>,
     /// Those that were declared lost.
@@ -85,9 +87,17 @@ impl FitSummary {
         let mut script = SCRIPT_HEAD.to_owned();
         script.extend(known.into_iter().filter_map(settings_line));
         if !adopted.is_empty() {
-            script += "\n# The copy did not have these topics, so their settings are not known. They keep all records until you add what they had,\n";
+            script += "\n# The settings of these topics are not known. They keep all records until you add what they had,\n";
             script += "# for example: --add-config retention.ms=604800000,cleanup.policy=compact\n";
-            script.extend(adopted.into_iter().filter_map(settings_line));
+            let template = |topic: &FittedTopic| {
+                format!(
+                    "# kafka-configs.sh \"$@\" --alter --topic {} --add-config\n",
+                    topic.name.escape_debug()
+                )
+            };
+            script.extend(
+                adopted.into_iter().map(|topic| settings_line(topic).unwrap_or_else(|| template(topic))),
+            );
         }
         script + "\nexit \"$failed\"\n"
     }

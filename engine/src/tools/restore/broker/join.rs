@@ -20,6 +20,32 @@ use kraftlog_io::{Disk, HeldLock, Rt};
 use std::path::{Path, PathBuf};
 
 /// What a broker must do before it starts on metadata that was made to fit its survey.
+///
+/// ```no_run
+/// use kraftlog::io::{BackendReport, Disk, Rt};
+/// use kraftlog::node::NodeConfig;
+/// use kraftlog::offline::Survey;
+/// use kraftlog::restore::{BrokerJoin, RestoreError, RestorePlan, RestoreRequest};
+/// use std::sync::Arc;
+///
+/// // All nodes are stopped, and on one machine. Between machines, a survey travels in any format of serde.
+/// async fn rescue(disk: &dyn Disk, rt: &Arc<dyn Rt>, backend: BackendReport, controller: NodeConfig, brokers: &[NodeConfig])
+/// -> Result<(), RestoreError> {
+///     let mut surveys = Vec::new();
+///     for broker in brokers {
+///         surveys.push(Survey::read(disk, broker, &|_| {}).await);
+///     }
+///     let mut request = RestoreRequest::find(disk, controller, &["/backup".into()], "controller-1".to_owned()).await?;
+///     request.surveys = surveys.into();
+///     // Refuses a survey with problems. After `RestoreError::Fit`, answer its doubts in `request.choices`.
+///     let plan = RestorePlan::make(disk, &request, &mut || rt.random()).await?;
+///     plan.execute(disk, rt, backend, &mut |_| {}).await?;
+///     for broker in brokers {
+///         BrokerJoin::make(disk, broker, plan.metadata_dir(), &|_| {}).await?.execute(disk, &**rt, |_| {}).await?;
+///     }
+///     Ok(())
+/// }
+/// ```
 #[derive(Debug, Clone)]
 pub struct BrokerJoin {
     config: NodeConfig,
@@ -63,8 +89,18 @@ impl BrokerJoin {
             });
         };
         let own = FitSummary::read(disk, config.metadata_dir()).await?;
-        let gets_log = order.is_static || own.is_some_and(|own| own.epoch == order.epoch);
-        let moves_log = !(config.has_role(ProcessRole::Controller) && gets_log);
+        let (own, is_controller) = (own.map(|own| own.epoch), config.has_role(ProcessRole::Controller));
+        if let Some(known) = own.filter(|own| *own > order.epoch) {
+            return Err(RestoreError::OlderRestore {
+                dir: restored.to_path_buf(),
+                known: Epoch(known),
+                restored: Epoch(order.epoch),
+            });
+        }
+        let moves_log = !(is_controller && (order.is_static || own == Some(order.epoch)));
+        if moves_log && is_controller && !config.static_voters().is_empty() {
+            return Err(RestoreError::StillStatic { node_id: config.node_id() });
+        }
         BrokerJoin::of(disk, config, order, moves_log, progress).await
     }
 
@@ -136,7 +172,7 @@ impl BrokerJoin {
             }
             self.identify_metadata_dir(disk, rt, &mut on_event).await?;
         }
-        let mut moves = Moves { disk, config: &self.config, journal: &self.journal, on_event };
+        let mut moves = Moves { disk, config: &self.config, journal: self.journal.clone(), on_event };
         match self.state {
             JoinState::Needed => moves.begin().await?,
             JoinState::Interrupted => {}
@@ -177,7 +213,7 @@ impl BrokerJoin {
     ) -> Result<(), RestoreError> {
         let _locks = self.lock(disk, rt, &mut on_event).await?;
         self.check_undo(disk).await?;
-        Moves { disk, config: &self.config, journal: &self.journal, on_event }.undo().await
+        Moves { disk, config: &self.config, journal: self.journal.clone(), on_event }.undo().await
     }
 
     /// How far it had come when this value was made.
@@ -236,6 +272,10 @@ impl BrokerJoin {
             if is_new {
                 on_event(RestoreEvent::Created(&file));
             }
+        }
+        let identity = self.config.metadata_dir().join(names::META_PROPERTIES);
+        if self.state == JoinState::Interrupted && disk.stat(&identity).await?.is_some() {
+            return Err(RestoreError::IdentityDuringJoin { path: identity });
         }
         let last = BrokerJoin::last(disk, &self.config).await?.map(|last| (last.state, last.epoch()));
         let is_expected = match self.state {

@@ -3,7 +3,7 @@
 //! Kafka does not start if a log directory has a folder that is no partition. So the folder has the name of a stray partition: Kafka never
 //! removes one, and does not look into its folders. It is on the disk of the replicas, so they get there by a rename.
 
-use crate::offline::survey::KEPT_TOPIC;
+use crate::offline::survey::{KEPT_REPLICAS, KEPT_TOPIC};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,12 @@ pub(super) struct Kept {
 impl Kept {
     pub(super) fn new(log_dir: &Path, epoch: i32) -> Kept {
         let folder = log_dir.join(format!("{KEPT_TOPIC}-0.{epoch:032}-stray"));
-        Kept { moved: folder.join("moved"), cut: folder.join("cut"), offsets: folder.join("offsets"), folder }
+        Kept {
+            moved: folder.join(KEPT_REPLICAS),
+            cut: folder.join("cut"),
+            offsets: folder.join("offsets"),
+            folder,
+        }
     }
 }
 

@@ -8,44 +8,45 @@
 //! Each part is durable before the next one begins. Each move of step 3 can be repeated or taken back, because the names show whether it
 //! was done. So after a crash between 2 and 4, the join can be finished or undone. No segment is opened for writing.
 
+use super::closing::Closing;
 use super::kept::{Kept, old_log};
-use super::order::{JOURNAL, Journal};
+use super::order::Journal;
 use crate::files::steps::{FILE_MODE, remove_if_exists, remove_tree};
-use crate::node::{META_PROPERTIES_BYTES_MAX, NodeConfig};
+use crate::node::{JOIN_JOURNAL, JOINING_IDENTITY, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::tail;
-use crate::tools::restore::dirs::JOINING_IDENTITY;
+
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::event::RestoreEvent;
 use crate::tools::restore::fit::Action;
 use crate::tools::restore::transfer::{copy_file, move_files};
-use bytes::BytesMut;
-use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
+
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::offsets_file;
 use kraftlog_io::atomic::{self, create_dir_all_durably, publish, remove_durably};
 use kraftlog_io::disk::read_file;
-use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
+use kraftlog_io::{Disk, EntryKind, IoError};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 pub(super) struct Moves<'a, E> {
     pub(super) disk: &'a dyn Disk,
     pub(super) config: &'a NodeConfig,
-    pub(super) journal: &'a Journal,
+    pub(super) journal: Journal,
     pub(super) on_event: E,
 }
 
 /// The renames in one log directory.
 struct Renames {
     away: Vec<(PathBuf, PathBuf)>,
-    back: Vec<(PathBuf, PathBuf)>,
+    back: Vec<(PathBuf, PathBuf, Vec<Closing>)>,
 }
 
 impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     /// Steps 1 and 2.
     pub(super) async fn begin(&mut self) -> Result<(), RestoreError> {
         self.discard_copies().await?;
+        self.find_closings().await?;
         if let Err(error) = self.copy().await {
             // Frees the space. What is left is removed by the next join.
             let _ = self.discard_copies().await;
@@ -69,9 +70,12 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             }
             disk.sync_dir(&kept.moved).await?;
             disk.sync_dir(dir).await?;
-            for (from, to) in &back {
+            for (from, to, closings) in &back {
                 if disk.stat(from).await?.is_some() {
-                    trim_indexes(disk, from).await?;
+                    for closing in closings {
+                        closing.apply(disk, from, false).await?;
+                        (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
+                    }
                     self.rename_to_free_name(from, to).await?;
                 }
             }
@@ -94,12 +98,17 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         self.write_journal(false).await?;
         for (directory, dir, kept) in self.dirs_with_tasks() {
             let Renames { away, back } = self.renames(directory, dir, &kept);
-            for (from, to) in &back {
+            for (from, to, _) in &back {
                 if disk.stat(from).await?.is_none() {
                     disk.rename(to, from).await?;
                 }
             }
             disk.sync_dir(dir).await?;
+            for (from, _, closings) in &back {
+                for closing in closings {
+                    closing.apply(disk, from, true).await?;
+                }
+            }
             for (from, to) in &away {
                 if disk.stat(to).await?.is_some() {
                     self.rename_to_free_name(to, from).await?;
@@ -124,7 +133,23 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         }
         self.show_identity().await?;
         self.discard_copies().await?;
-        Ok(remove_durably(disk, &self.home().join(JOURNAL)).await?)
+        Ok(remove_durably(disk, &self.home().join(JOIN_JOURNAL)).await?)
+    }
+
+    /// After a crash, Kafka rebuilds these files itself.
+    async fn find_closings(&mut self) -> Result<(), IoError> {
+        let Journal { order, closings, .. } = &mut self.journal;
+        for (number, task) in order.tasks.iter().enumerate() {
+            if order.survey.directories[task.directory].clean_stop
+                && matches!(task.action, Action::Use { new_name: Some(_), .. })
+            {
+                closings.insert(
+                    number,
+                    Closing::of(self.disk, &self.config.log_dirs()[task.directory].join(&task.name)).await?,
+                );
+            }
+        }
+        Ok(())
     }
 
     async fn copy(&mut self) -> Result<(), IoError> {
@@ -224,12 +249,15 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
 
     fn renames(&self, directory: usize, dir: &Path, kept: &Kept) -> Renames {
         let mut renames = Renames { away: Vec::new(), back: Vec::new() };
-        for task in self.journal.order.tasks_in(directory) {
-            let from = dir.join(&task.name);
+        for (number, task) in
+            self.journal.order.tasks.iter().enumerate().filter(|(_, task)| task.directory == directory)
+        {
+            let (from, closings) =
+                (dir.join(&task.name), self.journal.closings.get(&number).cloned().unwrap_or_default());
             match &task.action {
                 Action::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
                 Action::Use { new_name, .. } => {
-                    renames.back.extend(new_name.as_ref().map(|name| (from, dir.join(name))))
+                    renames.back.extend(new_name.as_ref().map(|name| (from, dir.join(name), closings)))
                 }
             }
         }
@@ -261,7 +289,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
 
     async fn write_journal(&mut self, is_done: bool) -> Result<(), IoError> {
         self.journal.write(self.disk, self.home(), is_done).await?;
-        let path = self.home().join(JOURNAL);
+        let path = self.home().join(JOIN_JOURNAL);
         (self.on_event)(RestoreEvent::Created(&path));
         Ok(())
     }
@@ -293,37 +321,4 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
 pub(super) async fn has_files(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
     Ok(disk.stat(dir).await?.is_some()
         && disk.list(dir).await?.iter().any(|entry| entry.kind != EntryKind::Dir))
-}
-
-/// A broker does not close a log that it has set aside, so the indexes of its last segment end with zeros. After a clean stop Kafka takes
-/// them for entries: the segment would be from 1970, and any retention would remove it. This removes only zeros, so an undo leaves it.
-async fn trim_indexes(disk: &dyn Disk, replica: &Path) -> Result<(), IoError> {
-    let bases =
-        disk.list(replica).await?.into_iter().filter_map(|entry| match names::Name::parse(&entry.name) {
-            names::Name::Segment(base) => Some(base),
-            _ => None,
-        });
-    let Some(base) = bases.max() else { return Ok(()) };
-    for (name, entry_bytes) in [
-        (names::offset_index_name(base), OFFSET_ENTRY_BYTES),
-        (names::time_index_name(base), TIME_ENTRY_BYTES),
-    ] {
-        let path = replica.join(name);
-        let Some(len) = disk.stat(&path).await?.map(|entry| entry.len) else { continue };
-        let (file, size) = (disk.open(&path, OpenHow::Read).await?, entry_bytes as u64);
-        let (mut low, mut high) = (0, len / size);
-        while low < high {
-            let middle = low + (high - low) / 2;
-            let is_zero = file
-                .read_at(middle * size, entry_bytes, BytesMut::new())
-                .await?
-                .iter()
-                .all(|byte| *byte == 0);
-            (low, high) = if is_zero { (low, middle) } else { (middle + 1, high) };
-        }
-        let file = disk.open(&path, OpenHow::Write).await?;
-        file.set_len(low * size).await?;
-        file.sync_all().await?;
-    }
-    Ok(())
 }

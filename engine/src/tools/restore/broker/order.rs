@@ -1,5 +1,7 @@
 //! What a restore tells one broker, and how far the broker has come with it.
 
+use super::closing::Closing;
+use crate::node::JOIN_JOURNAL;
 use crate::offline::Survey;
 use crate::offline::survey::is_topic_name;
 use crate::tools::restore::dirs::FIT;
@@ -11,9 +13,6 @@ use kraftlog_io::{Disk, IoError};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-/// In the metadata directory of a broker.
-pub(super) const JOURNAL: &str = "kraftlog.join";
 
 /// The file `kraftlog.fit-ID` beside the restored log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +26,7 @@ pub(crate) struct Order {
     pub(crate) tasks: Vec<BrokerTask>,
 }
 
-/// The file [`JOURNAL`].
+/// The file `kraftlog.join` in the metadata directory of a broker.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Journal {
@@ -37,6 +36,8 @@ pub(super) struct Journal {
     /// False for a controller that gets the restored log.
     pub(super) moves_log: bool,
     pub(super) order: Order,
+    /// For the replicas that get their names back, by the place of their task.
+    pub(super) closings: BTreeMap<usize, Vec<Closing>>,
 }
 
 impl Order {
@@ -95,14 +96,14 @@ impl Order {
 
 impl Journal {
     pub(super) fn new(order: Order, moves_log: bool) -> Journal {
-        Journal { version: VERSION, is_done: false, moves_log, order }
+        Journal { version: VERSION, is_done: false, moves_log, order, closings: BTreeMap::new() }
     }
 
     pub(super) async fn read(disk: &dyn Disk, home: &Path) -> Result<Option<Journal>, RestoreError> {
-        json_file::read(disk, &home.join(JOURNAL), |journal: &Journal| journal.order.check()).await
+        json_file::read(disk, &home.join(JOIN_JOURNAL), |journal: &Journal| journal.order.check()).await
     }
 
     pub(super) async fn write(&self, disk: &dyn Disk, home: &Path, is_done: bool) -> Result<(), IoError> {
-        json_file::write(disk, &home.join(JOURNAL), &Journal { is_done, ..self.clone() }).await
+        json_file::write(disk, &home.join(JOIN_JOURNAL), &Journal { is_done, ..self.clone() }).await
     }
 }

@@ -8,6 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const TIERED_TOPIC: &str = "__remote_log_metadata";
 
+/// The directory of a replica that its broker has yet to create.
+pub(super) const UNASSIGNED: Uuid = Uuid::ONE;
+
 /// The surveys by broker.
 pub(super) type Surveyed<'a> = BTreeMap<i32, &'a Survey>;
 

@@ -77,7 +77,12 @@ pub(super) fn earlier(image: &Image, name: &str, before: Option<&EarlierSettings
             .map(|(key, _)| ((*key).to_owned(), value(image, &resource, key).map(str::to_owned)))
             .collect()
     };
-    before.filter(|_| is_suspended).cloned().unwrap_or_else(of_image)
+    match before {
+        Some(before) if is_suspended => before.clone(),
+        // The copy was made during a suspension.
+        None if is_suspended && Internal::of(name).is_none() => EarlierSettings::new(),
+        _ => of_image(),
+    }
 }
 
 /// The same for a topic that only the disks know. The default retention of the brokers would be a guess, so it keeps all records.

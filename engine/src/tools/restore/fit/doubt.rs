@@ -6,7 +6,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// The disks or the surveys leave doubts. There is at least one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the metadata cannot be made to fit the disks of the brokers yet")]
+#[error("the metadata cannot be made to fit the disks of the brokers: {}", doubts.iter().take(3).map(Doubt::to_string).collect::<Vec<_>>().join("; "))]
 #[non_exhaustive]
 pub struct FitError {
     /// All that were found. Those about brokers come alone, because they can be the cause of others.

@@ -1,6 +1,6 @@
 //! Which topic gets a name. The copy has at most one with that name, but the disks can have several.
 
-use super::brokers::{Surveyed, is_seen};
+use super::brokers::{Surveyed, UNASSIGNED, is_seen};
 use super::disks::OnDisks;
 use super::doubt::{Doubt, TopicSide};
 use super::input::FitInput;
@@ -75,11 +75,14 @@ impl Candidate<'_> {
     fn was_deleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>) -> bool {
         let is_gone = self.disks.replicas.iter().all(|one| one.state == PartitionDirState::Delete);
         let Some(topic) = self.known else { return is_gone || input.deleted_topics.contains(&self.id) };
-        // A disk that is lost proves nothing.
+        // A disk that is lost proves nothing, and neither does one that was to replace it.
+        let has_lost = !input.choices.lost_brokers.is_empty();
         let mut places = topic.partitions().flat_map(|one| one.replicas.iter().zip(one.directories.iter()));
         is_gone
             && (!self.disks.replicas.is_empty()
-                || places.any(|(broker, directory)| is_seen(surveyed, broker, directory)))
+                || places.any(|(broker, directory)| {
+                    is_seen(surveyed, broker, directory) && !(has_lost && directory == UNASSIGNED)
+                }))
     }
 
     fn side(&self) -> TopicSide {

@@ -12,6 +12,8 @@ pub struct FitReport {
     pub brokers: Vec<i32>,
     /// Those that were declared lost.
     pub lost_brokers: Vec<i32>,
+    /// Those on which an earlier join has moved replicas away. No survey has these.
+    pub brokers_with_kept_replicas: Vec<i32>,
     /// The leader epoch and the partition epoch of all partitions.
     pub leader_epoch: i32,
     /// The topics after the restore, by name.
@@ -30,6 +32,8 @@ pub struct FitReport {
     pub empty_partitions: Vec<String>,
     /// Partitions that end before a high watermark, or have a gap: committed records are on no disk, or on a replica that was not chosen.
     pub shortened_partitions: Vec<String>,
+    /// The offsets between their ends and these high watermarks.
+    pub committed_records_lost: i64,
     /// Partitions that had a replica on a lost disk, which may have had more.
     pub partitions_at_risk: Vec<String>,
     /// Partitions with fewer brokers than `min.insync.replicas`. Their high watermark does not move until a lost broker is replaced.
@@ -70,4 +74,6 @@ pub struct KeptReplica {
     pub records: i64,
     /// The bytes from its first invalid batch on.
     pub invalid_bytes: u64,
+    /// True if its topic does not return.
+    pub is_other_topic: bool,
 }

@@ -83,6 +83,11 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
         report: FitReport {
             brokers: surveyed.keys().copied().collect(),
             lost_brokers: input.choices.lost_brokers.iter().copied().collect(),
+            brokers_with_kept_replicas: surveyed
+                .values()
+                .filter(|survey| survey.directories.iter().any(|dir| dir.kept_replicas > 0))
+                .map(|survey| survey.node_id)
+                .collect(),
             leader_epoch,
             partitions_at_risk,
             ..FitReport::default()
@@ -96,7 +101,7 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     }
     let mut disks = by_topic(input.surveys);
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
-        fitter.leave_out(&found, found.replica.records());
+        fitter.leave_out(&found, Some(found.replica.records()));
     }
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
@@ -120,7 +125,7 @@ fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Resul
         if other.known.is_some() {
             fitter.records.remove_topic(other.id);
         }
-        other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, found.replica.records()));
+        other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, None));
     }
     let Some(chosen) = chosen else {
         fitter.report.deleted_topics.push(name.to_owned());

@@ -1,6 +1,6 @@
 //! The records, tasks, and report for one topic.
 
-use super::brokers::Surveyed;
+use super::brokers::{Surveyed, UNASSIGNED};
 use super::configs::{self, Internal};
 use super::disks::Found;
 use super::doubt::{Doubt, ReplicaSide};
@@ -19,8 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// So many partitions of a cluster may be neither in the copy nor on a disk. One wrong name must not create billions.
 const GAPS_MAX: i64 = 100_000;
-/// The directory of a replica that its broker has yet to create.
-const UNASSIGNED: Uuid = Uuid::ONE;
 
 /// A fit while it is made.
 pub(super) struct Fitter<'a> {
@@ -69,10 +67,10 @@ impl Fitter<'_> {
         Ok(())
     }
 
-    /// Takes a directory out of Kafka's reach. `records` is the number of those that the cluster will not have.
-    pub(super) fn leave_out(&mut self, found: &Found<'_>, records: i64) {
-        // Kafka never removes a stray directory.
-        if found.state != PartitionDirState::Stray {
+    /// Takes a directory out of Kafka's reach. `records` is the number of those that its leader lacks; without a leader, its topic does not return.
+    pub(super) fn leave_out(&mut self, found: &Found<'_>, records: Option<i64>) {
+        // Kafka gives a stray directory the log start of the replica with its name, and removes all segments if it ends before that.
+        if found.state != PartitionDirState::Stray || found.replica.bytes > 0 {
             self.add_task(found, Action::MoveAway);
         }
         self.add_kept(found, records);
@@ -201,6 +199,9 @@ impl Fitter<'_> {
             leader.replica.gap >= 0 || all.iter().any(|one| one.replica.high_watermark > leader.replica.end)
         };
         let report = &mut self.report;
+        let committed = all.iter().map(|one| one.replica.high_watermark).fold(0, i64::max);
+        let lost = leader.map_or(0, |leader| (committed - leader.replica.end).max(0));
+        report.committed_records_lost = report.committed_records_lost.saturating_add(lost);
         for (is_true, list) in [
             (known.is_none() && shape.topic.known.is_some(), &mut report.new_partitions),
             (
@@ -237,7 +238,7 @@ impl Fitter<'_> {
                 replica.log_start
             };
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
-                self.leave_out(found, replica.end - common);
+                self.leave_out(found, Some(replica.end - common));
                 continue;
             }
             let new_name = (found.state != PartitionDirState::Live).then(&name);
@@ -245,7 +246,7 @@ impl Fitter<'_> {
             let cut_from = is_cut.then_some(if replica.invalid_bytes == replica.bytes { 0 } else { common });
             if new_name.is_some() || is_cut {
                 self.add_task(found, Action::Use { new_name, cut_from });
-                self.add_kept(found, replica.end - common);
+                self.add_kept(found, Some(replica.end - common));
             }
         }
     }
@@ -256,9 +257,16 @@ impl Fitter<'_> {
         self.tasks.entry(found.broker).or_default().push(task);
     }
 
-    fn add_kept(&mut self, found: &Found<'_>, records: i64) {
+    fn add_kept(&mut self, found: &Found<'_>, records: Option<i64>) {
+        let (is_other_topic, records) = (records.is_none(), records.unwrap_or(found.replica.records()));
         let (broker, invalid_bytes) = (found.broker, found.replica.invalid_bytes);
-        let kept = || KeptReplica { broker, name: found.replica.name.to_string(), records, invalid_bytes };
+        let kept = || KeptReplica {
+            broker,
+            name: found.replica.name.to_string(),
+            records,
+            invalid_bytes,
+            is_other_topic,
+        };
         self.report.kept.extend((records > 0 || invalid_bytes > 0).then(kept));
     }
 

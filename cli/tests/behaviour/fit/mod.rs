@@ -1,0 +1,9 @@
+//! A restore with the surveys of the brokers, on files that a test writes. `tests/interop/drill` has the same with a live Kafka.
+
+mod cluster;
+mod doubts;
+mod join;
+mod plan;
+mod rules;
+mod sources;
+mod survey;

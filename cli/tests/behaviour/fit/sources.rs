@@ -1,0 +1,104 @@
+//! `--rebuild` and `--at`.
+
+use super::cluster::*;
+use crate::support::ID;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
+use serde_json::{Value, json};
+
+/// Follows the row "only the partitions on the brokers".
+#[test]
+fn a_rebuild_takes_the_cluster_from_the_surveys_and_prints_no_password() {
+    let cluster = Cluster::new();
+    cluster.configure(12, "min.insync.replicas=2\n");
+    cluster.replica("12a/orders-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+    let user = "SCRAM-SHA-256=[name=admin,password=very-secret]";
+    let plan = succeeded(cluster.run(&format!("--rebuild --release-version 4.1 --add-scram {user}")));
+    assert!(
+        !plan.contains("very-secret") && plan.contains("All configs, ACLs, SCRAM users, quotas"),
+        "{plan}"
+    );
+    let command = plan.lines().last().unwrap();
+    assert_ne!(cluster.place.shell(command).code, 0);
+    succeeded(cluster.place.shell(&format!("SCRAM_1='{user}'; {command}")));
+    assert_eq!(cluster.place.meta("d1", "cluster.id").as_deref(), Some(ID));
+    let image = cluster.image();
+    assert_eq!(image.metadata_version().unwrap().name(), Some("4.1-IV1"));
+    assert_eq!(Vec::from_iter(image.scram_credentials().keys().map(|user| &*user.name)), ["admin"]);
+    assert_eq!(cluster.partition("orders", 0).0, 12);
+    assert_eq!(cluster.partition("orders", 0).1.len(), 2);
+    succeeded(cluster.place.run(&["verify", "d1", "--deep"]));
+    succeeded(cluster.place.run(&["check-start", "-c", "F"]));
+    for wrong in
+        ["--rebuild", "--rebuild --release-version 9.9", "--rebuild --release-version 4.1 --from backup"]
+    {
+        assert_eq!(cluster.run(wrong).code, 2, "{wrong}");
+    }
+}
+
+/// Follows the row "a log with a record on which every controller dies".
+#[test]
+fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
+    let mut cluster = Cluster::new();
+    cluster.topic("orders", 1, &[&[11]]);
+    cluster.config("orders", "max.message.bytes", "100");
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(9), ..Default::default() });
+    cluster.topic("late", 2, &[&[12]]);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+    cluster.replica("12a/late-0", 2, &[run(0, 10)]);
+    let at = option_with(&cluster.refusal(""), "before this record");
+    assert!(cluster.refusal(&at).contains("broker 11 has no survey"));
+    cluster.rescue(&at);
+    assert_eq!((cluster.partition("orders", 0).0, cluster.partition("late", 0).0), (11, 12));
+    assert_eq!(cluster.topic_config("orders", "max.message.bytes").as_deref(), Some("100"));
+    succeeded(cluster.place.run(&["verify", "d1", "--deep"]));
+    assert!(succeeded(cluster.run(&format!("--from backup {at} --yes"))).starts_with("Nothing to restore"));
+}
+
+/// Follows the row "saved directories of a deleted topic".
+#[test]
+fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
+    let mut cluster = Cluster::new();
+    cluster.topic("empty", 2, &[&[11]]);
+    let before = cluster.topic("orders", 1, &[&[11, 12]]);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(2), ..Default::default() });
+    cluster.replica(&format!("12b/orders-0{DELETE}"), 1, &[run(0, 10)]);
+    cluster.survey_all();
+    assert_eq!(cluster.run("--from backup --at 999").code, 2);
+    let plan =
+        succeeded(cluster.run(&format!("--from backup --at 2023-11-14T22:13:20.{before:03}Z --output json")));
+    let plan: Value = serde_json::from_str(&plan).unwrap();
+    assert_eq!(plan["fit"]["emptyPartitions"], json!(["empty-0"]));
+    let diff = plan["lost"]
+        .as_array()
+        .unwrap()
+        .last()
+        .unwrap()
+        .as_str()
+        .unwrap()
+        .split_once("To list them: ")
+        .unwrap()
+        .1;
+    assert!(cluster.place.shell(diff).out.contains("orders"));
+    succeeded(cluster.place.shell(plan["command"].as_str().unwrap()));
+    succeeded(cluster.join(12, "--from d1 --yes"));
+    assert_eq!(cluster.partition("orders", 0), (12, vec![11, 12]));
+    assert!(cluster.place.path("12b/orders-0/00000000000000000000.log").exists());
+}
+
+#[test]
+fn a_newer_metadata_log_in_a_survey_is_given_up_only_on_request() {
+    let mut cluster = Cluster::new();
+    let segment = "__cluster_metadata-0/00000000000000000000.log";
+    let old = cluster.place.read(&format!("backup/{segment}"));
+    cluster.topic("orders", 1, &[&[11]]);
+    cluster.place.write(&format!("11a/{segment}"), cluster.place.read(&format!("backup/{segment}")));
+    cluster.place.write(&format!("backup/{segment}"), old);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+    let refusal = cluster.refusal("");
+    assert!(refusal.contains("the copy in 11.json is newer"), "{refusal}");
+    succeeded(cluster.place.shell(&format!("{} --yes", refusal.lines().last().unwrap())));
+    assert_eq!(cluster.partition("orders", 0).0, 11);
+}

@@ -1,0 +1,188 @@
+//! `info --partitions`.
+
+use super::cluster::*;
+use crate::support::Place;
+use kraftlog_codecs::crc::crc32c;
+use kraftlog_io::DirLock;
+use serde_json::{Value, json};
+
+const SEGMENT: &str = "11a/orders-0/00000000000000000000.log";
+const BATCH_BYTES: usize = 108;
+
+fn first(cluster: &Cluster) -> Value {
+    cluster.survey(11)["directories"][0]["replicas"][0].take()
+}
+
+/// A producer snapshot with one entry.
+pub(super) fn producer_snapshot(id: i64, coordinator_epoch: i32) -> Vec<u8> {
+    let body =
+        [&1_i32.to_be_bytes()[..], &id.to_be_bytes(), &[0; 26], &coordinator_epoch.to_be_bytes(), &[0xff; 8]]
+            .concat();
+    [&[0, 1][..], &crc32c(&body).to_be_bytes(), &body].concat()
+}
+
+#[test]
+fn the_end_of_a_partition_of_a_real_kafka_is_its_recovery_point_after_a_clean_stop() {
+    let place = Place::new(&crate::support::TWO_DIRS.replace("d1,d2", "d1"));
+    place.unpack("single-node-4.4.0/stopped", "d1");
+    let before = place.tree();
+    let report: Value =
+        serde_json::from_str(&succeeded(place.run(&["info", "-c", "F", "--partitions", "--output", "json"])))
+            .unwrap();
+    assert!(place.tree() == before);
+    let (dir, points) = (
+        &report["survey"]["directories"][0],
+        String::from_utf8(place.read("d1/recovery-point-offset-checkpoint")).unwrap(),
+    );
+    assert_eq!((&report["survey"]["version"], &dir["cleanStop"]), (&json!(1), &json!(true)));
+    assert_eq!(dir["directoryId"], place.meta("d1", "directory.id").unwrap());
+    assert!(!dir["replicas"].as_array().unwrap().is_empty());
+    for replica in dir["replicas"].as_array().unwrap() {
+        let (topic, partition) = replica["name"].as_str().unwrap().rsplit_once('-').unwrap();
+        assert!(
+            points.contains(&format!("\n{topic} {partition} {}\n", replica["end"])),
+            "{replica} {points}"
+        );
+        assert_eq!(replica["highWatermark"], replica["end"]);
+    }
+}
+
+#[test]
+fn all_directories_of_all_states_are_listed_and_only_those_in_use_have_offsets() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 5), run(3, 5), run(4, 0)]);
+    cluster.replica(&format!("11a/orders-0{STRAY}"), 2, &[run(0, 7)]);
+    cluster.replica(&format!("11b/gone-1{DELETE}"), 3, &[run(0, 2)]);
+    cluster.replica(&format!("11b/orders-0{FUTURE}"), 1, &[run(0, 3)]);
+    cluster.offsets("11a", "replication", &["orders 0 8"]);
+    cluster.offsets("11a", "log-start", &["orders 0 2"]);
+    cluster.place.write("11a/orders-0/00000000000000000005.snapshot", producer_snapshot(4711, 12));
+    let survey = cluster.survey(11);
+    let all =
+        survey["directories"].as_array().unwrap().iter().flat_map(|dir| dir["replicas"].as_array().unwrap());
+    let keys = ["logStart", "highWatermark", "end", "producerIdMax", "coordinatorEpochMax"];
+    let numbers = Vec::from_iter(all.map(|one| keys.map(|key| one[key].as_i64().unwrap())));
+    assert_eq!(numbers, [[2, 8, 10, 4711, 12], [0, -1, 7, -1, -1], [0, -1, 2, -1, -1], [0, -1, 3, -1, -1]]);
+    let epochs = first(&cluster)["epochs"].take();
+    let epochs = epochs
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|one| json!([one["epoch"], one["offset"], one["isFirst"], one["crc"].is_u64()]));
+    assert_eq!(
+        Value::from_iter(epochs),
+        json!([[0, 0, false, true], [3, 5, true, true], [4, 10, false, false]])
+    );
+    let text = succeeded(cluster.place.run(&["info", "-c", "11.properties", "--partitions"]));
+    assert!(
+        text.lines()
+            .any(|line| line.split_whitespace().take(4).eq(["2", "8", "10", "4"])
+                && line.ends_with(" orders-0")),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_damaged_batch_ends_the_replica_only_where_kafka_checks_it() {
+    let cluster = Cluster::new();
+    cluster.replica_from("11a/orders-0", 1, 10, &[run(0, 10)]);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+    let mut bytes = cluster.place.read(SEGMENT);
+    assert_eq!(bytes.len(), 10 * BATCH_BYTES);
+    bytes[4 * BATCH_BYTES + 80] ^= 1;
+    cluster.place.write(SEGMENT, bytes);
+    let end = || json!([first(&cluster)["end"], first(&cluster)["invalidBytes"]]);
+    for (point, expected) in [(9, json!([4, 16 * BATCH_BYTES])), (10, json!([20, 0]))] {
+        cluster.offsets("11a", "recovery-point", &[&format!("orders 0 {point}")]);
+        assert_eq!(end(), expected, "recovery point {point}");
+    }
+    cluster.offsets("11a", "recovery-point", &["orders 0 0"]);
+    cluster.place.write("11a/.kafka_cleanshutdown", "");
+    assert_eq!(end(), json!([20, 0]));
+}
+
+#[test]
+fn an_empty_last_segment_ends_at_its_base_and_zeros_are_no_cut() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+    cluster.place.write(SEGMENT, [cluster.place.read(SEGMENT), vec![0; 5000]].concat());
+    assert_eq!(json!([first(&cluster)["end"], first(&cluster)["invalidBytes"]]), json!([3, 0]));
+    // Compaction has removed the records from 3 to 49.
+    cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+    cluster.place.write("11a/orders-0/00000000000000000050.log", "");
+    cluster.offsets("11a", "recovery-point", &["orders 0 50"]);
+    assert_eq!(json!([first(&cluster)["end"], first(&cluster)["gap"]]), json!([50, -1]));
+}
+
+#[test]
+fn what_kafka_will_keep_is_not_guessed_and_the_advice_leads_to_a_survey() {
+    let rename = |cluster: &Cluster, from: &str| {
+        std::fs::rename(cluster.place.path(from), cluster.place.path("renamed")).unwrap()
+    };
+    let old_message = [&3_i64.to_be_bytes()[..], &22_i32.to_be_bytes(), &[9, 9, 9, 9, 1], &[0; 17]].concat();
+    for (file, more, advice, renamed) in [
+        (SEGMENT, vec![7; 30], "rename .kafka_cleanshutdown", "11a/.kafka_cleanshutdown"),
+        (SEGMENT, old_message, "before Kafka 0.11", "11a/orders-0"),
+        (
+            "11a/orders-0/leader-epoch-checkpoint",
+            b"x".to_vec(),
+            "rename this file",
+            "11a/orders-0/leader-epoch-checkpoint",
+        ),
+        ("11a/orders-0/partition.metadata", b"\0".to_vec(), "no valid partition.metadata", "11a/orders-0"),
+        (
+            "11a/replication-offset-checkpoint",
+            b"x".to_vec(),
+            "rename the file",
+            "11a/replication-offset-checkpoint",
+        ),
+    ] {
+        let cluster = Cluster::new();
+        cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+        cluster.offsets("11a", "replication", &["orders 0 3"]);
+        cluster.place.write("11a/.kafka_cleanshutdown", "");
+        let kept = if file == SEGMENT { cluster.place.read(file) } else { Vec::new() };
+        cluster.place.write(file, [kept, more].concat());
+        assert_eq!(cluster.info(11).code, 1, "{advice}");
+        cluster.survey_all();
+        assert!(cluster.refusal("").contains(advice), "{advice}");
+        rename(&cluster, renamed);
+        cluster.rescue("");
+    }
+}
+
+#[test]
+fn the_report_of_a_running_broker_or_one_without_partitions_is_no_survey() {
+    let cluster = Cluster::new();
+    cluster.place.write(
+        "11a/__cluster_metadata-0/00000000000000000000.log",
+        cluster.place.read("backup/__cluster_metadata-0/00000000000000000000.log"),
+    );
+    let plain = succeeded(cluster.place.run(&["info", "-c", "11.properties", "--output", "json"]));
+    let lock = DirLock::acquire(&cluster.place.path("11b")).unwrap();
+    let running = cluster.info(11);
+    assert!(running.err.contains("stop it first"), "{}", running.err);
+    drop(lock);
+    for report in [plain, running.out] {
+        cluster.place.write("11.json", report);
+        let plan: Value =
+            serde_json::from_str(&succeeded(cluster.run("--from backup --output json"))).unwrap();
+        assert_eq!((&plan["fit"], plan["copies"].as_array().unwrap().len()), (&Value::Null, 2));
+    }
+}
+
+#[test]
+fn a_survey_that_was_changed_or_has_another_version_is_refused() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+    let report = cluster.info(11).out;
+    for (from, to, text) in [
+        ("\"version\":1,", "\"version\":2,", "version 2"),
+        ("orders-0", "../orders-0", "invalid name"),
+        ("\"end\":3", "\"end\":-3", "invalid offset"),
+    ] {
+        cluster.place.write("11.json", report.replace(from, to));
+        let ran = cluster.run("--from backup");
+        assert!(ran.code == 2 && ran.err.contains(text), "{}", ran.err);
+    }
+}
