@@ -334,6 +334,13 @@ pub struct PartitionDir<'a> {
     pub state: PartitionDirState,
 }
 
+impl PartitionDirState {
+    /// True for `*-stray` and `*-delete`, which a broker does not use.
+    pub fn is_set_aside(self) -> bool {
+        matches!(self, PartitionDirState::Stray | PartitionDirState::Delete)
+    }
+}
+
 impl<'a> PartitionDir<'a> {
     /// Returns `None` if this is not the name of a partition directory.
     pub fn parse(name: &'a str) -> Option<PartitionDir<'a>> {

@@ -26,6 +26,7 @@ use kraftlog::restore::{
 };
 use kraftlog_io::{BackendReport, Disk, Rt, rt};
 use serde_json::json;
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -50,8 +51,8 @@ pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure>
     let broker = Broker { disk: &*machine.disk, rt: &*machine.rt, config: &config, args };
     if args.undo {
         return broker.undo(out);
-    } else if !broker.finish_interrupted(out)? {
-        return Ok(Exit::SOUND);
+    } else if let ControlFlow::Break(exit) = broker.resume_join(out)? {
+        return Ok(exit);
     }
     let interrupted = rt::block_on(is_interrupted(&*machine.disk, config.metadata_dir()));
     if interrupted.map_err(|error| failure(&error.into()))? {

@@ -14,6 +14,7 @@ use kraftlog::restore::{
 };
 use kraftlog_io::{Disk, Rt, rt};
 use serde_json::json;
+use std::ops::ControlFlow;
 
 /// One run of the command on a broker.
 pub(crate) struct Broker<'a> {
@@ -98,16 +99,18 @@ impl Broker<'_> {
         Ok(Exit::SOUND)
     }
 
-    /// Finishes a join that was interrupted. Returns false if that needs `--yes` first.
-    pub(crate) fn finish_interrupted(&self, out: &mut Output) -> Result<bool, Failure> {
-        if !rt::block_on(is_join_interrupted(self.disk, self.config.metadata_dir())).unwrap_or(false) {
-            return Ok(true);
-        }
-        let Some(join) = self.last()? else { return Ok(true) };
+    /// Finishes a join that was interrupted, if there is one. The command ends if that needs `--yes` first.
+    pub(crate) fn resume_join(&self, out: &mut Output) -> Result<ControlFlow<Exit>, Failure> {
+        // What is wrong with the directory itself is reported by the checks of the restore.
+        let is_interrupted =
+            matches!(rt::block_on(is_join_interrupted(self.disk, self.config.metadata_dir())), Ok(true));
+        let Some(join) = is_interrupted.then(|| self.last()).transpose()?.flatten() else {
+            return Ok(ControlFlow::Continue(()));
+        };
         if self.args.yes {
             self.write(|event| rt::block_on(join.execute(self.disk, self.rt, event)))?;
             out.line("The interrupted join is finished.")?;
-            return Ok(true);
+            return Ok(ControlFlow::Continue(()));
         }
         let command = self.args.command(out.is_json(), &["--yes"]);
         out.line(
@@ -117,7 +120,7 @@ impl Broker<'_> {
         out.line("Nothing was changed now. This command finishes it:")?;
         out.line(&command)?;
         out.object(&json!({ "restored": false, "interrupted": true, "command": command, "undo": self.undo_command() }))?;
-        Ok(false)
+        Ok(ControlFlow::Break(Exit::SOUND))
     }
 
     fn last(&self) -> Result<Option<BrokerJoin>, Failure> {
@@ -162,8 +165,8 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
         join.old_log_in().map(|dir| format!("The old metadata log, if there is one: {}", dir.display()));
     let lines = [
         about("In use again", &renamed),
-        about("Out of Kafka's reach", &moved),
-        about("Copied from where Kafka will cut", &cut),
+        about("Moved to a folder that Kafka ignores", &moved),
+        about("Kafka will truncate these, so their ends are copied", &cut),
     ];
     lines.into_iter().chain(kept).chain([log]).flatten().collect()
 }

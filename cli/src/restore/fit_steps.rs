@@ -8,8 +8,8 @@ use kraftlog::restore::{FitSummary, SETTINGS_SCRIPT};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 
 impl Situation<'_> {
-    pub(super) fn survey(&self) -> Step {
-        let own = self.command.trim_end_matches(" --yes");
+    /// `own` is the command that has printed this plan.
+    pub(super) fn survey(&self, own: &str) -> Step {
         step(
             "Survey the brokers, if the cluster may have changed since this copy was made.".to_owned(),
             &[

@@ -4,7 +4,7 @@
 //! - `copies`: the copies of the metadata log that were given, as a table;
 //! - `steps`: everything that the operator must do, before and after the restore; `step`: one of them; `situation`: what they
 //!   depend on; `configure`: the step for a dynamic quorum; `join`: those for a static one; `fit_steps`: those with surveys;
-//! - `outlook`: the kind of quorum, and what an old copy costs; `returns`: what comes back; `names`: counts and lists;
+//! - `outlook`: the kind of quorum, and what an old copy costs; `first_screen`: what comes back; `names`: counts and lists;
 //! - `failure`: exit status and advice for each error; `doubts`: the refusals of the fit;
 //! - `broker`: `--join` on a broker; `ends`: `--compare-ends`;
 //! - `report`: the complete result, as text or as JSON;
@@ -19,6 +19,7 @@ pub(crate) mod copies;
 mod doubts;
 pub(crate) mod ends;
 pub(crate) mod failure;
+mod first_screen;
 mod fit_steps;
 mod join;
 mod keep;
@@ -28,7 +29,6 @@ mod outlook;
 pub(crate) mod owner;
 pub(crate) mod progress;
 pub(crate) mod report;
-mod returns;
 pub(crate) mod role;
 pub(crate) mod shell;
 pub(crate) mod situation;

@@ -2,10 +2,10 @@
 
 use super::args::RestoreArgs;
 use super::copies::{Copies, KnownCopy};
+use super::first_screen;
 use super::loss::{missing_json, missing_lines};
 use super::names::list;
 use super::outlook::{self, COSTS_OF_AGE};
-use super::returns;
 use super::shell::{program, quote_absolute};
 use super::situation::Situation;
 use super::step::{Step, nodes};
@@ -42,12 +42,15 @@ impl<'a> Report<'a> {
         args: &'a RestoreArgs,
         now_ms: i64,
     ) -> Report<'a> {
-        let mut report = Report { plan, about, copies, args, steps: steps(about), now_ms };
-        if report.is_old() {
-            // It has the number 0, because the plan works without it.
-            report.steps.insert(0, Step { is_done_after_restore: true, ..about.survey() });
-        }
-        report
+        Report { plan, about, copies, args, steps: steps(about), now_ms }
+    }
+
+    /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
+    fn survey_step(&self, is_json: bool) -> Option<Step> {
+        self.is_old().then(|| Step {
+            is_done_after_restore: true,
+            ..self.about.survey(&self.args.command(is_json, &[]))
+        })
     }
 
     /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final.
@@ -89,11 +92,11 @@ impl<'a> Report<'a> {
             out,
         )?;
         out.line("")?;
-        print_section("Comes back:", &returns::comes_back(self.plan), out)?;
+        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
         print_section("Does not come back:", &self.lost(), out)?;
         print_wrapped(
             "Suspended: ",
-            "retention, compaction, and unclean elections, until you have looked at the settings.",
+            "retention, compaction, and unclean elections, until you end that in a later step.",
             out,
         )?;
         out.line("")
@@ -120,7 +123,7 @@ impl<'a> Report<'a> {
             )?;
             out.line("")?;
         }
-        print_section("Comes back:", &returns::comes_back(self.plan), out)?;
+        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
         print_section("What may be lost:", &self.lost(), out)?;
         if let Some(time) = chosen.newest_record_ms
             && self.is_old()
@@ -157,7 +160,7 @@ impl<'a> Report<'a> {
     /// What the cluster forgets.
     fn lost(&self) -> Vec<String> {
         let Some(fit) = self.plan.fit() else { return self.lost_with_copy() };
-        let (chosen, mut lost) = (self.plan.chosen(), returns::left_behind(fit.report()));
+        let (chosen, mut lost) = (self.plan.chosen(), first_screen::left_behind(fit.report()));
         if self.args.rebuild {
             lost.push("All configs, ACLs, SCRAM users, quotas, and delegation tokens. With an authorizer, only super.users can work.".to_owned());
         } else if self.args.at.is_some() {
@@ -179,7 +182,7 @@ impl<'a> Report<'a> {
         };
         lost.extend(better.map(|copy| {
             format!(
-                "What the metadata log in {} knows of them. To keep that, restore from this log.",
+                "The metadata log in {} may have newer configs, users, and ACLs. To keep them, restore from it.",
                 copy.name
             )
         }));
@@ -253,7 +256,7 @@ impl<'a> Report<'a> {
                     .to_owned(),
             );
         }
-        warnings.extend(self.plan.fit().iter().flat_map(|fit| returns::warnings(fit.report())));
+        warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
         let brokers = self.brokers_not_compared();
         if !brokers.is_empty() && self.plan.fit().is_none() {
             warnings.push(format!(
@@ -303,6 +306,7 @@ impl<'a> Report<'a> {
 
     /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
+        print_steps(self.survey_step(false).as_slice(), is_done, out)?;
         print_steps(&self.steps, is_done, out)?;
         print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
         out.line(format_args!("         {}", self.about.leader_command()))?;
@@ -335,9 +339,10 @@ impl<'a> Report<'a> {
             "inPlace": plan.is_in_place(),
             "epoch": plan.epoch().0,
             "nextProducerId": plan.next_producer_id(),
-            "comesBack": returns::comes_back(plan),
+            "comesBack": first_screen::comes_back(plan),
             "fit": plan.fit().map(Fit::report),
-            "steps": steps,
+            "surveyStep": self.survey_step(true),
+        "steps": steps,
             "laterSteps": later,
             "command": self.about.command,
         })

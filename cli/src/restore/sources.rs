@@ -9,11 +9,11 @@ use crate::commands::host_name;
 use crate::exit::{Exit, Failure};
 use crate::log_report::LogReport;
 use crate::output::say;
-use kraftlog::Offset;
 use kraftlog::node::NodeConfig;
 use kraftlog::offline::Survey;
 use kraftlog::restore::RestoreRequest;
 use kraftlog::settings::FileFault;
+use kraftlog::{NodeId, Offset};
 use kraftlog_io::{Disk, rt};
 use std::path::Path;
 
@@ -89,7 +89,7 @@ pub(crate) fn find(
     (request.surveys, request.choices, request.source) = (surveys.into(), args.choices(), args.source());
     let copies = Copies::new(&request, elsewhere);
     let brokers = copies.good.iter().filter(|copy| matches!(copy.report.role, Role::Broker | Role::Combined));
-    request.other_brokers = brokers.filter_map(|copy| copy.report.node_id).collect();
+    request.other_brokers = brokers.filter_map(|copy| copy.report.node_id.map(NodeId)).collect();
     Ok((request, copies))
 }
 

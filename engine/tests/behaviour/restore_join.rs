@@ -131,23 +131,30 @@ fn check(found: &SimDisk, before: &Files, after: &Files, what: &str) {
 
 #[test]
 fn after_a_power_cut_at_any_step_of_a_join_or_an_undo_both_can_be_completed() {
-    for file_system in [FileSystem::Ext4] {
-        let machine = restored(file_system);
-        let before = files(machine.disk());
-        let mut disks = disks_during(&machine, || join(&machine).unwrap());
-        let after = files(machine.disk());
-        assert!(after.contains_key(Path::new("/broker/a/orders-0/partition.metadata")) && disks.len() > 50);
-        disks.extend(disks_during(&machine, || undo(&machine).unwrap()));
-        assert!(files(&machine.disk().crash(1)) == before);
-        for (step, disk) in disks.iter().enumerate() {
-            for seed in 0..3 {
-                check(
-                    &disk.crash(seed),
-                    &before,
-                    &after,
-                    &format!("{file_system:?}, step {step}, seed {seed}"),
-                );
-            }
+    let machine = restored(FileSystem::Ext4);
+    let before = files(machine.disk());
+    let mut disks = disks_during(&machine, || join(&machine).unwrap());
+    let after = files(machine.disk());
+    assert!(after.contains_key(Path::new("/broker/a/orders-0/partition.metadata")) && disks.len() > 50);
+    disks.extend(disks_during(&machine, || undo(&machine).unwrap()));
+    assert!(files(machine.disk()) == before);
+    for (step, disk) in disks.iter().enumerate() {
+        for seed in 0..6 {
+            check(&disk.crash(seed), &before, &after, &format!("step {step}, seed {seed}"));
+        }
+    }
+}
+
+/// Log directories are on several disks, so only syncs order their changes.
+#[test]
+fn everything_is_durable_before_kafka_can_start_also_if_only_syncs_order_changes() {
+    let machine = restored(FileSystem::Weak);
+    for work in [join, undo] {
+        let disks = disks_during(&machine, || work(&machine).unwrap());
+        let last_hidden = disks.iter().rfind(|disk| disk.read(Path::new(IDENTITY)).is_none()).unwrap();
+        for seed in 0..30 {
+            assert!(files(&last_hidden.crash(seed)) == files(last_hidden), "seed {seed}");
+            assert!(files(&machine.disk().crash(seed)) == files(machine.disk()), "seed {seed}");
         }
     }
 }
@@ -182,6 +189,27 @@ fn of_two_joins_that_were_planned_together_the_second_changes_nothing() {
         future
     }
     let second = machine.block_on(is_send(planned.execute(&*disk, &*rt, |_| {})));
-    assert!(matches!(second, Err(RestoreError::BrokerChanged { .. })), "{second:?}");
+    assert!(
+        matches!(&second, Err(RestoreError::BrokerChanged { change, .. }) if change.contains("another join")),
+        "{second:?}"
+    );
     assert!(files(machine.disk()) == after);
+}
+
+#[test]
+fn a_join_refuses_a_segment_that_has_grown_and_never_removes_moved_replicas() {
+    for (path, text) in [
+        ("b/torn-0/00000000000000000000.log", "torn-0 has changed"),
+        ("KEPT/moved/other-0/file", "from an earlier join"),
+    ] {
+        let machine = restored(FileSystem::Ext4);
+        let (disk, rt) = (disk_of(&machine), machine.rt());
+        let planned = machine.block_on(BrokerJoin::make(&*disk, &broker(), Path::new(DIR), &|_| {})).unwrap();
+        let path = Path::new("/broker").join(path.replace("KEPT", planned.kept_in()[0].to_str().unwrap()));
+        machine.disk().write(&path, &[1; 5000]).unwrap();
+        let before = files(machine.disk());
+        let error = machine.block_on(planned.execute(&*disk, &*rt, |_| {})).unwrap_err();
+        assert!(error.to_string().contains(text), "{error}");
+        assert!(files(machine.disk()) == before);
+    }
 }

@@ -3,6 +3,7 @@
 use crate::support::{DYNAMIC, ID, Place, Ran};
 use kraftlog::offline::{Point, state_at};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::names::segment_name;
 use kraftlog_codecs::uuid::Uuid;
@@ -224,6 +225,26 @@ impl Cluster {
         let report = self.restore(words);
         BROKERS.iter().for_each(|id| drop(succeeded(self.join(*id, "--from d1 --yes"))));
         report
+    }
+
+    /// The restored controller has run, and has elected itself.
+    pub(super) fn elect(&self) {
+        let (at, part) = (self.image().provenance(), "d1/__cluster_metadata-0");
+        let segment = self
+            .place
+            .tree()
+            .into_keys()
+            .rfind(|path| path.starts_with(&format!("{part}/0")) && path.ends_with(".log"))
+            .unwrap();
+        let mut bytes = self.place.read(&segment);
+        let mut builder =
+            BatchBuilder::new(&mut bytes, BatchOptions::control(at.end_offset, at.epoch + 1, TIME_MS));
+        builder.append_control(&ControlRecord::LeaderChange(Default::default())).unwrap();
+        builder.finish();
+        self.place.write(&segment, bytes);
+        for name in ["kraftlog.state", "leader-epoch-checkpoint"] {
+            std::fs::remove_file(self.place.path(part).join(name)).unwrap();
+        }
     }
 
     pub(super) fn image_of(&self, dir: &str) -> Image {

@@ -2,8 +2,7 @@
 
 use super::cluster::*;
 use crate::restore_plans::step;
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_codecs::control::ControlRecord;
+
 use kraftlog_io::DirLock;
 use std::collections::BTreeMap;
 
@@ -136,22 +135,19 @@ fn a_plan_names_the_replicas_that_an_earlier_join_has_moved_away() {
     cluster.replica(&format!("11a/orders-0{DELETE}"), 1, &[run(0, 10)]);
     cluster.rescue("");
     assert!(cluster.rescue("")["lost"].to_string().contains("kraftlog-kept-*/moved on broker 11"));
+    succeeded(
+        cluster.place.shell(
+            "mv 11a/kraftlog-kept-*/moved/orders-0* 11a/orders-0.00000000000000000000000000000001-stray",
+        ),
+    );
+    assert_eq!(cluster.rescue("")["fit"]["topics"][0]["records"], 10);
 }
 
 #[test]
 fn surveys_are_not_used_again_after_the_controller_has_run() {
     let cluster = with_stray();
-    let epoch = cluster.rescue("")["epoch"].as_i64().unwrap();
-    let end = cluster.image().provenance().end_offset;
-    let mut elected = Vec::new();
-    let mut builder =
-        BatchBuilder::new(&mut elected, BatchOptions::control(end, i32::try_from(epoch).unwrap() + 1, 0));
-    builder.append_control(&ControlRecord::LeaderChange(Default::default())).unwrap();
-    builder.finish();
-    cluster.place.write(&format!("d1/{LOG}"), [cluster.place.read(&format!("d1/{LOG}")), elected].concat());
-    for name in ["kraftlog.state", "leader-epoch-checkpoint"] {
-        std::fs::remove_file(cluster.place.path("d1/__cluster_metadata-0").join(name)).unwrap();
-    }
+    cluster.rescue("");
+    cluster.elect();
     let refusal = cluster.refusal("--undelete orders");
     assert!(refusal.contains("the controller has run since"), "{refusal}");
 }

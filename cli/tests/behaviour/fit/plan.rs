@@ -57,7 +57,14 @@ fn the_first_screen_says_what_comes_back_and_what_does_not() {
 fn the_plan_of_an_old_copy_begins_with_the_survey_and_its_steps_lead_to_joined_brokers() {
     let cluster = history();
     let plan: Value = serde_json::from_str(&succeeded(cluster.run("--from backup --output json"))).unwrap();
-    let survey = &plan["steps"][0];
+    let survey = &plan["surveyStep"];
+    assert!(
+        succeeded(cluster.run("--from backup"))
+            .lines()
+            .find(|line| line.starts_with(char::is_numeric))
+            .unwrap()
+            .starts_with("0. Survey")
+    );
     assert!(survey["title"].as_str().unwrap().starts_with("Survey the brokers"), "{survey}");
     let on = |id: i32, line: &str| {
         succeeded(cluster.place.shell(&format!("ID={id} CONFIG={id}.properties; {line}")))
@@ -95,11 +102,16 @@ fn the_last_step_finds_a_partition_that_is_shorter_or_missing() {
     for (answer, code, text) in [
         ("late:0:12 orders:0:31", 0, "2 partitions compared"),
         ("late:0:12 orders:0:29", 1, "orders-0: it ends at 29, and its survey at 30"),
-        ("", 3, ""),
+        ("", 3, "nothing was compared"),
         ("late:0: orders:0:30", 1, "late-0: the cluster has given no offset"),
     ] {
         let ran = with_script(&cluster, "kafka-get-offsets.sh", &format!("printf '%s\\n' {answer}"), line);
-        assert!(ran.code == code && ran.out.contains(text), "{answer}: {}{}", ran.out, ran.err);
+        assert!(
+            ran.code == code && (ran.out.contains(text) || ran.err.contains(text)),
+            "{answer}: {}{}",
+            ran.out,
+            ran.err
+        );
     }
 }
 
@@ -108,6 +120,7 @@ fn the_last_step_finds_a_partition_that_is_shorter_or_missing() {
 fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
     let cluster = history();
     cluster.rescue("");
+    cluster.elect();
     // A second restore must not take the suspended values for those of the topics.
     let plan = cluster.rescue("");
     for topic in ["orders", "late"] {
@@ -144,4 +157,16 @@ fn topics_of_a_copy_that_was_made_during_a_suspension_are_named_in_the_script() 
     let script =
         String::from_utf8(cluster.place.read("d1/__cluster_metadata-0/kraftlog.settings.sh")).unwrap();
     assert!(script.split_once("are not known").unwrap().1.contains("--topic orders"), "{script}");
+}
+
+#[test]
+fn acknowledged_records_that_no_disk_has_come_first_with_their_number() {
+    let cluster = history();
+    cluster.offsets("12a", "replication", &["orders 0 37"]);
+    cluster.survey_all();
+    let plan = succeeded(cluster.run("--from backup"));
+    assert!(
+        plan.contains("Does not come back:\n  - 7 ACKNOWLEDGED records of 1 partition (orders-0)."),
+        "{plan}"
+    );
 }

@@ -112,16 +112,22 @@ fn after_a_restore_without_surveys_the_same_commands_bring_stray_partitions_back
     for suffix in ["index", "timeindex"] {
         cluster.place.write(&format!("11a/orders-0{STRAY}/00000000000000000000.{suffix}"), &entries);
     }
+    cluster.place.write("12b/.kafka_cleanshutdown", "");
+    cluster
+        .place
+        .write(&format!("12b/orders-0{STRAY}/00000000000000000000.snapshot"), producer_snapshot(5, 0));
     let records = cluster.place.read(&format!("11a/orders-0{STRAY}/{FIRST}"));
     std::fs::write(cluster.place.path("11a/orders-0/00000000000000000099.log"), "").unwrap();
     cluster.rescue("");
     assert_eq!(cluster.image().topics().by_name("orders").unwrap().id(), topic_id(2));
     assert_eq!(cluster.partition("orders", 0), (11, vec![11, 12]));
     assert_eq!(cluster.place.read(&format!("11a/orders-0/{FIRST}")), records);
-    assert!(cluster.place.path("12b/orders-0").exists());
+    assert_eq!(cluster.place.read("12b/orders-0/00000000000000000000.snapshot"), producer_snapshot(5, 0));
     // With that log start, Kafka would remove all segments. With the zeros, it would take the segment for one from 1970.
     assert_eq!(cluster.place.read("11a/log-start-offset-checkpoint"), b"0\n1\nother 0 5\n");
-    assert_eq!(cluster.place.read("11a/orders-0/00000000000000000000.timeindex"), [1; 24]);
+    for suffix in ["index", "timeindex"] {
+        assert_eq!(cluster.place.read(&format!("11a/orders-0/00000000000000000000.{suffix}")), [1; 24]);
+    }
     assert_eq!(cluster.place.read("11a/orders-0/00000000000000000000.snapshot").len(), 10);
 }
 

@@ -2,6 +2,7 @@
 
 use super::cluster::*;
 use crate::support::Place;
+use kraftlog_codecs::batch::{Attributes, BatchBuilder, BatchHeader, BatchOptions, CRC_FROM, HEADER_BYTES};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::DirLock;
 use serde_json::{Value, json};
@@ -185,4 +186,34 @@ fn a_survey_that_was_changed_or_has_another_version_is_refused() {
         let ran = cluster.run("--from backup");
         assert!(ran.code == 2 && ran.err.contains(text), "{}", ran.err);
     }
+}
+
+#[test]
+fn after_a_crash_the_producer_and_the_coordinator_of_a_marker_count() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 0)]);
+    let mut bytes = Vec::new();
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, 0));
+    builder.append(None, &[0, 0, 0, 0, 0, 77]).unwrap();
+    let mut header = BatchHeader { producer_id: 4711, attributes: Attributes(0x30), ..builder.finish() };
+    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    header.crc = crc32c(&bytes[CRC_FROM..]);
+    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    cluster.place.write(SEGMENT, &bytes);
+    assert_eq!(
+        json!([first(&cluster)["producerIdMax"], first(&cluster)["coordinatorEpochMax"]]),
+        json!([4711, 77])
+    );
+    cluster.place.write(SEGMENT, bytes.repeat(2));
+    assert!(cluster.info(11).err.contains("are not in order"));
+}
+
+#[test]
+fn a_replica_that_ends_before_its_log_start_is_kept_completely() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+    cluster.offsets("11a", "log-start", &["orders 0 9"]);
+    assert_eq!(json!([first(&cluster)["logStart"], first(&cluster)["end"]]), json!([9, 9]));
+    cluster.rescue("");
+    assert_eq!(cluster.kept("cut/orders-0/00000000000000000000.log"), cluster.place.read(SEGMENT));
 }

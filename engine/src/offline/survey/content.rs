@@ -1,7 +1,7 @@
 //! A survey, and its JSON form. It may come from any machine, so [`Survey::check`] knows every rule that its users rely on.
 
 use super::settings::BrokerSettings;
-use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::uuid::Uuid;
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +48,7 @@ pub struct SurveyedDir {
     pub clean_stop: bool,
     /// The number of replicas that earlier joins have moved out of Kafka's reach. They are not in `replicas`.
     #[serde(default)]
-    pub kept_replicas: usize,
+    pub moved_replicas: usize,
     /// Sorted by name.
     pub replicas: Vec<Replica>,
 }
@@ -201,7 +201,7 @@ impl Replica {
 
     /// True for `*-stray` and `*-delete`, which a broker does not use.
     pub fn is_set_aside(&self) -> bool {
-        matches!(self.partition().state, PartitionDirState::Stray | PartitionDirState::Delete)
+        self.partition().state.is_set_aside()
     }
 
     /// The epochs that have records.

@@ -113,7 +113,7 @@ impl Survey {
             path: path.display().to_string(),
             directory_id,
             clean_stop: is_clean,
-            kept_replicas: kept_replicas(disk, path).await?,
+            moved_replicas: moved_replicas(disk, path).await?,
             replicas: Vec::new(),
         });
         let mut offsets = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS].map(|name| (name, HashMap::new()));
@@ -170,7 +170,7 @@ async fn replica_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<String>, I
     Ok(partition_names(disk, log_dir).await?.into_iter().filter(|name| !is_kept(name)).collect())
 }
 
-async fn kept_replicas(disk: &dyn Disk, log_dir: &Path) -> Result<usize, IoError> {
+async fn moved_replicas(disk: &dyn Disk, log_dir: &Path) -> Result<usize, IoError> {
     let mut count = 0;
     for entry in disk.list(log_dir).await?.iter().filter(|entry| is_kept(&entry.name)) {
         count += disk.list(&log_dir.join(&entry.name).join(KEPT_REPLICAS)).await.map_or(0, |all| all.len());

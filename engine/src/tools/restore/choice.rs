@@ -3,9 +3,9 @@
 use super::copy::{LogCopy, read_directory};
 use super::difference::difference;
 use super::error::RestoreError;
-use super::join;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
+use super::static_join;
 use crate::offline::judge::partitions::UnknownTopics;
 use crate::offline::{Comparison, Finding, NodeReport, Relation, relation};
 use kraftlog_io::Disk;
@@ -13,7 +13,7 @@ use kraftlog_io::Disk;
 /// The newest copy, or the one that the caller wants.
 pub(super) async fn choose(disk: &dyn Disk, request: &RestoreRequest) -> Result<LogCopy, RestoreError> {
     if request.join {
-        return join::restored_log(request).cloned();
+        return static_join::restored_log(request).cloned();
     }
     let usable = request.usable();
     if let Some(path) = &request.older_copy {
@@ -213,7 +213,7 @@ pub(super) async fn missing(
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<Option<Missing>, RestoreError> {
     let newer = if request.join {
-        join::newer_own_log(request, chosen).map(|own| (own, Relation::Unknown))
+        static_join::newer_own_log(request, chosen).map(|own| (own, Relation::Unknown))
     } else {
         let mut all = compared.iter().map(|(other, both)| (*other, both.relation));
         all.find(|(other, relation)| {

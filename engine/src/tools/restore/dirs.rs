@@ -6,7 +6,7 @@ use kraftlog_codecs::names;
 use kraftlog_io::{Disk, IoError};
 use std::path::{Path, PathBuf};
 
-/// The summary of a fit, beside the restored log. The names of the orders for the brokers begin with it.
+/// The summary of a fit, beside the restored log. The names of the instructions for the brokers begin with it.
 pub(super) const FIT: &str = "kraftlog.fit";
 
 /// The directories of one restore.

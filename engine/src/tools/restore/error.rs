@@ -283,9 +283,9 @@ pub enum RestoreError {
     #[error("the first records of the rebuilt cluster cannot be made")]
     Rebuild(#[source] Box<crate::format::FormatError>),
     #[error(
-        "the survey of broker {broker} was used for the last restore, and the controller has run since; stop all brokers, and survey them again"
+        "the survey of broker {node_id} was used for the last restore, and the controller has run since; stop all brokers, and survey them again"
     )]
-    OldSurvey { broker: i32 },
+    OldSurvey { node_id: NodeId },
     #[error("{} cannot be used: {fault}; copy it again, and use the same release of kraftlog on all machines", path.display())]
     BadFitFile { path: PathBuf, fault: String },
     #[error("{} was not restored with surveys, so it has no tasks for a broker; name the log of the restored controller, or follow the plan of its restore", dir.display())]

@@ -2,17 +2,17 @@
 //! `image`, those of `no_fitting.rs` do nothing.
 
 use super::broker::BrokerJoin;
-use super::broker::order::Order;
+use super::broker::instructions::Instructions;
 use super::copy::LogCopy;
 use super::dirs::FIT;
 use super::error::RestoreError;
 use super::event::RestoreEvent;
-use super::fit::{Fit, FitInput, fit};
+use super::fit::{Fit, FitChoices, FitInput, fit};
 use super::json_file::{self, VERSION};
-use super::made_state;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::{self, Replayed};
+use super::snapshot_state;
 use super::source::Source;
 use super::summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT};
 use super::transfer::copy_file;
@@ -20,12 +20,14 @@ use crate::files::snapshot::encode::Head;
 use crate::files::steps::FILE_MODE;
 use crate::node::ProcessRole;
 use crate::offline::judge::no_log::has_partitions;
+use crate::offline::place::real_path;
 use crate::offline::{Point, Survey};
-use crate::values::ids::{Epoch, SnapshotId, VoterSet};
+use crate::values::ids::{Epoch, NodeId, SnapshotId, VoterSet};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Image;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
+use serde_json::json;
 use std::path::Path;
 use std::sync::Arc;
 use twox_hash::XxHash64;
@@ -58,7 +60,7 @@ impl Fitting {
         random: &mut dyn FnMut() -> u64,
     ) -> Result<Option<LogCopy>, RestoreError> {
         let Source::Rebuild(rebuild) = &request.source else { return Ok(None) };
-        let (copy, image) = made_state::rebuilt(request, rebuild, random)?;
+        let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
         (self.image, self.is_made) = (Some(image), true);
         Ok(Some(copy))
     }
@@ -76,7 +78,7 @@ impl Fitting {
             _ => before_unused_fit(disk, request, &copy).await?,
         };
         if let Some(point) = point {
-            let (earlier, image) = made_state::at(disk, &copy, point).await?;
+            let (earlier, image) = snapshot_state::at(disk, &copy, point).await?;
             (copy, self.image, self.is_made) = (earlier, Some(image), true);
         }
         if self.is_made {
@@ -88,7 +90,10 @@ impl Fitting {
     }
 
     /// True if the log of this node was restored with these surveys and options. Refuses surveys from before its controller ran.
-    pub(super) async fn is_repeated(disk: &dyn Disk, request: &RestoreRequest) -> Result<bool, RestoreError> {
+    pub(super) async fn check_repetition(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+    ) -> Result<bool, RestoreError> {
         let Some(own) = request.own_copy().filter(|_| request.needs_fit()) else { return Ok(false) };
         let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
         let (brokers, has_run) = (fitted_brokers(&request.surveys), own.last_epoch > Epoch(summary.epoch));
@@ -107,7 +112,7 @@ impl Fitting {
             return Ok(true);
         }
         match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
-            Some(broker) => Err(RestoreError::OldSurvey { broker: broker.id }),
+            Some(broker) => Err(RestoreError::OldSurvey { node_id: NodeId(broker.id) }),
             None => Ok(false),
         }
     }
@@ -122,25 +127,25 @@ impl Fitting {
         random: u64,
     ) -> Result<(), RestoreError> {
         let node_id = request.config.node_id();
-        let order = if request.join {
+        let instructions = if request.join {
             if FitSummary::read(disk, &whole.path).await?.is_none() {
                 return Ok(());
             }
-            Order::read(disk, &whole.report.part_dir, node_id.0).await?
+            Instructions::read(disk, &whole.report.part_dir, node_id.0).await?
         } else if request.needs_fit() {
-            let fitted = self.fitted(disk, request, whole, (epoch, quorum), random).await?;
-            let order = fitted
+            let fitted = self.make_fit(disk, request, whole, (epoch, quorum), random).await?;
+            let instructions = fitted
                 .surveys
                 .iter()
                 .find(|survey| survey.node_id == node_id.0)
-                .map(|survey| fitted.order(survey));
+                .map(|survey| fitted.instructions(survey));
             self.fitted = Some(Arc::new(fitted));
-            order
+            instructions
         } else {
             return Ok(());
         };
-        if let Some(order) = order {
-            self.broker = Some(BrokerJoin::of(disk, &request.config, order, false, &|_| {}).await?);
+        if let Some(instructions) = instructions {
+            self.broker = Some(BrokerJoin::of(disk, &request.config, instructions, false, &|_| {}).await?);
         } else if request.config.has_role(ProcessRole::Broker) {
             for dir in request.config.log_dirs() {
                 if has_partitions(disk, dir).await? {
@@ -151,7 +156,7 @@ impl Fitting {
         Ok(())
     }
 
-    async fn fitted(
+    async fn make_fit(
         &self,
         disk: &dyn Disk,
         request: &RestoreRequest,
@@ -165,7 +170,8 @@ impl Fitting {
         (input.choices, input.random) = (request.choices.clone(), random);
         input.is_earlier_state = matches!(request.source, Source::At(_));
         let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
-        input.other_brokers = newest.map(|id| id.0).chain(request.other_brokers.iter().copied()).collect();
+        input.other_brokers =
+            newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
         let removals = whole.chain.records(disk, |_, record| {
             if let MetadataRecord::RemoveTopic(topic) = record {
                 input.deleted_topics.insert(topic.topic_id);
@@ -193,7 +199,7 @@ impl Fitting {
             topics: fit.report().topics.clone(),
         };
         Ok(Fitted {
-            image: made_state::with_fit(&image, &fit)?,
+            image: snapshot_state::with_fit(&image, &fit)?,
             fit,
             summary,
             surveys: Arc::clone(&request.surveys),
@@ -228,7 +234,7 @@ impl Fitting {
         now_ms: i64,
     ) -> Result<bool, RestoreError> {
         let Some(image) = self.image.as_ref().filter(|_| self.is_made) else { return Ok(false) };
-        made_state::write(disk, copy, image, to, now_ms).await.map(|()| true)
+        snapshot_state::write(disk, copy, image, to, now_ms).await.map(|()| true)
     }
 
     /// A broker without a log gets the newest snapshot, and may compare its partitions with that state before it has fetched the rest. It
@@ -246,7 +252,7 @@ impl Fitting {
         };
         let head =
             Head { last_contained_log_timestamp: now_ms, kraft_version: voters.is_some().into(), voters };
-        made_state::write_snapshot(disk, id, &head, &fitted.image, to).await
+        snapshot_state::write_snapshot(disk, id, &head, &fitted.image, to).await
     }
 
     /// Writes the files for the brokers and the operator beside the new log. A controller that joins gets those of `joined`.
@@ -277,7 +283,8 @@ impl Fitting {
         }
         let Some(fitted) = &self.fitted else { return Ok(()) };
         for survey in fitted.surveys.iter() {
-            json_file::write(disk, &Order::path(to, survey.node_id), &fitted.order(survey)).await?;
+            json_file::write(disk, &Instructions::path(to, survey.node_id), &fitted.instructions(survey))
+                .await?;
         }
         atomic::replace(
             disk,
@@ -291,9 +298,9 @@ impl Fitting {
 }
 
 impl Fitted {
-    fn order(&self, survey: &Survey) -> Order {
+    fn instructions(&self, survey: &Survey) -> Instructions {
         let FitSummary { epoch, is_static, .. } = self.summary;
-        Order {
+        Instructions {
             version: VERSION,
             epoch,
             is_static,
@@ -329,10 +336,19 @@ fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
     brokers
 }
 
+/// Of everything that changes the result, except passwords.
 fn options_hash(request: &RestoreRequest) -> u64 {
-    let older = request.older_copy.as_deref().map(crate::offline::place::real_path);
-    XxHash64::oneshot(
-        0,
-        format!("{:?}", (&request.choices, &request.source, older, request.quorum)).as_bytes(),
-    )
+    let FitChoices { lost_brokers, lost_directories, undelete, topics, replicas } = &request.choices;
+    let source = match &request.source {
+        Source::Copy | Source::At(Point::End) => json!(null),
+        Source::At(Point::Offset(offset)) => json!({ "offset": offset.0 }),
+        Source::At(Point::TimeMs(time_ms)) => json!({ "timeMs": time_ms }),
+        Source::Rebuild(rebuild) => json!([rebuild.release_version, rebuild.features]),
+    };
+    let ids = [lost_directories, topics].map(|ids| Vec::from_iter(ids.iter().map(Uuid::to_string)));
+    let replicas = Vec::from_iter(replicas.iter().map(|choice| (choice.broker, &choice.name)));
+    let older = request.older_copy.as_deref().map(|path| real_path(path).display().to_string());
+    let options =
+        json!([source, lost_brokers, undelete, ids, replicas, older, request.quorum.map(QuorumKind::name)]);
+    XxHash64::oneshot(0, options.to_string().as_bytes())
 }

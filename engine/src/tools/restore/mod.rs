@@ -7,7 +7,7 @@
 //! - `copy`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
 //! - `choice`: which copy is used; `difference`, `missing`: what an older one lacks ([`Missing`]);
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
-//! - `quorum`: dynamic or static voters; `join`: the other controllers of a static quorum;
+//! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
 //! - `plan`: everything that can be refused ([`RestorePlan::make`]); nothing is written; `result`: judges the new log;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
@@ -16,7 +16,7 @@
 //! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
 //!
 //! - `fit/`: from an image and surveys to records, without I/O; `fitting`: its place in a plan;
-//! - `source`, `made_state`: an earlier point, or no copy at all; `summary`, `json_file`: the files beside the restored log;
+//! - `source`, `snapshot_state`: an earlier point, or no copy at all; `summary`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`).
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
@@ -66,11 +66,8 @@ mod fit;
 #[cfg(feature = "image")]
 mod fitting;
 mod install;
-mod join;
 #[cfg(feature = "image")]
 mod json_file;
-#[cfg(feature = "image")]
-mod made_state;
 mod missing;
 #[cfg(not(feature = "image"))]
 mod no_fitting;
@@ -80,7 +77,10 @@ mod quorum;
 mod request;
 mod result;
 #[cfg(feature = "image")]
+mod snapshot_state;
+#[cfg(feature = "image")]
 mod source;
+mod static_join;
 #[cfg(feature = "image")]
 mod summary;
 mod target;

@@ -32,7 +32,7 @@ impl Fitting {
         Ok((copy.clone(), Replayed::default()))
     }
 
-    pub(super) async fn is_repeated(_: &dyn Disk, _: &RestoreRequest) -> Result<bool, RestoreError> {
+    pub(super) async fn check_repetition(_: &dyn Disk, _: &RestoreRequest) -> Result<bool, RestoreError> {
         Ok(false)
     }
 

@@ -8,7 +8,7 @@ use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::target::{check_other_dirs, target};
-use super::{choice, install, join, quorum};
+use super::{choice, install, quorum, static_join};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::{Comparison, Finding, Kind, Place, Remedy, Target};
@@ -88,7 +88,7 @@ impl RestorePlan {
         } else {
             choice::compare(disk, request, whole).await?
         };
-        let is_restored = refuse_choice(disk, request, whole, quorum, &compared).await?;
+        let is_restored = check_choice(disk, request, whole, quorum, &compared).await?;
         let cluster_id = cluster_id(request, whole, own.as_ref())?;
         let (chosen, replayed) = fitting.replay(disk, request, whole).await?;
         let chosen = &chosen;
@@ -251,25 +251,25 @@ fn new_epoch(request: &RestoreRequest, chosen: &LogCopy, random: &mut dyn FnMut(
 }
 
 /// Refuses a copy that would lose records or break a static quorum. Returns true if this node has the result of this restore already.
-async fn refuse_choice(
+async fn check_choice(
     disk: &dyn Disk,
     request: &RestoreRequest,
     chosen: &LogCopy,
     quorum: QuorumKind,
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<bool, RestoreError> {
-    let is_fitted = Fitting::is_repeated(disk, request).await?;
+    let is_fitted = Fitting::check_repetition(disk, request).await?;
     // Surveys make a new restore of a log that this node has from an earlier one.
     let is_new_fit = request.needs_fit() && chosen.path == request.config.metadata_dir();
     if is_new_fit
         && !is_fitted
         && request.older_copy.is_none()
         && chosen.ends_with_static_restore
-        && join::has_other_voters(request, chosen)
+        && static_join::has_other_voters(request, chosen)
     {
         return Err(RestoreError::AlreadyRestored { dir: chosen.path.clone() });
     }
-    let is_restored = match join::refuse_repetition(disk, request, chosen, quorum).await {
+    let is_restored = match static_join::refuse_repetition(disk, request, chosen, quorum).await {
         _ if is_fitted || is_new_fit => is_fitted,
         Err(RestoreError::NotNeeded { .. }) if request.needs_fit() => false,
         Err(RestoreError::NotNeeded { .. }) => true,

@@ -80,7 +80,7 @@ pub struct RestoreRequest {
     pub choices: super::fit::FitChoices,
     /// Brokers that the caller knows. The fit needs their surveys, also if no copy has them.
     #[cfg(feature = "image")]
-    pub other_brokers: Vec<i32>,
+    pub other_brokers: Vec<crate::values::ids::NodeId>,
     /// An earlier point, or no copy at all.
     #[cfg(feature = "image")]
     pub source: super::source::Source,

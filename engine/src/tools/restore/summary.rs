@@ -80,13 +80,11 @@ impl FitSummary {
 
     /// The text of [`SETTINGS_SCRIPT`].
     pub(super) fn settings_script(&self) -> String {
-        let (adopted, known): (Vec<_>, Vec<_>) = self
-            .topics
-            .iter()
-            .partition(|topic| !topic.is_internal && topic.earlier_settings.len() < SUSPENDED.len());
+        let (unknown, known): (Vec<_>, Vec<_>) =
+            self.topics.iter().partition(|topic| topic.has_unknown_settings());
         let mut script = SCRIPT_HEAD.to_owned();
         script.extend(known.into_iter().filter_map(settings_line));
-        if !adopted.is_empty() {
+        if !unknown.is_empty() {
             script += "\n# The settings of these topics are not known. They keep all records until you add what they had,\n";
             script += "# for example: --add-config retention.ms=604800000,cleanup.policy=compact\n";
             let template = |topic: &FittedTopic| {
@@ -96,7 +94,7 @@ impl FitSummary {
                 )
             };
             script.extend(
-                adopted.into_iter().map(|topic| settings_line(topic).unwrap_or_else(|| template(topic))),
+                unknown.into_iter().map(|topic| settings_line(topic).unwrap_or_else(|| template(topic))),
             );
         }
         script + "\nexit \"$failed\"\n"

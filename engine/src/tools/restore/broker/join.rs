@@ -1,8 +1,8 @@
 //! A broker joins a restored cluster. Everything that can be refused is refused here, before the first write.
 
+use super::instructions::{Instructions, Journal};
 use super::kept::{Kept, old_log};
 use super::moves::{Moves, has_files};
-use super::order::{Journal, Order};
 use crate::node::{Ensemble, NodeConfig, ProcessRole};
 use crate::offline::survey::replica_sizes;
 use crate::offline::{Place, Progress, Survey, Target};
@@ -81,7 +81,7 @@ impl BrokerJoin {
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<BrokerJoin, RestoreError> {
         let part_dir = Place::of(disk, &Target::dir(restored)).await?.part_dir;
-        let Some(order) = Order::read(disk, &part_dir, config.node_id().0).await? else {
+        let Some(instructions) = Instructions::read(disk, &part_dir, config.node_id().0).await? else {
             let dir = restored.to_path_buf();
             return Err(match FitSummary::read(disk, restored).await? {
                 Some(_) => RestoreError::NotSurveyed { node_id: config.node_id() },
@@ -90,18 +90,18 @@ impl BrokerJoin {
         };
         let own = FitSummary::read(disk, config.metadata_dir()).await?;
         let (own, is_controller) = (own.map(|own| own.epoch), config.has_role(ProcessRole::Controller));
-        if let Some(known) = own.filter(|own| *own > order.epoch) {
+        if let Some(known) = own.filter(|own| *own > instructions.epoch) {
             return Err(RestoreError::OlderRestore {
                 dir: restored.to_path_buf(),
                 known: Epoch(known),
-                restored: Epoch(order.epoch),
+                restored: Epoch(instructions.epoch),
             });
         }
-        let moves_log = !(is_controller && (order.is_static || own == Some(order.epoch)));
+        let moves_log = !(is_controller && (instructions.is_static || own == Some(instructions.epoch)));
         if moves_log && is_controller && !config.static_voters().is_empty() {
             return Err(RestoreError::StillStatic { node_id: config.node_id() });
         }
-        BrokerJoin::of(disk, config, order, moves_log, progress).await
+        BrokerJoin::of(disk, config, instructions, moves_log, progress).await
     }
 
     /// The last join of this broker, if it is done or was interrupted.
@@ -121,33 +121,33 @@ impl BrokerJoin {
     pub(crate) async fn of(
         disk: &dyn Disk,
         config: &NodeConfig,
-        order: Order,
+        instructions: Instructions,
         moves_log: bool,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<BrokerJoin, RestoreError> {
         Place::of(disk, &Target::node(config.clone())).await?.refuse_if_locked()?;
         if let Some(last) = BrokerJoin::last(disk, config).await? {
-            let done = &last.journal.order;
+            let done = &last.journal.instructions;
             // The restore was repeated, with the same result for this broker.
             let is_same = (&done.survey, &done.tasks, last.journal.moves_log)
-                == (&order.survey, &order.tasks, moves_log);
+                == (&instructions.survey, &instructions.tasks, moves_log);
             if last.state == JoinState::Interrupted {
                 return Err(RestoreError::Interrupted { dir: config.metadata_dir().to_path_buf() });
-            } else if *done == order || (is_same && last.change(disk).await?.is_none()) {
+            } else if *done == instructions || (is_same && last.first_difference(disk).await?.is_none()) {
                 return Ok(last);
             }
         }
         let now = Survey::read(disk, config, progress).await;
-        if let Some(change) = difference(&order.survey, &now) {
+        if let Some(change) = difference(&instructions.survey, &now) {
             return Err(RestoreError::BrokerChanged { node_id: config.node_id(), change });
         }
-        let folder = old_log(config.metadata_dir(), order.epoch);
+        let folder = old_log(config.metadata_dir(), instructions.epoch);
         if disk.stat(&folder).await?.is_some() {
             return Err(RestoreError::KeptEarlier { folder });
         }
         Ok(BrokerJoin {
             config: config.clone(),
-            journal: Journal::new(order, moves_log),
+            journal: Journal::new(instructions, moves_log),
             state: JoinState::Needed,
         })
     }
@@ -167,7 +167,7 @@ impl BrokerJoin {
     ) -> Result<(), RestoreError> {
         let _locks = self.lock(disk, rt, &mut on_event).await?;
         if self.state == JoinState::Needed {
-            if let Some(change) = self.change(disk).await? {
+            if let Some(change) = self.first_difference(disk).await? {
                 return Err(RestoreError::BrokerChanged { node_id: self.config.node_id(), change });
             }
             self.identify_metadata_dir(disk, rt, &mut on_event).await?;
@@ -192,7 +192,7 @@ impl BrokerJoin {
             JoinState::Needed => Err(RestoreError::NothingToUndo { node_id }),
             JoinState::Interrupted => Ok(()),
             JoinState::Done => self
-                .change(disk)
+                .first_difference(disk)
                 .await?
                 .map_or(Ok(()), |change| Err(RestoreError::StartedSinceJoin { node_id, change })),
         }
@@ -223,32 +223,32 @@ impl BrokerJoin {
 
     /// The epoch of the restore.
     pub fn epoch(&self) -> Epoch {
-        Epoch(self.journal.order.epoch)
+        Epoch(self.journal.instructions.epoch)
     }
 
     /// What happens to the directories.
     pub fn tasks(&self) -> &[BrokerTask] {
-        &self.journal.order.tasks
+        &self.journal.instructions.tasks
     }
 
     /// The folders with replicas and parts of them, one for each log directory that has a task.
     pub fn kept_in(&self) -> Vec<PathBuf> {
-        let order = &self.journal.order;
+        let instructions = &self.journal.instructions;
         let dirs = self
             .config
             .log_dirs()
             .iter()
             .enumerate()
-            .filter(|(directory, _)| order.tasks_in(*directory).next().is_some());
-        dirs.map(|(_, dir)| Kept::new(dir, order.epoch).folder).collect()
+            .filter(|(directory, _)| instructions.tasks_in(*directory).next().is_some());
+        dirs.map(|(_, dir)| Kept::new(dir, instructions.epoch).folder).collect()
     }
 
     /// The folder that gets the old metadata log, if there is one. `None` for a controller that gets the restored log.
     pub fn old_log_in(&self) -> Option<PathBuf> {
-        self.journal.moves_log.then(|| old_log(self.config.metadata_dir(), self.journal.order.epoch))
+        self.journal.moves_log.then(|| old_log(self.config.metadata_dir(), self.journal.instructions.epoch))
     }
 
-    /// Also refuses if another join has run since this value was made.
+    /// Locks all directories, and refuses if the configuration or the journal has changed since this value was made.
     async fn lock(
         &self,
         disk: &dyn Disk,
@@ -260,7 +260,7 @@ impl BrokerJoin {
             change: change.to_owned(),
         };
         let paths = self.config.log_dirs().iter().map(|dir| dir.display().to_string());
-        if !paths.eq(self.journal.order.survey.directories.iter().map(|dir| dir.path.clone())) {
+        if !paths.eq(self.journal.instructions.survey.directories.iter().map(|dir| dir.path.clone())) {
             return Err(changed(OTHER_DIRS));
         }
         create_dir_all_durably(disk, self.config.metadata_dir()).await?;
@@ -288,13 +288,13 @@ impl BrokerJoin {
     }
 
     /// Compares only names and sizes with what they must be in this state.
-    async fn change(&self, disk: &dyn Disk) -> Result<Option<String>, RestoreError> {
-        let (order, is_done) = (&self.journal.order, self.state == JoinState::Done);
-        if order.survey.directories.len() != self.config.log_dirs().len() {
+    async fn first_difference(&self, disk: &dyn Disk) -> Result<Option<String>, RestoreError> {
+        let (instructions, is_done) = (&self.journal.instructions, self.state == JoinState::Done);
+        if instructions.survey.directories.len() != self.config.log_dirs().len() {
             return Ok(Some(OTHER_DIRS.to_owned()));
         }
         for (directory, dir) in self.config.log_dirs().iter().enumerate() {
-            let (expected, found) = (order.sizes(directory, is_done), replica_sizes(disk, dir).await?);
+            let (expected, found) = (instructions.sizes(directory, is_done), replica_sizes(disk, dir).await?);
             if let Some(name) =
                 expected.keys().chain(found.keys()).find(|name| expected.get(*name) != found.get(*name))
             {
@@ -313,7 +313,7 @@ impl BrokerJoin {
         rt: &dyn Rt,
         on_event: &mut impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
-        let (survey, home) = (&self.journal.order.survey, self.config.metadata_dir());
+        let (survey, home) = (&self.journal.instructions.survey, self.config.metadata_dir());
         if disk.stat(&home.join(names::META_PROPERTIES)).await?.is_none() {
             let ensemble = Ensemble::load(disk, &self.config.all_dirs(), home).await;
             let props = MetaProperties {
@@ -332,24 +332,24 @@ impl BrokerJoin {
 const OTHER_DIRS: &str = "log.dirs has other directories";
 
 /// The first thing on the disks that is not as in the survey.
-fn difference(then: &Survey, now: &Survey) -> Option<String> {
+fn difference(surveyed: &Survey, now: &Survey) -> Option<String> {
     let places = |survey: &Survey| {
         Vec::from_iter(survey.directories.iter().map(|dir| (dir.path.clone(), dir.directory_id)))
     };
     if let Some(problem) = now.problems.first() {
         return Some(problem.clone());
-    } else if then.cluster_id != now.cluster_id {
+    } else if surveyed.cluster_id != now.cluster_id {
         return Some(format!(
             "it belongs to cluster {}, and the restored log to cluster {}",
-            now.cluster_id, then.cluster_id
+            now.cluster_id, surveyed.cluster_id
         ));
-    } else if places(then) != places(now) {
+    } else if places(surveyed) != places(now) {
         return Some(OTHER_DIRS.to_owned());
     }
-    then.directories.iter().zip(&now.directories).find_map(|(then, now)| {
-        let at = (0..then.replicas.len().max(now.replicas.len()))
-            .find(|at| then.replicas.get(*at) != now.replicas.get(*at))?;
-        let name = [then, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
+    surveyed.directories.iter().zip(&now.directories).find_map(|(surveyed, now)| {
+        let at = (0..surveyed.replicas.len().max(now.replicas.len()))
+            .find(|at| surveyed.replicas.get(*at) != now.replicas.get(*at))?;
+        let name = [surveyed, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
         Some(format!("{} has changed", Path::new(&now.path).join(&**name).display()))
     })
 }

@@ -9,8 +9,8 @@
 //! was done. So after a crash between 2 and 4, the join can be finished or undone. No segment is opened for writing.
 
 use super::closing::Closing;
+use super::instructions::Journal;
 use super::kept::{Kept, old_log};
-use super::order::Journal;
 use crate::files::steps::{FILE_MODE, remove_if_exists, remove_tree};
 use crate::node::{JOIN_JOURNAL, JOINING_IDENTITY, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::offline::judge::kafka_files::read_offsets;
@@ -21,7 +21,7 @@ use crate::tools::restore::event::RestoreEvent;
 use crate::tools::restore::fit::Action;
 use crate::tools::restore::transfer::{copy_file, move_files};
 
-use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::offsets_file;
 use kraftlog_io::atomic::{self, create_dir_all_durably, publish, remove_durably};
 use kraftlog_io::disk::read_file;
@@ -122,7 +122,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 }
             }
         }
-        let old = old_log(self.home(), self.journal.order.epoch);
+        let old = old_log(self.home(), self.journal.instructions.epoch);
         if disk.stat(&old).await?.is_some() {
             let identity = old.join(names::META_PROPERTIES);
             remove_if_exists(disk, &atomic::temporary(&identity)).await?;
@@ -136,11 +136,11 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         Ok(remove_durably(disk, &self.home().join(JOIN_JOURNAL)).await?)
     }
 
-    /// After a crash, Kafka rebuilds these files itself.
+    /// Only after a clean stop: after a crash, Kafka rebuilds the indexes and the state of the producers.
     async fn find_closings(&mut self) -> Result<(), IoError> {
-        let Journal { order, closings, .. } = &mut self.journal;
-        for (number, task) in order.tasks.iter().enumerate() {
-            if order.survey.directories[task.directory].clean_stop
+        let Journal { instructions, closings, .. } = &mut self.journal;
+        for (number, task) in instructions.tasks.iter().enumerate() {
+            if instructions.survey.directories[task.directory].clean_stop
                 && matches!(task.action, Action::Use { new_name: Some(_), .. })
             {
                 closings.insert(
@@ -162,7 +162,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                     file.map(|file| (dir.join(name), 0..file.len, kept.offsets.clone(), name.to_owned())),
                 );
             }
-            for task in self.journal.order.tasks_in(directory) {
+            for task in self.journal.instructions.tasks_in(directory) {
                 let Action::Use { cut_from: Some(offset), .. } = task.action else { continue };
                 let replica = dir.join(&task.name);
                 for (segment, position) in tail(disk, &replica, offset).await? {
@@ -208,9 +208,9 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     /// The offsets under a name belong to the directory that had it. With them, Kafka could remove all segments of another one.
     async fn remove_offsets(&mut self, directory: usize, dir: &Path) -> Result<(), IoError> {
         let mut stale = HashSet::new();
-        for task in self.journal.order.tasks_in(directory) {
+        for task in self.journal.instructions.tasks_in(directory) {
             let Some(name) = PartitionDir::parse(&task.name) else { continue };
-            let is_set_aside = matches!(name.state, PartitionDirState::Stray | PartitionDirState::Delete);
+            let is_set_aside = name.state.is_set_aside();
             match &task.action {
                 Action::MoveAway if !is_set_aside => stale.extend([name.to_string()]),
                 Action::Use { new_name, .. } if is_set_aside => stale.extend(new_name.clone()),
@@ -230,7 +230,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     }
 
     async fn move_log(&mut self) -> Result<(), RestoreError> {
-        let old = old_log(self.home(), self.journal.order.epoch);
+        let old = old_log(self.home(), self.journal.instructions.epoch);
         if !has_files(self.disk, &self.part_dir()).await? && self.disk.stat(&old).await?.is_none() {
             return Ok(());
         }
@@ -250,7 +250,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     fn renames(&self, directory: usize, dir: &Path, kept: &Kept) -> Renames {
         let mut renames = Renames { away: Vec::new(), back: Vec::new() };
         for (number, task) in
-            self.journal.order.tasks.iter().enumerate().filter(|(_, task)| task.directory == directory)
+            self.journal.instructions.tasks.iter().enumerate().filter(|(_, task)| task.directory == directory)
         {
             let (from, closings) =
                 (dir.join(&task.name), self.journal.closings.get(&number).cloned().unwrap_or_default());
@@ -265,14 +265,14 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     }
 
     fn dirs_with_tasks(&self) -> Vec<(usize, &'a Path, Kept)> {
-        let order = &self.journal.order;
+        let instructions = &self.journal.instructions;
         let dirs = self
             .config
             .log_dirs()
             .iter()
             .enumerate()
-            .filter(|(directory, _)| order.tasks_in(*directory).next().is_some());
-        dirs.map(|(directory, dir)| (directory, dir.as_path(), Kept::new(dir, order.epoch))).collect()
+            .filter(|(directory, _)| instructions.tasks_in(*directory).next().is_some());
+        dirs.map(|(directory, dir)| (directory, dir.as_path(), Kept::new(dir, instructions.epoch))).collect()
     }
 
     async fn rename_to_free_name(&mut self, from: &Path, to: &Path) -> Result<(), RestoreError> {
@@ -288,7 +288,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     }
 
     async fn write_journal(&mut self, is_done: bool) -> Result<(), IoError> {
-        self.journal.write(self.disk, self.home(), is_done).await?;
+        self.journal.is_done = is_done;
+        self.journal.write(self.disk, self.home()).await?;
         let path = self.home().join(JOIN_JOURNAL);
         (self.on_event)(RestoreEvent::Created(&path));
         Ok(())

@@ -19,7 +19,7 @@ pub(super) struct Found<'a> {
 impl Found<'_> {
     /// True if its broker does not use it.
     pub(super) fn is_set_aside(&self) -> bool {
-        matches!(self.state, PartitionDirState::Stray | PartitionDirState::Delete)
+        self.state.is_set_aside()
     }
 
     pub(super) fn is(&self, other: &Found<'_>) -> bool {

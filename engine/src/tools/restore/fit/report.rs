@@ -1,6 +1,6 @@
 //! What a fit brings back, and what it does not.
 
-use super::configs::EarlierSettings;
+use super::configs::{EarlierSettings, SUSPENDED};
 use serde::{Deserialize, Serialize};
 
 /// The result of a fit for people. Partitions are named as their directories are: `orders-3`.
@@ -13,7 +13,7 @@ pub struct FitReport {
     /// Those that were declared lost.
     pub lost_brokers: Vec<i32>,
     /// Those on which an earlier join has moved replicas away. No survey has these.
-    pub brokers_with_kept_replicas: Vec<i32>,
+    pub brokers_with_moved_replicas: Vec<i32>,
     /// The leader epoch and the partition epoch of all partitions.
     pub leader_epoch: i32,
     /// The topics after the restore, by name.
@@ -59,6 +59,13 @@ pub struct FittedTopic {
     pub ends: Vec<i64>,
     /// What ends the suspension of its settings.
     pub earlier_settings: EarlierSettings,
+}
+
+impl FittedTopic {
+    /// True if its retention and its compaction are not known: it was adopted, or the copy was made during a suspension.
+    pub fn has_unknown_settings(&self) -> bool {
+        !self.is_internal && self.earlier_settings.len() < SUSPENDED.len()
+    }
 }
 
 /// A directory of which the cluster uses nothing, or not the end.

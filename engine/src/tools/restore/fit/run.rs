@@ -83,9 +83,9 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
         report: FitReport {
             brokers: surveyed.keys().copied().collect(),
             lost_brokers: input.choices.lost_brokers.iter().copied().collect(),
-            brokers_with_kept_replicas: surveyed
+            brokers_with_moved_replicas: surveyed
                 .values()
-                .filter(|survey| survey.directories.iter().any(|dir| dir.kept_replicas > 0))
+                .filter(|survey| survey.directories.iter().any(|dir| dir.moved_replicas > 0))
                 .map(|survey| survey.node_id)
                 .collect(),
             leader_epoch,

@@ -56,12 +56,12 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
         has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
         about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
         about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
-        about(&report.replaced_topics, "topic", |which| format!("For {which}, another topic that had the same name. Its files are kept.")),
-        about(&kept, "replica", |which| format!("What the leaders do not have of {which}. A copy is kept.")),
+        about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept.")),
+        about(&kept, "replica", |which| format!("Records and bytes that no leader has, in {which}. A copy is kept.")),
         about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
-        (!report.brokers_with_kept_replicas.is_empty()).then(|| format!(
-            "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use it, take that join back with --join --undo, and survey again.",
-            nodes("broker", &report.brokers_with_kept_replicas)
+        (!report.brokers_with_moved_replicas.is_empty()).then(|| format!(
+            "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use a replica there, move it into the log directory of its stopped broker as NAME.00000000000000000000000000000001-stray, and survey again.",
+            nodes("broker", &report.brokers_with_moved_replicas)
         )),
     ];
     lines.into_iter().flatten().collect()
@@ -71,7 +71,7 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
 pub(super) fn warnings(report: &FitReport) -> Vec<String> {
     Vec::from_iter(about(&report.partitions_below_min_isr, "partition", |which| {
         format!(
-            "Too few brokers are left for min.insync.replicas of {which}. Their newest records can be read only when an empty broker with a lost id has joined."
+            "Too few brokers are left for min.insync.replicas of {which}. To read their newest records, format an empty broker with the id of a lost one, and start it without --join."
         )
     }))
 }

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 /// The file `kraftlog.fit-ID` beside the restored log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Order {
+pub(crate) struct Instructions {
     pub(crate) version: u32,
     /// The epoch of the restore.
     pub(crate) epoch: i32,
@@ -31,16 +31,16 @@ pub(crate) struct Order {
 #[serde(rename_all = "camelCase")]
 pub(super) struct Journal {
     pub(super) version: u32,
-    /// False while `meta.properties` is in its place means that nothing was changed.
+    /// If this is false and `meta.properties` exists, the join has changed nothing.
     pub(super) is_done: bool,
     /// False for a controller that gets the restored log.
     pub(super) moves_log: bool,
-    pub(super) order: Order,
+    pub(super) instructions: Instructions,
     /// For the replicas that get their names back, by the place of their task.
     pub(super) closings: BTreeMap<usize, Vec<Closing>>,
 }
 
-impl Order {
+impl Instructions {
     pub(crate) fn path(part_dir: &Path, broker: i32) -> PathBuf {
         part_dir.join(format!("{FIT}-{broker}"))
     }
@@ -49,8 +49,8 @@ impl Order {
         disk: &dyn Disk,
         part_dir: &Path,
         broker: i32,
-    ) -> Result<Option<Order>, RestoreError> {
-        json_file::read(disk, &Order::path(part_dir, broker), Order::check).await
+    ) -> Result<Option<Instructions>, RestoreError> {
+        json_file::read(disk, &Instructions::path(part_dir, broker), Instructions::check).await
     }
 
     /// The names of the replicas in one log directory with their sizes, before or after the tasks.
@@ -95,15 +95,16 @@ impl Order {
 }
 
 impl Journal {
-    pub(super) fn new(order: Order, moves_log: bool) -> Journal {
-        Journal { version: VERSION, is_done: false, moves_log, order, closings: BTreeMap::new() }
+    pub(super) fn new(instructions: Instructions, moves_log: bool) -> Journal {
+        Journal { version: VERSION, is_done: false, moves_log, instructions, closings: BTreeMap::new() }
     }
 
     pub(super) async fn read(disk: &dyn Disk, home: &Path) -> Result<Option<Journal>, RestoreError> {
-        json_file::read(disk, &home.join(JOIN_JOURNAL), |journal: &Journal| journal.order.check()).await
+        json_file::read(disk, &home.join(JOIN_JOURNAL), |journal: &Journal| journal.instructions.check())
+            .await
     }
 
-    pub(super) async fn write(&self, disk: &dyn Disk, home: &Path, is_done: bool) -> Result<(), IoError> {
-        json_file::write(disk, &home.join(JOIN_JOURNAL), &Journal { is_done, ..self.clone() }).await
+    pub(super) async fn write(&self, disk: &dyn Disk, home: &Path) -> Result<(), IoError> {
+        json_file::write(disk, &home.join(JOIN_JOURNAL), self).await
     }
 }
