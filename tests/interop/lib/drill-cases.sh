@@ -93,7 +93,7 @@ lost_broker() {
 offline_replica() { # back to the time before a deletion; only a broker that was offline still has the topic
     start_cluster offline-replica separate log.segment.delete.delay.ms=100 && first_topics && use_coordinators || return 1
     add_topic payments 11:13,13:12 && produce && take_backup observe && produce && stop_broker 13 KILL && drop_topic payments && produce || return 1
-    await_no_path "$cluster/1[12]/?/payments-*" && lose_metadata controller && ask expect-undeleted payments || return 1
+    await_disk has_no_path "$cluster/1[12]/?/payments-*" && lose_metadata controller && ask expect-undeleted payments || return 1
     topics+=(payments)
     restore_with_surveys --from "$cluster/backup" --undelete payments && start_restored 11 12 13 && check_restored &&
         conclude "the deleted topic is back from its last replica, whose broker started last"
@@ -120,10 +120,4 @@ earlier_state() { # --at before a deletion, and before a record on which the con
         conclude "the controller that died runs again, the deleted topic is back from saved directories, and a newer topic was adopted"
 }
 
-await_no_path() { # PATTERN
-    local end=$((SECONDS + step_seconds_max))
-    while compgen -G "$1" >/dev/null; do
-        [ "$SECONDS" -lt "$end" ] || { why="Kafka did not remove $1" where=$cluster; return 1; }
-        sleep 0.2
-    done
-}
+has_no_path() { ! compgen -G "$1" >/dev/null; } # PATTERN

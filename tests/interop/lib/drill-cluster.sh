@@ -52,6 +52,7 @@ configure_node() { # ID CONTROLLER_ADDRESS VOTERS [SETTING]...: prints its serve
         offsets.topic.replication.factor=3 offsets.topic.num.partitions=3 transaction.state.log.num.partitions=2
         group.initial.rebalance.delay.ms=0 broker.heartbeat.interval.ms=1000
         controller.quorum.fetch.timeout.ms=5000 controller.quorum.append.linger.ms=1 replica.fetch.backoff.ms=100
+        metadata.max.idle.interval.ms=5000
         num.network.threads=1 num.io.threads=2 background.threads=2 replica.high.watermark.checkpoint.interval.ms=1000
         # Retention and compaction run all the time, so that a wrong setting does its harm during the drill.
         log.roll.ms=3000 log.initial.task.delay.ms=500 log.retention.check.interval.ms=500 log.cleaner.backoff.ms=500
@@ -86,6 +87,14 @@ settle() { # connects the clients to the brokers that run, and waits until these
         ! is_running "$id" || up+=("$id") servers=$servers${servers:+,}${addresses[id]}
     done
     ask connect "$servers" "$(IFS=:; echo "${up[*]}")" && ask await-full-isrs
+}
+
+await_disk() { # COMMAND...: waits until it succeeds
+    local end=$((SECONDS + step_seconds_max))
+    until "$@"; do
+        [ "$SECONDS" -lt "$end" ] || { why="not true after $step_seconds_max s: $*" where=$cluster; return 1; }
+        sleep 0.2
+    done
 }
 
 take_backup() { # copy|observe: into the folder `backup`

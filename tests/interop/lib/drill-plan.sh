@@ -83,9 +83,14 @@ start_restored() { # [BROKER]...: joins the brokers and starts all nodes; the br
     fi
     follow '. Save the restored log' || return 1
     [ ${#first[@]} -eq 1 ] || follow '. Give the restored log' "${controllers[@]:1}" || return 1
-    follow '. Join broker' "${order[@]}" || return 1
+    # The restore itself joins a restored node that is also a broker.
+    for id in "${order[@]}"; do
+        ! grep -qE "^[0-9]+\. Join brokers? [^.]*\<$id\>" "$plan" || follow '. Join broker' "$id" || return 1
+    done
     kept_files >"$desk/kept"
-    follow '. Start (node|controller)' "${first[@]}" && follow '. Start broker' "${order[@]}" || return 1
+    follow '. Start (node|controller)' "${first[@]}" || return 1
+    # Static voters that are also the brokers run already.
+    [ ${#first[@]} -gt 1 ] || follow '. Start broker' "${order[@]}" || return 1
     for id in "${order[@]}"; do wait_started "$id" || return 1; done
     settle && follow '. Compare the ends'
 }

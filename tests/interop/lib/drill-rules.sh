@@ -4,7 +4,8 @@
 misleading_replicas() { # broker 13 is stale in each topic, and starts first
     local kept
     # A paused broker must keep its session. A move between directories needs several fetches, so that a throttle can hold it.
-    start_cluster misleading separate broker.session.timeout.ms=9000 replica.fetch.max.bytes=512 && first_topics && use_coordinators || return 1
+    start_cluster misleading separate broker.session.timeout.ms=9000 replica.fetch.max.bytes=512 log.flush.start.offset.checkpoint.interval.ms=500 &&
+        first_topics && use_coordinators || return 1
     add_topic unclean 13:11 unclean.leader.election.enable=true && add_topic trimmed 13:11 && add_topic expired 13:12 &&
         add_topic future 11:13 segment.ms=86400000 && add_topic sparse 13:11 cleanup.policy=compact segment.ms=1 &&
         ask create tail 13:11:12 && ask create idle 13:12:11 && ask create damaged 13:11:12 segment.ms=86400000 || return 1
@@ -15,7 +16,8 @@ misleading_replicas() { # broker 13 is stale in each topic, and starts first
     topics+=(tail)
     produce || return 1
     ask delete-records trimmed && ask configure TOPIC expired retention.ms=1 && ask await-empty trimmed && ask await-empty expired || return 1
-    await_no_path "$cluster/11/?/trimmed-0/00000000000000000000.log" || return 1
+    # Kafka leaves the deleted records in the last segment. After kill -9, only this file hides them.
+    await_disk grep -q '^trimmed 0 15$' "$cluster"/11/{a,b}/log-start-offset-checkpoint || return 1
     ask configure BROKER 11 replica.alter.log.dirs.io.max.bytes.per.second=1 && ask begin-move-directory future 11 && ask produce future || return 1
     ask find-leaders sparse && ask produce-to-leader 1 sparse && ask await-compaction sparse && ask produce-to-leader 1 sparse || return 1
     lose_metadata all
