@@ -1,6 +1,7 @@
 //! What the tests across the crates share.
 
 pub mod crash;
+pub mod fit;
 pub mod fixtures;
 pub mod image;
 pub mod leader;

@@ -69,10 +69,11 @@ fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)>
         if broker == leader.broker {
             return (Claim::Leader, Member { broker, found: Some(*leader) });
         }
-        // Kafka would remove all records of a replica that ends before the log start of its leader.
+        // Kafka would remove all records of a replica that ends before the log start of its leader. It would never fill a gap.
         let is_usable = |one: &&Found<'a>| {
             can_follow(one, leader, committed)
                 && (one.replica.end >= ours.log_start || one.replica.bytes == 0)
+                && (one.replica.gap < ours.log_start || one.replica.gap == ours.gap)
         };
         let found = own
             .iter()

@@ -1,0 +1,4 @@
+//! Tests the fit of a restore.
+
+#[cfg(test)]
+mod replica_tests;
