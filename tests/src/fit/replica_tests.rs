@@ -1,7 +1,7 @@
 //! Faults that the model has found, each with the replicas of one partition.
 
 use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
-use kraftlog::restore::{Action, Fit, FitError, FitInput, fit};
+use kraftlog::restore::{Action, Doubt, Fit, FitError, FitInput, fit};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use kraftlog_codecs::uuid::Uuid;
@@ -45,4 +45,14 @@ fn a_follower_with_a_gap_is_moved_away_and_copies_the_leader() {
     let fit = fit_of([with_gap, replica(&[(0, 0)], 10)]).unwrap();
     assert_eq!(Vec::from_iter(fit.tasks(1).iter().map(|task| &task.action)), [&Action::MoveAway]);
     assert_eq!(fit.tasks(2), []);
+}
+
+/// A plain restore made broker 1 the leader in epoch 0, so Kafka dropped its entries of higher epochs. The fit took broker 2 for a part of
+/// that log, and Kafka cut its records without a copy.
+#[test]
+fn a_replica_with_a_higher_epoch_before_the_first_entry_of_a_longer_one_is_not_a_part_of_it() {
+    let (mut longer, mut shorter) = (replica(&[(0, 9)], 11), replica(&[(2, 0), (4, 4)], 5));
+    (longer.high_watermark, shorter.high_watermark) = (11, 5);
+    let refusal = fit_of([longer, shorter]).unwrap_err();
+    assert!(matches!(refusal.doubts[..], [Doubt::Diverged { .. }]), "{refusal:?}");
 }

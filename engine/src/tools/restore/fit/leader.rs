@@ -71,9 +71,10 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
 
 /// The offset from which the epochs of two replicas differ, or at which one of them ends.
 pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
+    // After a compaction or an earlier restore, the first entry can begin after the log start. Kafka takes the records before it for older.
     let before = |replica: &Replica, end: i64| {
         let epochs = replica.written_epochs();
-        epochs[..epochs.partition_point(|one| one.offset < end)].last().copied()
+        epochs[..epochs.partition_point(|one| one.offset < end)].last().or(epochs.first()).copied()
     };
     let mut end = a.end.min(b.end);
     while end > a.log_start.max(b.log_start)
@@ -81,7 +82,7 @@ pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
     {
         let (higher, other) = if of_a.epoch > of_b.epoch { (of_a, b) } else { (of_b, a) };
         // A replica that copied a compacted log can have this epoch from a later offset on.
-        if entry(other, higher.epoch).is_some() {
+        if entry(other, higher.epoch).is_some() || higher.offset >= end {
             break;
         }
         end = higher.offset;
