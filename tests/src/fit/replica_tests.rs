@@ -56,3 +56,21 @@ fn a_replica_with_a_higher_epoch_before_the_first_entry_of_a_longer_one_is_not_a
     let refusal = fit_of([longer, shorter]).unwrap_err();
     assert!(matches!(refusal.doubts[..], [Doubt::Diverged { .. }]), "{refusal:?}");
 }
+
+/// Broker 2 was the last member of the ISR, lost its records in a power failure, led again, and acknowledged a record. The fit took that
+/// record for one that was never committed, and did not ask.
+#[test]
+fn a_tail_is_cut_without_a_question_only_if_the_leader_has_seen_a_later_epoch() {
+    // The epochs of the replica with the high watermark; the time of its last batch; whether it leads without a question.
+    let cases: [(&[(i32, i64)], i64, bool); 4] = [
+        (&[(0, 0), (4, 5)], 100, false),
+        (&[(0, 0), (4, 5), (8, 10)], 100, true),
+        (&[(0, 0), (8, 5)], 300, true),
+        (&[(0, 0), (8, 5)], 100, false),
+    ];
+    for (epochs, time_ms, leads) in cases {
+        let (mut committed, mut tail) = (replica(epochs, 10), replica(&[(7, 0)], 1));
+        (committed.high_watermark, committed.last_batch_ms, tail.last_batch_ms) = (10, time_ms, 200);
+        assert_eq!(fit_of([committed, tail]).is_ok(), leads, "{epochs:?} at {time_ms}");
+    }
+}

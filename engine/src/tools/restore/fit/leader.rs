@@ -64,9 +64,19 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
     let common = common_end(ours, theirs);
     if common < theirs.end {
         // Without a high watermark, everything may be committed.
-        return committed > common && (0..=common).contains(&theirs.high_watermark);
+        return committed > common
+            && (0..=common).contains(&theirs.high_watermark)
+            && has_led_later(ours, theirs);
     }
     share_a_batch(ours, theirs) || !may_have_begun_again(other, leader)
+}
+
+/// True if `ours` has seen a leader after the last record of `theirs`. If not, a leader that had lost records may have committed that
+/// record, after a power failure or an earlier restore. Its high watermark is written late, and such a restore makes the epochs go back.
+fn has_led_later(ours: &Replica, theirs: &Replica) -> bool {
+    let is_against_time =
+        last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
+    ours.epochs.last().is_none_or(|last| Some(last.epoch) > last_epoch(theirs)) && !is_against_time
 }
 
 /// The offset from which the epochs of two replicas differ, or at which one of them ends.
