@@ -74,3 +74,14 @@ fn a_tail_is_cut_without_a_question_only_if_the_leader_has_seen_a_later_epoch() 
         assert_eq!(fit_of([committed, tail]).is_ok(), leads, "{epochs:?} at {time_ms}");
     }
 }
+
+/// After a plain restore, the partition began again on broker 1, in an old epoch. The fit chose broker 3, which had copied a compacted
+/// log, and did not ask.
+#[test]
+fn two_replicas_that_contradict_each_other_are_a_doubt_although_a_third_agrees_with_both() {
+    let mut complete = replica(&[(0, 0), (2, 7)], 15);
+    complete.epochs[1].is_first = true;
+    let compacted = replica(&[(0, 0), (2, 10)], 19);
+    assert!(fit_of([complete.clone(), compacted.clone()]).is_ok());
+    assert!(fit_of([replica(&[(2, 0)], 2), complete, compacted]).is_err());
+}

@@ -34,7 +34,13 @@ pub(super) fn choose<'a>(
             })
         })
     };
-    ranked.iter().find(has_all).or_else(chosen).copied()
+    ranked.iter().find(has_all).filter(|_| !has_two_histories(all)).or_else(chosen).copied()
+}
+
+/// True if two replicas with records contradict each other. A third one may show no difference to either, after retention or compaction.
+fn has_two_histories(all: &[Found<'_>]) -> bool {
+    let written = || all.iter().map(|one| one.replica).filter(|replica| replica.records() > 0);
+    written().enumerate().any(|(at, a)| written().take(at).any(|b| contradict(a, b)))
 }
 
 /// Below this offset, the records of `leader` are known to be committed.
