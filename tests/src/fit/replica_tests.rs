@@ -85,3 +85,14 @@ fn two_replicas_that_contradict_each_other_are_a_doubt_although_a_third_agrees_w
     assert!(fit_of([complete.clone(), compacted.clone()]).is_ok());
     assert!(fit_of([replica(&[(2, 0)], 2), complete, compacted]).is_err());
 }
+
+/// Retention had emptied the partition before a plain restore set it aside. It began again, and was set aside, too. The fit chose the empty
+/// directory, and did not ask.
+#[test]
+fn an_empty_stray_directory_does_not_lead_without_a_question_if_another_has_records() {
+    let (mut empty, mut written) = (replica(&[], 10), replica(&[(3, 0)], 3));
+    (empty.log_start, empty.last_batch_ms) = (10, -1);
+    empty.name = format!("orders-0.{:032}-stray", 1).into();
+    written.name = empty.name.clone();
+    assert!(fit_of([empty, written]).is_err());
+}

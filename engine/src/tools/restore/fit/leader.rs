@@ -132,6 +132,7 @@ fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
         || (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
     match (leader.is_set_aside(), other.is_set_aside()) {
         (true, false) => true,
+        (true, true) if ours.records() == 0 => true,
         (false, true) if theirs.log_start > ours.log_start => true,
         _ => theirs.end <= ours.log_start && is_newer,
     }
