@@ -1,4 +1,30 @@
-//! Tests the fit of a restore.
+//! Tests the fit of a restore on a model of Kafka's replicated partitions. The model knows what was acknowledged, and shares no code
+//! with the fit.
+//!
+//! - the model: `log` (one directory), `broker`, `metadata`, `cluster` (elections), `replication`, `ledger` (what was acknowledged);
+//! - `history`: random steps; `survey` and `copy`: what the fit gets; `operator`: answers its refusals; [`case`]: all of this for a seed;
+//! - `judge`, `restart`: what must hold for the records, and after the start of the brokers; `limit`: what no survey shows.
+//!
+//! A batch has one record. The model has no unclean elections, no transactions, and no lost log directories.
 
+mod broker;
+pub mod case;
+mod cluster;
+mod copy;
+mod history;
+#[cfg(test)]
+mod judge;
+mod ledger;
+#[cfg(test)]
+mod limit;
+mod log;
+mod metadata;
+#[cfg(test)]
+mod model_tests;
+mod operator;
 #[cfg(test)]
 mod replica_tests;
+mod replication;
+#[cfg(test)]
+mod restart;
+mod survey;

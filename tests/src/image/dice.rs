@@ -24,7 +24,7 @@ macro_rules! record {
         out
     }};
 }
-pub(super) use record;
+pub(crate) use record;
 
 macro_rules! end_points_and_features {
     ($dice:ident, $end_point:ident, $feature:ident) => {

@@ -69,7 +69,7 @@ fn next_record(dice: &mut Dice, replayer: &Replayer) -> Vec<u8> {
     }
 }
 
-fn batch(base_offset: i64, records: &[Vec<u8>]) -> Vec<u8> {
+pub(crate) fn batch(base_offset: i64, records: &[Vec<u8>]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(base_offset, 1, 1_700_000_000_000));
     records.iter().for_each(|record| builder.append(None, record).expect("a small record"));

@@ -1,6 +1,6 @@
 //! Compares the metadata image with Kafka's: for random histories, and for the directories of real Kafkas.
 
-mod dice;
+pub(crate) mod dice;
 pub mod digest;
 #[cfg(test)]
 mod fixtures_tests;

@@ -1,0 +1,123 @@
+//! What the fit cannot know. In each of these cases, a harmless history gives the same surveys.
+
+use super::case::Case;
+use super::ledger::Fate;
+use super::log::{Log, Record};
+use super::survey;
+use kraftlog::offline::Replica;
+use kraftlog_codecs::names::PartitionDirState;
+
+/// Why the cluster lacks an acknowledged record of a disk, although the fit did not refuse.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Limit {
+    /// Kafka has committed other records at its offset, and it is above the high watermark on its disk. It looks as if it was never committed.
+    Replaced,
+    /// Kafka had continued with other records, and then moved the log start above it. It looks as if retention has removed it.
+    BeforeStart,
+    /// Its topic has moved to a disk that is lost, and only `*-delete` directories are left. It looks deleted, and the report says so.
+    MovedToLostDisk,
+    /// The copy has the deletion of its topic, and a restore from an older copy has brought the topic back. It looks as on a broker that was
+    /// offline during the deletion. The report names it.
+    DeletedInCopy,
+    /// After a plain restore, two replicas have other records in one epoch, but no batch that both surveys have read differs.
+    SameEpochTwice,
+    /// A replica that copied a compacted log has an epoch from a later offset on. A tail that Kafka has replaced looks like a part of it.
+    EpochAfterCompaction,
+    /// After a plain restore, a leader had a lower epoch than its records, so Kafka dropped their entries. It cuts at another offset than
+    /// the batches say. This concerns only followers.
+    EpochsWentBack,
+}
+
+/// A directory with its broker.
+pub(super) type Placed<'a> = (i32, &'a Log);
+
+/// For a topic that does not return.
+pub(super) fn of_topic(case: &Case, log: &Log) -> Option<Limit> {
+    let (cluster, report, name) = (&case.history.cluster, case.fit.report(), log.key.name);
+    let is_named = report.deleted_topics.iter().chain(&report.replaced_topics).any(|other| other == name);
+    let mut all = cluster.logs().filter(|(_, other)| other.key.topic == log.key.topic);
+    let has_lost = cluster.brokers.values().any(|broker| broker.is_lost);
+    if !is_named || case.choices.undelete.contains(name) {
+        None
+    } else if has_lost && all.all(|(_, other)| other.state == PartitionDirState::Delete) {
+        Some(Limit::MovedToLostDisk)
+    } else {
+        case.deleted_topics.contains(&log.key.topic).then_some(Limit::DeletedInCopy)
+    }
+}
+
+/// For a record that the leader does not have.
+pub(super) fn of_record(
+    case: &Case,
+    placed: Placed<'_>,
+    record: &Record,
+    leader: Placed<'_>,
+) -> Option<Limit> {
+    let (cluster, (broker, log)) = (&case.history.cluster, placed);
+    if let Some(limit) = of_difference(case, placed, record, leader) {
+        return Some(limit);
+    }
+    let is_replaced = cluster.ledger.fate(log.key, record.id) == Some(Fate::Replaced);
+    if record.offset < leader.1.start {
+        let time = |log: &Log| log.records.last().map(|last| last.id);
+        let looks_older = time(leader.1).map_or(leader.1.is_in_use(), |ours| Some(ours) >= time(log));
+        return (is_replaced || looks_older).then_some(Limit::BeforeStart);
+    }
+    let is_kept = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
+    let looks_open = cluster.brokers[&broker].checkpointed(log).is_some_and(|offset| offset <= record.offset);
+    (is_replaced && is_kept && looks_open).then_some(Limit::Replaced)
+}
+
+/// For a record of one replica that the other does not have.
+pub(super) fn of_difference(
+    case: &Case,
+    one: Placed<'_>,
+    record: &Record,
+    other: Placed<'_>,
+) -> Option<Limit> {
+    let is_owed = case.history.cluster.ledger.fate(one.1.key, record.id) == Some(Fate::Owed);
+    if !is_hidden(case, one, other, record.offset) {
+        None
+    } else if other.1.at(record.offset).is_none() && !is_owed {
+        Some(Limit::EpochAfterCompaction)
+    } else {
+        case.history.was_restored.then_some(Limit::SameEpochTwice)
+    }
+}
+
+/// For a follower and its leader that differ at this offset after the start.
+pub(super) fn of_follower(case: &Case, logs: [&Log; 2], offset: i64) -> Option<Limit> {
+    let has_other_entry = |log: &&Log| {
+        let entry = log.epochs.iter().rfind(|entry| entry.offset <= offset).map(|entry| entry.epoch);
+        log.at(offset).is_some_and(|record| Some(record.epoch) != entry)
+    };
+    (case.history.was_restored && logs.iter().any(has_other_entry)).then_some(Limit::EpochsWentBack)
+}
+
+/// True if the surveys do not show that two replicas differ at this offset.
+fn is_hidden(case: &Case, a: Placed<'_>, b: Placed<'_>, offset: i64) -> bool {
+    let [a, b] = [a, b].map(|(broker, log)| survey::replica(&case.history.cluster.brokers[&broker], log));
+    let may_begin_earlier =
+        |replica: &Replica, epoch: i32| replica.epochs.iter().any(|one| one.epoch == epoch && !one.is_first);
+    let may_be_same = |(of_a, of_b)| {
+        of_a == of_b || may_begin_earlier(if of_a < of_b { &a } else { &b }, i32::max(of_a, of_b))
+    };
+    let has_other_crc =
+        marks(&a).any(|(place, ours)| marks(&b).any(|(other, theirs)| place == other && ours != theirs));
+    (a.log_start.max(b.log_start)..a.end.min(b.end)).contains(&offset)
+        && epoch_at(&a, offset).zip(epoch_at(&b, offset)).is_none_or(may_be_same)
+        && !has_other_crc
+}
+
+fn epoch_at(replica: &Replica, offset: i64) -> Option<i32> {
+    replica.epochs.iter().rfind(|one| one.offset <= offset).map(|one| one.epoch)
+}
+
+/// The batches that were read: epoch, offset, and whether it is the last one; and the CRC.
+fn marks(replica: &Replica) -> impl Iterator<Item = ((Option<i32>, i64, bool), u32)> {
+    let first =
+        replica.epochs.iter().filter_map(|one| Some(((Some(one.epoch), one.offset, false), one.crc?)));
+    first.chain(
+        replica.last_batch_crc.map(|crc| ((epoch_at(replica, replica.end - 1), replica.end - 1, true), crc)),
+    )
+}

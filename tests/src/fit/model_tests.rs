@@ -1,0 +1,65 @@
+//! The fit on random histories. `SEEDS` is one seed, whose disks are printed, or a range such as `0..100000`.
+
+use super::case::Case;
+use super::limit::Limit;
+use super::{judge, restart};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+const QUICK_SEEDS: Range<u64> = 0..3000;
+/// With fewer histories, a share says little.
+const SHARE_HISTORIES_MIN: usize = 500;
+/// Of the histories without an earlier restore. They are full of failures, and many end before a follower has cut its tail.
+const REFUSED_PERCENT_MAX: usize = 18;
+
+/// Counts the histories of one kind.
+#[derive(Debug, Default)]
+struct Tally {
+    histories: usize,
+    /// Those in which the operator had to choose a topic or a replica.
+    refused: usize,
+    /// Their number, and the first seed.
+    limits: BTreeMap<Limit, (usize, u64)>,
+}
+
+fn seeds() -> Range<u64> {
+    let Ok(text) = std::env::var("SEEDS") else { return QUICK_SEEDS };
+    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
+    text.split_once("..")
+        .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
+}
+
+#[test]
+fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
+    let (mut plain, mut restored) = (Tally::default(), Tally::default());
+    // By rule: the seeds, and the shortest description.
+    let mut failures = BTreeMap::<(bool, String), (Vec<u64>, String)>::new();
+    for seed in seeds() {
+        let case = std::panic::catch_unwind(|| Case::new(seed)).unwrap_or_else(|_| panic!("SEEDS={seed}"));
+        if seeds().count() == 1 {
+            println!("{case}");
+        }
+        let (mut limits, was_restored) = (BTreeSet::new(), case.history.was_restored);
+        if let Err(message) = judge::metadata(&case).and_then(|()| restart::check(&case, &mut limits)) {
+            let rule = message.split(':').next().unwrap().to_owned();
+            let (seeds, shortest) = failures.entry((was_restored, rule)).or_default();
+            let text = format!("SEEDS={seed}: {message}\n{case}");
+            if seeds.is_empty() || text.len() < shortest.len() {
+                *shortest = text;
+            }
+            seeds.push(seed);
+        }
+        let tally = if was_restored { &mut restored } else { &mut plain };
+        tally.histories += 1;
+        tally.refused += usize::from(!case.choices.topics.is_empty() || !case.choices.replicas.is_empty());
+        limits.into_iter().for_each(|limit| tally.limits.entry(limit).or_insert((0, seed)).0 += 1);
+    }
+    println!("seeds {:?}\nwithout an earlier restore: {plain:?}\nwith one: {restored:?}", seeds());
+    for (seeds, shortest) in failures.values() {
+        println!("\n{} histories, such as {:?}\n{shortest}", seeds.len(), &seeds[..seeds.len().min(8)]);
+    }
+    assert!(failures.is_empty(), "broken rules: {:?}", failures.keys());
+    if plain.histories >= SHARE_HISTORIES_MIN {
+        assert!(plain.refused * 100 <= plain.histories * REFUSED_PERCENT_MAX, "too many refusals: {plain:?}");
+    }
+}

@@ -1,0 +1,51 @@
+//! An operator who knows what was acknowledged, and answers the refusals of the fit.
+
+use super::cluster::Cluster;
+use kraftlog::restore::{Doubt, Fit, FitChoices, FitInput, ReplicaChoice, ReplicaSide, TopicSide, fit};
+
+/// The fit asks about brokers, then about topics, then about replicas.
+const REFUSALS_MAX: usize = 3;
+
+/// Adds choices to the input until the fit succeeds.
+///
+/// # Panics
+/// If the fit has a doubt that the model gives no reason for, or if an answer does not end a doubt.
+pub(super) fn fit_with_answers(cluster: &Cluster, input: &mut FitInput<'_>) -> Fit {
+    for _ in 0..REFUSALS_MAX {
+        match fit(input) {
+            Ok(fit) => return fit,
+            Err(refusal) => {
+                refusal.doubts.iter().for_each(|doubt| answer(cluster, doubt, &mut input.choices))
+            }
+        }
+    }
+    fit(input).expect("every doubt was answered")
+}
+
+fn answer(cluster: &Cluster, doubt: &Doubt, choices: &mut FitChoices) {
+    match doubt {
+        Doubt::BrokerWithoutSurvey { broker, .. } if cluster.brokers[broker].is_lost => {
+            choices.lost_brokers.insert(*broker);
+        }
+        Doubt::TwoTopics { sides, .. } => {
+            let owed = |side: &&TopicSide| {
+                let logs = cluster.logs().filter(|(_, log)| log.key.topic == side.id);
+                (logs.map(|(_, log)| cluster.ledger.owed(log)).sum::<usize>(), side.id.lsb())
+            };
+            choices.topics.extend(sides.iter().max_by_key(owed).map(|side| side.id));
+        }
+        Doubt::Diverged { sides, .. } => {
+            let owed = |side: &&ReplicaSide| {
+                let logs = cluster.brokers[&side.broker].logs.iter();
+                let same = logs
+                    .filter(|log| log.key.topic == side.replica.topic_id && log.name() == *side.replica.name);
+                same.map(|log| cluster.ledger.owed(log)).max()
+            };
+            let best = sides.iter().max_by_key(owed);
+            choices.replicas.extend(
+                best.map(|side| ReplicaChoice::new(side.broker, Some(side.replica.name.to_string()))),
+            );
+        }
+        other => panic!("the model gives no reason for this: {other}"),
+    }
+}

@@ -1,0 +1,170 @@
+//! The brokers do their tasks, start on the fitted metadata, and follow the leaders. What must hold for the records then.
+
+use super::broker::directory_id;
+use super::case::Case;
+use super::judge::{Verdict, ensure};
+use super::ledger::Fate;
+use super::limit::{self, Limit, Placed};
+use super::log::{Entry, Key, Log, Record};
+use kraftlog::restore::Action;
+use kraftlog_codecs::names::PartitionDirState;
+use kraftlog_image::Partition;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A follower needs one request for each epoch that it cuts, and a few more.
+const FETCHES_MAX: usize = 40;
+
+/// A directory that a broker uses after its tasks.
+struct Used<'a> {
+    /// As it was surveyed.
+    placed: Placed<'a>,
+    log: Log,
+    /// The records from here on were copied.
+    cut_from: Option<i64>,
+}
+
+pub(super) fn check(case: &Case, limits: &mut BTreeSet<Limit>) -> Verdict {
+    let mut used = do_tasks(case)?;
+    let mut leaders = BTreeMap::new();
+    for (key, all) in &mut used {
+        let partition =
+            partition(case, *key).ok_or_else(|| format!("a directory has no partition: {key:?}"))?;
+        let at = all.iter().position(|one| partition.isr.iter().any(|id| id == one.placed.0));
+        let mut leader = all.swap_remove(at.ok_or_else(|| format!("the leader has no directory: {key:?}"))?);
+        leader.log.assign(Entry { epoch: partition.leader_epoch, offset: leader.log.end });
+        leaders.insert(*key, leader);
+    }
+    for (id, log) in case.history.cluster.logs() {
+        let leader = leaders.get(&log.key).map(|leader| leader.placed);
+        for record in
+            log.records.iter().filter(|record| !leader.is_some_and(|(_, leader)| leader.has(record.id)))
+        {
+            let limit = missing(case, (id, log), record, leader);
+            limits.extend(
+                limit.map_err(|rule| format!("{rule}: broker {id}, {}, #{}", log.name(), record.id))?,
+            );
+        }
+    }
+    for (key, followers) in &used {
+        followers.iter().try_for_each(|follower| follow(case, follower, &leaders[key], limits))?;
+    }
+    Ok(())
+}
+
+fn partition(case: &Case, key: Key) -> Option<Partition<'_>> {
+    case.image.topics().by_id(key.topic)?.partition(key.partition)
+}
+
+/// Judges a record of a disk that the cluster does not have.
+fn missing(
+    case: &Case,
+    placed: Placed<'_>,
+    record: &Record,
+    leader: Option<Placed<'_>>,
+) -> Result<Option<Limit>, &'static str> {
+    let (cluster, key) = (&case.history.cluster, placed.1.key);
+    let Some(fate) = cluster.ledger.fate(key, record.id).filter(|fate| *fate != Fate::Removed) else {
+        return Ok(None);
+    };
+    let Some(leader) = leader else {
+        let named = case.image.topics().by_name(key.name).map(|topic| topic.id());
+        let is_chosen = named.is_some_and(|id| id != key.topic && case.choices.topics.contains(&id));
+        return if is_chosen {
+            Ok(None)
+        } else {
+            limit::of_topic(case, placed.1).map(Some).ok_or("a topic is lost")
+        };
+    };
+    let prefix = format!("{}-{}", key.name, key.partition);
+    let mut chosen =
+        case.choices.replicas.iter().filter_map(|choice| choice.name.as_deref()?.split('.').next());
+    if chosen.any(|name| name == prefix) {
+        let best =
+            cluster.logs().filter(|(_, log)| log.key == key).map(|(_, log)| cluster.ledger.owed(log)).max();
+        return if Some(cluster.ledger.owed(leader.1)) == best {
+            Ok(None)
+        } else {
+            Err("the chosen replica does not lead")
+        };
+    }
+    let rule =
+        if fate == Fate::Owed { "an acknowledged record is lost" } else { "a replaced record is lost" };
+    limit::of_record(case, placed, record, leader).map(Some).ok_or(rule)
+}
+
+/// Returns the directories that the brokers use.
+fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
+    let (mut used, mut names, mut done) = (BTreeMap::<Key, Vec<Used<'_>>>::new(), BTreeSet::new(), 0);
+    for placed @ (broker, log) in case.history.cluster.logs() {
+        let (mut log, name, key) = (log.clone(), log.name(), log.key);
+        let task =
+            case.fit.tasks(broker).iter().find(|task| task.directory == log.directory && task.name == name);
+        done += usize::from(task.is_some());
+        let cut_from = match task.map(|task| &task.action) {
+            Some(Action::MoveAway) => continue,
+            Some(Action::Use { new_name, cut_from }) => {
+                if let Some(new_name) = new_name {
+                    log.state = PartitionDirState::Live;
+                    ensure!(*new_name == log.name(), "a new name is wrong: {new_name}");
+                }
+                *cut_from
+            }
+            _ if log.state == PartitionDirState::Stray => continue,
+            _ => None,
+        };
+        // Kafka would remove it, or would replace the current log with it.
+        ensure!(log.state == PartitionDirState::Live, "a directory is left to Kafka: broker {broker}, {log}");
+        ensure!(
+            names.insert((broker, log.name())),
+            "a partition has two directories: broker {broker}, {log}"
+        );
+        let places =
+            partition(case, key).into_iter().flat_map(|one| one.replicas.iter().zip(one.directories.iter()));
+        let is_assigned = |(id, directory)| {
+            id == broker
+                && (!case.version.has_directory_assignment()
+                    || directory == directory_id(broker, log.directory))
+        };
+        ensure!({ places }.any(is_assigned), "a directory is not assigned: broker {broker}, {log}");
+        ensure!(
+            !log.is_torn || cut_from.is_some_and(|from| from <= log.end),
+            "invalid bytes are not copied: {log}"
+        );
+        log.truncate(log.end);
+        let checkpointed = case.history.cluster.brokers[&broker].checkpointed(placed.1);
+        log.high_watermark = checkpointed.unwrap_or(0).clamp(log.start, log.end);
+        used.entry(key).or_default().push(Used { placed, log, cut_from });
+    }
+    let tasks: usize = case.history.cluster.brokers.keys().map(|id| case.fit.tasks(*id).len()).sum();
+    ensure!(tasks == done, "a task has no directory of its own: {done} of {tasks}");
+    Ok(used)
+}
+
+/// A follower must become equal to its leader, and lose only what was copied or has expired.
+fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTreeSet<Limit>) -> Verdict {
+    let (mut log, theirs) = (follower.log.clone(), &leader.log);
+    let place = || format!("broker {}, {}", follower.placed.0, follower.placed.1.name());
+    let fate = |record: &Record| case.history.cluster.ledger.fate(theirs.key, record.id);
+    ensure!((0..FETCHES_MAX).any(|_| log.fetch(theirs, usize::MAX)), "a follower cannot fetch: {}", place());
+    // Each replica has its own log start. `missing` has judged the records before that of the leader.
+    let counts = |record: &&Record| {
+        record.offset >= log.start.max(theirs.start) && fate(record) != Some(Fate::Removed)
+    };
+    let mut excuse = |rule: &str, one: &Used<'_>, record: &Record, other: &Used<'_>| -> Verdict {
+        let limit = limit::of_difference(case, one.placed, record, other.placed)
+            .or_else(|| limit::of_follower(case, [&follower.log, theirs], record.offset));
+        limits.insert(limit.ok_or_else(|| format!("{rule}: {}, #{}", place(), record.id))?);
+        Ok(())
+    };
+    for record in follower.log.records.iter().filter(counts).filter(|record| !theirs.has(record.id)) {
+        if log.has(record.id) {
+            excuse("a follower keeps a record that its leader lacks", follower, record, leader)?;
+        } else if follower.cut_from.is_none_or(|from| from > record.offset) {
+            excuse("a record is cut without a copy", follower, record, leader)?;
+        }
+    }
+    for record in theirs.records.iter().filter(counts).filter(|record| !log.has(record.id)) {
+        excuse("a follower never gets a record of its leader", leader, record, follower)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,83 @@
+//! What a survey sees of the disks of the model.
+
+use super::broker::{Broker, DIRECTORIES, Stop, directory_id};
+use super::cluster::Cluster;
+use super::log::{Entry, Log, Record};
+use super::metadata::OFFSETS_PARTITIONS;
+use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
+use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::uuid::Uuid;
+
+/// A survey reads the first batch of this many epochs.
+const MARKED_EPOCHS: usize = 4;
+const BATCH_BYTES: u64 = 100;
+const TORN_BYTES: u64 = 30;
+
+/// One for each broker that is not lost.
+pub(super) fn all(cluster: &Cluster, version: MetadataVersion) -> Vec<Survey> {
+    let left = cluster.brokers.iter().filter(|(_, broker)| !broker.is_lost);
+    left.map(|(id, broker)| survey(*id, broker, version)).collect()
+}
+
+fn survey(id: i32, broker: &Broker, version: MetadataVersion) -> Survey {
+    let mut survey = Survey::default();
+    (survey.version, survey.node_id) = (Survey::VERSION, id);
+    survey.settings.offsets.partitions = OFFSETS_PARTITIONS;
+    for directory in 0..DIRECTORIES {
+        let mut dir = SurveyedDir::default();
+        dir.path = format!("/data/{directory}");
+        dir.directory_id =
+            if version.has_directory_assignment() { directory_id(id, directory) } else { Uuid::ZERO };
+        dir.clean_stop = broker.stop == Some(Stop::Clean);
+        dir.replicas.extend(
+            broker.logs.iter().filter(|log| log.directory == directory).map(|log| replica(broker, log)),
+        );
+        dir.replicas.sort_by(|a, b| a.name.cmp(&b.name));
+        survey.directories.push(dir);
+    }
+    survey
+}
+
+pub(super) fn replica(broker: &Broker, log: &Log) -> Replica {
+    let (mut replica, last) = (Replica::default(), log.records.last());
+    (replica.name, replica.topic_id) = (log.name().into(), log.key.topic);
+    replica.epochs = epochs(broker, log);
+    (replica.log_start, replica.end, replica.gap) = (log.start, log.end, log.gap.unwrap_or(-1));
+    replica.high_watermark = broker.checkpointed(log).unwrap_or(-1);
+    replica.invalid_bytes = if log.is_torn { TORN_BYTES } else { 0 };
+    replica.bytes = log.records.len() as u64 * BATCH_BYTES + replica.invalid_bytes;
+    replica.last_batch_ms = last.map_or(-1, |last| last.id.into());
+    replica.last_batch_crc = log.at(log.end - 1).and_then(crc);
+    replica.producer_id_max = log.records.iter().map(|record| record.producer).max().unwrap_or(-1);
+    replica.coordinator_epoch_max = -1;
+    replica
+}
+
+fn epochs(broker: &Broker, log: &Log) -> Box<[ReplicaEpoch]> {
+    // The batches that are read add epochs above those in the file. That happens only after a plain restore.
+    let checked_from = if log.is_in_use() { log.synced } else { 0 };
+    let read_from =
+        if broker.stop == Some(Stop::Clean) { log.end - 1 } else { checked_from.min(log.end - 1) };
+    let mut entries = log.epochs.clone();
+    for record in log.records.iter().filter(|record| record.offset >= read_from) {
+        if entries.last().is_none_or(|last| last.epoch < record.epoch) {
+            entries.retain(|entry| entry.offset < record.offset);
+            entries.push(Entry { epoch: record.epoch, offset: record.offset });
+        }
+    }
+    let written = entries.partition_point(|entry| entry.offset < log.end);
+    let epoch = |(at, entry): (usize, &Entry)| {
+        let mut epoch = ReplicaEpoch::default();
+        (epoch.epoch, epoch.offset) = (entry.epoch, entry.offset);
+        if (written.saturating_sub(MARKED_EPOCHS)..written).contains(&at) {
+            epoch.crc = log.at(entry.offset).filter(|first| first.epoch == entry.epoch).and_then(crc);
+            epoch.is_first = log.at(entry.offset - 1).is_some_and(|before| before.epoch < entry.epoch);
+        }
+        epoch
+    };
+    entries.iter().enumerate().map(epoch).collect()
+}
+
+fn crc(record: &Record) -> Option<u32> {
+    (!record.is_rewritten).then_some(record.id)
+}
