@@ -14,6 +14,7 @@ public final class Driver {
             case "load": rc = Load.main(rest); break;
             case "image": rc = Load.image(rest); break;
             case "images": rc = Images.main(rest); break;
+            case "fits": rc = Fits.main(rest); break;
             case "log": rc = KafkaLog.main(); break;
             case "client": rc = Client.main(rest); break;
             case "nodes": rc = Nodes.main(rest); break;
@@ -32,6 +33,7 @@ public final class Driver {
         System.err.println("       Driver load DIR                      what Kafka's log class finds in a copy of DIR, one JSON object");
         System.err.println("       Driver image DIR|CHECKPOINT          the replayed metadata image as sorted JSON lines");
         System.err.println("       Driver images DIR                    digests of the images of random histories");
+        System.err.println("       Driver fits DIR                      replays the records of fits, and compares the images with ours");
         System.err.println("       Driver log                           Kafka's log class, driven by JSON lines on standard input");
         System.err.println("       Driver client BOOTSTRAP|controller:BOOTSTRAP OP...");
         System.err.println("       Driver nodes PROPERTIES...           several Kafka nodes in one process");

@@ -122,7 +122,7 @@ final class Images {
         throw new IllegalStateException("unknown loss: " + loss);
     }
 
-    private static Iterable<Batch<ApiMessageAndVersion>> batches(byte[] bytes) {
+    static Iterable<Batch<ApiMessageAndVersion>> batches(byte[] bytes) {
         return () -> Compat.iterator(MemoryRecords.readableRecords(ByteBuffer.wrap(bytes)));
     }
 

@@ -1,4 +1,4 @@
-# Sourced by ../run: Kafka's metadata image as the judge of random histories.
+# Sourced by ../run: Kafka's metadata image as the judge of random histories, and of the records of fits.
 # shellcheck shell=bash disable=SC2034,SC2154 # cases.sh sets and reads these variables.
 
 image_histories() {
@@ -14,4 +14,17 @@ image_histories() {
     why="the stored digests are old; copy $dir.kafka to $stored"
     cmp "$dir.kafka" "$stored" >>"$where" 2>&1 || return 1
     said="$(wc -l <"$stored") histories have the snapshot records, losses, and conflicts of Kafka's image"
+}
+
+fit_images() {
+    local dir=$work/fits count
+    mkdir -p "$dir"
+    where=$dir.err
+    why="kraftlog cannot fit the histories"
+    "$interop_node" fits "$dir" 2>"$where" || return 1
+    why="Kafka cannot replay the records of a fit, or its image differs"
+    count=$(driver fits "$dir" 2>"$where") || return 1
+    why="Kafka has replayed only $count fits"
+    [ "$count" -ge 200 ] || return 1
+    said="$count fits give Kafka our image: record by record, as one delta after the copy, and as one delta with the copy"
 }

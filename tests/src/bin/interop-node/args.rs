@@ -12,6 +12,9 @@ pub(crate) enum Command {
     Hold {
         dir: PathBuf,
     },
+    Fits {
+        dir: PathBuf,
+    },
     Histories {
         dir: PathBuf,
     },
@@ -90,7 +93,7 @@ pub(crate) struct JoinCommand {
     pub(crate) controllers: Vec<String>,
 }
 
-const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | \
+const USAGE: &str = "usage: interop-node open DIR | hold DIR | histories DIR | fits DIR | \
     write DIR --node ID --directory UUID --topic NAME [--wait] [--abort] | \
     activate CONFIG | follow DIR ID LEADER-DIR LEADER-ID | diverge DIR ID VOTER-DIR VOTER-ID | \
     join PROPERTIES CONTROLLER... | compact CONFIG | example CONFIG | \
@@ -105,6 +108,7 @@ impl Command {
         match command.as_str() {
             "open" => Ok(Command::Open { dir }),
             "hold" => Ok(Command::Hold { dir }),
+            "fits" => Ok(Command::Fits { dir }),
             "histories" => Ok(Command::Histories { dir }),
             "join" => Ok(Command::Join(JoinCommand { config: dir, controllers: args.collect() })),
             "lead" => Ok(Command::Lead { config: dir, steps: args.collect() }),

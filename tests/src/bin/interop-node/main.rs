@@ -11,6 +11,7 @@
 //! - `follow DIR ID LEADER-DIR LEADER-ID`: copies the log of another node, and truncates what that node does not have.
 //! - `diverge DIR ID VOTER-DIR VOTER-ID`: is elected with the vote of another node, and appends what nobody copies.
 //! - `histories DIR`: writes random histories into DIR, and prints the digests of their images.
+//! - `fits DIR`: writes the records of fits on random histories into DIR, each with our image of them.
 //! - `join PROPERTIES CONTROLLER...`: starts a node that was never formatted, and asks these controllers for its cluster id.
 //! - `lead CONFIG STEP...`: leads the next epoch as the only voter, prints its log end, and holds the directory. A step is a number of new
 //!   topics with 100 partitions, `clean` (a snapshot replaces the log), or `serve` (answers observers from now on).
@@ -23,6 +24,7 @@
 mod activate;
 mod args;
 mod compact;
+mod fits;
 mod follow;
 mod histories;
 mod join;
@@ -95,6 +97,7 @@ fn run(command: &Command) -> Result<(), Box<dyn Error>> {
         Command::Diverge { log, voter } => with_both(log, voter, |ours, theirs| {
             follow::diverge((ours, NodeId(log.node)), (theirs, NodeId(voter.node)))
         }),
+        Command::Fits { dir } => Ok(fits::write(dir)?),
         Command::Histories { dir } => Ok(histories::write(dir)?),
         Command::Lead { config, steps } => {
             let leader = lead::lead(config, steps)?;

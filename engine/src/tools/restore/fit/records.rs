@@ -6,7 +6,7 @@ use kraftlog_codecs::metadata::{
     UnregisterBrokerRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{Broker, ConfigResource};
+use kraftlog_image::{Broker, ConfigResource, Image};
 
 /// The state of a partition after the restore.
 pub(super) struct NewPartition {
@@ -47,7 +47,13 @@ impl Records {
         );
     }
 
-    pub(super) fn remove_topic(&mut self, topic_id: Uuid) {
+    /// Kafka's removal leaves the settings that were made in the same delta, and the next topic of this name would get them.
+    pub(super) fn remove_topic(&mut self, image: &Image, name: &str, topic_id: Uuid) {
+        for (key, _) in
+            image.configs().get(&ConfigResource::topic(name)).into_iter().flat_map(|all| all.iter())
+        {
+            self.change_config(name, key, None);
+        }
         self.push(0, RemoveTopicRecord { topic_id, ..Default::default() });
     }
 
@@ -56,17 +62,12 @@ impl Records {
     }
 
     pub(super) fn config(&mut self, topic: &str, name: &str, value: &str) {
+        self.change_config(topic, name, Some(value));
+    }
+
+    fn change_config(&mut self, topic: &str, name: &str, value: Option<&str>) {
         let resource_type = ConfigResource::topic("").resource_type;
-        self.push(
-            0,
-            ConfigRecord {
-                resource_type,
-                resource_name: topic,
-                name,
-                value: Some(value),
-                ..Default::default()
-            },
-        );
+        self.push(0, ConfigRecord { resource_type, resource_name: topic, name, value, ..Default::default() });
     }
 
     pub(super) fn partition(&mut self, partition: &NewPartition) {

@@ -118,7 +118,7 @@ fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Resul
     let chosen = identity::choose(fitter.input, fitter.surveyed, name, all)?;
     for other in all.iter().filter(|other| chosen.is_none_or(|chosen| chosen.id != other.id)) {
         if other.known.is_some() {
-            fitter.records.remove_topic(other.id);
+            fitter.records.remove_topic(fitter.input.image, name, other.id);
         }
         other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, found.replica.records()));
     }
