@@ -7,6 +7,7 @@ use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId};
 use kraftlog_codecs::batch::{Batch, Batches, HEADER_BYTES};
 use kraftlog_codecs::metadata::{ClusterIdRecord, MetadataRecord};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
+use kraftlog_fuzz::broker_examples;
 use kraftlog_fuzz::crash::program;
 use kraftlog_fuzz::dir::{Choices, Dir};
 use kraftlog_tests::fixtures::{self, PART_DIR};
@@ -96,6 +97,8 @@ fn main() {
     names(&mut seeds);
     our_own(&mut seeds);
     responses(&mut seeds);
+    broker_examples::directories().iter().for_each(|bytes| seeds.add("survey_dir", bytes));
+    broker_examples::reports().iter().for_each(|bytes| seeds.add("survey", bytes));
     for program in program::examples() {
         seeds.add("operations", &program);
     }

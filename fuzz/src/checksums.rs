@@ -31,3 +31,9 @@ pub fn state(bytes: &[u8]) -> Vec<u8> {
     corrected.extend_from_slice(format!("crc {:08x}\n", crc32c(body)).as_bytes());
     corrected
 }
+
+/// Corrects the CRC of a producer snapshot. It follows the version, and covers the rest.
+pub fn producer_snapshot(bytes: &[u8]) -> Vec<u8> {
+    let Some((head, rest)) = bytes.split_at_checked(6) else { return bytes.to_vec() };
+    [&head[..2], &crc32c(rest).to_be_bytes(), rest].concat()
+}

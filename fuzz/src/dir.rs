@@ -79,13 +79,9 @@ pub struct Dir {
 impl Dir {
     /// Every input is a directory.
     pub fn decode(bytes: &[u8]) -> Dir {
-        let (&choices, mut rest) = bytes.split_first().unwrap_or((&0, &[]));
-        let choices = Choices(choices);
+        let (choices, found) = split(bytes, &NAMES);
         let mut files = Vec::new();
-        while let Some((&[name, high, low], after)) = rest.split_first_chunk() {
-            let len = usize::from(u16::from_be_bytes([high, low])).min(after.len());
-            let (content, after) = after.split_at(len);
-            let name = NAMES[usize::from(name) % NAMES.len()];
+        for (name, content) in found {
             let content = match name {
                 _ if !choices.corrects_checksums() => content.to_vec(),
                 _ if name.contains("kraftlog.state") => checksums::state(content),
@@ -93,7 +89,6 @@ impl Dir {
                 _ => content.to_vec(),
             };
             files.push((name, content));
-            rest = after;
         }
         Dir { choices, files }
     }
@@ -103,13 +98,31 @@ impl Dir {
     /// # Panics
     /// If a name is not in the list, or a file is longer than 65,535 bytes.
     pub fn encode(choices: Choices, files: &[(&str, &[u8])]) -> Vec<u8> {
-        let mut bytes = vec![choices.0];
-        for (name, content) in files {
-            let number = NAMES.iter().position(|known| known == name).unwrap_or_else(|| panic!("no {name}"));
-            bytes.push(u8::try_from(number).expect("few names"));
-            bytes.extend_from_slice(&u16::try_from(content.len()).expect("a short file").to_be_bytes());
-            bytes.extend_from_slice(content);
-        }
-        bytes
+        join(choices, files, &NAMES)
     }
+}
+
+/// The options and the files of an input, with names from this list.
+pub(crate) fn split<'a>(bytes: &'a [u8], names: &[&'static str]) -> (Choices, Vec<(&'static str, &'a [u8])>) {
+    let (&choices, mut rest) = bytes.split_first().unwrap_or((&0, &[]));
+    let mut files = Vec::new();
+    while let Some((&[name, high, low], after)) = rest.split_first_chunk() {
+        let len = usize::from(u16::from_be_bytes([high, low])).min(after.len());
+        let (content, after) = after.split_at(len);
+        files.push((names[usize::from(name) % names.len()], content));
+        rest = after;
+    }
+    (Choices(choices), files)
+}
+
+/// The reverse of [`split`].
+pub(crate) fn join(choices: Choices, files: &[(&str, &[u8])], names: &[&str]) -> Vec<u8> {
+    let mut bytes = vec![choices.0];
+    for (name, content) in files {
+        let number = names.iter().position(|known| known == name).unwrap_or_else(|| panic!("no {name}"));
+        bytes.push(u8::try_from(number).expect("few names"));
+        bytes.extend_from_slice(&u16::try_from(content.len()).expect("a short file").to_be_bytes());
+        bytes.extend_from_slice(content);
+    }
+    bytes
 }
