@@ -5,7 +5,7 @@
 //! - [`subject`]: the log and the snapshots, used through the public API;
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
 //! - [`clients`]: many clients at the same time;
-//! - [`input`]: records, batches, and snapshots for the benches;
+//! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
 //! - [`process`]: the bytes that this process reads, and its memory;
@@ -15,6 +15,7 @@
 #![forbid(unsafe_code)]
 
 pub mod bare;
+pub mod broker;
 pub mod clients;
 pub mod clock;
 #[cfg(target_os = "linux")]
