@@ -12,6 +12,9 @@ use kraftlog_codecs::names::PartitionDirState;
 pub(super) enum Limit {
     /// Kafka has committed other records at its offset, and it is above the high watermark on its disk. It looks as if it was never committed.
     Replaced,
+    /// After a plain restore, it was acknowledged in a lower epoch than an offline broker had, and is above the high watermark on its disk.
+    /// That broker looks like a later leader that committed older records without writing.
+    BelowOldEpoch,
     /// Kafka had continued with other records, and then moved the log start above it. It looks as if retention has removed it.
     BeforeStart,
     /// Its topic has moved to a disk that is lost, and only `*-delete` directories are left. It looks deleted, and the report says so.
@@ -65,7 +68,10 @@ pub(super) fn of_record(
     }
     let is_kept = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
     let looks_open = cluster.brokers[&broker].checkpointed(log).is_some_and(|offset| offset <= record.offset);
-    (is_replaced && is_kept && looks_open).then_some(Limit::Replaced)
+    let has_old_epoch =
+        leader.1.epochs.last().is_some_and(|last| last.offset >= leader.1.end && last.epoch > record.epoch);
+    let limit = if is_replaced { Limit::Replaced } else { Limit::BelowOldEpoch };
+    (is_kept && looks_open && (is_replaced || (case.history.was_restored && has_old_epoch))).then_some(limit)
 }
 
 /// For a record of one replica that the other does not have.
