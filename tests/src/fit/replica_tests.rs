@@ -62,8 +62,8 @@ fn a_replica_with_a_higher_epoch_before_the_first_entry_of_a_longer_one_is_not_a
 #[test]
 fn a_tail_is_cut_without_a_question_only_if_the_leader_has_seen_a_later_epoch() {
     // The epochs of the replica with the high watermark; the time of its last batch; whether it leads without a question.
-    let cases: [(&[(i32, i64)], i64, bool); 4] = [
-        (&[(0, 0), (4, 5)], 100, false),
+    let cases = [
+        (&[(0, 0), (4, 5)][..], 100, false),
         (&[(0, 0), (4, 5), (8, 10)], 100, true),
         (&[(0, 0), (8, 5)], 300, true),
         (&[(0, 0), (8, 5)], 100, false),
@@ -95,4 +95,12 @@ fn an_empty_stray_directory_does_not_lead_without_a_question_if_another_has_reco
     empty.name = format!("orders-0.{:032}-stray", 1).into();
     written.name = empty.name.clone();
     assert!(fit_of([empty, written]).is_err());
+}
+
+/// Broker 1 had copied a compacted log, and lost its end in a power failure. The fit chose it, and cut the committed records of broker 2.
+#[test]
+fn a_replica_that_ends_before_its_high_watermark_cuts_no_tail_without_a_question() {
+    let mut shortened = replica(&[(0, 0), (4, 10), (5, 17)], 10);
+    shortened.high_watermark = 17;
+    assert!(fit_of([shortened, replica(&[(0, 0), (3, 6), (4, 9)], 17)]).is_err());
 }

@@ -69,8 +69,9 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
     }
     let common = common_end(ours, theirs);
     if common < theirs.end {
-        // Without a high watermark, everything may be committed.
+        // Without a high watermark, everything may be committed. One above the end of the leader may be meant for this tail.
         return committed > common
+            && ours.high_watermark <= ours.end
             && (0..=common).contains(&theirs.high_watermark)
             && has_led_later(ours, theirs);
     }
