@@ -34,7 +34,13 @@ pub(super) fn choose<'a>(
             })
         })
     };
-    ranked.iter().find(has_all).or_else(chosen).copied()
+    ranked.iter().find(has_all).filter(|_| !has_two_histories(all)).or_else(chosen).copied()
+}
+
+/// True if two replicas with records contradict each other. A third one may show no difference to either, after retention or compaction.
+fn has_two_histories(all: &[Found<'_>]) -> bool {
+    let written = || all.iter().map(|one| one.replica).filter(|replica| replica.records() > 0);
+    written().enumerate().any(|(at, a)| written().take(at).any(|b| contradict(a, b)))
 }
 
 /// Below this offset, the records of `leader` are known to be committed.
@@ -63,17 +69,29 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
     }
     let common = common_end(ours, theirs);
     if common < theirs.end {
-        // Without a high watermark, everything may be committed.
-        return committed > common && (0..=common).contains(&theirs.high_watermark);
+        // Without a high watermark, everything may be committed. One above the end of the leader may be meant for this tail.
+        return committed > common
+            && ours.high_watermark <= ours.end
+            && (0..=common).contains(&theirs.high_watermark)
+            && has_led_later(ours, theirs);
     }
     share_a_batch(ours, theirs) || !may_have_begun_again(other, leader)
 }
 
+/// True if `ours` has seen a leader after the last record of `theirs`. If not, a leader that had lost records may have committed that
+/// record, after a power failure or an earlier restore. Its high watermark is written late, and such a restore makes the epochs go back.
+fn has_led_later(ours: &Replica, theirs: &Replica) -> bool {
+    let is_against_time =
+        last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
+    ours.epochs.last().is_none_or(|last| Some(last.epoch) > last_epoch(theirs)) && !is_against_time
+}
+
 /// The offset from which the epochs of two replicas differ, or at which one of them ends.
 pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
+    // After a compaction or an earlier restore, the first entry can begin after the log start. Kafka takes the records before it for older.
     let before = |replica: &Replica, end: i64| {
         let epochs = replica.written_epochs();
-        epochs[..epochs.partition_point(|one| one.offset < end)].last().copied()
+        epochs[..epochs.partition_point(|one| one.offset < end)].last().or(epochs.first()).copied()
     };
     let mut end = a.end.min(b.end);
     while end > a.log_start.max(b.log_start)
@@ -81,7 +99,7 @@ pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
     {
         let (higher, other) = if of_a.epoch > of_b.epoch { (of_a, b) } else { (of_b, a) };
         // A replica that copied a compacted log can have this epoch from a later offset on.
-        if entry(other, higher.epoch).is_some() {
+        if entry(other, higher.epoch).is_some() || higher.offset >= end {
             break;
         }
         end = higher.offset;
@@ -115,6 +133,7 @@ fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
         || (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
     match (leader.is_set_aside(), other.is_set_aside()) {
         (true, false) => true,
+        (true, true) if ours.records() == 0 => true,
         (false, true) if theirs.log_start > ours.log_start => true,
         _ => theirs.end <= ours.log_start && is_newer,
     }

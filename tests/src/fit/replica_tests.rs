@@ -1,0 +1,106 @@
+//! Faults that the model has found, each with the replicas of one partition.
+
+use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
+use kraftlog::restore::{Action, Doubt, Fit, FitError, FitInput, fit};
+use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::Replayer;
+
+/// Each epoch is given with its first offset.
+fn replica(epochs: &[(i32, i64)], end: i64) -> Replica {
+    let mut replica = Replica::default();
+    (replica.name, replica.topic_id) = ("orders-0".into(), Uuid::from_halves(7, 7));
+    (replica.end, replica.gap, replica.bytes) = (end, -1, 1000);
+    let epoch = |pair: &(i32, i64)| {
+        let mut epoch = ReplicaEpoch::default();
+        (epoch.epoch, epoch.offset) = *pair;
+        epoch
+    };
+    replica.epochs = epochs.iter().map(epoch).collect();
+    replica
+}
+
+/// The brokers have the ids 1, 2, and so on. The copy is empty.
+fn fit_of<const N: usize>(replicas: [Replica; N]) -> Result<Fit, FitError> {
+    let (mut replayer, mut bytes) = (Replayer::default(), Vec::new());
+    let feature_level = MetadataVersion::LATEST_PRODUCTION.0;
+    let version = FeatureLevelRecord { name: METADATA_VERSION, feature_level, ..Default::default() };
+    MetadataRecord::from(version).encode(0, &mut bytes).unwrap();
+    replayer.apply_record(0, &bytes).unwrap();
+    let surveys = Vec::from_iter((1..).zip(replicas).map(|(id, replica)| {
+        let (mut survey, mut dir) = (Survey::default(), SurveyedDir::default());
+        dir.replicas.push(replica);
+        (survey.version, survey.node_id, survey.directories) = (Survey::VERSION, id, vec![dir]);
+        survey
+    }));
+    fit(&FitInput::new(replayer.image(), &surveys))
+}
+
+/// The follower joined the ISR with its gap. After the next election, consumers did not find the records of the gap.
+#[test]
+fn a_follower_with_a_gap_is_moved_away_and_copies_the_leader() {
+    let mut with_gap = replica(&[(0, 0)], 10);
+    with_gap.gap = 4;
+    let fit = fit_of([with_gap, replica(&[(0, 0)], 10)]).unwrap();
+    assert_eq!(Vec::from_iter(fit.tasks(1).iter().map(|task| &task.action)), [&Action::MoveAway]);
+    assert_eq!(fit.tasks(2), []);
+}
+
+/// A plain restore made broker 1 the leader in epoch 0, so Kafka dropped its entries of higher epochs. The fit took broker 2 for a part of
+/// that log, and Kafka cut its records without a copy.
+#[test]
+fn a_replica_with_a_higher_epoch_before_the_first_entry_of_a_longer_one_is_not_a_part_of_it() {
+    let (mut longer, mut shorter) = (replica(&[(0, 9)], 11), replica(&[(2, 0), (4, 4)], 5));
+    (longer.high_watermark, shorter.high_watermark) = (11, 5);
+    let refusal = fit_of([longer, shorter]).unwrap_err();
+    assert!(matches!(refusal.doubts[..], [Doubt::Diverged { .. }]), "{refusal:?}");
+}
+
+/// Broker 2 was the last member of the ISR, lost its records in a power failure, led again, and acknowledged a record. The fit took that
+/// record for one that was never committed, and did not ask.
+#[test]
+fn a_tail_is_cut_without_a_question_only_if_the_leader_has_seen_a_later_epoch() {
+    // The epochs of the replica with the high watermark; the time of its last batch; whether it leads without a question.
+    let cases = [
+        (&[(0, 0), (4, 5)][..], 100, false),
+        (&[(0, 0), (4, 5), (8, 10)], 100, true),
+        (&[(0, 0), (8, 5)], 300, true),
+        (&[(0, 0), (8, 5)], 100, false),
+    ];
+    for (epochs, time_ms, leads) in cases {
+        let (mut committed, mut tail) = (replica(epochs, 10), replica(&[(7, 0)], 1));
+        (committed.high_watermark, committed.last_batch_ms, tail.last_batch_ms) = (10, time_ms, 200);
+        assert_eq!(fit_of([committed, tail]).is_ok(), leads, "{epochs:?} at {time_ms}");
+    }
+}
+
+/// After a plain restore, the partition began again on broker 1, in an old epoch. The fit chose broker 3, which had copied a compacted
+/// log, and did not ask.
+#[test]
+fn two_replicas_that_contradict_each_other_are_a_doubt_although_a_third_agrees_with_both() {
+    let mut complete = replica(&[(0, 0), (2, 7)], 15);
+    complete.epochs[1].is_first = true;
+    let compacted = replica(&[(0, 0), (2, 10)], 19);
+    assert!(fit_of([complete.clone(), compacted.clone()]).is_ok());
+    assert!(fit_of([replica(&[(2, 0)], 2), complete, compacted]).is_err());
+}
+
+/// Retention had emptied the partition before a plain restore set it aside. It began again, and was set aside, too. The fit chose the empty
+/// directory, and did not ask.
+#[test]
+fn an_empty_stray_directory_does_not_lead_without_a_question_if_another_has_records() {
+    let (mut empty, mut written) = (replica(&[], 10), replica(&[(3, 0)], 3));
+    (empty.log_start, empty.last_batch_ms) = (10, -1);
+    empty.name = format!("orders-0.{:032}-stray", 1).into();
+    written.name = empty.name.clone();
+    assert!(fit_of([empty, written]).is_err());
+}
+
+/// Broker 1 had copied a compacted log, and lost its end in a power failure. The fit chose it, and cut the committed records of broker 2.
+#[test]
+fn a_replica_that_ends_before_its_high_watermark_cuts_no_tail_without_a_question() {
+    let mut shortened = replica(&[(0, 0), (4, 10), (5, 17)], 10);
+    shortened.high_watermark = 17;
+    assert!(fit_of([shortened, replica(&[(0, 0), (3, 6), (4, 9)], 17)]).is_err());
+}
