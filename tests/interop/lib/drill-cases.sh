@@ -1,6 +1,7 @@
 # Sourced by ../drill: the seeded drill, and other ways to lose and restore a cluster.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
+# Follows the step `start_joined_brokers`.
 seeded() { # SEED
     seed_random "$1"
     # With the long delay, the disks still have *-delete directories at the loss.
@@ -39,6 +40,7 @@ second_loss() { # the producers between the two losses have ids and epochs that 
     restore_with_surveys --from "$cluster/backup" && start_restored 12 11 13 && check_restored && conclude "one backup was restored twice"
 }
 
+# Follows the step `add_combined_nodes`.
 combined() { # combined|combined-static
     start_cluster "$1" "$1" && play_history 1 && lose_metadata all || return 1
     restore_with_surveys --from "$cluster/backup" && start_restored && check_restored || return 1
