@@ -4,7 +4,7 @@ use super::shell::{program, quote, quote_absolute};
 use crate::state::point::{self, Point};
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use clap::{ArgGroup, Args};
-use kraftlog::restore::{FitChoices, QuorumKind, Rebuild, ReplicaChoice, Source};
+use kraftlog::restore::{FitChoices, QuorumKind, Rebuild, ReplicaChoice, RestoreSource};
 use kraftlog_codecs::uuid::Uuid;
 use std::path::PathBuf;
 
@@ -98,13 +98,13 @@ impl RestoreArgs {
         choices
     }
 
-    pub(crate) fn source(&self) -> Source {
+    pub(crate) fn source(&self) -> RestoreSource {
         let Some(release) = &self.release_version else {
-            return self.at.map_or(Source::Copy, |at| Source::At(at.into()));
+            return self.at.map_or(RestoreSource::Copy, |at| RestoreSource::At(at.into()));
         };
         let mut rebuild = Rebuild::new(release);
         (rebuild.features, rebuild.scram) = (self.feature.clone(), self.add_scram.clone());
-        Source::Rebuild(rebuild)
+        RestoreSource::Rebuild(rebuild)
     }
 
     /// True if the operator knows that the restored state may be older than the logs of other nodes.

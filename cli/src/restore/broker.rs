@@ -10,7 +10,7 @@ use crate::output::Output;
 use crate::verify::progress::with_bar;
 use kraftlog::node::{NodeConfig, ProcessRole};
 use kraftlog::restore::{
-    Action, BrokerJoin, FitSummary, JoinState, RestoreError, RestoreEvent, is_join_interrupted,
+    BrokerJoin, FitSummary, JoinState, ReplicaAction, RestoreError, RestoreEvent, is_join_interrupted,
 };
 use kraftlog_io::{Disk, Rt, rt};
 use serde_json::json;
@@ -150,7 +150,7 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
     let (mut moved, mut renamed, mut cut) = (Vec::new(), Vec::new(), Vec::new());
     for task in join.tasks() {
         match &task.action {
-            Action::Use { new_name, cut_from } => {
+            ReplicaAction::Use { new_name, cut_from } => {
                 renamed.extend(new_name);
                 cut.extend(cut_from.map(|_| new_name.as_ref().unwrap_or(&task.name)));
             }

@@ -10,7 +10,7 @@ use crate::exit::{Exit, Failure};
 use crate::log_report::LogReport;
 use crate::output::say;
 use kraftlog::node::NodeConfig;
-use kraftlog::offline::Survey;
+use kraftlog::offline::{Survey, SurveyPool};
 use kraftlog::restore::RestoreRequest;
 use kraftlog::settings::FileFault;
 use kraftlog::{NodeId, Offset};
@@ -38,6 +38,7 @@ pub(crate) fn find(
     };
     let named = |path: &Path| named(path).unwrap_or_else(|| path.to_path_buf());
     let (mut dirs, mut elsewhere, mut surveys) = (Vec::new(), Vec::new(), Vec::new());
+    let mut pool = SurveyPool::default();
     for path in &args.from {
         let unusable = |exit, name, text: String| {
             Failure::new(exit, name, format!("--from {} cannot be used: {text}", path.display()))
@@ -54,7 +55,7 @@ pub(crate) fn find(
             dirs.push(named(path));
             continue;
         }
-        let (report, survey) =
+        let (report, mut survey) =
             read_report(path, about.len()).map_err(|text| unusable(Exit::USAGE, "UsageError", text))?;
         elsewhere.extend(report.map(|report| KnownCopy {
             name: path.display().to_string(),
@@ -62,6 +63,7 @@ pub(crate) fn find(
             is_used: true,
             report,
         }));
+        survey.iter_mut().for_each(|survey| pool.share(survey));
         surveys.extend(survey);
     }
     let older = args.older_copy.as_ref().map(|path| {

@@ -66,4 +66,6 @@ pub use request::{VerifyError, VerifyOptions};
 #[cfg(feature = "loader")]
 pub use state::{Point, State, StateError, state_at};
 #[cfg(feature = "image")]
-pub use survey::{BrokerSettings, InternalTopic, Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};
+pub use survey::{
+    BrokerSettings, InternalTopic, Replica, ReplicaEpoch, Survey, SurveyError, SurveyPool, SurveyedDir,
+};

@@ -7,7 +7,9 @@ use kraftlog::codecs::properties::Properties;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::node::NodeConfig;
 use kraftlog::offline::Survey;
-use kraftlog::restore::{BrokerJoin, JoinState, Rebuild, RestoreError, RestorePlan, RestoreRequest, Source};
+use kraftlog::restore::{
+    BrokerJoin, JoinState, Rebuild, RestoreError, RestorePlan, RestoreRequest, RestoreSource,
+};
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -73,7 +75,7 @@ fn restored(file_system: FileSystem) -> Machine {
     machine.block_on(in_lane(&machine, move |disk| async move {
         let mut request = RestoreRequest::find(&*disk, config(), &[], "here".into()).await.unwrap();
         request.surveys = [Survey::read(&*disk, &broker(), &|_| {}).await].into();
-        request.source = Source::Rebuild(Rebuild::new("4.0"));
+        request.source = RestoreSource::Rebuild(Rebuild::new("4.0"));
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
         assert_eq!(plan.fit().unwrap().tasks(11).len(), 5);
         plan.execute(&*disk, &rt, backend, &mut |_| {}).await.unwrap();

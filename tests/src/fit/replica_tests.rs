@@ -1,7 +1,7 @@
 //! Faults that the model has found, each with the replicas of one partition.
 
 use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
-use kraftlog::restore::{Action, Doubt, Fit, FitError, FitInput, fit};
+use kraftlog::restore::{Doubt, Fit, FitError, FitInput, ReplicaAction, fit};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use kraftlog_codecs::uuid::Uuid;
@@ -43,7 +43,7 @@ fn a_follower_with_a_gap_is_moved_away_and_copies_the_leader() {
     let mut with_gap = replica(&[(0, 0)], 10);
     with_gap.gap = 4;
     let fit = fit_of([with_gap, replica(&[(0, 0)], 10)]).unwrap();
-    assert_eq!(Vec::from_iter(fit.tasks(1).iter().map(|task| &task.action)), [&Action::MoveAway]);
+    assert_eq!(Vec::from_iter(fit.tasks(1).iter().map(|task| &task.action)), [&ReplicaAction::MoveAway]);
     assert_eq!(fit.tasks(2), []);
 }
 
@@ -80,7 +80,7 @@ fn a_tail_is_cut_without_a_question_only_if_the_leader_has_seen_a_later_epoch() 
 #[test]
 fn two_replicas_that_contradict_each_other_are_a_doubt_although_a_third_agrees_with_both() {
     let mut complete = replica(&[(0, 0), (2, 7)], 15);
-    complete.epochs[1].is_first = true;
+    std::sync::Arc::make_mut(&mut complete.epochs)[1].is_first = true;
     let compacted = replica(&[(0, 0), (2, 10)], 19);
     assert!(fit_of([complete.clone(), compacted.clone()]).is_ok());
     assert!(fit_of([replica(&[(2, 0)], 2), complete, compacted]).is_err());

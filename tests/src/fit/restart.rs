@@ -6,7 +6,7 @@ use super::judge::{Verdict, ensure};
 use super::ledger::Fate;
 use super::limit::{self, Limit, Placed};
 use super::log::{Entry, Key, Log, Record};
-use kraftlog::restore::Action;
+use kraftlog::restore::ReplicaAction;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_image::Partition;
 use std::collections::{BTreeMap, BTreeSet};
@@ -101,8 +101,8 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
             case.fit.tasks(broker).iter().find(|task| task.directory == log.directory && task.name == name);
         done += usize::from(task.is_some());
         let cut_from = match task.map(|task| &task.action) {
-            Some(Action::MoveAway) => continue,
-            Some(Action::Use { new_name, cut_from }) => {
+            Some(ReplicaAction::MoveAway) => continue,
+            Some(ReplicaAction::Use { new_name, cut_from }) => {
                 if let Some(new_name) = new_name {
                     log.state = PartitionDirState::Live;
                     ensure!(*new_name == log.name(), "a new name is wrong: {new_name}");

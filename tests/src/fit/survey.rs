@@ -53,7 +53,7 @@ pub(super) fn replica(broker: &Broker, log: &Log) -> Replica {
     replica
 }
 
-fn epochs(broker: &Broker, log: &Log) -> Box<[ReplicaEpoch]> {
+fn epochs(broker: &Broker, log: &Log) -> std::sync::Arc<[ReplicaEpoch]> {
     // The batches that are read add epochs above those in the file. That happens only after a plain restore.
     let checked_from = if log.is_in_use() { log.synced } else { 0 };
     let read_from =

@@ -4,7 +4,7 @@
 //! partition, one replica is behind. The copy lacks every tenth topic.
 
 use kraftlog::image::{Image, Replayer};
-use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
+use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyPool, SurveyedDir};
 use kraftlog::restore::{FitInput, fit};
 use kraftlog_benches::input::TIMESTAMP;
 use kraftlog_benches::{clock, process};
@@ -103,7 +103,7 @@ fn image() -> Image {
     replayer.image().clone()
 }
 
-/// One after the other, and with lists that grow, as when they are read from reports.
+/// One after the other, and with lists that grow, as `kraftlog restore` reads them from reports.
 fn surveys() -> Vec<Survey> {
     let survey = |broker: i32| {
         let mut survey = Survey::default();
@@ -128,7 +128,12 @@ fn surveys() -> Vec<Survey> {
             .for_each(|dir| dir.replicas.sort_unstable_by(|a, b| a.name.cmp(&b.name)));
         survey
     };
-    (0..BROKERS).map(survey).collect()
+    let mut pool = SurveyPool::default();
+    let shared = |mut survey| {
+        pool.share(&mut survey);
+        survey
+    };
+    (0..BROKERS).map(survey).map(shared).collect()
 }
 
 fn replica(topic: i32, partition: i32, is_behind: bool) -> Replica {

@@ -58,7 +58,7 @@ fn a_replica_that_retention_has_emptied_leads_and_the_stale_one_is_kept() {
 #[test]
 fn committed_records_of_an_older_epoch_win_against_a_longer_end_of_a_newer_one() {
     let cluster = orders(&[12, 11]);
-    cluster.replica("11a/orders-0", 1, &[run(0, 10), run(1, 2)]);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10), run(1, 2), run(3, 0)]);
     cluster.replica("12a/orders-0", 1, &[run(0, 10), run(2, 5)]);
     cluster.offsets("11a", "replication", &["orders 0 12"]);
     cluster.offsets("12a", "replication", &["orders 0 10"]);

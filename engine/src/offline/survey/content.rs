@@ -4,6 +4,7 @@ use super::settings::BrokerSettings;
 use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::uuid::Uuid;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// The topic in the name of the folder in which a join keeps files. No survey lists this folder.
 pub(crate) const KEPT_TOPIC: &str = "kraftlog-kept";
@@ -59,12 +60,12 @@ pub struct SurveyedDir {
 #[non_exhaustive]
 pub struct Replica {
     /// The name of the directory, such as `orders-3` or `orders-3.<32 digits>-stray`.
-    pub name: Box<str>,
+    pub name: Arc<str>,
     /// From `partition.metadata`. [`Uuid::ZERO`] if there is none.
     #[serde(with = "text_form")]
     pub topic_id: Uuid,
     /// The leader epochs, oldest first. The last ones may have no records.
-    pub epochs: Box<[ReplicaEpoch]>,
+    pub epochs: Arc<[ReplicaEpoch]>,
     /// The first offset that a consumer can read.
     pub log_start: i64,
     /// Everything below was committed. More may be, because a broker writes it only every few seconds. -1 if it is not known.

@@ -2,9 +2,10 @@
 //!
 //! - `content`: the [`Survey`], and its JSON form; `settings`: the part that comes from the configuration;
 //! - `read`: the log directories of a broker; `replica`: one partition, as Kafka will load it;
-//! - `segment`: the batches of one of its segments.
+//! - `segment`: the batches of one of its segments; `pool`: shares memory between surveys.
 
 mod content;
+mod pool;
 mod read;
 mod replica;
 pub(crate) mod segment;
@@ -12,6 +13,7 @@ mod settings;
 
 pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name};
 pub use content::{Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};
+pub use pool::SurveyPool;
 pub(crate) use read::replica_sizes;
 pub(crate) use replica::tail;
 pub use settings::{BrokerSettings, InternalTopic};

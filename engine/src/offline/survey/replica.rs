@@ -56,7 +56,7 @@ pub(super) enum Unreadable {
 }
 
 /// The segments that Kafka checks.
-pub(super) fn unsynced<'a>(files: &'a Files, known: Checkpoints) -> &'a [Segment] {
+pub(super) fn unsynced(files: &Files, known: Checkpoints) -> &[Segment] {
     if known.is_clean { &[] } else { &files.segments[files.segment_of(known.recovery_point.unwrap_or(0))..] }
 }
 

@@ -13,7 +13,7 @@ use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::{self, Replayed};
 use super::snapshot_state;
-use super::source::Source;
+use super::source::RestoreSource;
 use super::summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT};
 use super::transfer::copy_file;
 use crate::files::snapshot::encode::Head;
@@ -59,7 +59,7 @@ impl Fitting {
         request: &RestoreRequest,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<Option<LogCopy>, RestoreError> {
-        let Source::Rebuild(rebuild) = &request.source else { return Ok(None) };
+        let RestoreSource::Rebuild(rebuild) = &request.source else { return Ok(None) };
         let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
         (self.image, self.is_made) = (Some(image), true);
         Ok(Some(copy))
@@ -74,7 +74,7 @@ impl Fitting {
     ) -> Result<(LogCopy, Replayed), RestoreError> {
         let mut copy = copy.clone();
         let point = match request.source {
-            Source::At(point) => Some(point),
+            RestoreSource::At(point) => Some(point),
             _ => before_unused_fit(disk, request, &copy).await?,
         };
         if let Some(point) = point {
@@ -102,8 +102,7 @@ impl Fitting {
         let has_joined =
             last_join.is_some() || brokers.iter().all(|broker| broker.id != request.config.node_id().0);
         // The hash has no passwords, so they may be other ones.
-        let may_differ =
-            matches!(&request.source, Source::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
+        let may_differ = matches!(&request.source, RestoreSource::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
         if summary.brokers == brokers
             && summary.options_hash == options_hash(request)
             && !may_differ
@@ -168,7 +167,7 @@ impl Fitting {
         let image = self.image.clone().unwrap_or_default();
         let mut input = FitInput::new(&image, &request.surveys);
         (input.choices, input.random) = (request.choices.clone(), random);
-        input.is_earlier_state = matches!(request.source, Source::At(_));
+        input.is_earlier_state = matches!(request.source, RestoreSource::At(_));
         let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
         input.other_brokers =
             newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
@@ -340,10 +339,10 @@ fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
 fn options_hash(request: &RestoreRequest) -> u64 {
     let FitChoices { lost_brokers, lost_directories, undelete, topics, replicas } = &request.choices;
     let source = match &request.source {
-        Source::Copy | Source::At(Point::End) => json!(null),
-        Source::At(Point::Offset(offset)) => json!({ "offset": offset.0 }),
-        Source::At(Point::TimeMs(time_ms)) => json!({ "timeMs": time_ms }),
-        Source::Rebuild(rebuild) => json!([rebuild.release_version, rebuild.features]),
+        RestoreSource::Copy | RestoreSource::At(Point::End) => json!(null),
+        RestoreSource::At(Point::Offset(offset)) => json!({ "offset": offset.0 }),
+        RestoreSource::At(Point::TimeMs(time_ms)) => json!({ "timeMs": time_ms }),
+        RestoreSource::Rebuild(rebuild) => json!([rebuild.release_version, rebuild.features]),
     };
     let ids = [lost_directories, topics].map(|ids| Vec::from_iter(ids.iter().map(Uuid::to_string)));
     let replicas = Vec::from_iter(replicas.iter().map(|choice| (choice.broker, &choice.name)));

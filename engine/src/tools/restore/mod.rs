@@ -105,9 +105,9 @@ pub use request::{CopyPosition, FoundCopy, RestoreRequest};
 pub use {
     broker::{BrokerJoin, JoinState},
     fit::{
-        Action, BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport,
-        FittedTopic, KeptReplica, ReplicaChoice, ReplicaSide, SUSPENDED, TopicSide, fit,
+        BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport, FittedTopic,
+        KeptReplica, ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicSide, fit,
     },
-    source::{Rebuild, Source},
+    source::{Rebuild, RestoreSource},
     summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT},
 };

@@ -83,7 +83,7 @@ pub struct RestoreRequest {
     pub other_brokers: Vec<crate::values::ids::NodeId>,
     /// An earlier point, or no copy at all.
     #[cfg(feature = "image")]
-    pub source: super::source::Source,
+    pub source: super::source::RestoreSource,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
 }
@@ -157,7 +157,7 @@ impl RestoreRequest {
     pub(super) fn needs_fit(&self) -> bool {
         #[cfg(feature = "image")]
         return !self.join
-            && !(self.surveys.is_empty() && self.choices == Default::default() && self.takes_whole_copy());
+            && (!self.surveys.is_empty() || self.choices != Default::default() || !self.takes_whole_copy());
         #[cfg(not(feature = "image"))]
         false
     }
@@ -165,7 +165,7 @@ impl RestoreRequest {
     /// False for an earlier point, and without a copy. Then it does not matter what comes after the end of a copy.
     pub(super) fn takes_whole_copy(&self) -> bool {
         #[cfg(feature = "image")]
-        return matches!(self.source, super::source::Source::Copy);
+        return matches!(self.source, super::source::RestoreSource::Copy);
         #[cfg(not(feature = "image"))]
         true
     }

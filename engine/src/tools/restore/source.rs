@@ -6,7 +6,7 @@ use std::fmt;
 /// Where the restored state comes from. All but the first need the surveys of the brokers.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
-pub enum Source {
+pub enum RestoreSource {
     /// The chosen copy, up to its end.
     #[default]
     Copy,

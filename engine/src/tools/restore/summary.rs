@@ -2,7 +2,7 @@
 
 use super::dirs::FIT;
 use super::error::RestoreError;
-use super::fit::{FittedTopic, SUSPENDED};
+use super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::json_file;
 use crate::offline::{Place, Target};
 use kraftlog_io::Disk;
@@ -104,7 +104,7 @@ impl FitSummary {
 fn settings_line(topic: &FittedTopic) -> Option<String> {
     let quote = |word: &str| shlex::try_quote(&word.replace('\0', "")).unwrap_or_default().into_owned();
     let (mut added, mut deleted) = (Vec::new(), Vec::new());
-    for (key, suspended) in SUSPENDED {
+    for (key, suspended) in SUSPENDED_SETTINGS {
         match topic.earlier_settings.get(key) {
             Some(None) => deleted.push(key.to_owned()),
             Some(Some(value)) if value.contains(',') => added.push(format!("{key}=[{value}]")),

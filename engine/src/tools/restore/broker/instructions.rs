@@ -6,7 +6,7 @@ use crate::offline::Survey;
 use crate::offline::survey::is_topic_name;
 use crate::tools::restore::dirs::FIT;
 use crate::tools::restore::error::RestoreError;
-use crate::tools::restore::fit::{Action, BrokerTask};
+use crate::tools::restore::fit::{BrokerTask, ReplicaAction};
 use crate::tools::restore::json_file::{self, VERSION};
 use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_io::{Disk, IoError};
@@ -60,8 +60,8 @@ impl Instructions {
         let mut renamed = Vec::new();
         for task in self.tasks_in(directory).filter(|_| is_done) {
             match &task.action {
-                Action::MoveAway => drop(sizes.remove(&task.name)),
-                Action::Use { new_name, .. } => {
+                ReplicaAction::MoveAway => drop(sizes.remove(&task.name)),
+                ReplicaAction::Use { new_name, .. } => {
                     renamed.extend(new_name.clone().and_then(|name| Some((name, sizes.remove(&task.name)?))))
                 }
             }
@@ -84,7 +84,7 @@ impl Instructions {
             };
             let dir = self.survey.directories.get(task.directory);
             dir.is_some_and(|dir| dir.replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).is_ok())
-                && !matches!(&task.action, Action::Use { new_name: Some(name), .. } if !is_live(name))
+                && !matches!(&task.action, ReplicaAction::Use { new_name: Some(name), .. } if !is_live(name))
         };
         match self.tasks.iter().find(|task| !is_valid(task)) {
             Some(task) => Err(format!("the task for {:?} is not valid", task.name)),

@@ -18,7 +18,7 @@ use crate::offline::survey::tail;
 
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::event::RestoreEvent;
-use crate::tools::restore::fit::Action;
+use crate::tools::restore::fit::ReplicaAction;
 use crate::tools::restore::transfer::{copy_file, move_files};
 
 use kraftlog_codecs::names::{self, PartitionDir};
@@ -141,7 +141,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         let Journal { instructions, closings, .. } = &mut self.journal;
         for (number, task) in instructions.tasks.iter().enumerate() {
             if instructions.survey.directories[task.directory].clean_stop
-                && matches!(task.action, Action::Use { new_name: Some(_), .. })
+                && matches!(task.action, ReplicaAction::Use { new_name: Some(_), .. })
             {
                 closings.insert(
                     number,
@@ -163,7 +163,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 );
             }
             for task in self.journal.instructions.tasks_in(directory) {
-                let Action::Use { cut_from: Some(offset), .. } = task.action else { continue };
+                let ReplicaAction::Use { cut_from: Some(offset), .. } = task.action else { continue };
                 let replica = dir.join(&task.name);
                 for (segment, position) in tail(disk, &replica, offset).await? {
                     let name = names::segment_name(segment.base);
@@ -212,8 +212,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             let Some(name) = PartitionDir::parse(&task.name) else { continue };
             let is_set_aside = name.state.is_set_aside();
             match &task.action {
-                Action::MoveAway if !is_set_aside => stale.extend([name.to_string()]),
-                Action::Use { new_name, .. } if is_set_aside => stale.extend(new_name.clone()),
+                ReplicaAction::MoveAway if !is_set_aside => stale.extend([name.to_string()]),
+                ReplicaAction::Use { new_name, .. } if is_set_aside => stale.extend(new_name.clone()),
                 _ => {}
             }
         }
@@ -255,8 +255,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             let (from, closings) =
                 (dir.join(&task.name), self.journal.closings.get(&number).cloned().unwrap_or_default());
             match &task.action {
-                Action::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
-                Action::Use { new_name, .. } => {
+                ReplicaAction::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
+                ReplicaAction::Use { new_name, .. } => {
                     renames.back.extend(new_name.as_ref().map(|name| (from, dir.join(name), closings)))
                 }
             }

@@ -9,7 +9,7 @@ const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 const BROKER_RESOURCE: i8 = 4;
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
-pub const SUSPENDED: [(&str, &str); 4] = [
+pub const SUSPENDED_SETTINGS: [(&str, &str); 4] = [
     (UNCLEAN_ELECTION, "false"),
     ("cleanup.policy", "delete"),
     ("retention.ms", "-1"),
@@ -61,9 +61,9 @@ impl Internal {
     }
 }
 
-/// The part of [`SUSPENDED`] that this topic gets.
+/// The part of [`SUSPENDED_SETTINGS`] that this topic gets.
 pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
-    if Internal::of(name).is_some() { &SUSPENDED[..1] } else { &SUSPENDED }
+    if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 
 /// What ends the suspension of a topic of the copy. `before` is that of an earlier fit, which counts while its suspension lasts.

@@ -21,9 +21,9 @@ mod run;
 mod tasks;
 mod topic;
 
-pub use configs::{EarlierSettings, SUSPENDED};
+pub use configs::{EarlierSettings, SUSPENDED_SETTINGS};
 pub use doubt::{Doubt, FitError, ReplicaSide, TopicSide};
 pub use input::{FitChoices, FitInput, ReplicaChoice};
 pub use report::{FitReport, FittedTopic, KeptReplica};
 pub use run::{Fit, fit};
-pub use tasks::{Action, BrokerTask};
+pub use tasks::{BrokerTask, ReplicaAction};

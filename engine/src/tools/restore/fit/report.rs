@@ -1,6 +1,6 @@
 //! What a fit brings back, and what it does not.
 
-use super::configs::{EarlierSettings, SUSPENDED};
+use super::configs::{EarlierSettings, SUSPENDED_SETTINGS};
 use serde::{Deserialize, Serialize};
 
 /// The result of a fit for people. Partitions are named as their directories are: `orders-3`.
@@ -64,7 +64,7 @@ pub struct FittedTopic {
 impl FittedTopic {
     /// True if its retention and its compaction are not known: it was adopted, or the copy was made during a suspension.
     pub fn has_unknown_settings(&self) -> bool {
-        !self.is_internal && self.earlier_settings.len() < SUSPENDED.len()
+        !self.is_internal && self.earlier_settings.len() < SUSPENDED_SETTINGS.len()
     }
 }
 

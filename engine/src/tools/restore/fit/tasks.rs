@@ -12,14 +12,14 @@ pub struct BrokerTask {
     /// Its name there.
     pub name: String,
     /// What is done.
-    pub action: Action,
+    pub action: ReplicaAction,
 }
 
 /// See [`BrokerTask`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 #[non_exhaustive]
-pub enum Action {
+pub enum ReplicaAction {
     /// The broker must not use it, and would remove it or its records. It is moved to where Kafka does not look.
     MoveAway,
     /// The broker continues with it.

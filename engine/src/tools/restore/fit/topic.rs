@@ -10,7 +10,7 @@ use super::leader::{self, can_follow, committed_end, common_end};
 use super::placement::{Member, Spare, place};
 use super::records::{NewPartition, Records};
 use super::report::{FitReport, FittedTopic, KeptReplica};
-use super::tasks::{Action, BrokerTask};
+use super::tasks::{BrokerTask, ReplicaAction};
 use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
@@ -71,7 +71,7 @@ impl Fitter<'_> {
     pub(super) fn leave_out(&mut self, found: &Found<'_>, records: Option<i64>) {
         // Kafka gives a stray directory the log start of the replica with its name, and removes all segments if it ends before that.
         if found.state != PartitionDirState::Stray || found.replica.bytes > 0 {
-            self.add_task(found, Action::MoveAway);
+            self.add_task(found, ReplicaAction::MoveAway);
         }
         self.add_kept(found, records);
     }
@@ -245,13 +245,13 @@ impl Fitter<'_> {
             let is_cut = common < replica.end || replica.invalid_bytes > 0;
             let cut_from = is_cut.then_some(if replica.invalid_bytes == replica.bytes { 0 } else { common });
             if new_name.is_some() || is_cut {
-                self.add_task(found, Action::Use { new_name, cut_from });
+                self.add_task(found, ReplicaAction::Use { new_name, cut_from });
                 self.add_kept(found, Some(replica.end - common));
             }
         }
     }
 
-    fn add_task(&mut self, found: &Found<'_>, action: Action) {
+    fn add_task(&mut self, found: &Found<'_>, action: ReplicaAction) {
         let task =
             BrokerTask { directory: found.directory as usize, name: found.replica.name.to_string(), action };
         self.tasks.entry(found.broker).or_default().push(task);
