@@ -14,6 +14,8 @@ seeded() { # SEED
     pick all all controller
     story+=" LOSS($picked)"
     lose_metadata "$picked"
+    local brokers_first=''
+    (($1 % 3)) || brokers_first=1 story+=' BROKERS-FIRST'
     restore_with_surveys --from "$cluster/backup" && start_restored && check_restored && conclude "history:$story"
 }
 
@@ -27,6 +29,7 @@ stop_brokers() { # one after the other, so that the ISRs shrink
 }
 
 rebuild() {
+    local brokers_first=1
     start_cluster rebuild separate && play_history 1 && lose_metadata all || return 1
     restore_with_surveys --rebuild --release-version "${version%.*}" --add-scram "$SCRAM_1" || return 1
     ! grep -q secret-of-a-test "$desk/plan" "$plan" || { why="the plan shows the password" where=$plan; return 1; }
@@ -68,7 +71,8 @@ strays() { # a restore without surveys comes first. No broker is behind and no m
         compgen -G "$cluster/$id.*-stray" >/dev/null || { why="Kafka made no stray directory of $id" where=$cluster; return 1; }
     done
 
-    kill_cluster
+    # After a clean stop, Kafka trusts the files of the stray directories, which it has never closed.
+    stop_brokers && kill_cluster || return 1
     doubts=newer-log
     restore_with_surveys --from "$cluster/backup" && start_restored && check_restored &&
         conclude "a restore without surveys had failed the checks, and left *-stray directories"
@@ -97,7 +101,7 @@ offline_replica() { # back to the time before a deletion; only a broker that was
     add_topic payments 11:13,13:12 && produce && take_backup observe && produce && stop_broker 13 KILL && drop_topic payments && produce || return 1
     await_disk has_no_path "$cluster/1[12]/?/payments-*" && lose_metadata controller && ask expect-undeleted payments || return 1
     topics+=(payments)
-    restore_with_surveys --from "$cluster/backup" --undelete payments && start_restored 11 12 13 && check_restored &&
+    restore_with_surveys --from "$cluster/backup" && start_restored 11 12 13 && check_restored &&
         conclude "the deleted topic is back from its last replica, whose broker started last"
 }
 
@@ -118,7 +122,7 @@ earlier_state() { # --at before a deletion, and before a record on which the con
 
     cp -a "$cluster"/saved/* "$cluster/"
     ask expect-undeleted payments && topics+=(payments)
-    restore_with_surveys --at "$at" --undelete payments && start_restored && check_restored && ask await-setting payments retention.ms=-1 &&
+    restore_with_surveys --at "$at" && start_restored && check_restored && ask await-setting payments retention.ms=-1 &&
         conclude "the controller that died runs again, the deleted topic is back from saved directories, and a newer topic was adopted"
 }
 

@@ -88,12 +88,20 @@ start_restored() { # [BROKER]...: joins the brokers and starts all nodes; the br
         ! grep -qE "^[0-9]+\. Join brokers? [^.]*\<$id\>" "$plan" || follow '. Join broker' "$id" || return 1
     done
     kept_files >"$desk/kept"
+    stray_dirs >"$desk/strays"
+    # Brokers that wait for the controller fetch its snapshot before anything else.
+    for id in ${brokers_first:+"${order[@]}"}; do launch "$id"; done
+    for id in ${brokers_first:+"${order[@]}"}; do wait_log "$id" 'Waiting for controller quorum voters future' || return 1; done
     follow '. Start (node|controller)' "${first[@]}" || return 1
     # Static voters that are also the brokers run already.
     [ ${#first[@]} -gt 1 ] || follow '. Start broker' "${order[@]}" || return 1
     for id in "${order[@]}"; do wait_started "$id" || return 1; done
+    where=$desk/strays
+    stray_dirs | diff "$where" - >"$where.diff" || { why="a broker has set a replica aside: $(tail -1 "$where.diff")"; return 1; }
     settle && follow '. Compare the ends'
 }
+
+stray_dirs() { find "$cluster"/1?/ -mindepth 2 -maxdepth 2 -name '*-stray' | sort; }
 
 kept_files() { # prints the checksum and the name of each file that --join has kept
     find "$cluster"/1?/ -type f \( -path '*/kraftlog-kept-*' -o -path '*/kraftlog.before-restore-*' \) -exec cksum {} + | sort

@@ -51,6 +51,7 @@ fn the_first_screen_says_what_comes_back_and_what_does_not() {
 }
 
 /// Follows the step `survey`.
+/// Follows the step `survey_step`.
 /// Follows the step `join_brokers`.
 /// Follows the row "brokers that you cannot survey".
 #[test]

@@ -233,14 +233,10 @@ impl BrokerJoin {
 
     /// The folders with replicas and parts of them, one for each log directory that has a task.
     pub fn kept_in(&self) -> Vec<PathBuf> {
-        let instructions = &self.journal.instructions;
-        let dirs = self
-            .config
-            .log_dirs()
-            .iter()
-            .enumerate()
-            .filter(|(directory, _)| instructions.tasks_in(*directory).next().is_some());
-        dirs.map(|(_, dir)| Kept::new(dir, instructions.epoch).folder).collect()
+        Kept::of_all(&self.config, &self.journal.instructions)
+            .into_iter()
+            .map(|(.., kept)| kept.folder)
+            .collect()
     }
 
     /// The folder that gets the old metadata log, if there is one. `None` for a controller that gets the restored log.

@@ -3,6 +3,8 @@
 //! Kafka does not start if a log directory has a folder that is no partition. So the folder has the name of a stray partition: Kafka never
 //! removes one, and does not look into its folders. It is on the disk of the replicas, so they get there by a rename.
 
+use super::instructions::Instructions;
+use crate::node::NodeConfig;
 use crate::offline::survey::{KEPT_REPLICAS, KEPT_TOPIC};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use std::path::{Path, PathBuf};
@@ -19,7 +21,20 @@ pub(super) struct Kept {
 }
 
 impl Kept {
-    pub(super) fn new(log_dir: &Path, epoch: i32) -> Kept {
+    /// For each log directory with a task: its place in the survey, its path, and its folders.
+    pub(super) fn of_all<'a>(
+        config: &'a NodeConfig,
+        instructions: &Instructions,
+    ) -> Vec<(usize, &'a Path, Kept)> {
+        let dirs = config
+            .log_dirs()
+            .iter()
+            .enumerate()
+            .filter(|(directory, _)| instructions.tasks_in(*directory).next().is_some());
+        dirs.map(|(directory, dir)| (directory, dir.as_path(), Kept::new(dir, instructions.epoch))).collect()
+    }
+
+    fn new(log_dir: &Path, epoch: i32) -> Kept {
         let folder = log_dir.join(format!("{KEPT_TOPIC}-0.{epoch:032}-stray"));
         Kept {
             moved: folder.join(KEPT_REPLICAS),

@@ -265,14 +265,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     }
 
     fn dirs_with_tasks(&self) -> Vec<(usize, &'a Path, Kept)> {
-        let instructions = &self.journal.instructions;
-        let dirs = self
-            .config
-            .log_dirs()
-            .iter()
-            .enumerate()
-            .filter(|(directory, _)| instructions.tasks_in(*directory).next().is_some());
-        dirs.map(|(directory, dir)| (directory, dir.as_path(), Kept::new(dir, instructions.epoch))).collect()
+        Kept::of_all(self.config, &self.journal.instructions)
     }
 
     async fn rename_to_free_name(&mut self, from: &Path, to: &Path) -> Result<(), RestoreError> {
