@@ -59,10 +59,10 @@ pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::{FORMAT_MARKER, META_PROPERTIES_BYTES_MAX};
-#[cfg(feature = "loader")]
 pub(crate) use ensemble::{JOIN_INTERRUPTED, JOIN_JOURNAL, JOINING_IDENTITY};
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
+#[cfg(feature = "loader")]
 pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 
