@@ -56,7 +56,7 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
         has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
         about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
         about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
-        about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept.")),
+        about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept. To get one back, add --undelete NAME, without --choose-topic.")),
         about(&kept, "replica", |which| format!("Records and bytes that no leader has, in {which}. A copy is kept.")),
         about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
         (!report.brokers_with_moved_replicas.is_empty()).then(|| format!(

@@ -58,8 +58,11 @@ impl Case {
             input.deleted_topics = history.copy.deleted.clone();
         }
         let mut fit = operator::fit_with_answers(&history.cluster, &mut input);
-        if !fit.report().deleted_topics.is_empty() && rng.bool() {
+        input.choices.undelete.extend(operator::missed_topics(&history.cluster, &fit));
+        if rng.bool() {
             input.choices.undelete.extend(fit.report().deleted_topics.iter().cloned());
+        }
+        if !input.choices.undelete.is_empty() {
             fit = operator::fit_with_answers(&history.cluster, &mut input);
         }
         let image = append(

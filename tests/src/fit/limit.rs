@@ -1,11 +1,13 @@
 //! What the fit cannot know. In each of these cases, a harmless history gives the same surveys.
+//!
+//! Without a plain restore in the history, none of them excuses a record that is owed, unless it is before the log start of its leader.
 
 use super::case::Case;
 use super::ledger::Fate;
 use super::log::{Log, Record};
 use super::survey;
 use kraftlog::offline::Replica;
-use kraftlog_codecs::names::PartitionDirState;
+use std::collections::BTreeSet;
 
 /// Why the cluster lacks an acknowledged record of a disk, although the fit did not refuse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,11 +19,6 @@ pub(super) enum Limit {
     BelowOldEpoch,
     /// Kafka had continued with other records, and then moved the log start above it. It looks as if retention has removed it.
     BeforeStart,
-    /// Its topic has moved to a disk that is lost, and only `*-delete` directories are left. It looks deleted, and the report says so.
-    MovedToLostDisk,
-    /// The copy has the deletion of its topic, and a restore from an older copy has brought the topic back. It looks as on a broker that was
-    /// offline during the deletion. The report names it.
-    DeletedInCopy,
     /// After a plain restore, two replicas have other records in one epoch, but no batch that both surveys have read differs.
     SameEpochTwice,
     /// A replica that copied a compacted log has an epoch from a later offset on. A tail that Kafka has replaced looks like a part of it.
@@ -31,23 +28,22 @@ pub(super) enum Limit {
     EpochsWentBack,
 }
 
+/// What a limit costs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Harm {
+    /// The leader lacks a record that the cluster owes.
+    Owed,
+    /// It lacks one that Kafka had replaced before the loss.
+    Replaced,
+    /// A follower stays different from its leader.
+    Follower,
+}
+
+/// The limits that one history has met.
+pub(super) type Limits = BTreeSet<(Harm, Limit)>;
+
 /// A directory with its broker.
 pub(super) type Placed<'a> = (i32, &'a Log);
-
-/// For a topic that does not return.
-pub(super) fn of_topic(case: &Case, log: &Log) -> Option<Limit> {
-    let (cluster, report, name) = (&case.history.cluster, case.fit.report(), log.key.name);
-    let is_named = report.deleted_topics.iter().chain(&report.replaced_topics).any(|other| other == name);
-    let mut all = cluster.logs().filter(|(_, other)| other.key.topic == log.key.topic);
-    let has_lost = cluster.brokers.values().any(|broker| broker.is_lost);
-    if !is_named || case.choices.undelete.contains(name) {
-        None
-    } else if has_lost && all.all(|(_, other)| other.state == PartitionDirState::Delete) {
-        Some(Limit::MovedToLostDisk)
-    } else {
-        case.deleted_topics.contains(&log.key.topic).then_some(Limit::DeletedInCopy)
-    }
-}
 
 /// For a record that the leader does not have.
 pub(super) fn of_record(
@@ -108,8 +104,14 @@ fn is_hidden(case: &Case, a: Placed<'_>, b: Placed<'_>, offset: i64) -> bool {
     let may_be_same = |(of_a, of_b)| {
         of_a == of_b || may_begin_earlier(if of_a < of_b { &a } else { &b }, i32::max(of_a, of_b))
     };
-    let has_other_crc =
-        marks(&a).any(|(place, ours)| marks(&b).any(|(other, theirs)| place == other && ours != theirs));
+    // Each replica may have a tail of another epoch.
+    let is_shared = |(at, is_end): (i64, bool)| {
+        let at = at - i64::from(is_end);
+        at <= offset || epoch_at(&a, at) == epoch_at(&b, at)
+    };
+    let has_other_crc = marks(&a).any(|(place, ours)| {
+        is_shared(place) && marks(&b).any(|(other, theirs)| place == other && ours != theirs)
+    });
     (a.log_start.max(b.log_start)..a.end.min(b.end)).contains(&offset)
         && epoch_at(&a, offset).zip(epoch_at(&b, offset)).is_none_or(may_be_same)
         && !has_other_crc
@@ -119,11 +121,9 @@ fn epoch_at(replica: &Replica, offset: i64) -> Option<i32> {
     replica.epochs.iter().rfind(|one| one.offset <= offset).map(|one| one.epoch)
 }
 
-/// The batches that were read: epoch, offset, and whether it is the last one; and the CRC.
-fn marks(replica: &Replica) -> impl Iterator<Item = ((Option<i32>, i64, bool), u32)> {
-    let first =
-        replica.epochs.iter().filter_map(|one| Some(((Some(one.epoch), one.offset, false), one.crc?)));
-    first.chain(
-        replica.last_batch_crc.map(|crc| ((epoch_at(replica, replica.end - 1), replica.end - 1, true), crc)),
-    )
+/// The batches that were read: an offset, and whether the batch ends before it; and the CRC.
+fn marks(replica: &Replica) -> impl Iterator<Item = ((i64, bool), u32)> {
+    let epochs = replica.epochs.iter();
+    let all = epochs.flat_map(|one| [((one.offset, false), one.crc), ((one.offset, true), one.crc_before)]);
+    all.chain([((replica.end, true), replica.last_batch_crc)]).filter_map(|(place, crc)| Some((place, crc?)))
 }

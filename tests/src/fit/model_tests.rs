@@ -1,7 +1,7 @@
 //! The fit on random histories. `SEEDS` is one seed, whose disks are printed, or a range such as `0..100000`.
 
 use super::case::Case;
-use super::limit::Limit;
+use super::limit::{Harm, Limit};
 use super::{judge, restart};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -19,7 +19,7 @@ struct Tally {
     /// Those in which the operator had to choose a topic or a replica.
     refused: usize,
     /// Their number, and the first seed.
-    limits: BTreeMap<Limit, (usize, u64)>,
+    limits: BTreeMap<(Harm, Limit), (usize, u64)>,
 }
 
 fn seeds() -> Range<u64> {

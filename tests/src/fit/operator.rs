@@ -1,7 +1,9 @@
 //! An operator who knows what was acknowledged, and answers the refusals of the fit.
 
 use super::cluster::Cluster;
-use kraftlog::restore::{Doubt, Fit, FitChoices, FitInput, ReplicaChoice, ReplicaSide, TopicSide, fit};
+use kraftlog::restore::{
+    Doubt, Fit, FitChoices, FitInput, KeptReplica, ReplicaChoice, ReplicaSide, TopicSide, fit,
+};
 
 /// The fit asks about brokers, then about topics, then about replicas.
 const REFUSALS_MAX: usize = 3;
@@ -20,6 +22,19 @@ pub(super) fn fit_with_answers(cluster: &Cluster, input: &mut FitInput<'_>) -> F
         }
     }
     fit(input).expect("every doubt was answered")
+}
+
+/// The plan names the topics that count as deleted, and offers `--undelete`. These are the ones whose users would miss records.
+pub(super) fn missed_topics(cluster: &Cluster, fit: &Fit) -> Vec<String> {
+    let report = fit.report();
+    let is_missed = |name: &&String| {
+        cluster.logs().any(|(broker, log)| {
+            let is_left_out =
+                |kept: &KeptReplica| kept.is_other_topic && kept.broker == broker && kept.name == log.name();
+            log.key.name == *name && cluster.ledger.owed(log) > 0 && report.kept.iter().any(is_left_out)
+        })
+    };
+    report.deleted_topics.iter().chain(&report.replaced_topics).filter(is_missed).cloned().collect()
 }
 
 fn answer(cluster: &Cluster, doubt: &Doubt, choices: &mut FitChoices) {

@@ -104,3 +104,42 @@ fn a_replica_that_ends_before_its_high_watermark_cuts_no_tail_without_a_question
     shortened.high_watermark = 17;
     assert!(fit_of([shortened, replica(&[(0, 0), (3, 6), (4, 9)], 17)]).is_err());
 }
+
+/// Brokers 1 and 2 had lost committed records in a power failure, and continued with others. The old high watermark of broker 2 made those
+/// look committed, and the fit cut the records of broker 3.
+#[test]
+fn a_high_watermark_above_the_end_of_its_replica_commits_nothing() {
+    for (high_watermark, leads) in [(6, true), (8, false)] {
+        let [mut leader, mut witness] = [0; 2].map(|_| replica(&[(1, 0), (8, 5)], 6));
+        let mut tail = replica(&[(1, 0)], 10);
+        (leader.high_watermark, witness.high_watermark, tail.high_watermark) = (5, high_watermark, 0);
+        assert_eq!(fit_of([leader, witness, tail]).is_ok(), leads, "{high_watermark}");
+    }
+}
+
+/// After a plain restore, both brokers had led in epoch 1. Broker 1 had not written in it, and the fit cut its acknowledged record.
+#[test]
+fn a_replica_that_has_seen_the_last_epoch_of_the_leader_is_not_cut_without_a_question() {
+    for (epochs, leads) in [(&[(0, 0)][..], true), (&[(0, 0), (1, 1)], false)] {
+        let mut committed = replica(&[(1, 0)], 1);
+        committed.high_watermark = 1;
+        assert_eq!(fit_of([replica(epochs, 1), committed]).is_ok(), leads, "{epochs:?}");
+    }
+}
+
+/// After a plain restore, a follower had kept its own first record, and copied the later ones. The fit compared only the newest epoch.
+#[test]
+fn replicas_with_the_same_last_epoch_and_other_epochs_before_it_are_a_doubt() {
+    assert!(fit_of([replica(&[(0, 0), (3, 6)], 14), replica(&[(1, 0), (3, 6)], 14)]).is_err());
+    // A copy of a compacted log has its epochs from later offsets on.
+    assert!(fit_of([replica(&[(0, 0), (3, 6)], 14), replica(&[(0, 2), (3, 8)], 14)]).is_ok());
+}
+
+/// A plain restore made broker 1 the leader in a lower epoch, so Kafka dropped its entries. Nothing showed that broker 2 had other records.
+#[test]
+fn a_shorter_replica_is_a_doubt_if_the_leader_has_no_epoch_for_its_offsets() {
+    let mut longer = replica(&[(4, 6)], 7);
+    assert!(fit_of([longer.clone(), replica(&[(0, 0)], 3)]).is_err());
+    longer.log_start = 6;
+    assert!(fit_of([longer, replica(&[(0, 0)], 3)]).is_ok());
+}

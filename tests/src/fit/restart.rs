@@ -4,7 +4,7 @@ use super::broker::directory_id;
 use super::case::Case;
 use super::judge::{Verdict, ensure};
 use super::ledger::Fate;
-use super::limit::{self, Limit, Placed};
+use super::limit::{self, Harm, Limit, Limits, Placed};
 use super::log::{Entry, Key, Log, Record};
 use kraftlog::restore::ReplicaAction;
 use kraftlog_codecs::names::PartitionDirState;
@@ -23,7 +23,7 @@ struct Used<'a> {
     cut_from: Option<i64>,
 }
 
-pub(super) fn check(case: &Case, limits: &mut BTreeSet<Limit>) -> Verdict {
+pub(super) fn check(case: &Case, limits: &mut Limits) -> Verdict {
     let mut used = do_tasks(case)?;
     let mut leaders = BTreeMap::new();
     for (key, all) in &mut used {
@@ -61,7 +61,7 @@ fn missing(
     placed: Placed<'_>,
     record: &Record,
     leader: Option<Placed<'_>>,
-) -> Result<Option<Limit>, &'static str> {
+) -> Result<Option<(Harm, Limit)>, &'static str> {
     let (cluster, key) = (&case.history.cluster, placed.1.key);
     let Some(fate) = cluster.ledger.fate(key, record.id).filter(|fate| *fate != Fate::Removed) else {
         return Ok(None);
@@ -69,11 +69,7 @@ fn missing(
     let Some(leader) = leader else {
         let named = case.image.topics().by_name(key.name).map(|topic| topic.id());
         let is_chosen = named.is_some_and(|id| id != key.topic && case.choices.topics.contains(&id));
-        return if is_chosen {
-            Ok(None)
-        } else {
-            limit::of_topic(case, placed.1).map(Some).ok_or("a topic is lost")
-        };
+        return if is_chosen { Ok(None) } else { Err("a topic is lost") };
     };
     let prefix = format!("{}-{}", key.name, key.partition);
     let mut chosen =
@@ -87,9 +83,11 @@ fn missing(
             Err("the chosen replica does not lead")
         };
     }
-    let rule =
-        if fate == Fate::Owed { "an acknowledged record is lost" } else { "a replaced record is lost" };
-    limit::of_record(case, placed, record, leader).map(Some).ok_or(rule)
+    let (harm, rule) = match fate {
+        Fate::Owed => (Harm::Owed, "an acknowledged record is lost"),
+        _ => (Harm::Replaced, "a replaced record is lost"),
+    };
+    limit::of_record(case, placed, record, leader).map(|limit| Some((harm, limit))).ok_or(rule)
 }
 
 /// Returns the directories that the brokers use.
@@ -141,7 +139,7 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
 }
 
 /// A follower must become equal to its leader, and lose only what was copied or has expired.
-fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTreeSet<Limit>) -> Verdict {
+fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut Limits) -> Verdict {
     let (mut log, theirs) = (follower.log.clone(), &leader.log);
     let place = || format!("broker {}, {}", follower.placed.0, follower.placed.1.name());
     let fate = |record: &Record| case.history.cluster.ledger.fate(theirs.key, record.id);
@@ -153,7 +151,7 @@ fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTre
     let mut excuse = |rule: &str, one: &Used<'_>, record: &Record, other: &Used<'_>| -> Verdict {
         let limit = limit::of_difference(case, one.placed, record, other.placed)
             .or_else(|| limit::of_follower(case, [&follower.log, theirs], record.offset));
-        limits.insert(limit.ok_or_else(|| format!("{rule}: {}, #{}", place(), record.id))?);
+        limits.insert((Harm::Follower, limit.ok_or_else(|| format!("{rule}: {}, #{}", place(), record.id))?));
         Ok(())
     };
     for record in follower.log.records.iter().filter(counts).filter(|record| !theirs.has(record.id)) {

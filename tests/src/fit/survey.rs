@@ -71,7 +71,8 @@ fn epochs(broker: &Broker, log: &Log) -> std::sync::Arc<[ReplicaEpoch]> {
         (epoch.epoch, epoch.offset) = (entry.epoch, entry.offset);
         if (written.saturating_sub(MARKED_EPOCHS)..written).contains(&at) {
             epoch.crc = log.at(entry.offset).filter(|first| first.epoch == entry.epoch).and_then(crc);
-            epoch.is_first = log.at(entry.offset - 1).is_some_and(|before| before.epoch < entry.epoch);
+            epoch.crc_before = log.at(entry.offset - 1).and_then(crc);
+            epoch.is_first = log.at(entry.offset - 1).is_some_and(|before| before.epoch != entry.epoch);
         }
         epoch
     };

@@ -141,6 +141,7 @@ fn replica(topic: i32, partition: i32, is_behind: bool) -> Replica {
         let mut epoch = ReplicaEpoch::default();
         (epoch.epoch, epoch.offset) = (number, i64::from(number) * EPOCH_RECORDS);
         (epoch.crc, epoch.is_first) = (Some(number.unsigned_abs()), number > 0);
+        epoch.crc_before = (number > 0).then_some(!number.unsigned_abs());
         epoch
     };
     let mut replica = Replica::default();

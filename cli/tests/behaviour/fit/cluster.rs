@@ -10,6 +10,7 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{ConfigResource, Image};
 use kraftlog_io::{PortableDisk, rt};
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 pub(super) const STRAY: &str = ".0123456789abcdef0123456789abcdef-stray";
 pub(super) const DELETE: &str = ".0123456789abcdef0123456789abcdef-delete";
@@ -151,14 +152,15 @@ impl Cluster {
     }
 
     pub(super) fn replica_from(&self, path: &str, id: u8, start: i64, runs: &[Run]) {
-        let (mut bytes, mut epochs, mut end) = (Vec::new(), format!("0\n{}\n", runs.len()), start);
+        let (mut bytes, mut epochs, mut end) = (Vec::new(), BTreeMap::new(), start);
         for Run { epoch, count, writer } in runs {
-            epochs += &format!("{epoch} {end}\n");
+            epochs.entry(epoch).or_insert(end);
             bytes.extend((end..end + count).flat_map(|offset| batch(offset, *epoch, &[*writer; 40])));
             end += count;
         }
         self.place.write(&format!("{path}/{}", segment_name(start)), bytes);
-        self.place.write(&format!("{path}/leader-epoch-checkpoint"), epochs);
+        let lines = String::from_iter(epochs.iter().map(|(epoch, offset)| format!("{epoch} {offset}\n")));
+        self.place.write(&format!("{path}/leader-epoch-checkpoint"), format!("0\n{}\n{lines}", epochs.len()));
         self.place.write(
             &format!("{path}/partition.metadata"),
             format!("version: 0\ntopic_id: {}\n", topic_id(id)),

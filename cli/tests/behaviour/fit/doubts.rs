@@ -1,6 +1,7 @@
 //! Each refusal of the fit shows both sides, and its option leads to a restore.
 
 use super::cluster::*;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
 use serde_json::json;
 
 /// Follows the row "has no survey".
@@ -66,6 +67,37 @@ fn of_two_topics_with_one_name_the_operator_chooses_and_the_other_is_kept() {
     }
 }
 
+/// The backup has the deletion of `orders`, and its successor. Broker 11 still uses the deleted topic.
+fn with_successor(successor: &str) -> Cluster {
+    let mut cluster = Cluster::new();
+    cluster.topic("orders", 1, &[&[11]]);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+    cluster.topic("orders", 2, &[&[12]]);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+    cluster.replica(successor, 2, &[run(0, 5)]);
+    cluster.survey_all();
+    cluster
+}
+
+#[test]
+fn a_deleted_topic_in_use_is_a_doubt_on_request_or_if_its_successor_is_set_aside() {
+    let cluster = with_successor("12a/orders-0");
+    let plan = succeeded(cluster.run("--from backup --output json"));
+    assert!(
+        plan.contains(
+            "same name as 1 topic (orders). Their files are kept. To get one back, add --undelete NAME"
+        ),
+        "{plan}"
+    );
+    for (cluster, words) in
+        [(cluster, "--undelete orders"), (with_successor(&format!("12a/orders-0{STRAY}")), "")]
+    {
+        cluster.rescue(&format!("{words} {}", option_with(&cluster.refusal(words), "on broker 11")));
+        assert_eq!(cluster.image().topics().by_name("orders").unwrap().id(), topic_id(1));
+        assert!(cluster.place.path("11a/orders-0").exists());
+    }
+}
+
 /// Follows the row "the replicas of".
 #[test]
 fn of_replicas_that_may_both_have_committed_records_the_operator_chooses() {
@@ -95,6 +127,14 @@ fn of_replicas_that_may_both_have_committed_records_the_operator_chooses() {
             0,
             vec![run(0, 8), run(1, 9)],
             [8, 17],
+        ),
+        (
+            "only the batch before a later epoch differs",
+            vec![run(0, 10), run(2, 3)],
+            "12a/orders-0",
+            0,
+            vec![run(0, 5), again(0, 5)],
+            [13, 10],
         ),
         ("it may have begun again", vec![again(0, 5)], &stray, 100, vec![run(0, 20)], [5, 0]),
     ] {

@@ -50,7 +50,8 @@ fn a_replica_that_retention_has_emptied_leads_and_the_stale_one_is_kept() {
     cluster.replica("11a/orders-0", 1, &[run(0, 100)]);
     cluster.replica_from("12a/orders-0", 1, 300, &[run(1, 0)]);
     let stale = cluster.place.read(&format!("11a/orders-0/{FIRST}"));
-    cluster.rescue("");
+    let lost = cluster.rescue("")["lost"].to_string();
+    assert!(lost.contains("100 records of orders-0 on 11"), "{lost}");
     assert_eq!(cluster.partition("orders", 0), (12, vec![11, 12]));
     assert_eq!(cluster.kept(&format!("moved/orders-0/{FIRST}")), stale);
 }

@@ -99,7 +99,9 @@ pub struct ReplicaEpoch {
     pub offset: i64,
     /// The CRC of the batch there, if it was read and compaction has not changed it.
     pub crc: Option<u32>,
-    /// True if the record before it was seen. Then the epoch begins here in every replica that has it.
+    /// The same for the batch that ends there. A replica that has missed this epoch often ends with that batch.
+    pub crc_before: Option<u32>,
+    /// True if the record before it was seen, in another epoch. Then the epoch begins here in every replica that has it.
     pub is_first: bool,
 }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
-/// Lets the surveys of a cluster share their memory. With three replicas, that saves a third of it.
+/// Lets the surveys of a cluster share their memory. With three replicas, that saves a quarter of it.
 #[derive(Debug, Default)]
 pub struct SurveyPool(HashMap<Arc<str>, Arc<[ReplicaEpoch]>>);
 

@@ -134,7 +134,7 @@ impl Survey {
                 continue;
             }
             // The entries are those of the replica that is in use. A join removes them if it gives this name to another one.
-            let is_used = matches!(partition.state, PartitionDirState::Live | PartitionDirState::Future);
+            let is_used = !partition.state.is_set_aside();
             let key = (partition.topic.to_owned(), partition.partition);
             let [recovery_point, log_start, high_watermark] =
                 offsets.each_ref().map(|(_, map)| map.get(&key).copied().filter(|_| is_used));

@@ -16,7 +16,7 @@ use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
 const SMALL_FILE_BYTES_MAX: usize = 256 << 20;
-/// For this many of the newest epochs, the first batch is read.
+/// For this many of the newest epochs, the first batch and the one before it are read.
 const MARKED_EPOCHS: usize = 4;
 /// The search for such a batch ends after this many others.
 const MARK_HEADERS_MAX: usize = 512;
@@ -238,9 +238,9 @@ impl Log {
             one.crc = batch_with(disk, files, one.offset).await?.filter(at).as_ref().and_then(crc_as_written);
             if one.offset > replica.log_start {
                 let before = batch_with(disk, files, one.offset - 1).await?;
-                one.is_first = before.is_some_and(|header| {
-                    header.next_offset() == one.offset && header.leader_epoch < one.epoch
-                });
+                let before = before.filter(|header| header.next_offset() == one.offset);
+                one.crc_before = before.as_ref().and_then(crc_as_written);
+                one.is_first = before.is_some_and(|header| header.leader_epoch != one.epoch);
             }
         }
         Ok(Replica { epochs: epochs.into(), ..replica })

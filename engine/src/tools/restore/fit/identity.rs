@@ -43,8 +43,12 @@ pub(super) fn choose<'c, 'a>(
     let is_requested = |one: &Candidate<'_>| {
         input.choices.undelete.contains(name) || (input.is_earlier_state && one.known.is_some())
     };
+    let remains = |one: &Candidate<'_>| is_requested(one) || !one.was_deleted(input, surveyed);
+    // A restore from an older copy brings a deleted topic back, and the brokers set its successor aside.
+    let is_displaced =
+        all.iter().any(|one| remains(one) && one.disks.records() > 0 && !one.disks.is_in_use());
     let mut sides = if chosen.is_empty() {
-        Vec::from_iter(all.iter().filter(|one| is_requested(one) || !one.was_deleted(input, surveyed)))
+        Vec::from_iter(all.iter().filter(|one| remains(one) || (is_displaced && one.disks.is_in_use())))
     } else {
         chosen
     };

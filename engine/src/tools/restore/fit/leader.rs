@@ -2,7 +2,7 @@
 //!
 //! One leader writes all records of an epoch. So two replicas with the same epoch at one offset are equal up to there. Where they differ,
 //! at most one side is committed, and only a high watermark tells which: a leader can commit older records without a record of its own
-//! epoch. An earlier restore may have used epochs twice. The CRCs in the surveys show that.
+//! epoch. An earlier restore may have used epochs twice. That is seen only if a batch differs that both surveys have read.
 
 use super::disks::Found;
 use super::input::ReplicaChoice;
@@ -47,11 +47,10 @@ fn has_two_histories(all: &[Found<'_>]) -> bool {
 pub(super) fn committed_end(leader: &Found<'_>, all: &[Found<'_>]) -> i64 {
     let witnesses = all.iter().filter(|other| !contradict(leader.replica, other.replica));
     let known = witnesses.map(|other| {
-        other
-            .replica
-            .high_watermark
-            .max(other.replica.log_start)
-            .min(common_end(leader.replica, other.replica))
+        let Replica { high_watermark, log_start, end, .. } = *other.replica;
+        // One above its end was meant for records that it has lost. Those that it has now may be others.
+        let own = if high_watermark > end { log_start } else { high_watermark.max(log_start) };
+        own.min(common_end(leader.replica, other.replica))
     });
     known.max().unwrap_or(0)
 }
@@ -75,7 +74,9 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
             && (0..=common).contains(&theirs.high_watermark)
             && has_led_later(ours, theirs);
     }
-    share_a_batch(ours, theirs) || !may_have_begun_again(other, leader)
+    // Kafka drops the entries of higher epochs when an earlier restore makes the epochs go back.
+    let has_no_epoch = theirs.end > ours.log_start && entry_before(ours, theirs.end).is_none();
+    share_a_batch(ours, theirs) || !(has_no_epoch || may_have_begun_again(other, leader))
 }
 
 /// True if `ours` has seen a leader after the last record of `theirs`. If not, a leader that had lost records may have committed that
@@ -83,15 +84,15 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
 fn has_led_later(ours: &Replica, theirs: &Replica) -> bool {
     let is_against_time =
         last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
-    ours.epochs.last().is_none_or(|last| Some(last.epoch) > last_epoch(theirs)) && !is_against_time
+    let newest = |replica: &Replica| replica.epochs.last().map(|last| last.epoch);
+    (ours.epochs.is_empty() || newest(ours) > newest(theirs)) && !is_against_time
 }
 
 /// The offset from which the epochs of two replicas differ, or at which one of them ends.
 pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
     // After a compaction or an earlier restore, the first entry can begin after the log start. Kafka takes the records before it for older.
     let before = |replica: &Replica, end: i64| {
-        let epochs = replica.written_epochs();
-        epochs[..epochs.partition_point(|one| one.offset < end)].last().or(epochs.first()).copied()
+        entry_before(replica, end).or(replica.written_epochs().first().copied())
     };
     let mut end = a.end.min(b.end);
     while end > a.log_start.max(b.log_start)
@@ -115,14 +116,40 @@ fn contradict(a: &Replica, b: &Replica) -> bool {
         Ordering::Equal => differ(a.crc, b.crc),
         Ordering::Greater => a.is_first,
     };
+    let shared = a.log_start.max(b.log_start)..common_end(a, b);
+    // Compaction can make an entry later than its epoch, but never earlier. Retention moves the first one.
+    let has_older_record = |a: &Replica, b: &Replica| {
+        let mut entries = a.written_epochs().iter().filter(|one| one.offset == 0 || one.offset > a.log_start);
+        entries.any(|one| {
+            shared.contains(&one.offset)
+                && entry_before(b, one.offset + 1).is_some_and(|other| other.epoch > one.epoch)
+        })
+    };
     common_epochs(a, b).any(has_other_start)
+        || has_older_record(a, b)
+        || has_older_record(b, a)
         || (a.end == b.end && last_epoch(a) == last_epoch(b) && differ(a.last_batch_crc, b.last_batch_crc))
+        || read_in_both(a, b).any(|(offset, ours, theirs)| ours != theirs && shared.contains(&offset))
 }
 
 fn share_a_batch(a: &Replica, b: &Replica) -> bool {
-    let same = |a: Option<u32>, b: Option<u32>| a.is_some() && a == b;
-    (a.end == b.end && same(a.last_batch_crc, b.last_batch_crc))
-        || common_epochs(a, b).any(|(a, b)| a.offset == b.offset && same(a.crc, b.crc))
+    read_in_both(a, b).any(|(_, ours, theirs)| ours == theirs)
+}
+
+/// The places at which both surveys have read a batch: one of its offsets, and the two CRCs.
+fn read_in_both<'a>(a: &'a Replica, b: &'a Replica) -> impl Iterator<Item = (i64, u32, u32)> + 'a {
+    let beginning_at = |replica: &Replica, offset: i64| {
+        let epochs = replica.written_epochs();
+        epochs.binary_search_by_key(&offset, |one| one.offset).ok().map(|at| epochs[at])
+    };
+    let ending_at = move |replica: &Replica, offset: i64| {
+        if offset == replica.end { replica.last_batch_crc } else { beginning_at(replica, offset)?.crc_before }
+    };
+    let epochs = a.written_epochs().iter();
+    let first =
+        epochs.clone().filter_map(move |one| Some((one.offset, one.crc?, beginning_at(b, one.offset)?.crc?)));
+    let ends = epochs.map(|one| (one.offset, one.crc_before)).chain([(a.end, a.last_batch_crc)]);
+    first.chain(ends.filter_map(move |(end, crc)| Some((end - 1, crc?, ending_at(b, end)?))))
 }
 
 /// After an earlier restore, a partition can begin again at offset 0 with its old epochs. If no batch can be compared, the epochs alone
@@ -149,6 +176,11 @@ fn common_epochs<'a>(
     b: &'a Replica,
 ) -> impl Iterator<Item = (ReplicaEpoch, ReplicaEpoch)> + 'a {
     a.written_epochs().iter().filter_map(|ours| Some((*ours, entry(b, ours.epoch)?)))
+}
+
+fn entry_before(replica: &Replica, offset: i64) -> Option<ReplicaEpoch> {
+    let epochs = replica.written_epochs();
+    epochs[..epochs.partition_point(|one| one.offset < offset)].last().copied()
 }
 
 fn entry(replica: &Replica, epoch: i32) -> Option<ReplicaEpoch> {

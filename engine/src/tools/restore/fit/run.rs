@@ -9,7 +9,7 @@ use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
-use super::topic::Fitter;
+use super::topic::{Fitter, Unused};
 use crate::offline::Survey;
 use crate::tools::restore::distance::{PRODUCER_ID_DISTANCE, epoch_above};
 use kraftlog_codecs::uuid::Uuid;
@@ -101,7 +101,7 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     }
     let mut disks = by_topic(input.surveys);
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
-        fitter.leave_out(&found, Some(found.replica.records()));
+        fitter.leave_out(&found, Unused::Records(found.replica.records()));
     }
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
@@ -125,7 +125,7 @@ fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Resul
         if other.known.is_some() {
             fitter.records.remove_topic(fitter.input.image, name, other.id);
         }
-        other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, None));
+        other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, Unused::Topic));
     }
     let Some(chosen) = chosen else {
         fitter.report.deleted_topics.push(name.to_owned());

@@ -32,6 +32,14 @@ pub(super) struct Fitter<'a> {
     pub(super) gaps: i64,
 }
 
+/// What the cluster will not have of a directory.
+pub(super) enum Unused {
+    /// So many offsets.
+    Records(i64),
+    /// Its topic does not return.
+    Topic,
+}
+
 /// What the partitions of a topic have in common.
 struct Shape<'a> {
     name: &'a str,
@@ -67,13 +75,13 @@ impl Fitter<'_> {
         Ok(())
     }
 
-    /// Takes a directory out of Kafka's reach. `records` is the number of those that its leader lacks; without a leader, its topic does not return.
-    pub(super) fn leave_out(&mut self, found: &Found<'_>, records: Option<i64>) {
+    /// Takes a directory out of Kafka's reach.
+    pub(super) fn leave_out(&mut self, found: &Found<'_>, unused: Unused) {
         // Kafka gives a stray directory the log start of the replica with its name, and removes all segments if it ends before that.
         if found.state != PartitionDirState::Stray || found.replica.bytes > 0 {
             self.add_task(found, ReplicaAction::MoveAway);
         }
-        self.add_kept(found, records);
+        self.add_kept(found, unused);
     }
 
     fn partition_count(&mut self, name: &str, topic: &Candidate<'_>) -> Result<i32, Doubt> {
@@ -195,9 +203,6 @@ impl Fitter<'_> {
             leads_at_once: self.leads_at_once(in_sync),
             epoch: self.report.leader_epoch,
         });
-        let is_short = |leader: Found<'_>| {
-            leader.replica.gap >= 0 || all.iter().any(|one| one.replica.high_watermark > leader.replica.end)
-        };
         let report = &mut self.report;
         let committed = all.iter().map(|one| one.replica.high_watermark).fold(0, i64::max);
         let lost = leader.map_or(0, |leader| (committed - leader.replica.end).max(0));
@@ -213,7 +218,10 @@ impl Fitter<'_> {
                 &mut report.revived_partitions,
             ),
             (leader.is_none(), &mut report.empty_partitions),
-            (leader.is_some_and(is_short), &mut report.shortened_partitions),
+            (
+                lost > 0 || leader.is_some_and(|leader| leader.replica.gap >= 0),
+                &mut report.shortened_partitions,
+            ),
             (is_below, &mut report.partitions_below_min_isr),
         ] {
             list.extend(is_true.then(name));
@@ -238,7 +246,9 @@ impl Fitter<'_> {
                 replica.log_start
             };
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
-                self.leave_out(found, Some(replica.end - common));
+                // Retention has probably removed these from the leader, but an earlier restore can have replaced them.
+                let older = (leader.replica.log_start.min(common) - replica.log_start).max(0);
+                self.leave_out(found, Unused::Records(older + (replica.end - common)));
                 continue;
             }
             let new_name = (found.state != PartitionDirState::Live).then(&name);
@@ -246,7 +256,7 @@ impl Fitter<'_> {
             let cut_from = is_cut.then_some(if replica.invalid_bytes == replica.bytes { 0 } else { common });
             if new_name.is_some() || is_cut {
                 self.add_task(found, ReplicaAction::Use { new_name, cut_from });
-                self.add_kept(found, Some(replica.end - common));
+                self.add_kept(found, Unused::Records(replica.end - common));
             }
         }
     }
@@ -257,8 +267,11 @@ impl Fitter<'_> {
         self.tasks.entry(found.broker).or_default().push(task);
     }
 
-    fn add_kept(&mut self, found: &Found<'_>, records: Option<i64>) {
-        let (is_other_topic, records) = (records.is_none(), records.unwrap_or(found.replica.records()));
+    fn add_kept(&mut self, found: &Found<'_>, unused: Unused) {
+        let (is_other_topic, records) = match unused {
+            Unused::Records(records) => (false, records),
+            Unused::Topic => (true, found.replica.records()),
+        };
         let (broker, invalid_bytes) = (found.broker, found.replica.invalid_bytes);
         let kept = || KeptReplica {
             broker,
