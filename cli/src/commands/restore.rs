@@ -19,6 +19,7 @@ use crate::restore::situation::{Situation, controller_endpoint, own_address};
 use crate::restore::sources::find;
 use crate::restore::steps::{steps, steps_after_join};
 use crate::verify::findings::{fact, first_ones, sentence as sentence_of};
+use crate::verify::progress::with_bar;
 use kraftlog::node::NodeConfig;
 use kraftlog::restore::{
     FitSummary, LogCopy, QuorumKind, RestoreError, RestorePlan, RestoreRequest, discard_old_files,
@@ -70,7 +71,9 @@ fn restore(
 ) -> Result<Exit, Failure> {
     let (request, copies) = find(&*machine.disk, config, args)?;
     let now_ms = i64::try_from(machine.rt.now().as_millis()).unwrap_or(i64::MAX);
-    let made = rt::block_on(RestorePlan::make(&*machine.disk, &request, &mut || machine.rt.random()));
+    let random = || machine.rt.random();
+    let made =
+        with_bar(|bar| rt::block_on(RestorePlan::make_with_progress(&*machine.disk, &request, random, bar)));
     let plan = match made {
         Ok(plan) => plan,
         Err(RestoreError::NotNeeded { node_id, dir }) => {

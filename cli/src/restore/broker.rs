@@ -41,7 +41,9 @@ impl Broker<'_> {
 
     pub(crate) fn join(&self, out: &mut Output) -> Result<Exit, Failure> {
         let ([from], true) = (&self.args.from[..], self.args.from.iter().all(|from| !from.is_file())) else {
-            return Err(failure(&RestoreError::NotOneCopy));
+            let sentence =
+                "a broker joins with exactly one copy: the log of the restored controller".to_owned();
+            return Err(Failure { sentence, ..failure(&RestoreError::NotOneCopy) });
         };
         let made = with_bar(|bar| rt::block_on(BrokerJoin::make(self.disk, self.config, from, bar)));
         let join = made.map_err(|error| failure(&error))?;

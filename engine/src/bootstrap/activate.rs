@@ -23,7 +23,7 @@ use std::fmt;
 
 const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 /// `ConfigResource.Type.BROKER` in Kafka.
-const BROKER_RESOURCE: i8 = 4;
+pub(crate) const BROKER_RESOURCE: i8 = 4;
 /// The length of one read from the beginning of the log.
 const READ_BYTES_MAX: usize = 64 << 10;
 

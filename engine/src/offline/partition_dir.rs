@@ -8,7 +8,8 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
 
-const ID_FILE_BYTES_MAX: usize = 4096;
+/// Kafka reads two lines, and ignores the rest.
+const ID_FILE_BYTES_MAX: usize = 64 << 20;
 
 /// What `partition.metadata` says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -86,6 +86,10 @@ fn a_broker_that_has_changed_runs_or_has_no_tasks_is_refused() {
     cluster.survey_all();
     assert!(refusal(&cluster, 11, "--from backup --yes", 5).contains("was not restored with surveys"));
     cluster.restore("");
+    assert!(
+        refusal(&cluster, 11, "--from d1 --from 11.json --yes", 2)
+            .contains("a broker joins with exactly one copy")
+    );
     let lock = DirLock::acquire(&cluster.place.path("11b")).unwrap();
     refusal(&cluster, 11, "--from d1 --yes", 4);
     drop(lock);
@@ -192,6 +196,32 @@ fn an_interrupted_join_is_named_and_finished_by_the_same_command() {
 }
 
 #[test]
+fn a_broker_that_has_run_on_a_new_identity_during_its_join_is_rescued_with_new_surveys() {
+    let cluster = with_stray();
+    cluster.rescue("");
+    let stray = format!("11b/orders-0{STRAY}");
+    succeeded(
+        cluster
+            .place
+            .shell(&format!("cp 11a/meta.properties 11a/kraftlog.joining && mv 11b/orders-0 {stray}")),
+    );
+    let records = cluster.place.read(&format!("{stray}/00000000000000000000.log"));
+    cluster.elect();
+    cluster.replica("11a/orders-0", 1, &[]);
+    let advice = refusal(&cluster, 11, "--from d1 --yes", 5);
+    assert!(
+        advice.contains("move it away, rename kraftlog.joining to meta.properties, move kraftlog.join away"),
+        "{advice}"
+    );
+    succeeded(cluster.place.shell(
+        "cd 11a && mv meta.properties .. && mv kraftlog.joining meta.properties && mv kraftlog.join ..",
+    ));
+    cluster.rescue("");
+    assert_eq!(cluster.partition("orders", 0).0, 11);
+    assert_eq!(cluster.place.read("11b/orders-0/00000000000000000000.log"), records);
+}
+
+#[test]
 fn a_lost_metadata_directory_of_its_own_gets_an_identity() {
     let cluster = Cluster::new();
     cluster.configure(11, "metadata.log.dir=11m\n");
@@ -227,7 +257,16 @@ fn a_node_with_both_roles_does_both_parts_in_a_static_quorum() {
     );
     // A second restored log with a higher epoch could replace the first one later.
     let refusal = cluster.refusal("--quorum static --undelete late");
-    assert!(refusal.contains("already restored") && refusal.contains("--older-copy"), "{refusal}");
+    assert!(refusal.contains("already restored"), "{refusal}");
+    let command = refusal.lines().rfind(|line| line.contains("--older-copy /")).unwrap();
+    let epoch = |dir: &str| cluster.image_of(dir).provenance().epoch;
+    let first = epoch("11a");
+    succeeded(cluster.place.shell(succeeded(cluster.place.shell(command)).lines().last().unwrap()));
+    for id in [12, 13] {
+        succeeded(cluster.join(id, "--from 11a --accept-loss --yes"));
+        assert!(epoch("11a") > first && epoch(&format!("{id}a")) == epoch("11a"));
+    }
+    assert!(cluster.place.path("11b/orders-0").exists() && cluster.place.path("12b/late-0").exists());
 }
 
 #[test]

@@ -3,9 +3,9 @@
 use crate::node::{JOIN_JOURNAL, ProcessRole};
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::partition_dir::partition_names;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;
 
@@ -49,9 +49,5 @@ pub(crate) async fn has_partitions(disk: &dyn Disk, dir: &Path) -> Result<bool, 
     if disk.stat(dir).await?.is_none_or(|entry| entry.kind != EntryKind::Dir) {
         return Ok(false);
     }
-    Ok(disk.list(dir).await?.iter().any(|entry| {
-        entry.kind == EntryKind::Dir
-            && entry.name != names::METADATA_PARTITION_DIR
-            && PartitionDir::parse(&entry.name).is_some()
-    }))
+    Ok(!partition_names(disk, dir).await?.is_empty())
 }

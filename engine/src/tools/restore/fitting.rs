@@ -21,7 +21,7 @@ use crate::files::steps::FILE_MODE;
 use crate::node::ProcessRole;
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::place::real_path;
-use crate::offline::{Point, Survey};
+use crate::offline::{Point, Progress, Survey};
 use crate::values::ids::{Epoch, NodeId, SnapshotId, VoterSet};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
@@ -124,6 +124,7 @@ impl Fitting {
         whole: &LogCopy,
         (epoch, quorum): (Epoch, QuorumKind),
         random: u64,
+        progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<(), RestoreError> {
         let node_id = request.config.node_id();
         let instructions = if request.join {
@@ -144,7 +145,7 @@ impl Fitting {
             return Ok(());
         };
         if let Some(instructions) = instructions {
-            self.broker = Some(BrokerJoin::of(disk, &request.config, instructions, false, &|_| {}).await?);
+            self.broker = Some(BrokerJoin::of(disk, &request.config, instructions, false, progress).await?);
         } else if request.config.has_role(ProcessRole::Broker) {
             for dir in request.config.log_dirs() {
                 if has_partitions(disk, dir).await? {

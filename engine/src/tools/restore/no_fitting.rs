@@ -7,6 +7,7 @@ use super::event::RestoreEvent;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::Replayed;
+use crate::offline::Progress;
 use crate::values::ids::{Epoch, SnapshotId, VoterSet};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::path::Path;
@@ -44,6 +45,7 @@ impl Fitting {
         whole: &LogCopy,
         _: (Epoch, QuorumKind),
         _: u64,
+        _: &(dyn Fn(Progress) + Sync),
     ) -> Result<(), RestoreError> {
         let path = whole.report.part_dir.join(super::dirs::FIT);
         if request.join && disk.stat(&path).await?.is_some() {

@@ -11,7 +11,7 @@ use super::target::{check_other_dirs, target};
 use super::{choice, install, quorum, static_join};
 use crate::node::{Ensemble, NodeConfig, ProcessRole, misplaced_log};
 use crate::offline::judge::no_log::has_partitions;
-use crate::offline::{Comparison, Finding, Kind, Place, Remedy, Target};
+use crate::offline::{Comparison, Finding, Kind, Place, Progress, Remedy, Target};
 use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
@@ -59,7 +59,20 @@ impl RestorePlan {
     pub async fn make_send(
         disk: &dyn Disk,
         request: &RestoreRequest,
+        random: impl FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_with_progress(disk, request, random, &|_| {}).await
+    }
+
+    /// As [`make_send`](RestorePlan::make_send). `progress` follows the new survey of a node that is a broker, too, which can take minutes.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_with_progress(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
         mut random: impl FnMut() -> u64,
+        progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<RestorePlan, RestoreError> {
         let config = &request.config;
         if !config.has_role(ProcessRole::Controller) {
@@ -131,9 +144,8 @@ impl RestorePlan {
             }
             _ => Uuid::random(&mut random),
         };
-        fitting
-            .fit(disk, request, whole, (epoch, quorum), if request.needs_fit() { random() } else { 0 })
-            .await?;
+        let fit_random = if request.needs_fit() { random() } else { 0 };
+        fitting.fit(disk, request, whole, (epoch, quorum), fit_random, progress).await?;
         let (voter, is_host_guessed) = voter(request, directory_id)?;
         Ok(RestorePlan {
             config: config.clone(),

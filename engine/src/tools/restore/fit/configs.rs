@@ -1,12 +1,12 @@
 //! The settings of topics after a fit. None that is old or guessed may delete a record.
 
+use crate::bootstrap::BROKER_RESOURCE;
 use crate::offline::{BrokerSettings, InternalTopic};
 use kraftlog_image::{ConfigResource, Image};
 use std::collections::BTreeMap;
 
 const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
-const BROKER_RESOURCE: i8 = 4;
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
 pub const SUSPENDED_SETTINGS: [(&str, &str); 4] = [
