@@ -96,6 +96,21 @@ lost_broker() {
     check_restored && conclude "broker $lost stayed lost, its replicas were replaced, and a gap became an empty partition"
 }
 
+replaced_broker() { # too few brokers are left for min.insync.replicas, and the drill follows the advice for that
+    local lost=13
+    start_cluster replaced-broker separate && first_topics && use_coordinators || return 1
+    add_topic strict 13:11:12 min.insync.replicas=3 && produce && take_backup copy && produce && lose_metadata all || return 1
+    rm -rf "${cluster:?}/$lost"
+    brokers=(11 12) doubts=lost-broker
+    restore_with_surveys --from "$cluster/backup" || return 1
+    tr -s ' \n' ' ' <"$desk/plan" | grep -q 'format an empty broker with the id of a lost one' ||
+        { why="the plan does not warn about min.insync.replicas" where=$desk/plan; return 1; }
+    kafka-storage.sh format -c "$cluster/$lost.properties" -t "$cluster_id" >>"$cluster/format.out" && launch "$lost" || return 1
+    brokers+=("$lost")
+    start_restored 11 12 || return 1
+    ask await-isr-size strict 3 && check_restored && conclude "an empty broker took the id of the lost one, and has copied its replicas"
+}
+
 offline_replica() { # back to the time before a deletion; only a broker that was offline still has the topic
     start_cluster offline-replica separate log.segment.delete.delay.ms=100 && first_topics && use_coordinators || return 1
     add_topic payments 11:13,13:12 && produce && take_backup observe && produce && stop_broker 13 KILL && drop_topic payments && produce || return 1

@@ -4,7 +4,7 @@
 restores=0  # how many this cluster had
 desk=''     # the current directory of the operator, one for each restore
 plan=''     # the file with the steps
-doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker
+doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker, replica
 chosen=''   # the options that answered refusals
 SCRAM_1='SCRAM-SHA-256=[name=operator,password=secret-of-a-test]'
 
@@ -56,6 +56,8 @@ answer_refusal() { # FILE: sets more to an option that it offers, if the history
     done
     more=(--older-copy "$cluster/backup")
     ! { [[ $doubts == *newer-log* ]] && is_offered "$1" --older-copy; } || return 0
+    more=(--choose-replica "${side:-}")
+    ! { [[ $doubts == *replica* ]] && is_offered "$1" "${more[@]}"; } || return 0
     more=(--lost-broker "${lost:-}")
     [[ $doubts == *lost-broker* ]] && is_offered "$1" "${more[@]}"
 }

@@ -34,6 +34,25 @@ misleading_replicas() { # broker 13 is stale in each topic, and starts first
         conclude "no stale, longer, damaged, or future replica was taken, and what Kafka cut is kept"
 }
 
+chosen_replica() { # no high watermark is on the disks. The operator chooses the wrong side first, and takes the joins back.
+    local id side=13:tail-0
+    start_cluster chosen separate broker.session.timeout.ms=9000 replica.high.watermark.checkpoint.interval.ms=3600000 &&
+        first_topics && use_coordinators && ask create tail 13:11:12 && ask produce tail && take_backup observe || return 1
+    leave_uncommitted_tails tail && topics+=(tail) && produce && lose_metadata all || return 1
+    doubts=replica
+    restore_with_surveys --from "$cluster/backup" && follow '. Save the restored log' && follow '. Join broker' "${brokers[@]}" || return 1
+    has_no_path "$cluster/1[12]/?/tail-0" || { why="the replicas that were not chosen are still in use" where=$desk/followed; return 1; }
+    for id in "${brokers[@]}"; do
+        where=$desk/undo-$id
+        "$kraftlog" restore -c "$cluster/$id.properties" --join --undo --yes >"$where" 2>&1 || { why="the undo of broker $id failed"; return 1; }
+    done
+
+    side=11:tail-0
+    restore_with_surveys --from "$cluster/backup" && start_restored 13 12 11 || return 1
+    grep -rqa uncertain "$cluster"/13/?/kraftlog-kept-*/moved/tail-0 || { why="--join did not keep the other side" where=$desk/kept; return 1; }
+    check_restored && conclude "a wrong choice was taken back, and the other side is kept"
+}
+
 leave_uncommitted_tails() { # TOPIC...: their leader, broker 13, writes records that its followers do not fetch, and is killed
     ask find-leaders "$@" || return 1
     signal_node 11 STOP
