@@ -1,12 +1,13 @@
 //! What the fit cannot know. In each of these cases, a harmless history gives the same surveys.
 //!
-//! Without a plain restore in the history, none of them excuses a record that is owed, unless it is before the log start of its leader.
+//! All need a history in which Kafka has replaced committed records, or has left replicas different, before the loss.
 
 use super::case::Case;
 use super::ledger::Fate;
 use super::log::{Log, Record};
 use super::survey;
 use kraftlog::offline::Replica;
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 /// Why the cluster lacks an acknowledged record of a disk, although the fit did not refuse.
@@ -15,7 +16,7 @@ pub(super) enum Limit {
     /// Kafka has committed other records at its offset, and it is above the high watermark on its disk. It looks as if it was never committed.
     Replaced,
     /// After a plain restore, it was acknowledged in a lower epoch than an offline broker had, and is above the high watermark on its disk.
-    /// That broker looks like a later leader that committed older records without writing.
+    /// That broker looks like a later leader.
     BelowOldEpoch,
     /// Kafka had continued with other records, and then moved the log start above it. It looks as if retention has removed it.
     BeforeStart,
@@ -64,8 +65,12 @@ pub(super) fn of_record(
     }
     let is_kept = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
     let looks_open = cluster.brokers[&broker].checkpointed(log).is_some_and(|offset| offset <= record.offset);
-    let has_old_epoch =
-        leader.1.epochs.last().is_some_and(|last| last.offset >= leader.1.end && last.epoch > record.epoch);
+    let went_back = log.epochs.last().is_some_and(|last| last.epoch < record.epoch);
+    let has_old_epoch = leader
+        .1
+        .epochs
+        .last()
+        .is_some_and(|last| (went_back || last.offset >= leader.1.end) && last.epoch > record.epoch);
     let limit = if is_replaced { Limit::Replaced } else { Limit::BelowOldEpoch };
     (is_kept && looks_open && (is_replaced || (case.history.was_restored && has_old_epoch))).then_some(limit)
 }
@@ -78,9 +83,10 @@ pub(super) fn of_difference(
     other: Placed<'_>,
 ) -> Option<Limit> {
     let is_owed = case.history.cluster.ledger.fate(one.1.key, record.id) == Some(Fate::Owed);
+    let has_no_epoch = other.1.epochs.first().is_some_and(|first| first.offset > record.offset);
     if !is_hidden(case, one, other, record.offset) {
         None
-    } else if other.1.at(record.offset).is_none() && !is_owed {
+    } else if other.1.at(record.offset).is_none() && (!is_owed || has_no_epoch) {
         Some(Limit::EpochAfterCompaction)
     } else {
         case.history.was_restored.then_some(Limit::SameEpochTwice)
@@ -99,10 +105,15 @@ pub(super) fn of_follower(case: &Case, logs: [&Log; 2], offset: i64) -> Option<L
 /// True if the surveys do not show that two replicas differ at this offset.
 fn is_hidden(case: &Case, a: Placed<'_>, b: Placed<'_>, offset: i64) -> bool {
     let [a, b] = [a, b].map(|(broker, log)| survey::replica(&case.history.cluster.brokers[&broker], log));
-    let may_begin_earlier =
-        |replica: &Replica, epoch: i32| replica.epochs.iter().any(|one| one.epoch == epoch && !one.is_first);
-    let may_be_same = |(of_a, of_b)| {
-        of_a == of_b || may_begin_earlier(if of_a < of_b { &a } else { &b }, i32::max(of_a, of_b))
+    // Compaction can have removed the first records of an epoch, or all of them.
+    let may_begin_earlier = |replica: &Replica, other: &Replica, epoch: i32| {
+        let next = replica.epochs.iter().find(|one| one.epoch >= epoch);
+        next.is_some_and(|next| !next.is_first && other.epochs.iter().any(|one| one.epoch == next.epoch))
+    };
+    let may_be_same = |(of_a, of_b): (i32, i32)| match of_a.cmp(&of_b) {
+        Ordering::Less => may_begin_earlier(&a, &b, of_b),
+        Ordering::Equal => true,
+        Ordering::Greater => may_begin_earlier(&b, &a, of_a),
     };
     // Each replica may have a tail of another epoch.
     let is_shared = |(at, is_end): (i64, bool)| {

@@ -143,3 +143,18 @@ fn a_shorter_replica_is_a_doubt_if_the_leader_has_no_epoch_for_its_offsets() {
     longer.log_start = 6;
     assert!(fit_of([longer, replica(&[(0, 0)], 3)]).is_ok());
 }
+
+/// Two plain restores had set the partition aside, and it had begun again between them. The fit took the newer records for older ones.
+#[test]
+fn a_shorter_stray_directory_with_a_newer_last_batch_is_a_doubt() {
+    for (suffix, time_ms, leads) in [
+        ("", 200, true),
+        (".00000000000000000000000000000001-stray", 50, true),
+        (".00000000000000000000000000000001-stray", 200, false),
+    ] {
+        let (mut longer, mut shorter) = (replica(&[(0, 5)], 8), replica(&[(0, 0)], 7));
+        (longer.log_start, longer.last_batch_ms, shorter.last_batch_ms) = (5, 100, time_ms);
+        shorter.name = format!("orders-0{suffix}").into();
+        assert_eq!(fit_of([longer, shorter]).is_ok(), leads, "{suffix} at {time_ms}");
+    }
+}

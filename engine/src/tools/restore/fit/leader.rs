@@ -162,7 +162,8 @@ fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
         (true, false) => true,
         (true, true) if ours.records() == 0 => true,
         (false, true) if theirs.log_start > ours.log_start => true,
-        _ => theirs.end <= ours.log_start && is_newer,
+        // Producers set the times, so a follower that is a little behind can look newer.
+        (_, is_set_aside) => is_newer && (is_set_aside || theirs.end <= ours.log_start),
     }
 }
 
