@@ -70,7 +70,7 @@ fn topic_side(side: &TopicSide) -> String {
     )
 }
 
-fn replica_side(ReplicaSide { broker, replica, .. }: &ReplicaSide) -> String {
+fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> String {
     let committed = if replica.high_watermark < 0 {
         "not known".to_owned()
     } else {
@@ -82,7 +82,7 @@ fn replica_side(ReplicaSide { broker, replica, .. }: &ReplicaSide) -> String {
     let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
     format!(
         "--choose-replica {}   # offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
-        quote(&replica_text(*broker, Some(&replica.name))),
+        quote(&replica_text(*broker, Some(name))),
         replica.log_start,
         replica.end,
         newest(replica.last_batch_ms)

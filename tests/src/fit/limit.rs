@@ -7,7 +7,6 @@ use super::ledger::Fate;
 use super::log::{Log, Record};
 use super::survey;
 use kraftlog::offline::Replica;
-use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 /// Why the cluster lacks an acknowledged record of a disk, although the fit did not refuse.
@@ -24,6 +23,8 @@ pub(super) enum Limit {
     SameEpochTwice,
     /// A replica that copied a compacted log has an epoch from a later offset on. A tail that Kafka has replaced looks like a part of it.
     EpochAfterCompaction,
+    /// Kafka has left two replicas different, after a compaction or a plain restore, and has given both the same later records.
+    EqualLater,
     /// After a plain restore, a leader had a lower epoch than its records, so Kafka dropped their entries. It cuts at another offset than
     /// the batches say. This concerns only followers.
     EpochsWentBack,
@@ -58,19 +59,18 @@ pub(super) fn of_record(
         return Some(limit);
     }
     let is_replaced = cluster.ledger.fate(log.key, record.id) == Some(Fate::Replaced);
+    let time = |log: &Log| log.records.last().map(|last| last.id);
     if record.offset < leader.1.start {
-        let time = |log: &Log| log.records.last().map(|last| last.id);
         let looks_older = time(leader.1).map_or(leader.1.is_in_use(), |ours| Some(ours) >= time(log));
-        return (is_replaced || looks_older).then_some(Limit::BeforeStart);
+        let looks_equal =
+            case.history.was_restored && log.is_in_use() && is_hidden(case, placed, leader, leader.1.start);
+        return (is_replaced || looks_older || looks_equal).then_some(Limit::BeforeStart);
     }
     let is_kept = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
     let looks_open = cluster.brokers[&broker].checkpointed(log).is_some_and(|offset| offset <= record.offset);
-    let went_back = log.epochs.last().is_some_and(|last| last.epoch < record.epoch);
-    let has_old_epoch = leader
-        .1
-        .epochs
-        .last()
-        .is_some_and(|last| (went_back || last.offset >= leader.1.end) && last.epoch > record.epoch);
+    let has_old_epoch = leader.1.epochs.last().is_some_and(|last| {
+        last.epoch > record.epoch && (last.offset >= leader.1.end || time(leader.1) > time(log))
+    });
     let limit = if is_replaced { Limit::Replaced } else { Limit::BelowOldEpoch };
     (is_kept && looks_open && (is_replaced || (case.history.was_restored && has_old_epoch))).then_some(limit)
 }
@@ -83,13 +83,15 @@ pub(super) fn of_difference(
     other: Placed<'_>,
 ) -> Option<Limit> {
     let is_owed = case.history.cluster.ledger.fate(one.1.key, record.id) == Some(Fate::Owed);
-    let has_no_epoch = other.1.epochs.first().is_some_and(|first| first.offset > record.offset);
-    if !is_hidden(case, one, other, record.offset) {
-        None
-    } else if other.1.at(record.offset).is_none() && (!is_owed || has_no_epoch) {
+    let is_hidden = is_hidden(case, one, other, record.offset);
+    if is_hidden && other.1.at(record.offset).is_none() && !is_owed {
         Some(Limit::EpochAfterCompaction)
+    } else if is_hidden && case.history.was_restored {
+        Some(Limit::SameEpochTwice)
     } else {
-        case.history.was_restored.then_some(Limit::SameEpochTwice)
+        let is_equal_later =
+            one.1.records.iter().any(|later| later.offset > record.offset && other.1.has(later.id));
+        (is_equal_later && record.offset >= other.1.start).then_some(Limit::EqualLater)
     }
 }
 
@@ -105,15 +107,10 @@ pub(super) fn of_follower(case: &Case, logs: [&Log; 2], offset: i64) -> Option<L
 /// True if the surveys do not show that two replicas differ at this offset.
 fn is_hidden(case: &Case, a: Placed<'_>, b: Placed<'_>, offset: i64) -> bool {
     let [a, b] = [a, b].map(|(broker, log)| survey::replica(&case.history.cluster.brokers[&broker], log));
-    // Compaction can have removed the first records of an epoch, or all of them.
-    let may_begin_earlier = |replica: &Replica, other: &Replica, epoch: i32| {
-        let next = replica.epochs.iter().find(|one| one.epoch >= epoch);
-        next.is_some_and(|next| !next.is_first && other.epochs.iter().any(|one| one.epoch == next.epoch))
-    };
-    let may_be_same = |(of_a, of_b): (i32, i32)| match of_a.cmp(&of_b) {
-        Ordering::Less => may_begin_earlier(&a, &b, of_b),
-        Ordering::Equal => true,
-        Ordering::Greater => may_begin_earlier(&b, &a, of_a),
+    let may_begin_earlier =
+        |replica: &Replica, epoch: i32| replica.epochs.iter().any(|one| one.epoch == epoch && !one.is_first);
+    let may_be_same = |(of_a, of_b)| {
+        of_a == of_b || may_begin_earlier(if of_a < of_b { &a } else { &b }, i32::max(of_a, of_b))
     };
     // Each replica may have a tail of another epoch.
     let is_shared = |(at, is_end): (i64, bool)| {

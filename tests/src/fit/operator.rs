@@ -1,6 +1,8 @@
 //! An operator who knows what was acknowledged, and answers the refusals of the fit.
 
 use super::cluster::Cluster;
+use super::log::Log;
+use super::survey::path;
 use kraftlog::restore::{
     Doubt, Fit, FitChoices, FitInput, KeptReplica, ReplicaChoice, ReplicaSide, TopicSide, fit,
 };
@@ -52,14 +54,16 @@ fn answer(cluster: &Cluster, doubt: &Doubt, choices: &mut FitChoices) {
         Doubt::Diverged { sides, .. } => {
             let owed = |side: &&ReplicaSide| {
                 let logs = cluster.brokers[&side.broker].logs.iter();
-                let same = logs
-                    .filter(|log| log.key.topic == side.replica.topic_id && log.name() == *side.replica.name);
+                let is_named = |log: &Log| {
+                    side.name == log.name() || side.name == format!("{}/{}", path(log.directory), log.name())
+                };
+                let same = logs.filter(|log| log.key.topic == side.replica.topic_id && is_named(log));
                 same.map(|log| cluster.ledger.owed(log)).max()
             };
             let best = sides.iter().max_by_key(owed);
-            choices.replicas.extend(
-                best.map(|side| ReplicaChoice::new(side.broker, Some(side.replica.name.to_string()))),
-            );
+            choices
+                .replicas
+                .extend(best.map(|side| ReplicaChoice::new(side.broker, Some(side.name.clone()))));
         }
         other => panic!("the model gives no reason for this: {other}"),
     }

@@ -158,3 +158,22 @@ fn a_shorter_stray_directory_with_a_newer_last_batch_is_a_doubt() {
         assert_eq!(fit_of([longer, shorter]).is_ok(), leads, "{suffix} at {time_ms}");
     }
 }
+
+/// After plain restores, the partition had begun again, or its epochs had gone back. The fit took its records for older or uncommitted ones.
+#[test]
+fn a_replica_in_use_is_a_doubt_if_only_a_weak_sign_speaks_against_it() {
+    // A later epoch with an older batch.
+    let (mut longer, mut newer) = (replica(&[(0, 2), (3, 6)], 7), replica(&[(0, 0)], 4));
+    (longer.log_start, longer.last_batch_ms, newer.last_batch_ms) = (2, 100, 200);
+    assert!(fit_of([longer, newer]).is_err());
+    // A replica that its broker does not use.
+    let mut unused = replica(&[(0, 1), (2, 4)], 4);
+    unused.log_start = 1;
+    assert!(fit_of([unused.clone(), replica(&[(1, 0)], 3)]).is_ok());
+    unused.name = format!("orders-0.{:032}-delete", 1).into();
+    assert!(fit_of([unused, replica(&[(1, 0)], 3)]).is_err());
+    // An epoch that is higher than the first entry of the other, which comes later.
+    let mut committed = replica(&[(2, 0)], 1);
+    committed.high_watermark = 1;
+    assert!(fit_of([committed, replica(&[(0, 3)], 5)]).is_err());
+}

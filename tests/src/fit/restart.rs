@@ -72,8 +72,11 @@ fn missing(
         return if is_chosen { Ok(None) } else { Err("a topic is lost") };
     };
     let prefix = format!("{}-{}", key.name, key.partition);
-    let mut chosen =
-        case.choices.replicas.iter().filter_map(|choice| choice.name.as_deref()?.split('.').next());
+    let mut chosen = case
+        .choices
+        .replicas
+        .iter()
+        .filter_map(|choice| choice.name.as_deref()?.rsplit('/').next()?.split('.').next());
     if chosen.any(|name| name == prefix) {
         let best =
             cluster.logs().filter(|(_, log)| log.key == key).map(|(_, log)| cluster.ledger.owed(log)).max();

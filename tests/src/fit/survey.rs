@@ -19,13 +19,17 @@ pub(super) fn all(cluster: &Cluster, version: MetadataVersion) -> Vec<Survey> {
     left.map(|(id, broker)| survey(*id, broker, version)).collect()
 }
 
+pub(super) fn path(directory: usize) -> String {
+    format!("/data/{directory}")
+}
+
 fn survey(id: i32, broker: &Broker, version: MetadataVersion) -> Survey {
     let mut survey = Survey::default();
     (survey.version, survey.node_id) = (Survey::VERSION, id);
     survey.settings.offsets.partitions = OFFSETS_PARTITIONS;
     for directory in 0..DIRECTORIES {
         let mut dir = SurveyedDir::default();
-        dir.path = format!("/data/{directory}");
+        dir.path = path(directory);
         dir.directory_id =
             if version.has_directory_assignment() { directory_id(id, directory) } else { Uuid::ZERO };
         dir.clean_stop = broker.stop == Some(Stop::Clean);

@@ -158,6 +158,18 @@ fn of_replicas_that_may_both_have_committed_records_the_operator_chooses() {
     }
 }
 
+#[test]
+fn each_of_two_replicas_with_one_name_on_a_broker_can_be_chosen() {
+    for (chosen, other) in [("11a/orders-0", "11b/orders-0"), ("11b/orders-0", "11a/orders-0")] {
+        let cluster = Cluster::new();
+        cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+        cluster.replica("11b/orders-0", 1, &[again(0, 5)]);
+        cluster.survey_all();
+        cluster.rescue(&option_with(&cluster.refusal("--choose-replica 11:orders-0"), chosen));
+        assert!(cluster.place.path(chosen).exists() && !cluster.place.path(other).exists(), "{chosen}");
+    }
+}
+
 /// Follows the row "uses tiered storage".
 #[test]
 fn tiered_storage_is_refused() {

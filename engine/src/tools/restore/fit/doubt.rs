@@ -1,6 +1,5 @@
 //! Why the fit refuses.
 
-use super::disks::Found;
 use crate::offline::{Replica, SurveyError};
 use kraftlog_codecs::uuid::Uuid;
 
@@ -93,14 +92,10 @@ pub struct TopicSide {
 pub struct ReplicaSide {
     /// Its broker.
     pub broker: i32,
+    /// The name that chooses it: that of its directory, or its whole path if the broker has two with that name.
+    pub name: String,
     /// What the survey says.
     pub replica: Replica,
-}
-
-impl ReplicaSide {
-    pub(super) fn of(found: &Found<'_>) -> ReplicaSide {
-        ReplicaSide { broker: found.broker, replica: found.replica.clone() }
-    }
 }
 
 impl From<Doubt> for FitError {

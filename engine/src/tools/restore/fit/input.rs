@@ -50,7 +50,7 @@ pub struct FitChoices {
 pub struct ReplicaChoice {
     /// The broker.
     pub broker: i32,
-    /// The name of the directory.
+    /// The [name](super::ReplicaSide::name) of the directory.
     pub name: Option<String>,
 }
 

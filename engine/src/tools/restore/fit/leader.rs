@@ -11,10 +11,11 @@ use kraftlog_codecs::names::PartitionDirState;
 use std::cmp::{Ordering, Reverse};
 
 /// The replica that can lead without the loss of a committed record, or else the one that the operator has chosen.
-/// Of equal ones, it is that with the lowest `preference`.
+/// Of equal ones, it is that with the lowest `preference`. `name` is what a choice calls a replica.
 pub(super) fn choose<'a>(
     all: &[Found<'a>],
     choices: &[ReplicaChoice],
+    name: impl Fn(&Found<'_>) -> String,
     preference: impl Fn(&Found<'_>) -> u32,
 ) -> Option<Found<'a>> {
     let mut ranked = all.to_vec();
@@ -29,8 +30,7 @@ pub(super) fn choose<'a>(
     let chosen = || {
         choices.iter().find_map(|choice| {
             ranked.iter().find(|one| {
-                one.broker == choice.broker
-                    && choice.name.as_deref().is_none_or(|name| name == &*one.replica.name)
+                one.broker == choice.broker && choice.name.as_deref().is_none_or(|chosen| chosen == name(one))
             })
         })
     };
@@ -72,7 +72,9 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
         return committed > common
             && ours.high_watermark <= ours.end
             && (0..=common).contains(&theirs.high_watermark)
-            && has_led_later(ours, theirs);
+            && has_led_later(ours, theirs)
+            && entry_before(theirs, common.max(theirs.log_start) + 1).is_some()
+            && (other.is_set_aside() || !leader.is_set_aside());
     }
     // Kafka drops the entries of higher epochs when an earlier restore makes the epochs go back.
     let has_no_epoch = theirs.end > ours.log_start && entry_before(ours, theirs.end).is_none();
@@ -82,10 +84,13 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
 /// True if `ours` has seen a leader after the last record of `theirs`. If not, a leader that had lost records may have committed that
 /// record, after a power failure or an earlier restore. Its high watermark is written late, and such a restore makes the epochs go back.
 fn has_led_later(ours: &Replica, theirs: &Replica) -> bool {
-    let is_against_time =
-        last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
     let newest = |replica: &Replica| replica.epochs.last().map(|last| last.epoch);
-    (ours.epochs.is_empty() || newest(ours) > newest(theirs)) && !is_against_time
+    (ours.epochs.is_empty() || newest(ours) > newest(theirs)) && !is_against_time(ours, theirs)
+}
+
+/// True if `ours` ends in a later epoch, but with an older batch.
+fn is_against_time(ours: &Replica, theirs: &Replica) -> bool {
+    last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms)
 }
 
 /// The offset from which the epochs of two replicas differ, or at which one of them ends.
@@ -163,7 +168,9 @@ fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
         (true, true) if ours.records() == 0 => true,
         (false, true) if theirs.log_start > ours.log_start => true,
         // Producers set the times, so a follower that is a little behind can look newer.
-        (_, is_set_aside) => is_newer && (is_set_aside || theirs.end <= ours.log_start),
+        (_, is_set_aside) => {
+            is_newer && (is_set_aside || theirs.end <= ours.log_start || is_against_time(ours, theirs))
+        }
     }
 }
 

@@ -179,12 +179,16 @@ impl Fitter<'_> {
                 .find(|(_, broker)| **broker == one.broker)
                 .map_or(spread(one.broker), |(at, _)| at)
         };
-        let leader = leader::choose(all, &self.input.choices.replicas, preference);
+        let side_name = |one: &Found<'_>| self.side_name(one, all);
+        let leader = leader::choose(all, &self.input.choices.replicas, side_name, preference);
         if leader.is_none() && !all.is_empty() {
-            self.doubts.push(Doubt::Diverged {
-                partition: name(),
-                sides: all.iter().map(ReplicaSide::of).collect(),
-            });
+            let side = |one: &Found<'_>| ReplicaSide {
+                broker: one.broker,
+                name: side_name(one),
+                replica: one.replica.clone(),
+            };
+            let sides = all.iter().map(side).collect();
+            self.doubts.push(Doubt::Diverged { partition: name(), sides });
             return None;
         }
         let count = if old.is_empty() { shape.replicas } else { old.len() };
@@ -281,6 +285,21 @@ impl Fitter<'_> {
             is_other_topic,
         };
         self.report.kept.extend((records > 0 || invalid_bytes > 0).then(kept));
+    }
+
+    /// See [`ReplicaSide::name`].
+    fn side_name(&self, found: &Found<'_>, all: &[Found<'_>]) -> String {
+        let name = &found.replica.name;
+        if all
+            .iter()
+            .any(|other| other.broker == found.broker && other.replica.name == *name && !other.is(found))
+        {
+            return format!(
+                "{}/{name}",
+                self.surveyed[&found.broker].directories[found.directory as usize].path
+            );
+        }
+        name.to_string()
     }
 
     fn directory_id(&self, member: &Member<'_>) -> Uuid {
