@@ -1,6 +1,6 @@
 //! What the fit cannot know. In each of these cases, a harmless history gives the same surveys.
 //!
-//! All need a history in which Kafka has replaced committed records, or has left replicas different, before the loss.
+//! All need a history in which Kafka has continued without committed records, or has left replicas different, before the loss.
 
 use super::case::Case;
 use super::ledger::Fate;
@@ -14,6 +14,8 @@ use std::collections::BTreeSet;
 pub(super) enum Limit {
     /// Kafka has committed other records at its offset, and it is above the high watermark on its disk. It looks as if it was never committed.
     Replaced,
+    /// A power failure took it from all replicas in sync. One of them has another record there, below a high watermark from before the failure.
+    OldHighWatermark,
     /// After a plain restore, it was acknowledged in a lower epoch than an offline broker had, and is above the high watermark on its disk.
     /// That broker looks like a later leader.
     BelowOldEpoch,
@@ -71,8 +73,18 @@ pub(super) fn of_record(
     let has_old_epoch = leader.1.epochs.last().is_some_and(|last| {
         last.epoch > record.epoch && (last.offset >= leader.1.end || time(leader.1) > time(log))
     });
-    let limit = if is_replaced { Limit::Replaced } else { Limit::BelowOldEpoch };
-    (is_kept && looks_open && (is_replaced || (case.history.was_restored && has_old_epoch))).then_some(limit)
+    let has_old_watermark = cluster.logs().filter(|(_, other)| other.key == log.key).any(|(id, other)| {
+        cluster.brokers[&id]
+            .checkpointed(other)
+            .is_some_and(|offset| (record.offset + 1..=other.end).contains(&offset))
+            && other.at(record.offset).is_some_and(|own| cluster.ledger.fate(log.key, own.id).is_none())
+    });
+    let limits = [
+        (is_replaced, Limit::Replaced),
+        (has_old_watermark, Limit::OldHighWatermark),
+        (case.history.was_restored && has_old_epoch, Limit::BelowOldEpoch),
+    ];
+    limits.into_iter().find_map(|(applies, limit)| (applies && is_kept && looks_open).then_some(limit))
 }
 
 /// For a record of one replica that the other does not have.

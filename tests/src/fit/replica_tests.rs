@@ -175,5 +175,9 @@ fn a_replica_in_use_is_a_doubt_if_only_a_weak_sign_speaks_against_it() {
     // An epoch that is higher than the first entry of the other, which comes later.
     let mut committed = replica(&[(2, 0)], 1);
     committed.high_watermark = 1;
-    assert!(fit_of([committed, replica(&[(0, 3)], 5)]).is_err());
+    assert!(fit_of([committed.clone(), replica(&[(0, 3)], 5)]).is_err());
+    // A replica without a batch.
+    assert!(fit_of([committed.clone(), replica(&[(1, 0)], 5)]).is_ok());
+    committed.bytes = 0;
+    assert!(fit_of([committed, replica(&[(1, 0)], 5)]).is_err());
 }

@@ -69,11 +69,13 @@ pub(super) fn can_follow(other: &Found<'_>, leader: &Found<'_>, committed: i64) 
     let common = common_end(ours, theirs);
     if common < theirs.end {
         // Without a high watermark, everything may be committed. One above the end of the leader may be meant for this tail.
+        // After an earlier restore, an unused or empty directory can look like a later leader, and a tail can have lost its epochs.
         return committed > common
             && ours.high_watermark <= ours.end
             && (0..=common).contains(&theirs.high_watermark)
             && has_led_later(ours, theirs)
             && entry_before(theirs, common.max(theirs.log_start) + 1).is_some()
+            && ours.bytes > 0
             && (other.is_set_aside() || !leader.is_set_aside());
     }
     // Kafka drops the entries of higher epochs when an earlier restore makes the epochs go back.
