@@ -74,7 +74,9 @@ fn answer(doubt: &Doubt, choices: &mut FitChoices) -> bool {
     match doubt {
         Doubt::BrokerWithoutSurvey { broker, .. } => choices.lost_brokers.extend([*broker]),
         Doubt::TwoTopics { sides, .. } => choices.topics.extend([sides[0].id]),
-        Doubt::Diverged { sides, .. } => choices.replicas.push(ReplicaChoice::new(sides[0].broker, None)),
+        Doubt::Diverged { sides, .. } => {
+            choices.replicas.push(ReplicaChoice::new(sides[0].broker, Some(sides[0].name.clone())))
+        }
         _ => return false,
     }
     true
