@@ -66,7 +66,9 @@ pub(super) fn of_record(
         let looks_older = time(leader.1).map_or(leader.1.is_in_use(), |ours| Some(ours) >= time(log));
         let looks_equal =
             case.history.was_restored && log.is_in_use() && is_hidden(case, placed, leader, leader.1.start);
-        return (is_replaced || looks_older || looks_equal).then_some(Limit::BeforeStart);
+        if is_replaced || looks_older || looks_equal {
+            return Some(Limit::BeforeStart);
+        }
     }
     let is_kept = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
     let looks_open = cluster.brokers[&broker].checkpointed(log).is_some_and(|offset| offset <= record.offset);
