@@ -69,6 +69,8 @@ pub(super) struct History {
     pub(super) copy: Metadata,
     /// True if a restore without surveys was a part of it.
     pub(super) was_restored: bool,
+    /// True if a broker lost power while the cluster continued.
+    pub(super) had_power_loss: bool,
     backups: Vec<Metadata>,
 }
 
@@ -82,7 +84,13 @@ impl History {
         let mut backups = vec![cluster.metadata.clone()];
         cluster.create_topic(NAMES[0]);
         backups.push(cluster.metadata.clone());
-        let mut history = History { cluster, copy: Metadata::default(), was_restored: false, backups };
+        let mut history = History {
+            cluster,
+            copy: Metadata::default(),
+            was_restored: false,
+            had_power_loss: false,
+            backups,
+        };
         for _ in 0..rng.usize(5..150) {
             history.take(steps[rng.usize(..steps.len())], &mut rng);
         }
@@ -110,6 +118,7 @@ impl History {
                 cluster.settle();
             }
             Step::Stop(how) => {
+                self.had_power_loss |= how == Stop::PowerLoss && cluster.broker(id).is_up();
                 cluster.stop(id, how);
                 cluster.settle();
             }

@@ -9,7 +9,7 @@ use std::ops::Range;
 const QUICK_SEEDS: Range<u64> = 0..3000;
 /// With fewer histories, a share says little.
 const SHARE_HISTORIES_MIN: usize = 500;
-/// Of the histories without an earlier restore. They are full of failures, and many end before a follower has cut its tail.
+/// Of the histories without an earlier restore or power loss. They are full of failures, and many end before a follower has cut its tail.
 const REFUSED_PERCENT_MAX: usize = 18;
 
 /// Counts the histories of one kind.
@@ -31,7 +31,7 @@ fn seeds() -> Range<u64> {
 
 #[test]
 fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
-    let (mut plain, mut restored) = (Tally::default(), Tally::default());
+    let [mut plain, mut with_power_loss, mut restored] = <[Tally; 3]>::default();
     // By rule: the seeds, and the shortest description.
     let mut failures = BTreeMap::<(bool, String), (Vec<u64>, String)>::new();
     for seed in seeds() {
@@ -49,16 +49,27 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
             }
             seeds.push(seed);
         }
-        let tally = if was_restored { &mut restored } else { &mut plain };
+        let tally = match (was_restored, case.history.had_power_loss) {
+            (false, false) => &mut plain,
+            (false, true) => &mut with_power_loss,
+            (true, _) => &mut restored,
+        };
         tally.histories += 1;
         tally.refused += usize::from(!case.choices.topics.is_empty() || !case.choices.replicas.is_empty());
         limits.into_iter().for_each(|limit| tally.limits.entry(limit).or_insert((0, seed)).0 += 1);
     }
-    println!("seeds {:?}\nwithout an earlier restore: {plain:?}\nwith one: {restored:?}", seeds());
+    println!(
+        "seeds {:?}\nplain: {plain:?}\nafter a power loss: {with_power_loss:?}\nafter a restore: {restored:?}",
+        seeds()
+    );
     for (seeds, shortest) in failures.values() {
         println!("\n{} histories, such as {:?}\n{shortest}", seeds.len(), &seeds[..seeds.len().min(8)]);
     }
     assert!(failures.is_empty(), "broken rules: {:?}", failures.keys());
+    // Kafka can leave replicas of a compacted log different without either of the two.
+    let has_lost =
+        plain.limits.keys().any(|(harm, limit)| *harm != Harm::Follower && *limit != Limit::EqualLater);
+    assert!(!has_lost, "no limit excuses a record without a power loss or a restore: {plain:?}");
     if plain.histories >= SHARE_HISTORIES_MIN {
         assert!(plain.refused * 100 <= plain.histories * REFUSED_PERCENT_MAX, "too many refusals: {plain:?}");
     }
