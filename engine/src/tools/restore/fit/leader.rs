@@ -118,6 +118,10 @@ pub(super) fn common_end(a: &Replica, b: &Replica) -> i64 {
 /// True if two leaders have written in one epoch.
 fn contradict(a: &Replica, b: &Replica) -> bool {
     let differ = |a: Option<u32>, b: Option<u32>| a.zip(b).is_some_and(|(a, b)| a != b);
+    // Most replicas are in sync, and the comparisons below would take most of the time of a fit.
+    if a.end == b.end && a.epochs == b.epochs {
+        return differ(a.last_batch_crc, b.last_batch_crc);
+    }
     let has_other_start = |(a, b): (ReplicaEpoch, ReplicaEpoch)| match a.offset.cmp(&b.offset) {
         Ordering::Less => b.is_first,
         Ordering::Equal => differ(a.crc, b.crc),
