@@ -114,6 +114,8 @@ impl Loader {
     /// Waits for a snapshot that is due or being written, which a close of the log would discard. A program that runs only for a short time
     /// calls this before its end. [`snapshot_failure`](Loader::snapshot_failure) has the result.
     pub async fn finish_snapshots(&self) {
+        // None begins while that of an older image is being written.
+        let _ = self.wait(|published| !published.is_writing).await;
         snapshots::begin_if_due(&self.log, &self.published);
         let _ = self.wait(|published| !published.is_writing).await;
     }
