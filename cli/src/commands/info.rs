@@ -10,6 +10,7 @@ use crate::args::InfoArgs;
 use crate::exit::{Exit, Failure, chain};
 use crate::log_section::LogSection;
 use crate::output::{Output, say};
+use crate::restore::sources;
 use crate::survey_section;
 use crate::verify::findings::first_ones;
 use crate::verify::progress::with_bar;
@@ -87,7 +88,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         .config
         .as_ref()
         .filter(|_| args.partitions)
-        .map(|config| survey(&*disk, config, out.is_json()))
+        .map(|config| survey(&*disk, config, &args.compare_with, out.is_json()))
         .transpose()?;
     let join =
         target.config.as_ref().and_then(|config| rt::block_on(BrokerJoin::last(&*disk, config)).ok()?);
@@ -133,14 +134,18 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         "metadataLog": log.report,
         "oldFiles": log.old_files,
         "interruptedRestore": log.is_interrupted,
-    "joinedRestoreEpoch": joined,
+        "joinedRestoreEpoch": joined,
     });
     out.object(&Report { rest, survey })?;
     Ok(if problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
-fn survey(disk: &dyn Disk, config: &NodeConfig, is_json: bool) -> Result<Survey, Failure> {
+fn survey(disk: &dyn Disk, config: &NodeConfig, files: &[PathBuf], is_json: bool) -> Result<Survey, Failure> {
+    let others = sources::surveys(files)?;
     let mut survey = with_bar(|bar| rt::block_on(Survey::read(disk, config, bar)));
+    if !others.is_empty() && survey.problems.is_empty() && !survey.running {
+        with_bar(|bar| rt::block_on(survey.compare(disk, &others, bar)));
+    }
     survey.time_ms = now_ms()?;
     // The output goes into a file, where nobody would see them.
     first_ones(survey.problems.iter().filter(|_| is_json).cloned())

@@ -14,7 +14,7 @@ const AFTERWARDS: &str = "After a restore";
 #[derive(Args)]
 #[command(after_help = point::HELP)]
 #[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
-#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica"])
+#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared"])
     .multiple(true).conflicts_with_all(["join", "undo", "discard_old", "compare_ends"])))]
 pub(crate) struct RestoreArgs {
     /// The server.properties file of the controller that becomes the first member of the restored quorum. With --join, that of the node
@@ -69,6 +69,9 @@ pub(crate) struct RestoreArgs {
     /// has. Can be repeated.
     #[arg(long, value_name = "BROKER[:DIRECTORY]", value_parser = replica, help_heading = WITH_SURVEYS)]
     choose_replica: Vec<ReplicaChoice>,
+    /// Decide by the ends of the replicas, although an earlier restore may have left other records in them.
+    #[arg(long, help_heading = WITH_SURVEYS)]
+    pub(super) accept_uncompared: bool,
     /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
     #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
     pub(crate) join: bool,
@@ -95,6 +98,7 @@ impl RestoreArgs {
         choices.undelete.extend(self.undelete.iter().cloned());
         choices.topics.extend(&self.choose_topic);
         choices.replicas.clone_from(&self.choose_replica);
+        choices.accepts_uncompared = self.accept_uncompared;
         choices
     }
 
@@ -144,6 +148,7 @@ impl RestoreArgs {
                 .collect(),
         );
         let flags = [
+            (self.accept_uncompared, "--accept-uncompared"),
             (self.join, "--join"),
             (self.accept_loss, "--accept-loss"),
             (self.undo, "--undo"),

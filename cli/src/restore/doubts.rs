@@ -12,6 +12,9 @@ const DOUBTS_MAX: usize = 20;
 pub(super) const SURVEY: &str =
     "kraftlog info -c server.properties --partitions --output json > broker-ID.json";
 
+/// The first surveys are in the folder `surveys`.
+const COMPARE: &str = "kraftlog info -c server.properties --partitions --output json --compare-with surveys/*.json > compared-ID.json";
+
 pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
     let mut lines = Vec::new();
     for doubt in doubts.iter().take(DOUBTS_MAX) {
@@ -53,7 +56,21 @@ fn sides(doubt: &Doubt) -> Vec<String> {
             ),
         ],
         Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
-        Doubt::Diverged { sides, .. } => sides.iter().map(replica_side).collect(),
+        Doubt::NotCompared { brokers } => vec![
+            format!(
+                "copy one survey of each broker into a folder `surveys` on {}, and run there: {COMPARE}",
+                super::step::nodes("broker", brokers)
+            ),
+            "this reads all records. Then name each new file with --from, in the place of the survey of its broker".to_owned(),
+            "if that restore had the newest metadata log, or if you accept that acknowledged records may be missing, keep the first surveys and add: --accept-uncompared".to_owned(),
+        ],
+        Doubt::Diverged { sides, are_overlaps_equal, .. } => {
+            let compared = are_overlaps_equal.map(|are_equal| match are_equal {
+                true => "at the offsets that they share, all batches are equal; retention alone can cause the difference",
+                false => "at offsets that they share, they have other batches, or one is damaged; compaction can cause this, too",
+            });
+            compared.map(str::to_owned).into_iter().chain(sides.iter().map(replica_side)).collect()
+        }
         _ => Vec::new(),
     }
 }

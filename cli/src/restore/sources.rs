@@ -15,7 +15,7 @@ use kraftlog::restore::RestoreRequest;
 use kraftlog::settings::FileFault;
 use kraftlog::{NodeId, Offset};
 use kraftlog_io::{Disk, rt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The survey of a broker needs about 500 bytes for each replica.
 const SURVEY_BYTES_MAX: u64 = 1 << 30;
@@ -93,6 +93,29 @@ pub(crate) fn find(
     let brokers = copies.good.iter().filter(|copy| matches!(copy.report.role, Role::Broker | Role::Combined));
     request.other_brokers = brokers.filter_map(|copy| copy.report.node_id.map(NodeId)).collect();
     Ok((request, copies))
+}
+
+/// Reads what `info --compare-with` names.
+pub(crate) fn surveys(paths: &[PathBuf]) -> Result<Vec<Survey>, Failure> {
+    let mut pool = SurveyPool::default();
+    let read = |path: &PathBuf| {
+        let unusable = |exit, name, text: &str| {
+            Failure::new(exit, name, format!("--compare-with {} cannot be used: {text}", path.display()))
+        };
+        let wrong = |text: &str| unusable(Exit::USAGE, "UsageError", text);
+        let about =
+            std::fs::metadata(path).map_err(|error| unusable(Exit::IO, "IoError", &error.to_string()))?;
+        if about.is_file() && about.len() == 0 {
+            return Err(wrong(
+                "it is empty; the output of this command must go to a file that is not named here",
+            ));
+        }
+        let (_, survey) = read_report(path, about.len()).map_err(|text| wrong(&text))?;
+        let mut survey = survey.ok_or_else(|| wrong("it is not the survey of a stopped broker"))?;
+        pool.share(&mut survey);
+        Ok(survey)
+    };
+    paths.iter().map(read).collect()
 }
 
 /// The host name under which the other nodes know this controller, for a listener without one.

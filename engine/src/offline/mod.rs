@@ -67,5 +67,6 @@ pub use request::{VerifyError, VerifyOptions};
 pub use state::{Point, State, StateError, state_at};
 #[cfg(feature = "image")]
 pub use survey::{
-    BrokerSettings, InternalTopic, Replica, ReplicaEpoch, Survey, SurveyError, SurveyPool, SurveyedDir,
+    BrokerSettings, InternalTopic, Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyPool,
+    SurveyedDir,
 };

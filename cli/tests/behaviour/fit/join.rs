@@ -302,4 +302,16 @@ fn a_node_with_both_roles_and_partitions_is_not_restored_without_its_survey() {
     let cluster = combined("");
     std::fs::remove_file(cluster.place.path("11.json")).unwrap();
     assert!(cluster.refusal("--lost-broker 11").contains("no survey of broker 11"));
+    // Kafka follows links to partitions.
+    for dir in ["11a", "11b"].map(|dir| cluster.place.path(dir)) {
+        for entry in Vec::from_iter(std::fs::read_dir(dir).unwrap().map(Result::unwrap)) {
+            if entry.file_name().to_string_lossy().starts_with("orders") {
+                let elsewhere = cluster.place.path("").join(entry.file_name());
+                std::fs::rename(entry.path(), &elsewhere).unwrap();
+                std::os::unix::fs::symlink(elsewhere, entry.path()).unwrap();
+            }
+        }
+    }
+    let ran = cluster.run("--from backup --lost-broker 11");
+    assert!(ran.code == 5 && ran.err.contains("no survey of broker 11"), "{}", ran.err);
 }

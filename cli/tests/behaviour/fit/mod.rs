@@ -1,6 +1,7 @@
 //! A restore with the surveys of the brokers, on files that a test writes. `tests/interop/drill` has the same with a live Kafka.
 
 mod cluster;
+mod compare;
 mod doubts;
 mod join;
 mod plan;

@@ -217,3 +217,22 @@ fn a_replica_that_ends_before_its_log_start_is_kept_completely() {
     cluster.rescue("");
     assert_eq!(cluster.kept("cut/orders-0/00000000000000000000.log"), cluster.place.read(SEGMENT));
 }
+
+#[test]
+fn a_last_batch_above_all_recorded_epochs_shows_that_entries_were_lost() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 5), run(3, 5)]);
+    cluster.place.write("11a/.kafka_cleanshutdown", "");
+    assert_eq!(first(&cluster)["hasLostEpochs"], false);
+    cluster.place.write("11a/orders-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 10\n");
+    assert_eq!(first(&cluster)["hasLostEpochs"], true);
+}
+
+#[test]
+fn what_follows_the_two_lines_of_partition_metadata_is_ignored_as_by_kafka() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 5)]);
+    let path = "11a/orders-0/partition.metadata";
+    cluster.place.write(path, [cluster.place.read(path), vec![b'#'; 1 << 20]].concat());
+    assert_eq!(first(&cluster)["topicId"], topic_id(1).to_string());
+}

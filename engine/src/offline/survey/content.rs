@@ -66,6 +66,10 @@ pub struct Replica {
     pub topic_id: Uuid,
     /// The leader epochs, oldest first. The last ones may have no records.
     pub epochs: Arc<[ReplicaEpoch]>,
+    /// True if the last batch has a higher epoch than all in `leader-epoch-checkpoint`. Kafka drops entries when an earlier restore makes
+    /// the epochs go back.
+    #[serde(default)]
+    pub has_lost_epochs: bool,
     /// The first offset that a consumer can read.
     pub log_start: i64,
     /// Everything below was committed. More may be, because a broker writes it only every few seconds. -1 if it is not known.
@@ -86,6 +90,20 @@ pub struct Replica {
     pub producer_id_max: i64,
     /// The highest epoch of a transaction coordinator that it will know, or -1.
     pub coordinator_epoch_max: i32,
+    /// Sorted by offset. Empty without [`Survey::compare`].
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    pub sums: Box<[ReplicaSum]>,
+}
+
+/// A checksum of the batches from the log start to an offset. The difference of two is that of the batches between them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ReplicaSum {
+    /// Its log start, or where another replica of the partition begins or ends.
+    pub offset: i64,
+    /// `None` if there are invalid bytes before that offset.
+    pub sum: Option<u32>,
 }
 
 /// Where a leader epoch begins in a replica.
@@ -221,6 +239,10 @@ impl Replica {
             || self.epochs.first().is_some_and(|first| first.epoch < 0 || first.offset < 0)
         {
             Some("history of epochs")
+        } else if !self.sums.is_sorted_by(|a, b| a.offset < b.offset)
+            || self.sums.iter().any(|one| !(self.log_start..=self.end).contains(&one.offset))
+        {
+            Some("list of sums")
         } else {
             None
         }

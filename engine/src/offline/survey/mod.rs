@@ -2,8 +2,9 @@
 //!
 //! - `content`: the [`Survey`], and its JSON form; `settings`: the part that comes from the configuration;
 //! - `read`: the log directories of a broker; `replica`: one partition, as Kafka will load it;
-//! - `segment`: the batches of one of its segments; `pool`: shares memory between surveys.
+//! - `segment`: the batches of one of its segments; `compare`: the sums of all its batches; `pool`: shares memory between surveys.
 
+mod compare;
 mod content;
 mod pool;
 mod read;
@@ -12,7 +13,7 @@ pub(crate) mod segment;
 mod settings;
 
 pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name};
-pub use content::{Replica, ReplicaEpoch, Survey, SurveyError, SurveyedDir};
+pub use content::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyedDir};
 pub use pool::SurveyPool;
 pub(crate) use read::replica_sizes;
 pub(crate) use replica::tail;

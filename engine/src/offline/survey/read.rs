@@ -147,7 +147,7 @@ impl Survey {
         Ok(())
     }
 
-    fn add_problem(&mut self, path: &Path, why: impl std::fmt::Display) {
+    pub(super) fn add_problem(&mut self, path: &Path, why: impl std::fmt::Display) {
         self.problems.push(format!("{}: {why}", path.display()).replace(char::is_control, "?"));
     }
 }

@@ -89,11 +89,12 @@ pub(super) async fn read(
             ..Replica::default()
         },
     };
-    let unsynced = unsynced(files, known);
+    let (unsynced, recorded_max) = (unsynced(files, known), log.epochs.last().map(|last| last.epoch));
     if unsynced.first().is_none_or(|first| first.len == 0) {
         log.read_end(disk, files, &files.segments[..files.segments.len() - unsynced.len()], known).await?;
     }
     log.check(disk, files, unsynced, known, progress).await?;
+    log.replica.has_lost_epochs = log.epochs.last().map(|last| last.epoch) > recorded_max;
     log.add_producers(disk, files).await?;
     let replica = log.finish(disk, files).await?;
     // Kafka writes the file before the first record. It sets a replica without the file aside.

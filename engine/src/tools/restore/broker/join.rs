@@ -5,7 +5,7 @@ use super::kept::{Kept, old_log};
 use super::moves::{Moves, has_files};
 use crate::node::{Ensemble, NodeConfig, ProcessRole};
 use crate::offline::survey::replica_sizes;
-use crate::offline::{Place, Progress, Survey, Target};
+use crate::offline::{Place, Progress, Replica, Survey, Target};
 use crate::tools::restore::dirs::is_join_interrupted;
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::event::RestoreEvent;
@@ -343,8 +343,9 @@ fn difference(surveyed: &Survey, now: &Survey) -> Option<String> {
         return Some(OTHER_DIRS.to_owned());
     }
     surveyed.directories.iter().zip(&now.directories).find_map(|(surveyed, now)| {
+        let without_sums = |one: &Replica| Replica { sums: Default::default(), ..one.clone() };
         let at = (0..surveyed.replicas.len().max(now.replicas.len()))
-            .find(|at| surveyed.replicas.get(*at) != now.replicas.get(*at))?;
+            .find(|at| surveyed.replicas.get(*at).map(without_sums).as_ref() != now.replicas.get(*at))?;
         let name = [surveyed, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
         Some(format!("{} has changed", Path::new(&now.path).join(&**name).display()))
     })

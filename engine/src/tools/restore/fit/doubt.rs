@@ -45,12 +45,19 @@ pub enum Doubt {
         "not all records of the copy could be replayed, so its state is not known; use a release of kraftlog that knows them, another copy, or an earlier point"
     )]
     UnknownState,
+    /// Needs [`Survey::compare`](crate::offline::Survey::compare) on these brokers, or
+    /// [`FitChoices::accepts_uncompared`](super::FitChoices::accepts_uncompared).
+    #[error(
+        "the replicas must be compared: after a restore without surveys, they can have other records at the same offsets, and their ends do not show that"
+    )]
+    NotCompared { brokers: Vec<i32> },
     /// Needs [`FitChoices::topics`](super::FitChoices::topics).
     #[error("{} topics have the name {name}, and only one can keep it", sides.len())]
     TwoTopics { name: String, sides: Vec<TopicSide> },
-    /// Needs [`FitChoices::replicas`](super::FitChoices::replicas).
+    /// Needs [`FitChoices::replicas`](super::FitChoices::replicas). If all batches were compared, `are_overlaps_equal` tells whether the
+    /// replicas differ only in where they begin and end.
     #[error("the replicas of {partition} differ, and none is known to have all committed records")]
-    Diverged { partition: String, sides: Vec<ReplicaSide> },
+    Diverged { partition: String, sides: Vec<ReplicaSide>, are_overlaps_equal: Option<bool> },
     #[error("neither the copy nor a survey has the topic {topic:?}; check the spelling")]
     UnknownTopic { topic: String },
     #[error(

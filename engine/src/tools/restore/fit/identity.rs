@@ -43,15 +43,15 @@ pub(super) fn choose<'c, 'a>(
     let is_requested = |one: &Candidate<'_>| {
         input.choices.undelete.contains(name) || (input.is_earlier_state && one.known.is_some())
     };
-    let remains = |one: &Candidate<'_>| is_requested(one) || !one.was_deleted(input, surveyed);
+    let (mut sides, deleted): (Vec<_>, Vec<_>) =
+        all.iter().partition(|one| is_requested(one) || !one.was_deleted(input, surveyed));
     // A restore from an older copy brings a deleted topic back, and the brokers set its successor aside.
-    let is_displaced =
-        all.iter().any(|one| remains(one) && one.disks.records() > 0 && !one.disks.is_in_use());
-    let mut sides = if chosen.is_empty() {
-        Vec::from_iter(all.iter().filter(|one| remains(one) || (is_displaced && one.disks.is_in_use())))
-    } else {
-        chosen
-    };
+    if sides.iter().any(|one| !one.disks.is_in_use() && one.disks.records() > 0) {
+        sides.extend(deleted.into_iter().filter(|one| one.disks.is_in_use()));
+    }
+    if !chosen.is_empty() {
+        sides = chosen;
+    }
     if sides.len() > 1 {
         let with_records = Vec::from_iter(sides.iter().copied().filter(|one| one.disks.records() > 0));
         // A broker that was stopped still uses a topic that was deleted, and its successor may have no records yet.

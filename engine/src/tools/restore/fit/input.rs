@@ -42,6 +42,9 @@ pub struct FitChoices {
     pub topics: BTreeSet<Uuid>,
     /// Where the replicas of a partition contradict each other, the first of these that is one of them leads.
     pub replicas: Vec<ReplicaChoice>,
+    /// True if the ends of the replicas decide, although producers have written after an earlier restore. It has no effect if a survey
+    /// has sums.
+    pub accepts_uncompared: bool,
 }
 
 /// One replica, or all of a broker.

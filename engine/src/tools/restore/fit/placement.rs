@@ -1,7 +1,8 @@
 //! The replicas of a partition: the brokers that have it, in the order and at least in the number that it had.
 
 use super::disks::Found;
-use super::leader::{can_follow, committed_end, common_end, last_epoch};
+use super::leader::{committed_end, follows_from};
+use super::pair::last_epoch;
 use kraftlog_codecs::names::PartitionDirState;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -69,17 +70,18 @@ fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)>
         if broker == leader.broker {
             return (Claim::Leader, Member { broker, found: Some(*leader) });
         }
-        // Kafka would remove all records of a replica that ends before the log start of its leader. It would never fill a gap.
+        // Kafka would remove all records of a replica that has none from the log start of its leader on. It would never fill a gap.
         let is_usable = |one: &&Found<'a>| {
-            can_follow(one, leader, committed)
-                && (one.replica.end >= ours.log_start || one.replica.bytes == 0)
+            let loses_nothing = one.replica.bytes == 0 || one.replica.log_start == ours.log_start;
+            (one.replica.end > ours.log_start || loses_nothing)
                 && (one.replica.gap < ours.log_start || one.replica.gap == ours.gap)
         };
         let found = own
             .iter()
             .filter(is_usable)
-            .max_by_key(|one| (common_end(ours, one.replica), one.state == PartitionDirState::Live))
-            .copied();
+            .filter_map(|one| Some((follows_from(one, leader, committed)?, *one)))
+            .max_by_key(|(common, one)| (*common, one.state == PartitionDirState::Live))
+            .map(|(_, one)| one);
         let is_current = found.is_some_and(|one| {
             one.replica.end == ours.end
                 || (one.replica.records() > 0 && last_epoch(one.replica) == last_epoch(ours))

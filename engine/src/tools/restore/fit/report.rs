@@ -14,6 +14,8 @@ pub struct FitReport {
     pub lost_brokers: Vec<i32>,
     /// Those on which an earlier join has moved replicas away. No survey has these.
     pub brokers_with_moved_replicas: Vec<i32>,
+    /// True if all batches of the replicas were compared, and not only their ends.
+    pub is_compared: bool,
     /// The leader epoch and the partition epoch of all partitions.
     pub leader_epoch: i32,
     /// The topics after the restore, by name.

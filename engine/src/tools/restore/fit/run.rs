@@ -1,6 +1,7 @@
 //! The fit of a cluster.
 
 use super::brokers;
+use super::comparison;
 use super::disks::by_topic;
 use super::doubt::{Doubt, FitError};
 use super::identity::{self, Candidate};
@@ -103,6 +104,7 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
         fitter.leave_out(&found, Unused::Records(found.replica.records()));
     }
+    fitter.report.is_compared = comparison::check(input, disks.values())?;
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
     for (name, all) in names {

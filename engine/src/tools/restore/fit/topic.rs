@@ -6,11 +6,12 @@ use super::disks::Found;
 use super::doubt::{Doubt, ReplicaSide};
 use super::identity::Candidate;
 use super::input::FitInput;
-use super::leader::{self, can_follow, committed_end, common_end};
+use super::leader::{self, committed_end, follows_from};
 use super::placement::{Member, Spare, place};
 use super::records::{NewPartition, Records};
 use super::report::{FitReport, FittedTopic, KeptReplica};
 use super::tasks::{BrokerTask, ReplicaAction};
+use crate::offline::SurveyedDir;
 use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
@@ -188,7 +189,8 @@ impl Fitter<'_> {
                 replica: one.replica.clone(),
             };
             let sides = all.iter().map(side).collect();
-            self.doubts.push(Doubt::Diverged { partition: name(), sides });
+            let are_overlaps_equal = leader::are_overlaps_equal(all);
+            self.doubts.push(Doubt::Diverged { partition: name(), sides, are_overlaps_equal });
             return None;
         }
         let count = if old.is_empty() { shape.replicas } else { old.len() };
@@ -243,12 +245,7 @@ impl Fitter<'_> {
         let committed = committed_end(leader, all);
         for found in all {
             let replica = found.replica;
-            let agrees = can_follow(found, leader, committed);
-            let common = if agrees {
-                common_end(leader.replica, replica).max(replica.log_start)
-            } else {
-                replica.log_start
-            };
+            let common = follows_from(found, leader, committed).unwrap_or(0).max(replica.log_start);
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
                 // Retention has probably removed these from the leader, but an earlier restore can have replaced them.
                 let older = (leader.replica.log_start.min(common) - replica.log_start).max(0);
@@ -294,18 +291,17 @@ impl Fitter<'_> {
             .iter()
             .any(|other| other.broker == found.broker && other.replica.name == *name && !other.is(found))
         {
-            return format!(
-                "{}/{name}",
-                self.surveyed[&found.broker].directories[found.directory as usize].path
-            );
+            return format!("{}/{name}", self.directory(found).path);
         }
         name.to_string()
     }
 
     fn directory_id(&self, member: &Member<'_>) -> Uuid {
-        member.found.map_or(UNASSIGNED, |found| {
-            self.surveyed[&found.broker].directories[found.directory as usize].directory_id
-        })
+        member.found.map_or(UNASSIGNED, |found| self.directory(&found).directory_id)
+    }
+
+    fn directory(&self, found: &Found<'_>) -> &SurveyedDir {
+        &self.surveyed[&found.broker].directories[found.directory as usize]
     }
 
     /// With eligible leader replicas, a broker that registers leaves the ISR, and is elected only if it was the leader. Without them, an older

@@ -1,0 +1,157 @@
+//! `info --compare-with`, and the fit of a cluster whose producers wrote after a restore without surveys.
+
+use super::cluster::*;
+use super::survey::producer_snapshot;
+use serde_json::{Value, json};
+
+const FIRST: &str = "00000000000000000000.log";
+
+/// `orders-0` has these replicas, each with its first offset. A producer with an id from a restore has written to the first one.
+fn written_again(replicas: &[(i64, &[Run])]) -> Cluster {
+    let mut cluster = Cluster::new();
+    cluster.topic("orders", 1, &[&BROKERS[..replicas.len()]]);
+    for (id, (start, runs)) in BROKERS.iter().zip(replicas) {
+        cluster.replica_from(&format!("{id}a/orders-0"), 1, *start, runs);
+    }
+    cluster
+        .place
+        .write("11a/orders-0/00000000000000000001.snapshot", producer_snapshot(1_000_000_000_007, 0));
+    cluster.survey_all();
+    cluster
+}
+
+/// Runs the command at the end of the line that has it, on these brokers. Their surveys are replaced.
+fn compare(cluster: &Cluster, text: &str, brokers: &[i32]) {
+    let command = text.lines().find_map(|line| Some(line.split_once("kraftlog info")?.1)).expect(text);
+    let command = format!("{} info {command}", env!("CARGO_BIN_EXE_kraftlog"));
+    for id in BROKERS {
+        cluster.place.write(&format!("surveys/{id}.json"), cluster.place.read(&format!("{id}.json")));
+    }
+    for id in brokers {
+        cluster.place.write("server.properties", cluster.place.read(&format!("{id}.properties")));
+        cluster.place.shell(&command.replace("-ID", &format!("-{id}")));
+        cluster.place.write(&format!("{id}.json"), cluster.place.read(&format!("compared-{id}.json")));
+    }
+}
+
+fn restore_and_join(cluster: &Cluster, words: &str) -> Value {
+    let fit = cluster.restore(words)["fit"].take();
+    BROKERS.iter().for_each(|id| drop(succeeded(cluster.join(*id, "--from d1 --yes"))));
+    fit
+}
+
+/// Follows the row "must be compared".
+#[test]
+fn the_comparison_finds_other_records_that_the_ends_do_not_show() {
+    let (ours, in_the_middle, at_the_end) =
+        ([run(0, 20)], [run(0, 5), again(0, 1), run(0, 14)], [run(0, 5), again(0, 5)]);
+    for theirs in [&in_the_middle[..], &at_the_end] {
+        let cluster = written_again(&[(0, &ours), (0, theirs)]);
+        let (refusal, before) = (cluster.refusal(""), cluster.place.read(&format!("12a/orders-0/{FIRST}")));
+        assert!(refusal.contains("`surveys` on brokers 11 and 12,"), "{refusal}");
+        succeeded(cluster.run(&format!("--from backup {}", option_with(&refusal, "may be missing"))));
+
+        compare(&cluster, &refusal, &[11]);
+        assert!(cluster.refusal("--accept-uncompared").contains("`surveys` on broker 12,"));
+        compare(&cluster, &refusal, &[12]);
+        let refusal = cluster.refusal("");
+        assert!(refusal.contains("they have other batches"), "{refusal}");
+        assert_eq!(restore_and_join(&cluster, &option_with(&refusal, "11:orders-0"))["isCompared"], true);
+        assert!(!cluster.place.path("12a/orders-0").exists());
+        assert_eq!(cluster.kept(&format!("moved/orders-0/{FIRST}")), before);
+    }
+}
+
+#[test]
+fn parts_of_one_log_follow_it_without_a_question_whatever_their_segments_are() {
+    let cluster =
+        written_again(&[(0, &[run(0, 10), run(1, 10)]), (3, &[run(0, 7), run(1, 2)]), (0, &[run(0, 7)])]);
+    // Other segments, and a log start in the middle of one.
+    let segment = format!("13a/orders-0/{FIRST}");
+    let bytes = cluster.place.read(&segment);
+    let (first, second) = bytes.split_at(bytes.len() / 7 * 4);
+    cluster.place.write(&segment, first);
+    cluster.place.write("13a/orders-0/00000000000000000004.log", [second, b"torn"].concat());
+    cluster.offsets("13a", "log-start", &["orders 0 2"]);
+    cluster.survey_all();
+    compare(&cluster, &cluster.refusal(""), &BROKERS);
+    let fit = restore_and_join(&cluster, "");
+    assert_eq!(cluster.partition("orders", 0), (11, vec![11, 12, 13]));
+    assert_eq!(
+        json!([fit["kept"][0]["records"], fit["kept"][0]["invalidBytes"], fit["kept"][1]]),
+        json!([0, 4, null])
+    );
+}
+
+#[test]
+fn a_compared_leader_must_have_every_offset_of_the_others() {
+    for (what, start, ours, theirs) in [
+        ("older records", 5, &[run(0, 15)][..], &[run(0, 10)][..]),
+        ("a tail above its high watermark", 0, &[run(0, 10), run(1, 5)], &[run(0, 12)]),
+    ] {
+        let cluster = written_again(&[(start, ours), (0, theirs)]);
+        cluster.offsets("11a", "replication", &["orders 0 15"]);
+        cluster.offsets("12a", "replication", &["orders 0 10"]);
+        cluster.survey_all();
+        succeeded(cluster.run("--from backup --accept-uncompared"));
+        compare(&cluster, &cluster.refusal(""), &BROKERS);
+        let refusal = cluster.refusal("");
+        assert_eq!(refusal.contains("all batches are equal"), start > 0, "{what}: {refusal}");
+        restore_and_join(&cluster, &option_with(&refusal, "11:orders-0"));
+        assert!(!cluster.kept(&format!("moved/orders-0/{FIRST}")).is_empty(), "{what}");
+    }
+}
+
+#[test]
+fn replicas_with_the_same_damage_are_not_known_to_be_equal() {
+    let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 5), again(0, 1), run(0, 14)])]);
+    for dir in ["11a", "12a"] {
+        let segment = format!("{dir}/orders-0/{FIRST}");
+        let mut bytes = cluster.place.read(&segment);
+        bytes[70] ^= 1;
+        cluster.place.write(&segment, bytes);
+        cluster.place.write(&format!("{dir}/.kafka_cleanshutdown"), "");
+    }
+    cluster.survey_all();
+    compare(&cluster, &cluster.refusal(""), &BROKERS);
+    assert!(cluster.refusal("").contains("or one is damaged"));
+}
+
+#[test]
+fn only_a_restore_without_surveys_makes_a_comparison_necessary() {
+    let cluster = written_again(&[(0, &[run(0, 5), run(1_000_000, 5)]), (0, &[run(0, 5)])]);
+    assert_eq!(cluster.restore("")["fit"]["isCompared"], false);
+}
+
+/// Producers that outlive a restore keep their ids.
+#[test]
+fn the_plan_asks_about_an_earlier_restore_that_the_disks_do_not_show() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 20)]);
+    cluster.replica("12a/orders-0", 1, &[run(0, 5), again(0, 1), run(0, 14)]);
+    cluster.survey_all();
+    assert!(succeeded(cluster.run("--from backup")).contains("--compare-with"));
+    for id in BROKERS {
+        let line = format!(
+            "info -c {id}.properties --partitions --output json --compare-with 11.json 12.json 13.json"
+        );
+        cluster
+            .place
+            .write(&format!("{id}.json"), succeeded(cluster.place.run(&Vec::from_iter(line.split(' ')))));
+    }
+    assert!(cluster.refusal("").contains("they have other batches"));
+    assert!(!succeeded(cluster.run("--from backup --choose-replica 11")).contains("--compare-with"));
+}
+
+#[test]
+fn a_file_that_is_no_survey_is_refused_before_anything_is_read() {
+    let cluster = Cluster::new();
+    cluster.place.write("empty.json", "");
+    cluster.place.write("report.json", cluster.place.run(&["info", "backup", "--output", "json"]).out);
+    for (file, text) in
+        [("empty.json", "it is empty"), ("report.json", "not the survey"), ("none.json", "No such file")]
+    {
+        let ran = cluster.place.run(&["info", "-c", "11.properties", "--partitions", "--compare-with", file]);
+        assert!(ran.code != 0 && ran.out.is_empty() && ran.err.contains(text), "{file}: {}", ran.err);
+    }
+}

@@ -1,0 +1,33 @@
+//! Whether the replicas must be compared by all their batches, and whether the surveys allow that.
+
+use super::disks::OnDisks;
+use super::doubt::Doubt;
+use super::input::FitInput;
+use crate::offline::Survey;
+use crate::offline::history::EPOCH_DISTANCE;
+use crate::tools::restore::distance::PRODUCER_ID_DISTANCE;
+use std::collections::BTreeSet;
+
+/// Returns true if the surveys have all sums.
+pub(super) fn check<'a>(
+    input: &FitInput<'_>,
+    topics: impl Iterator<Item = &'a OnDisks<'a>>,
+) -> Result<bool, Doubt> {
+    let replicas = || input.surveys.iter().flat_map(Survey::replicas);
+    // Each restore gives out far higher producer ids, but only one with surveys raises the leader epochs.
+    let is_needed = replicas().any(|one| one.producer_id_max >= PRODUCER_ID_DISTANCE)
+        && replicas().all(|one| one.epochs.last().is_none_or(|last| last.epoch < EPOCH_DISTANCE));
+    if (!is_needed || input.choices.accepts_uncompared) && replicas().all(|one| one.sums.is_empty()) {
+        return Ok(false);
+    }
+    let mut brokers = BTreeSet::new();
+    for all in topics.flat_map(OnDisks::partitions).filter(|all| all.len() > 1) {
+        for one in all {
+            let offsets = one.replica.offsets_to_compare(all.iter().map(|other| other.replica));
+            if offsets.into_iter().any(|offset| one.replica.sum_at(offset).is_none()) {
+                brokers.insert(one.broker);
+            }
+        }
+    }
+    if brokers.is_empty() { Ok(true) } else { Err(Doubt::NotCompared { brokers: Vec::from_iter(brokers) }) }
+}
