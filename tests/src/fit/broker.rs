@@ -80,7 +80,7 @@ impl Broker {
         }
     }
 
-    /// Recovery also drops the epochs without records.
+    /// Recovery also drops the epochs without records. Kafka writes the high watermarks at once, while the broker is still fenced.
     pub(super) fn start(&mut self) {
         self.stop = None;
         let checkpointed = Vec::from_iter(self.logs.iter().map(|log| self.checkpointed(log)));
@@ -91,5 +91,6 @@ impl Broker {
                 (log.is_torn, log.high_watermark) = (false, offset.unwrap_or(0).clamp(log.start, log.end));
             }
         }
+        self.write_checkpoint();
     }
 }

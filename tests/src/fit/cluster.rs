@@ -17,6 +17,10 @@ pub(super) struct Cluster {
     pub(super) ledger: Ledger,
     /// The last number of a record, a topic, or a directory.
     pub(super) clock: u32,
+    /// The id of a producer that has outlived a restore. It writes all later records.
+    pub(super) old_producer: Option<i64>,
+    /// True if it has written one.
+    pub(super) has_old_producer_written: bool,
 }
 
 impl Cluster {
@@ -27,6 +31,8 @@ impl Cluster {
             brokers: (1..=brokers).map(|id| (id, Broker::default())).collect(),
             ledger: Ledger::default(),
             clock: 0,
+            old_producer: None,
+            has_old_producer_written: false,
         }
     }
 
@@ -131,6 +137,8 @@ impl Cluster {
     pub(super) fn restore(&mut self, backup: &Metadata) {
         let running = Vec::from_iter(self.brokers.keys().copied().filter(|id| self.brokers[id].is_up()));
         running.iter().for_each(|id| self.stop(*id, Stop::Clean));
+        // Its id is from before the first restore, so that the disks do not show that restore.
+        self.old_producer = self.clock.is_multiple_of(2).then_some(0);
         self.metadata = backup.clone();
         self.metadata.next_producer_id += 1_000_000_000_000;
         let elects = self.rng.bool();

@@ -1,7 +1,7 @@
-//! The records that were acknowledged: all that were below the high watermark of a leader.
+//! The records that were acknowledged: those that were below the high watermark of a leader.
 
-use super::log::{Key, Log};
-use std::collections::BTreeMap;
+use super::log::{Key, Log, Record};
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fate {
@@ -14,14 +14,24 @@ pub(super) enum Fate {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Ledger(BTreeMap<Key, BTreeMap<u32, Fate>>);
+pub(super) struct Ledger {
+    fates: BTreeMap<Key, BTreeMap<u32, Fate>>,
+    /// The offsets of acknowledged records.
+    offsets: BTreeSet<(Key, i64)>,
+    /// Those at which compaction has removed one.
+    compacted: BTreeSet<(Key, i64)>,
+}
 
 impl Ledger {
-    pub(super) fn acknowledge(&mut self, leader: &Log) {
-        let fates = self.0.entry(leader.key).or_default();
+    /// The producers of the records from `epoch_start` on get an answer. Older records are committed without one, and count, too,
+    /// unless another record was acknowledged at their offset.
+    pub(super) fn acknowledge(&mut self, leader: &Log, epoch_start: i64) {
+        let fates = self.fates.entry(leader.key).or_default();
         let before = fates.len();
         for record in leader.records.iter().filter(|record| record.offset < leader.high_watermark) {
-            fates.entry(record.id).or_insert(Fate::Owed);
+            if self.offsets.insert((leader.key, record.offset)) || record.offset >= epoch_start {
+                fates.entry(record.id).or_insert(Fate::Owed);
+            }
         }
         if fates.len() > before {
             for (id, fate) in fates.iter_mut().filter(|(_, fate)| **fate != Fate::Removed) {
@@ -30,17 +40,28 @@ impl Ledger {
         }
     }
 
-    pub(super) fn remove(&mut self, key: Key, id: u32) {
-        self.0.entry(key).or_default().insert(id, Fate::Removed);
+    pub(super) fn remove(&mut self, key: Key, record: &Record) {
+        self.fates.entry(key).or_default().insert(record.id, Fate::Removed);
+    }
+
+    pub(super) fn compact(&mut self, key: Key, record: &Record) {
+        self.remove(key, record);
+        self.compacted.insert((key, record.offset));
     }
 
     pub(super) fn remove_all(&mut self, key: Key) {
-        self.0.entry(key).or_default().values_mut().for_each(|fate| *fate = Fate::Removed);
+        self.fates.entry(key).or_default().values_mut().for_each(|fate| *fate = Fate::Removed);
     }
 
     /// `None` if it was not acknowledged.
     pub(super) fn fate(&self, key: Key, id: u32) -> Option<Fate> {
-        self.0.get(&key)?.get(&id).copied()
+        self.fates.get(&key)?.get(&id).copied()
+    }
+
+    /// True if compaction has removed a record at this offset from some replica.
+    #[cfg(test)]
+    pub(super) fn is_compacted(&self, key: Key, offset: i64) -> bool {
+        self.compacted.contains(&(key, offset))
     }
 
     /// The number of records in this directory that are owed.

@@ -3,7 +3,7 @@
 //!
 //! - the model: `log` (one directory), `broker`, `metadata`, `cluster` (elections), `replication`, `ledger` (what was acknowledged);
 //! - `history`: random steps; `survey` and `copy`: what the fit gets; `operator`: answers its refusals; [`case`]: all of this for a seed;
-//! - `judge`, `restart`: what must hold for the records, and after the start of the brokers; `limit`: what no survey shows.
+//! - `judge`, `restart`: what must hold for the records, and after the start of the brokers.
 //!
 //! A batch has one record. The model has no unclean elections, no transactions, and no lost log directories.
 
@@ -15,8 +15,6 @@ mod history;
 #[cfg(test)]
 mod judge;
 mod ledger;
-#[cfg(test)]
-mod limit;
 mod log;
 mod metadata;
 #[cfg(test)]

@@ -1,25 +1,27 @@
 //! The fit on random histories. `SEEDS` is one seed, whose disks are printed, or a range such as `0..100000`.
 
 use super::case::Case;
-use super::limit::{Harm, Limit};
-use super::{judge, restart};
+use super::judge;
+use super::restart::{self, Earlier};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 const QUICK_SEEDS: Range<u64> = 0..3000;
 /// With fewer histories, a share says little.
 const SHARE_HISTORIES_MIN: usize = 500;
-/// Of the histories without an earlier restore or power loss. They are full of failures, and many end before a follower has cut its tail.
+/// Of the histories without an earlier restore. They are full of failures, and many end before a follower has cut its tail.
 const REFUSED_PERCENT_MAX: usize = 18;
 
 /// Counts the histories of one kind.
 #[derive(Debug, Default)]
 struct Tally {
     histories: usize,
+    /// Those in which all batches were compared.
+    compared: usize,
     /// Those in which the operator had to choose a topic or a replica.
     refused: usize,
     /// Their number, and the first seed.
-    limits: BTreeMap<(Harm, Limit), (usize, u64)>,
+    earlier: BTreeMap<Earlier, (usize, u64)>,
 }
 
 fn seeds() -> Range<u64> {
@@ -39,8 +41,8 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
         if seeds().count() == 1 {
             println!("{case}");
         }
-        let (mut limits, was_restored) = (BTreeSet::new(), case.history.was_restored);
-        if let Err(message) = judge::metadata(&case).and_then(|()| restart::check(&case, &mut limits)) {
+        let (mut earlier, was_restored) = (BTreeSet::new(), case.history.was_restored);
+        if let Err(message) = judge::metadata(&case).and_then(|()| restart::check(&case, &mut earlier)) {
             let rule = message.split(':').next().unwrap().to_owned();
             let (seeds, shortest) = failures.entry((was_restored, rule)).or_default();
             let text = format!("SEEDS={seed}: {message}\n{case}");
@@ -55,8 +57,9 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
             (true, _) => &mut restored,
         };
         tally.histories += 1;
+        tally.compared += usize::from(case.is_compared);
         tally.refused += usize::from(!case.choices.topics.is_empty() || !case.choices.replicas.is_empty());
-        limits.into_iter().for_each(|limit| tally.limits.entry(limit).or_insert((0, seed)).0 += 1);
+        earlier.into_iter().for_each(|one| tally.earlier.entry(one).or_insert((0, seed)).0 += 1);
     }
     println!(
         "seeds {:?}\nplain: {plain:?}\nafter a power loss: {with_power_loss:?}\nafter a restore: {restored:?}",
@@ -66,11 +69,16 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
         println!("\n{} histories, such as {:?}\n{shortest}", seeds.len(), &seeds[..seeds.len().min(8)]);
     }
     assert!(failures.is_empty(), "broken rules: {:?}", failures.keys());
-    // Kafka can leave replicas of a compacted log different without either of the two.
-    let has_lost =
-        plain.limits.keys().any(|(harm, limit)| *harm != Harm::Follower && *limit != Limit::EqualLater);
-    assert!(!has_lost, "no limit excuses a record without a power loss or a restore: {plain:?}");
-    if plain.histories >= SHARE_HISTORIES_MIN {
-        assert!(plain.refused * 100 <= plain.histories * REFUSED_PERCENT_MAX, "too many refusals: {plain:?}");
+    assert!(
+        !plain.earlier.contains_key(&Earlier::Replaced),
+        "only a power loss or a restore takes records: {plain:?}"
+    );
+    let (histories, refused) =
+        (plain.histories + with_power_loss.histories, plain.refused + with_power_loss.refused);
+    if histories >= SHARE_HISTORIES_MIN {
+        assert!(
+            refused * 100 <= histories * REFUSED_PERCENT_MAX,
+            "{refused} refusals in {histories} histories"
+        );
     }
 }

@@ -2,13 +2,31 @@
 
 use super::cluster::Cluster;
 use super::log::Log;
-use super::survey::path;
+use super::survey::{self, path};
+use kraftlog::offline::Survey;
 use kraftlog::restore::{
     Doubt, Fit, FitChoices, FitInput, KeptReplica, ReplicaChoice, ReplicaSide, TopicSide, fit,
 };
+use kraftlog_image::Image;
 
 /// The fit asks about brokers, then about topics, then about replicas.
 const REFUSALS_MAX: usize = 3;
+
+/// Compares the replicas if the fit asks for that. The manual says to do it unasked after a restore that the disks do not show.
+pub(super) fn compare_if_needed(cluster: &Cluster, copy: &Image, surveys: &mut [Survey]) -> bool {
+    let mut input = FitInput::new(copy, surveys);
+    input
+        .choices
+        .lost_brokers
+        .extend(cluster.brokers.iter().filter(|(_, one)| one.is_lost).map(|(id, _)| id));
+    let is_asked =
+        fit(&input).is_err_and(|refusal| matches!(refusal.doubts[..], [Doubt::NotCompared { .. }]));
+    let is_needed = is_asked || cluster.has_old_producer_written;
+    if is_needed {
+        survey::compare(cluster, surveys);
+    }
+    is_needed
+}
 
 /// Adds choices to the input until the fit succeeds.
 ///

@@ -159,6 +159,37 @@ fn a_shorter_stray_directory_with_a_newer_last_batch_is_a_doubt() {
     }
 }
 
+/// Retention had emptied broker 1, which then stayed stopped. Broker 2 lost records in a power failure, and acknowledged others at lower
+/// offsets. The fit took those for expired ones.
+#[test]
+fn an_empty_replica_without_an_epoch_does_not_lead_without_a_question() {
+    for (epochs, leads) in [(&[(3, 7)][..], true), (&[], false)] {
+        let mut empty = replica(epochs, 7);
+        (empty.log_start, empty.last_batch_ms) = (7, -1);
+        assert_eq!(fit_of([empty, replica(&[(0, 0), (2, 4)], 6)]).is_ok(), leads, "{epochs:?}");
+    }
+}
+
+/// Broker 2 had other records than those that retention had removed from broker 1. Kafka removed them without a copy.
+#[test]
+fn a_replica_that_ends_at_the_log_start_of_its_leader_is_moved_away() {
+    let mut leader = replica(&[(3, 4)], 10);
+    leader.log_start = 4;
+    let fit = fit_of([leader, replica(&[(1, 0)], 4)]).unwrap();
+    assert_eq!(Vec::from_iter(fit.tasks(2).iter().map(|task| &task.action)), [&ReplicaAction::MoveAway]);
+}
+
+/// A plain restore made broker 1 the leader in a lower epoch, so Kafka dropped the entry that showed the tail of broker 2.
+#[test]
+fn a_leader_that_has_lost_epochs_is_followed_only_by_replicas_whose_last_batch_it_has() {
+    for (has_lost_epochs, end, leads) in [(false, 3, true), (true, 3, false), (true, 4, true)] {
+        let (mut longer, mut shorter) = (replica(&[(0, 0), (2, 4)], 5), replica(&[(0, 0)], end));
+        std::sync::Arc::make_mut(&mut longer.epochs)[1].crc_before = Some(7);
+        (longer.has_lost_epochs, shorter.last_batch_crc) = (has_lost_epochs, Some(7));
+        assert_eq!(fit_of([longer, shorter]).is_ok(), leads, "{has_lost_epochs} {end}");
+    }
+}
+
 /// After plain restores, the partition had begun again, or its epochs had gone back. The fit took its records for older or uncommitted ones.
 #[test]
 fn a_replica_in_use_is_a_doubt_if_only_a_weak_sign_speaks_against_it() {

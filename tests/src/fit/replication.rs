@@ -2,6 +2,7 @@
 
 use super::broker::{DIRECTORIES, Stop};
 use super::cluster::Cluster;
+use super::ledger::Ledger;
 use super::log::{Key, Log, Record};
 use kraftlog_codecs::names::PartitionDirState::{Delete, Future, Live};
 
@@ -12,10 +13,11 @@ impl Cluster {
             return;
         }
         self.metadata.next_producer_id += 1;
-        let (id, producer) = (self.tick(), self.metadata.next_producer_id - 1);
+        let (id, producer) = (self.tick(), self.old_producer.unwrap_or(self.metadata.next_producer_id - 1));
         let (leader, epoch) = (self.partition(key).leader, self.partition(key).leader_epoch);
         if let Some(log) = self.running(key, leader) {
             log.append(Record { id, offset: log.end, epoch, producer, is_rewritten: false });
+            self.has_old_producer_written |= self.old_producer.is_some();
             self.commit(key);
         }
     }
@@ -25,13 +27,16 @@ impl Cluster {
         let leader = self.partition(key).leader;
         let Some(theirs) = self.running(key, leader).filter(|_| follower != leader).cloned() else { return };
         let Some(log) = self.running(key, follower) else { return };
-        let from = log.end;
+        let (from, start) = (log.end, log.start);
         if !log.fetch(&theirs, count) {
             // The copy for another directory is truncated with it.
             let end = log.end;
             self.broker(follower).log_mut(key, Future).into_iter().for_each(|future| future.truncate(end));
             return;
         }
+        // Retention has already passed these offsets in the follower. It would do the same as a leader.
+        let passed = theirs.records.iter().filter(|record| record.offset < start);
+        passed.for_each(|record| self.ledger.remove(key, record));
         let partition = self.partition(key);
         partition.fetched.insert(follower, from);
         if from >= theirs.high_watermark
@@ -73,8 +78,9 @@ impl Cluster {
                 rng.i64(log.start..=log.high_watermark)
             });
         }
-        let removed = Vec::from_iter(before.iter().map(|one| one.id).filter(|id| !log.has(*id)));
-        removed.into_iter().for_each(|id| self.ledger.remove(key, id));
+        let removed = Vec::from_iter(before.iter().filter(|one| !log.has(one.id)));
+        let note = if is_compacted { Ledger::compact } else { Ledger::remove };
+        removed.into_iter().for_each(|record| note(&mut self.ledger, key, record));
     }
 
     /// The next step of a move to the other log directory.
@@ -118,7 +124,7 @@ impl Cluster {
         let log = self.brokers.get_mut(&leader).and_then(|broker| broker.log_mut(key, Live));
         if let Some(log) = log.filter(|_| has_enough) {
             log.high_watermark = log.high_watermark.max(copied.unwrap_or(log.end).min(log.end));
-            self.ledger.acknowledge(log);
+            self.ledger.acknowledge(log, partition.epoch_start.unwrap_or(log.end));
         }
     }
 }

@@ -4,7 +4,6 @@ use super::broker::directory_id;
 use super::case::Case;
 use super::judge::{Verdict, ensure};
 use super::ledger::Fate;
-use super::limit::{self, Harm, Limit, Limits, Placed};
 use super::log::{Entry, Key, Log, Record};
 use kraftlog::restore::ReplicaAction;
 use kraftlog_codecs::names::PartitionDirState;
@@ -13,6 +12,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A follower needs one request for each epoch that it cuts, and a few more.
 const FETCHES_MAX: usize = 40;
+
+/// What Kafka had done before the loss, and no fit can take back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Earlier {
+    /// It had lost an acknowledged record, and acknowledged others in its place. The plan names the replica, and the join keeps the record.
+    Replaced,
+    /// A replica that copied a compacted log has an epoch from a later offset on. So Kafka does not find a tail that another replica should
+    /// cut, with or without a restore. None of these records is owed.
+    HiddenTail,
+}
+
+/// A directory with its broker.
+type Placed<'a> = (i32, &'a Log);
 
 /// A directory that a broker uses after its tasks.
 struct Used<'a> {
@@ -23,7 +35,7 @@ struct Used<'a> {
     cut_from: Option<i64>,
 }
 
-pub(super) fn check(case: &Case, limits: &mut Limits) -> Verdict {
+pub(super) fn check(case: &Case, earlier: &mut BTreeSet<Earlier>) -> Verdict {
     let mut used = do_tasks(case)?;
     let mut leaders = BTreeMap::new();
     for (key, all) in &mut used {
@@ -39,14 +51,14 @@ pub(super) fn check(case: &Case, limits: &mut Limits) -> Verdict {
         for record in
             log.records.iter().filter(|record| !leader.is_some_and(|(_, leader)| leader.has(record.id)))
         {
-            let limit = missing(case, (id, log), record, leader);
-            limits.extend(
-                limit.map_err(|rule| format!("{rule}: broker {id}, {}, #{}", log.name(), record.id))?,
+            let cause = missing(case, (id, log), record, leader);
+            earlier.extend(
+                cause.map_err(|rule| format!("{rule}: broker {id}, {}, #{}", log.name(), record.id))?,
             );
         }
     }
     for (key, followers) in &used {
-        followers.iter().try_for_each(|follower| follow(case, follower, &leaders[key], limits))?;
+        followers.iter().try_for_each(|follower| follow(case, follower, &leaders[key], earlier))?;
     }
     Ok(())
 }
@@ -61,7 +73,7 @@ fn missing(
     placed: Placed<'_>,
     record: &Record,
     leader: Option<Placed<'_>>,
-) -> Result<Option<(Harm, Limit)>, &'static str> {
+) -> Result<Option<Earlier>, &'static str> {
     let (cluster, key) = (&case.history.cluster, placed.1.key);
     let Some(fate) = cluster.ledger.fate(key, record.id).filter(|fate| *fate != Fate::Removed) else {
         return Ok(None);
@@ -86,11 +98,24 @@ fn missing(
             Err("the chosen replica does not lead")
         };
     }
-    let (harm, rule) = match fate {
-        Fate::Owed => (Harm::Owed, "an acknowledged record is lost"),
-        _ => (Harm::Replaced, "a replaced record is lost"),
-    };
-    limit::of_record(case, placed, record, leader).map(|limit| Some((harm, limit))).ok_or(rule)
+    if fate == Fate::Owed {
+        return Err("an acknowledged record is lost");
+    }
+    let (broker, log) = placed;
+    let task =
+        case.fit.tasks(broker).iter().find(|one| one.directory == log.directory && one.name == log.name());
+    let is_kept = task.is_some_and(|task| match task.action {
+        ReplicaAction::Use { cut_from, .. } => cut_from.is_some_and(|from| from <= record.offset),
+        _ => true,
+    });
+    let is_named = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
+    // `follow` shows that a follower keeps it then, or that it is copied.
+    let is_hidden = cluster.ledger.is_compacted(key, record.offset) && record.offset >= leader.1.start;
+    match (is_kept && is_named, is_hidden) {
+        (true, _) => Ok(Some(Earlier::Replaced)),
+        (false, true) => Ok(Some(Earlier::HiddenTail)),
+        (false, false) => Err("a replaced record is not kept"),
+    }
 }
 
 /// Returns the directories that the brokers use.
@@ -142,7 +167,7 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
 }
 
 /// A follower must become equal to its leader, and lose only what was copied or has expired.
-fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut Limits) -> Verdict {
+fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, earlier: &mut BTreeSet<Earlier>) -> Verdict {
     let (mut log, theirs) = (follower.log.clone(), &leader.log);
     let place = || format!("broker {}, {}", follower.placed.0, follower.placed.1.name());
     let fate = |record: &Record| case.history.cluster.ledger.fate(theirs.key, record.id);
@@ -151,21 +176,22 @@ fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut Limi
     let counts = |record: &&Record| {
         record.offset >= log.start.max(theirs.start) && fate(record) != Some(Fate::Removed)
     };
-    let mut excuse = |rule: &str, one: &Used<'_>, record: &Record, other: &Used<'_>| -> Verdict {
-        let limit = limit::of_difference(case, one.placed, record, other.placed)
-            .or_else(|| limit::of_follower(case, [&follower.log, theirs], record.offset));
-        limits.insert((Harm::Follower, limit.ok_or_else(|| format!("{rule}: {}, #{}", place(), record.id))?));
+    let mut excuse = |rule: &str, record: &Record| -> Verdict {
+        let is_compacted = case.history.cluster.ledger.is_compacted(theirs.key, record.offset);
+        ensure!(is_compacted && fate(record) != Some(Fate::Owed), "{rule}: {}, #{}", place(), record.id);
+        earlier.insert(Earlier::HiddenTail);
         Ok(())
     };
     for record in follower.log.records.iter().filter(counts).filter(|record| !theirs.has(record.id)) {
         if log.has(record.id) {
-            excuse("a follower keeps a record that its leader lacks", follower, record, leader)?;
-        } else if follower.cut_from.is_none_or(|from| from > record.offset) {
-            excuse("a record is cut without a copy", follower, record, leader)?;
+            excuse("a follower keeps a record that its leader lacks", record)?;
+        } else {
+            let is_copied = follower.cut_from.is_some_and(|from| from <= record.offset);
+            ensure!(is_copied, "a record is cut without a copy: {}, #{}", place(), record.id);
         }
     }
     for record in theirs.records.iter().filter(counts).filter(|record| !log.has(record.id)) {
-        excuse("a follower never gets a record of its leader", leader, record, follower)?;
+        excuse("a follower never gets a record of its leader", record)?;
     }
     Ok(())
 }

@@ -4,9 +4,11 @@ use super::broker::{Broker, DIRECTORIES, Stop, directory_id};
 use super::cluster::Cluster;
 use super::log::{Entry, Log, Record};
 use super::metadata::OFFSETS_PARTITIONS;
-use kraftlog::offline::{Replica, ReplicaEpoch, Survey, SurveyedDir};
+use fastrand::Rng;
+use kraftlog::offline::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyedDir};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::uuid::Uuid;
+use std::collections::BTreeSet;
 
 /// A survey reads the first batch of this many epochs.
 const MARKED_EPOCHS: usize = 4;
@@ -17,6 +19,29 @@ const TORN_BYTES: u64 = 30;
 pub(super) fn all(cluster: &Cluster, version: MetadataVersion) -> Vec<Survey> {
     let left = cluster.brokers.iter().filter(|(_, broker)| !broker.is_lost);
     left.map(|(id, broker)| survey(*id, broker, version)).collect()
+}
+
+/// Adds what `--compare-with` reads.
+pub(super) fn compare(cluster: &Cluster, surveys: &mut [Survey]) {
+    for (broker, log) in cluster.logs() {
+        let others = cluster.logs().map(|(_, other)| other);
+        let others = others.filter(|other| other.key == log.key && other.number != log.number);
+        let bounds =
+            others.filter(|other| other.start < other.end).flat_map(|other| [other.start, other.end]);
+        let offsets = bounds.map(|offset| offset.clamp(log.start, log.end)).chain([log.start]);
+        let sum = |offset: i64| {
+            let before = log.records.iter().filter(|record| record.offset < offset);
+            let hashes = before
+                .map(|one| Rng::with_seed(u64::from(one.id) << 1 | u64::from(one.is_rewritten)).u32(..));
+            let mut sum = ReplicaSum::default();
+            (sum.offset, sum.sum) = (offset, Some(hashes.fold(0, u32::wrapping_add)));
+            sum
+        };
+        let survey = surveys.iter_mut().find(|survey| survey.node_id == broker).expect("a survey");
+        let mut replicas = survey.directories[log.directory].replicas.iter_mut();
+        let replica = replicas.find(|replica| *replica.name == log.name()).expect("its replica");
+        replica.sums = BTreeSet::from_iter(offsets).into_iter().map(sum).collect();
+    }
 }
 
 pub(super) fn path(directory: usize) -> String {
@@ -46,6 +71,8 @@ pub(super) fn replica(broker: &Broker, log: &Log) -> Replica {
     let (mut replica, last) = (Replica::default(), log.records.last());
     (replica.name, replica.topic_id) = (log.name().into(), log.key.topic);
     replica.epochs = epochs(broker, log);
+    replica.has_lost_epochs =
+        last.is_some_and(|last| log.epochs.iter().all(|entry| entry.epoch < last.epoch));
     (replica.log_start, replica.end, replica.gap) = (log.start, log.end, log.gap.unwrap_or(-1));
     replica.high_watermark = broker.checkpointed(log).unwrap_or(-1);
     replica.invalid_bytes = if log.is_torn { TORN_BYTES } else { 0 };
