@@ -4,4 +4,4 @@
 use kraftlog_fuzz::{broker, fit};
 use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|bytes: &[u8]| fit::check(&[broker::survey(bytes)]));
+fuzz_target!(|bytes: &[u8]| broker::surveys(bytes).chunks(1).for_each(fit::check));

@@ -51,8 +51,8 @@ static CONFIG: LazyLock<NodeConfig> = LazyLock::new(|| {
     NodeConfig::from_properties(&Properties::parse_text(&text).expect("properties")).expect("a configuration")
 });
 
-/// Surveys the directory of an input on a simulated machine, and checks that no file changes.
-pub fn survey(bytes: &[u8]) -> Survey {
+/// Surveys the directory of an input on a simulated machine, and checks that no file changes. The second survey has compared the replicas.
+pub fn surveys(bytes: &[u8]) -> [Survey; 2] {
     let (disk, root) = (SimDisk::new(FileSystem::Weak, 1), Path::new(LOG_DIR));
     disk.write(&root.join("meta.properties"), IDENTITY).expect("the disk is empty");
     let (choices, files) = split(bytes, &NAMES);
@@ -63,16 +63,19 @@ pub fn survey(bytes: &[u8]) -> Survey {
     let machine = Machine::with_disk(disk, Latency::None, 1);
     let (answer, answers) = mpsc::channel();
     let lane: LaneFn = Box::new(move |disk| {
-        Box::pin(
-            async move { answer.send(Survey::read(&*disk, &CONFIG, &|_| {}).await).expect("a receiver") },
-        )
+        Box::pin(async move {
+            let survey = Survey::read(&*disk, &CONFIG, &|_| {}).await;
+            let mut compared = survey.clone();
+            compared.compare(&*disk, &[], &|_| {}).await;
+            answer.send([survey, compared]).expect("a receiver")
+        })
     });
     machine.rt().spawn_lane("survey", root, lane).expect("a simulated lane");
     machine.run_until_idle();
-    let survey = answers.try_recv().expect("the survey has ended");
+    let surveys = answers.try_recv().expect("the survey has ended");
     assert_eq!(machine.disk().files(), before, "the survey has changed a file");
-    assert_eq!(survey.check(), Ok(()));
-    survey
+    assert_eq!(surveys.each_ref().map(Survey::check), [Ok(()), Ok(())]);
+    surveys
 }
 
 fn corrected(choices: Choices, name: &str, content: &[u8]) -> Vec<u8> {

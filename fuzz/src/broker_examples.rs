@@ -31,14 +31,15 @@ pub fn directories() -> Vec<Vec<u8>> {
     [9, 10, 13].map(|count| join(Choices(1), &files[..count], &NAMES)).into()
 }
 
-/// The reports of these directories: alone, and with that of a second broker.
+/// The reports of these directories: alone, and with that of a second broker; with and without sums.
 pub fn reports() -> Vec<Vec<u8>> {
-    let surveys = Vec::from_iter(directories().iter().map(|bytes| broker::survey(bytes)));
+    let surveys = Vec::from_iter(directories().iter().flat_map(|bytes| broker::surveys(bytes)));
     assert!(surveys.iter().all(|survey| survey.problems.is_empty()), "{surveys:?}");
     let mut other = surveys[0].clone();
     other.node_id = 2;
     let both = |survey| format!("{}\n{}", fit::report(survey), fit::report(&other));
-    [fit::report(&surveys[0]), both(&surveys[1]), both(&surveys[2])].map(String::into_bytes).into()
+    let reports = [fit::report(&surveys[0]), both(&surveys[2]), both(&surveys[4]), fit::report(&surveys[5])];
+    reports.map(String::into_bytes).into()
 }
 
 fn batches(offsets: Range<i64>, epoch: i32) -> Vec<u8> {

@@ -10,8 +10,8 @@ use std::sync::LazyLock;
 
 /// The topic `a` of the copy.
 pub const TOPIC_ID: Uuid = Uuid::from_halves(7, 7);
-/// The fit asks about brokers, then about topics, then about replicas.
-const ROUNDS: usize = 4;
+/// The fit asks about brokers, the comparison, topics, and replicas, in this order.
+const ROUNDS: usize = 5;
 /// A name can ask for 100,000 empty partitions. Their replay would only take time.
 const REPLAYED_MAX: usize = 500;
 
@@ -73,6 +73,7 @@ pub fn check(surveys: &[Survey]) {
 fn answer(doubt: &Doubt, choices: &mut FitChoices) -> bool {
     match doubt {
         Doubt::BrokerWithoutSurvey { broker, .. } => choices.lost_brokers.extend([*broker]),
+        Doubt::NotCompared { .. } if !choices.accepts_uncompared => choices.accepts_uncompared = true,
         Doubt::TwoTopics { sides, .. } => choices.topics.extend([sides[0].id]),
         Doubt::Diverged { sides, .. } => {
             choices.replicas.push(ReplicaChoice::new(sides[0].broker, Some(sides[0].name.clone())))

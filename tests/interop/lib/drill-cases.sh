@@ -78,6 +78,26 @@ strays() { # a restore without surveys comes first. No broker is behind and no m
         conclude "a restore without surveys had failed the checks, and left *-stray directories"
 }
 
+written_again() { # producers write after a restore without surveys, so all batches must be compared
+    local side=11 dir
+    start_cluster written separate && first_topics && use_coordinators && add_topic hidden 13:11:12 segment.ms=86400000 || return 1
+    produce && take_backup observe && add_topic newer 12:11 && produce && lose_metadata all || return 1
+    new_desk
+    restore_log --from "$cluster/backup" && launch 1 && wait_active 1 && start_brokers "${brokers[@]}" || return 1
+    # An id that Kafka gives out for the first time.
+    ask begin after-restore orders && ask commit && ask produce orders hidden && stop_brokers && kill_cluster || return 1
+
+    # The headers stay as they are, so the ends of the replicas show nothing.
+    dir=$(compgen -G "$cluster/13/?/hidden-0") && damage_first_batch "$dir/00000000000000000000.log"
+    doubts='newer-log compare replica'
+    restore_with_surveys --from "$cluster/backup" || return 1
+    where=$desk
+    [[ $chosen == *compared* ]] || { why="restore did not ask for a comparison"; return 1; }
+    grep -q 'replicas of hidden-0 differ' "$desk"/refusal-* || { why="the comparison did not find the other batch"; return 1; }
+    ! grep -qE 'replicas of (orders|newer)-. differ' "$desk"/refusal-* || { why="replicas that Kafka has copied count as different"; return 1; }
+    start_restored 13 12 11 && check_restored && conclude "the comparison found a batch that the ends do not show"
+}
+
 lost_broker() {
     local lost name
     start_cluster lost-broker separate && add_topic pairs 11:12,12:13,13:11 && play_history 2 || return 1

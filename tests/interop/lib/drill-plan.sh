@@ -4,7 +4,7 @@
 restores=0  # how many this cluster had
 desk=''     # the current directory of the operator, one for each restore
 plan=''     # the file with the steps
-doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker, replica
+doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker, replica, compare
 chosen=''   # the options that answered refusals
 SCRAM_1='SCRAM-SHA-256=[name=operator,password=secret-of-a-test]'
 
@@ -36,7 +36,10 @@ restore_log() { # OPTION...
         (cd "$desk" && "$kraftlog" restore -c "$cluster/${controllers[0]}.properties" "${options[@]}") >"$plan" 2>"$where"
         code=$?
         [ $code -ne 0 ] || break
-        if [ $code -ne 5 ] || ! answer_refusal "$where"; then
+        if [[ $code == 5 && $doubts == *compare* && $chosen != *compared* ]] && grep -q 'must be compared' "$where"; then
+            compare_replicas "$where" || return 1
+            continue
+        elif [ $code -ne 5 ] || ! answer_refusal "$where"; then
             why="restore ended with status $code, which the history does not justify: $(head -c 600 "$where" | tr '\n' ' ')"
             return 1
         fi
@@ -45,6 +48,19 @@ restore_log() { # OPTION...
     follow '. Restore node ' || return 1
     cp "$desk/step.out" "$desk/plan-after"
     plan=$desk/plan-after
+}
+
+compare_replicas() { # FILE: follows the refusal in it, and replaces the surveys
+    local command id
+    command=$(grep -o 'kraftlog info .*' "$1")
+    mkdir "$desk/surveys" && cp "$desk"/broker-*.json "$desk/surveys/"
+    for id in "${brokers[@]}"; do
+        where=$desk/compared-$id.err
+        cp "$cluster/$id.properties" "$desk/server.properties"
+        (cd "$desk" && eval "${command/-ID/-$id}") 2>"$where" || { why="the comparison on broker $id failed: $(tail -1 "$where")"; return 1; }
+        mv "$desk/compared-$id.json" "$desk/broker-$id.json"
+    done
+    chosen+=' (compared)'
 }
 
 answer_refusal() { # FILE: sets more to an option that it offers, if the history justifies the doubt
