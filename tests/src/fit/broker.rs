@@ -70,7 +70,8 @@ impl Broker {
         for log in self.logs.iter_mut().filter(|log| how == Stop::PowerLoss && log.synced < log.end) {
             let end = rng.i64(log.synced..=log.end);
             if log.is_in_use() && end + 1 < log.end && log.at(end).is_some() && rng.u8(..8) == 0 {
-                log.records.retain(|record| record.offset != end);
+                let (next, second) = (rng.i64(end + 1..log.end), rng.i64(end..log.end - 1));
+                log.records.retain(|record| !(end..next).contains(&record.offset) && record.offset != second);
                 // After a start, nothing would tell this gap from one of compaction.
                 (log.gap, self.stays_down) = (Some(end), true);
             } else {

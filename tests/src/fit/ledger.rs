@@ -11,6 +11,8 @@ pub(super) enum Fate {
     Removed,
     /// A leader without it has acknowledged newer records: after a power loss of the last member of the ISR, or after a plain restore.
     Replaced,
+    /// A later leader has committed it, so no producer got an answer. Another record had been acknowledged at its offset.
+    Unanswered,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -20,21 +22,23 @@ pub(super) struct Ledger {
     offsets: BTreeSet<(Key, i64)>,
     /// Those at which compaction has removed one.
     compacted: BTreeSet<(Key, i64)>,
+    /// The records that a follower did not copy, because retention had already moved its log start above them.
+    pub(super) skipped: BTreeSet<u32>,
 }
 
 impl Ledger {
-    /// The producers of the records from `epoch_start` on get an answer. Older records are committed without one, and count, too,
-    /// unless another record was acknowledged at their offset.
+    /// The producers of the records from `epoch_start` on get an answer. Older records are committed without one. They are owed,
+    /// too, unless another record was acknowledged at their offset.
     pub(super) fn acknowledge(&mut self, leader: &Log, epoch_start: i64) {
         let fates = self.fates.entry(leader.key).or_default();
         let before = fates.len();
         for record in leader.records.iter().filter(|record| record.offset < leader.high_watermark) {
-            if self.offsets.insert((leader.key, record.offset)) || record.offset >= epoch_start {
-                fates.entry(record.id).or_insert(Fate::Owed);
-            }
+            let is_owed = self.offsets.insert((leader.key, record.offset)) || record.offset >= epoch_start;
+            fates.entry(record.id).or_insert(if is_owed { Fate::Owed } else { Fate::Unanswered });
         }
         if fates.len() > before {
-            for (id, fate) in fates.iter_mut().filter(|(_, fate)| **fate != Fate::Removed) {
+            for (id, fate) in fates.iter_mut().filter(|(_, fate)| matches!(fate, Fate::Owed | Fate::Replaced))
+            {
                 *fate = if leader.has(*id) { Fate::Owed } else { Fate::Replaced };
             }
         }

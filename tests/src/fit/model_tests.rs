@@ -70,7 +70,7 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
     }
     assert!(failures.is_empty(), "broken rules: {:?}", failures.keys());
     assert!(
-        !plain.earlier.contains_key(&Earlier::Replaced),
+        plain.earlier.keys().all(|one| *one == Earlier::HiddenTail),
         "only a power loss or a restore takes records: {plain:?}"
     );
     let (histories, refused) =

@@ -47,6 +47,16 @@ fn a_follower_with_a_gap_is_moved_away_and_copies_the_leader() {
     assert_eq!(fit.tasks(2), []);
 }
 
+/// Broker 2 had records in the gap of broker 1: after a shorter gap, or from a later log start on.
+#[test]
+fn a_replica_with_a_gap_does_not_lead_without_a_question_if_another_ends_after_its_start() {
+    for (gap, log_start, end, leads) in [(5, 0, 20, false), (-1, 7, 20, false), (-1, 0, 5, true)] {
+        let (mut longer, mut other) = (replica(&[(0, 0)], 21), replica(&[(0, log_start)], end));
+        (longer.gap, other.gap, other.log_start) = (5, gap, log_start);
+        assert_eq!(fit_of([longer, other]).is_ok(), leads, "{gap} {log_start} {end}");
+    }
+}
+
 /// A plain restore made broker 1 the leader in epoch 0, so Kafka dropped its entries of higher epochs. The fit took broker 2 for a part of
 /// that log, and Kafka cut its records without a copy.
 #[test]
@@ -172,11 +182,13 @@ fn an_empty_replica_without_an_epoch_does_not_lead_without_a_question() {
 
 /// Broker 2 had other records than those that retention had removed from broker 1. Kafka removed them without a copy.
 #[test]
-fn a_replica_that_ends_at_the_log_start_of_its_leader_is_moved_away() {
-    let mut leader = replica(&[(3, 4)], 10);
-    leader.log_start = 4;
-    let fit = fit_of([leader, replica(&[(1, 0)], 4)]).unwrap();
-    assert_eq!(Vec::from_iter(fit.tasks(2).iter().map(|task| &task.action)), [&ReplicaAction::MoveAway]);
+fn a_replica_with_older_records_and_none_of_its_leader_is_moved_away() {
+    for end in [4, 6] {
+        let mut leader = replica(&[(3, 4)], 10);
+        (leader.log_start, leader.high_watermark) = (4, 10);
+        let fit = fit_of([leader, replica(&[(1, 0)], end)]).unwrap();
+        assert_eq!(Vec::from_iter(fit.tasks(2).iter().map(|task| &task.action)), [&ReplicaAction::MoveAway]);
+    }
 }
 
 /// A plain restore made broker 1 the leader in a lower epoch, so Kafka dropped the entry that showed the tail of broker 2.

@@ -34,9 +34,7 @@ impl Cluster {
             self.broker(follower).log_mut(key, Future).into_iter().for_each(|future| future.truncate(end));
             return;
         }
-        // Retention has already passed these offsets in the follower. It would do the same as a leader.
-        let passed = theirs.records.iter().filter(|record| record.offset < start);
-        passed.for_each(|record| self.ledger.remove(key, record));
+        self.ledger.skipped.extend(theirs.records.iter().filter(|one| one.offset < start).map(|one| one.id));
         let partition = self.partition(key);
         partition.fetched.insert(follower, from);
         if from >= theirs.high_watermark

@@ -18,6 +18,9 @@ const FETCHES_MAX: usize = 40;
 pub(super) enum Earlier {
     /// It had lost an acknowledged record, and acknowledged others in its place. The plan names the replica, and the join keeps the record.
     Replaced,
+    /// After it had lost records, its leader wrote below the log start to which retention had moved another replica. That one has followed
+    /// without these records, and leads now.
+    BeforeLogStart,
     /// A replica that copied a compacted log has an epoch from a later offset on. So Kafka does not find a tail that another replica should
     /// cut, with or without a restore. None of these records is owed.
     HiddenTail,
@@ -89,33 +92,37 @@ fn missing(
         .replicas
         .iter()
         .filter_map(|choice| choice.name.as_deref()?.rsplit('/').next()?.split('.').next());
-    if chosen.any(|name| name == prefix) {
-        let best =
-            cluster.logs().filter(|(_, log)| log.key == key).map(|(_, log)| cluster.ledger.owed(log)).max();
-        return if Some(cluster.ledger.owed(leader.1)) == best {
-            Ok(None)
-        } else {
-            Err("the chosen replica does not lead")
-        };
+    let is_chosen = chosen.any(|name| name == prefix);
+    let owed = cluster.logs().filter(|(_, log)| log.key == key).map(|(_, log)| cluster.ledger.owed(log));
+    if is_chosen && owed.max() != Some(cluster.ledger.owed(leader.1)) {
+        return Err("the chosen replica does not lead");
     }
-    if fate == Fate::Owed {
-        return Err("an acknowledged record is lost");
+    let (is_kept, is_before_start) =
+        (is_kept_and_named(case, placed, record), record.offset < leader.1.start);
+    match fate {
+        _ if is_chosen && is_kept => Ok(None),
+        Fate::Replaced if is_kept => Ok(Some(Earlier::Replaced)),
+        Fate::Unanswered if is_kept => Ok(None),
+        _ if is_before_start && cluster.ledger.skipped.contains(&record.id) => {
+            Ok(Some(Earlier::BeforeLogStart))
+        }
+        Fate::Owed => Err("an acknowledged record is lost"),
+        // `follow` shows that a follower keeps it, or that it is copied.
+        _ if !is_before_start && cluster.ledger.is_compacted(key, record.offset) => {
+            Ok(Some(Earlier::HiddenTail))
+        }
+        _ => Err("a replaced record is not kept"),
     }
-    let (broker, log) = placed;
-    let task =
-        case.fit.tasks(broker).iter().find(|one| one.directory == log.directory && one.name == log.name());
+}
+
+fn is_kept_and_named(case: &Case, (broker, log): Placed<'_>, record: &Record) -> bool {
+    let mut tasks = case.fit.tasks(broker).iter();
+    let task = tasks.find(|one| one.directory == log.directory && one.name == log.name());
     let is_kept = task.is_some_and(|task| match task.action {
         ReplicaAction::Use { cut_from, .. } => cut_from.is_some_and(|from| from <= record.offset),
         _ => true,
     });
-    let is_named = case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name());
-    // `follow` shows that a follower keeps it then, or that it is copied.
-    let is_hidden = cluster.ledger.is_compacted(key, record.offset) && record.offset >= leader.1.start;
-    match (is_kept && is_named, is_hidden) {
-        (true, _) => Ok(Some(Earlier::Replaced)),
-        (false, true) => Ok(Some(Earlier::HiddenTail)),
-        (false, false) => Err("a replaced record is not kept"),
-    }
+    is_kept && case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name())
 }
 
 /// Returns the directories that the brokers use.

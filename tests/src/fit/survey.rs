@@ -71,8 +71,14 @@ pub(super) fn replica(broker: &Broker, log: &Log) -> Replica {
     let (mut replica, last) = (Replica::default(), log.records.last());
     (replica.name, replica.topic_id) = (log.name().into(), log.key.topic);
     replica.epochs = epochs(broker, log);
-    replica.has_lost_epochs =
-        last.is_some_and(|last| log.epochs.iter().all(|entry| entry.epoch < last.epoch));
+    let marked = replica.epochs.iter().filter(|one| one.offset < log.end).rev().take(MARKED_EPOCHS);
+    let mut read = marked.filter_map(|one| log.at(one.offset - 1)).chain(last);
+    replica.has_lost_epochs = read.any(|record| {
+        log.epochs
+            .iter()
+            .rfind(|entry| entry.offset <= record.offset)
+            .is_none_or(|entry| entry.epoch < record.epoch)
+    });
     (replica.log_start, replica.end, replica.gap) = (log.start, log.end, log.gap.unwrap_or(-1));
     replica.high_watermark = broker.checkpointed(log).unwrap_or(-1);
     replica.invalid_bytes = if log.is_torn { TORN_BYTES } else { 0 };

@@ -4,6 +4,7 @@ use super::cluster::*;
 use super::survey::producer_snapshot;
 use serde_json::{Value, json};
 
+const SNAPSHOT: &str = "11a/orders-0/00000000000000000001.snapshot";
 const FIRST: &str = "00000000000000000000.log";
 
 /// `orders-0` has these replicas, each with its first offset. A producer with an id from a restore has written to the first one.
@@ -13,9 +14,7 @@ fn written_again(replicas: &[(i64, &[Run])]) -> Cluster {
     for (id, (start, runs)) in BROKERS.iter().zip(replicas) {
         cluster.replica_from(&format!("{id}a/orders-0"), 1, *start, runs);
     }
-    cluster
-        .place
-        .write("11a/orders-0/00000000000000000001.snapshot", producer_snapshot(1_000_000_000_007, 0));
+    cluster.place.write(SNAPSHOT, producer_snapshot(1_000_000_000_007, 0));
     cluster.survey_all();
     cluster
 }
@@ -87,6 +86,7 @@ fn parts_of_one_log_follow_it_without_a_question_whatever_their_segments_are() {
 fn a_compared_leader_must_have_every_offset_of_the_others() {
     for (what, start, ours, theirs) in [
         ("older records", 5, &[run(0, 15)][..], &[run(0, 10)][..]),
+        ("no common offset", 10, &[run(0, 15)], &[run(0, 10)]),
         ("a tail above its high watermark", 0, &[run(0, 10), run(1, 5)], &[run(0, 12)]),
     ] {
         let cluster = written_again(&[(start, ours), (0, theirs)]);
@@ -96,7 +96,7 @@ fn a_compared_leader_must_have_every_offset_of_the_others() {
         succeeded(cluster.run("--from backup --accept-uncompared"));
         compare(&cluster, &cluster.refusal(""), &BROKERS);
         let refusal = cluster.refusal("");
-        assert_eq!(refusal.contains("all batches are equal"), start > 0, "{what}: {refusal}");
+        assert_eq!(refusal.contains("all batches are equal"), start == 5, "{what}: {refusal}");
         restore_and_join(&cluster, &option_with(&refusal, "11:orders-0"));
         assert!(!cluster.kept(&format!("moved/orders-0/{FIRST}")).is_empty(), "{what}");
     }
@@ -119,8 +119,15 @@ fn replicas_with_the_same_damage_are_not_known_to_be_equal() {
 
 #[test]
 fn only_a_restore_without_surveys_makes_a_comparison_necessary() {
-    let cluster = written_again(&[(0, &[run(0, 5), run(1_000_000, 5)]), (0, &[run(0, 5)])]);
-    assert_eq!(cluster.restore("")["fit"]["isCompared"], false);
+    let first = written_again(&[(0, &[run(0, 5)])]);
+    first.restore("");
+    let fitted = first.image().next_producer_id().unwrap();
+    for (producer_id, code) in [(fitted + 7, 0), (fitted + 7 + 1_000_000_000_000, 5)] {
+        let cluster = written_again(&[(0, &[run(0, 5), run(1_000_000, 5)]), (0, &[run(0, 5)])]);
+        cluster.place.write(SNAPSHOT, producer_snapshot(producer_id, 0));
+        cluster.survey_all();
+        assert_eq!(cluster.run("--from backup").code, code, "{producer_id}");
+    }
 }
 
 /// Producers that outlive a restore keep their ids.

@@ -111,6 +111,7 @@ fn an_empty_last_segment_ends_at_its_base_and_zeros_are_no_cut() {
     // Compaction has removed the records from 3 to 49.
     cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
     cluster.place.write("11a/orders-0/00000000000000000050.log", "");
+    assert_eq!(first(&cluster)["gap"], 3, "without a recovery point, nothing is known to be synced");
     cluster.offsets("11a", "recovery-point", &["orders 0 50"]);
     assert_eq!(json!([first(&cluster)["end"], first(&cluster)["gap"]]), json!([50, -1]));
 }
@@ -219,13 +220,15 @@ fn a_replica_that_ends_before_its_log_start_is_kept_completely() {
 }
 
 #[test]
-fn a_last_batch_above_all_recorded_epochs_shows_that_entries_were_lost() {
+fn a_batch_above_its_recorded_epoch_shows_that_entries_were_lost() {
     let cluster = Cluster::new();
     cluster.replica("11a/orders-0", 1, &[run(0, 5), run(3, 5)]);
     cluster.place.write("11a/.kafka_cleanshutdown", "");
     assert_eq!(first(&cluster)["hasLostEpochs"], false);
-    cluster.place.write("11a/orders-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 10\n");
-    assert_eq!(first(&cluster)["hasLostEpochs"], true);
+    for entry in ["1 10", "3 10", "3 7"] {
+        cluster.place.write("11a/orders-0/leader-epoch-checkpoint", format!("0\n2\n0 0\n{entry}\n"));
+        assert_eq!(first(&cluster)["hasLostEpochs"], true, "{entry}");
+    }
 }
 
 #[test]

@@ -66,7 +66,7 @@ pub struct Replica {
     pub topic_id: Uuid,
     /// The leader epochs, oldest first. The last ones may have no records.
     pub epochs: Arc<[ReplicaEpoch]>,
-    /// True if the last batch has a higher epoch than all in `leader-epoch-checkpoint`. Kafka drops entries when an earlier restore makes
+    /// True if a batch that was read has a higher epoch than `leader-epoch-checkpoint` gives it. Kafka drops entries when an earlier restore makes
     /// the epochs go back.
     #[serde(default)]
     pub has_lost_epochs: bool,

@@ -138,6 +138,8 @@ impl Survey {
             let key = (partition.topic.to_owned(), partition.partition);
             let [recovery_point, log_start, high_watermark] =
                 offsets.each_ref().map(|(_, map)| map.get(&key).copied().filter(|_| is_used));
+            // Kafka has not synced a replica that is newer than the file.
+            let recovery_point = recovery_point.or(is_used.then_some(0));
             let known = Checkpoints { is_clean, recovery_point, log_start, high_watermark };
             match Files::list(disk, dir.clone()).await {
                 Ok(files) => listed.push(Listed { directory, name, files, known }),

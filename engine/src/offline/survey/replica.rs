@@ -89,12 +89,11 @@ pub(super) async fn read(
             ..Replica::default()
         },
     };
-    let (unsynced, recorded_max) = (unsynced(files, known), log.epochs.last().map(|last| last.epoch));
+    let unsynced = unsynced(files, known);
     if unsynced.first().is_none_or(|first| first.len == 0) {
         log.read_end(disk, files, &files.segments[..files.segments.len() - unsynced.len()], known).await?;
     }
     log.check(disk, files, unsynced, known, progress).await?;
-    log.replica.has_lost_epochs = log.epochs.last().map(|last| last.epoch) > recorded_max;
     log.add_producers(disk, files).await?;
     let replica = log.finish(disk, files).await?;
     // Kafka writes the file before the first record. It sets a replica without the file aside.
@@ -197,6 +196,8 @@ impl Log {
         (replica.end, replica.last_batch_ms) = (header.next_offset(), header.max_timestamp);
         replica.last_batch_crc = crc_as_written(header);
         replica.producer_id_max = replica.producer_id_max.max(header.producer_id);
+        replica.has_lost_epochs |=
+            header.last_offset() >= replica.log_start && lacks_entry(&self.epochs, header);
         if header.leader_epoch > self.epochs.last().map_or(-1, |last| last.epoch) {
             self.epochs.truncate(self.epochs.partition_point(|one| one.offset < header.base_offset));
             self.epochs.push(ReplicaEpoch {
@@ -233,7 +234,8 @@ impl Log {
                 (replica.log_start, replica.bytes, None);
         }
         let written = epochs.partition_point(|one| one.offset < replica.end);
-        for one in epochs[written.saturating_sub(MARKED_EPOCHS)..written].iter_mut() {
+        for number in written.saturating_sub(MARKED_EPOCHS)..written {
+            let (earlier, [one, ..]) = epochs.split_at_mut(number) else { continue };
             let at =
                 |header: &BatchHeader| header.base_offset == one.offset && header.leader_epoch == one.epoch;
             one.crc = batch_with(disk, files, one.offset).await?.filter(at).as_ref().and_then(crc_as_written);
@@ -241,11 +243,18 @@ impl Log {
                 let before = batch_with(disk, files, one.offset - 1).await?;
                 let before = before.filter(|header| header.next_offset() == one.offset);
                 one.crc_before = before.as_ref().and_then(crc_as_written);
+                replica.has_lost_epochs |= before.as_ref().is_some_and(|header| lacks_entry(earlier, header));
                 one.is_first = before.is_some_and(|header| header.leader_epoch != one.epoch);
             }
         }
         Ok(Replica { epochs: epochs.into(), ..replica })
     }
+}
+
+/// True if the entries give the batch a lower epoch than it has.
+fn lacks_entry(epochs: &[ReplicaEpoch], header: &BatchHeader) -> bool {
+    let entry = epochs[..epochs.partition_point(|one| one.offset <= header.last_offset())].last();
+    entry.map_or(-1, |entry| entry.epoch) < header.leader_epoch
 }
 
 async fn batch_with(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Option<BatchHeader>, IoError> {

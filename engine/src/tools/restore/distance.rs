@@ -10,6 +10,25 @@ const EPOCH_MAX: i32 = i32::MAX - EPOCH_DISTANCE;
 /// The distance of the next producer id from the known one. If a producer id is given out twice, brokers take new records for
 /// duplicates and drop them.
 pub(super) const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
+/// A restore with surveys continues just above a multiple of this. So every other range of ids is from a restore without them.
+#[cfg(feature = "image")]
+const FITTED_PRODUCER_IDS: i64 = 100 * PRODUCER_ID_DISTANCE;
+
+/// The next producer id after a restore with surveys, or `None` if none is left. An earlier restore of this copy may have given out ids
+/// that no partition has seen, so a part is random.
+#[cfg(feature = "image")]
+pub(super) fn fitted_producer_id(known: i64, random: u64) -> Option<i64> {
+    let multiple = known.checked_add(PRODUCER_ID_DISTANCE)? / FITTED_PRODUCER_IDS + 1;
+    multiple
+        .checked_mul(FITTED_PRODUCER_IDS)?
+        .checked_add((random >> 1).cast_signed() % (PRODUCER_ID_DISTANCE / 2))
+}
+
+/// True if a controller that was restored without surveys has given out this producer id.
+#[cfg(feature = "image")]
+pub(super) fn is_from_plain_restore(producer_id: i64) -> bool {
+    producer_id % FITTED_PRODUCER_IDS >= PRODUCER_ID_DISTANCE
+}
 
 /// An epoch far above `known`, or `None` if none is left.
 pub(super) fn epoch_above(known: i32, random: u64) -> Option<i32> {

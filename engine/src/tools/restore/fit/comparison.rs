@@ -4,8 +4,7 @@ use super::disks::OnDisks;
 use super::doubt::Doubt;
 use super::input::FitInput;
 use crate::offline::Survey;
-use crate::offline::history::EPOCH_DISTANCE;
-use crate::tools::restore::distance::PRODUCER_ID_DISTANCE;
+use crate::tools::restore::distance::is_from_plain_restore;
 use std::collections::BTreeSet;
 
 /// Returns true if the surveys have all sums.
@@ -14,10 +13,9 @@ pub(super) fn check<'a>(
     topics: impl Iterator<Item = &'a OnDisks<'a>>,
 ) -> Result<bool, Doubt> {
     let replicas = || input.surveys.iter().flat_map(Survey::replicas);
-    // Each restore gives out far higher producer ids, but only one with surveys raises the leader epochs.
-    let is_needed = replicas().any(|one| one.producer_id_max >= PRODUCER_ID_DISTANCE)
-        && replicas().all(|one| one.epochs.last().is_none_or(|last| last.epoch < EPOCH_DISTANCE));
-    if (!is_needed || input.choices.accepts_uncompared) && replicas().all(|one| one.sums.is_empty()) {
+    let is_needed =
+        !input.choices.accepts_uncompared && replicas().any(|one| is_from_plain_restore(one.producer_id_max));
+    if !is_needed && replicas().all(|one| one.sums.is_empty()) {
         return Ok(false);
     }
     let mut brokers = BTreeSet::new();

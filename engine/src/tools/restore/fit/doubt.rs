@@ -55,7 +55,7 @@ pub enum Doubt {
     #[error("{} topics have the name {name}, and only one can keep it", sides.len())]
     TwoTopics { name: String, sides: Vec<TopicSide> },
     /// Needs [`FitChoices::replicas`](super::FitChoices::replicas). If all batches were compared, `are_overlaps_equal` tells whether the
-    /// replicas differ only in where they begin and end.
+    /// replicas differ only in where they begin and end. It is `None` also if two have no offset in common.
     #[error("the replicas of {partition} differ, and none is known to have all committed records")]
     Diverged { partition: String, sides: Vec<ReplicaSide>, are_overlaps_equal: Option<bool> },
     #[error("neither the copy nor a survey has the topic {topic:?}; check the spelling")]

@@ -46,7 +46,8 @@ fn has_two_histories(all: &[Found<'_>]) -> bool {
 /// See [`Doubt::Diverged`](super::Doubt::Diverged).
 pub(super) fn are_overlaps_equal(all: &[Found<'_>]) -> Option<bool> {
     let is_compared = all.iter().all(|one| !one.replica.sums.is_empty());
-    is_compared.then(|| pairs(all).all(|(a, b)| is_overlap_equal(a, b)))
+    let are_equal = is_compared.then(|| pairs(all).all(|(a, b)| is_overlap_equal(a, b)))?;
+    (!are_equal || pairs(all).all(|(a, b)| a.log_start < b.end && b.log_start < a.end)).then_some(are_equal)
 }
 
 /// Each two replicas with records.
@@ -74,10 +75,12 @@ pub(super) fn follows_from(other: &Found<'_>, leader: &Found<'_>, committed: i64
         return (theirs.end <= ours.end).then_some(theirs.end);
     }
     let common = common_end(ours, theirs)?;
-    let fills_gap = ours.gap != theirs.gap && (theirs.log_start..theirs.end).contains(&ours.gap);
     let has_tail = common < theirs.end;
     let loses_nothing = if !theirs.sums.is_empty() {
         !has_tail && ours.log_start <= theirs.log_start && is_overlap_equal(ours, theirs)
+    } else if (0..theirs.end).contains(&ours.gap) {
+        // The survey has neither the end of this gap nor later ones.
+        false
     } else if ours.has_lost_epochs {
         // Neither its survey nor Kafka could find a tail.
         !has_tail && equal_batches(ours, theirs).any(|offset| offset == theirs.end - 1)
@@ -86,7 +89,7 @@ pub(super) fn follows_from(other: &Found<'_>, leader: &Found<'_>, committed: i64
     } else {
         equal_batches(ours, theirs).next().is_some() || !may_have_begun_again(other, leader)
     };
-    (loses_nothing && !fills_gap).then_some(common)
+    loses_nothing.then_some(common)
 }
 
 /// True if nothing speaks for the records of `other` from `common` on. `leader` has committed others there.

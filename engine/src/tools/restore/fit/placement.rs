@@ -3,6 +3,7 @@
 use super::disks::Found;
 use super::leader::{committed_end, follows_from};
 use super::pair::last_epoch;
+use crate::offline::Replica;
 use kraftlog_codecs::names::PartitionDirState;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -70,16 +71,17 @@ fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)>
         if broker == leader.broker {
             return (Claim::Leader, Member { broker, found: Some(*leader) });
         }
-        // Kafka would remove all records of a replica that has none from the log start of its leader on. It would never fill a gap.
-        let is_usable = |one: &&Found<'a>| {
-            let loses_nothing = one.replica.bytes == 0 || one.replica.log_start == ours.log_start;
-            (one.replica.end > ours.log_start || loses_nothing)
-                && (one.replica.gap < ours.log_start || one.replica.gap == ours.gap)
+        // Kafka removes the records before the log start of the leader. If no later ones agree, they may be other records than those that
+        // retention has removed there. Kafka would never fill a gap, and only sums show that the leader has the same ones.
+        let is_usable = |(common, one): &(i64, Found<'a>)| {
+            let Replica { log_start, bytes, gap, .. } = *one.replica;
+            (*common > ours.log_start || log_start >= ours.log_start || bytes == 0)
+                && (gap < 0 || !one.replica.sums.is_empty())
         };
         let found = own
             .iter()
-            .filter(is_usable)
             .filter_map(|one| Some((follows_from(one, leader, committed)?, *one)))
+            .filter(is_usable)
             .max_by_key(|(common, one)| (*common, one.state == PartitionDirState::Live))
             .map(|(_, one)| one);
         let is_current = found.is_some_and(|one| {

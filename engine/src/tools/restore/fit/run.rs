@@ -12,7 +12,7 @@ use super::report::FitReport;
 use super::tasks::BrokerTask;
 use super::topic::{Fitter, Unused};
 use crate::offline::Survey;
-use crate::tools::restore::distance::{PRODUCER_ID_DISTANCE, epoch_above};
+use crate::tools::restore::distance::{epoch_above, fitted_producer_id};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
 
@@ -156,9 +156,8 @@ fn leader_epoch(input: &FitInput<'_>) -> Option<i32> {
     )
 }
 
-/// An earlier restore of this copy has given out ids that no partition has seen yet, so the distance is random, too.
 fn next_producer_id(input: &FitInput<'_>) -> Option<i64> {
     let of_disks = input.surveys.iter().flat_map(Survey::replicas).map(|one| one.producer_id_max);
     let known = of_disks.chain(input.image.next_producer_id()).fold(0, i64::max);
-    known.checked_add(PRODUCER_ID_DISTANCE + (input.random >> 1).cast_signed() % PRODUCER_ID_DISTANCE)
+    fitted_producer_id(known, input.random)
 }
