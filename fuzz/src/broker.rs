@@ -66,7 +66,7 @@ pub fn surveys(bytes: &[u8]) -> [Survey; 2] {
         Box::pin(async move {
             let survey = Survey::read(&*disk, &CONFIG, &|_| {}).await;
             let mut compared = survey.clone();
-            compared.compare(&*disk, &[], &|_| {}).await;
+            compared.add_sums(&*disk, &[], &|_| {}).await;
             answer.send([survey, compared]).expect("a receiver")
         })
     });

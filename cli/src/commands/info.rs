@@ -144,7 +144,7 @@ fn survey(disk: &dyn Disk, config: &NodeConfig, files: &[PathBuf], is_json: bool
     let others = sources::surveys(files)?;
     let mut survey = with_bar(|bar| rt::block_on(Survey::read(disk, config, bar)));
     if !others.is_empty() && survey.problems.is_empty() && !survey.running {
-        with_bar(|bar| rt::block_on(survey.compare(disk, &others, bar)));
+        with_bar(|bar| rt::block_on(survey.add_sums(disk, &others, bar)));
     }
     survey.time_ms = now_ms()?;
     // The output goes into a file, where nobody would see them.

@@ -62,12 +62,12 @@ fn sides(doubt: &Doubt) -> Vec<String> {
                 super::step::nodes("broker", brokers)
             ),
             "this reads all records. Then name each new file with --from, in the place of the survey of its broker".to_owned(),
-            "if that restore had the newest metadata log, or if you accept that acknowledged records may be missing, keep the first surveys and add: --accept-uncompared".to_owned(),
+            "if the earlier restore had the newest metadata log, or if you accept that acknowledged records may be missing, keep the first surveys and add: --accept-uncompared".to_owned(),
         ],
         Doubt::Diverged { sides, are_overlaps_equal, .. } => {
             let compared = are_overlaps_equal.map(|are_equal| match are_equal {
                 true => "at the offsets that they share, all batches are equal; retention alone can cause the difference",
-                false => "at offsets that they share, they have other batches, or one is damaged; compaction can cause this, too",
+                false => "at offsets that they share, they have different batches, or one is damaged; compaction can cause this, too",
             });
             compared.map(str::to_owned).into_iter().chain(sides.iter().map(replica_side)).collect()
         }

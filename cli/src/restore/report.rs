@@ -86,12 +86,12 @@ impl<'a> Report<'a> {
         let uncompared = if fit.is_compared || self.args.accept_uncompared {
             ""
         } else {
-            ", and that no producer wrote after an earlier restore without surveys. If one did, survey again, and add --compare-with and the files of all these surveys"
+            " You also confirm that no producer wrote after an earlier restore without surveys. If one did, survey again, and add --compare-with and the files of all these surveys."
         };
         print_wrapped(
             "Surveys: ",
             &format!(
-                "{}.{lost} With --yes, you confirm that there is no other broker{uncompared}.",
+                "{}.{lost} With --yes, you confirm that there is no other broker.{uncompared}",
                 nodes("broker", &fit.brokers)
             ),
             out,

@@ -1,7 +1,8 @@
 //! One history with its fit.
 
 use super::history::History;
-use super::{copy, operator, survey};
+use super::operator::{self, Comparison};
+use super::{copy, survey};
 use crate::image::history::batch;
 use fastrand::Rng;
 use kraftlog::restore::{Fit, FitChoices, FitInput};
@@ -25,7 +26,7 @@ const VERSIONS: [MetadataVersion; 5] = [
 pub struct Case {
     pub(super) history: History,
     pub(super) version: MetadataVersion,
-    pub(super) is_compared: bool,
+    pub(super) comparison: Comparison,
     pub(super) choices: FitChoices,
     /// Those of which the fit was told.
     pub(super) deleted_topics: BTreeSet<Uuid>,
@@ -52,7 +53,7 @@ impl Case {
         };
         let (copy, mut surveys) =
             (append(copy::records(&history.copy, version)), survey::all(&history.cluster, version));
-        let is_compared = operator::compare_if_needed(&history.cluster, &copy, &mut surveys);
+        let comparison = operator::compare_if_needed(&history.cluster, &copy, &mut surveys);
         let mut input = FitInput::new(&copy, &surveys);
         input.random = rng.u64(..);
         // A snapshot does not tell which topics were deleted before it.
@@ -73,7 +74,7 @@ impl Case {
         Case {
             history,
             version,
-            is_compared,
+            comparison,
             choices: input.choices,
             deleted_topics: input.deleted_topics,
             fit,
@@ -102,8 +103,8 @@ impl fmt::Display for Case {
         let History { cluster, copy, was_restored, .. } = &self.history;
         writeln!(
             f,
-            "metadata.version {}, restored before: {was_restored}, compared: {}, {:?}",
-            self.version.0, self.is_compared, self.choices
+            "metadata.version {}, restored before: {was_restored}, comparison: {:?}, {:?}",
+            self.version.0, self.comparison, self.choices
         )?;
         writeln!(f, "deleted in the copy: {:?}", Vec::from_iter(self.deleted_topics.iter().map(Uuid::lsb)))?;
         let mut logs = Vec::from_iter(cluster.logs());

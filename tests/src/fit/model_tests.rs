@@ -2,7 +2,8 @@
 
 use super::case::Case;
 use super::judge;
-use super::restart::{self, Earlier};
+use super::operator::Comparison;
+use super::restart::{self, Limit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -16,12 +17,14 @@ const REFUSED_PERCENT_MAX: usize = 18;
 #[derive(Debug, Default)]
 struct Tally {
     histories: usize,
-    /// Those in which all batches were compared.
+    /// Those in which the fit asked for a comparison of all batches.
     compared: usize,
+    /// Those in which the operator made it unasked.
+    compared_unasked: usize,
     /// Those in which the operator had to choose a topic or a replica.
     refused: usize,
     /// Their number, and the first seed.
-    earlier: BTreeMap<Earlier, (usize, u64)>,
+    limits: BTreeMap<Limit, (usize, u64)>,
 }
 
 fn seeds() -> Range<u64> {
@@ -41,8 +44,8 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
         if seeds().count() == 1 {
             println!("{case}");
         }
-        let (mut earlier, was_restored) = (BTreeSet::new(), case.history.was_restored);
-        if let Err(message) = judge::metadata(&case).and_then(|()| restart::check(&case, &mut earlier)) {
+        let (mut limits, was_restored) = (BTreeSet::new(), case.history.was_restored);
+        if let Err(message) = judge::metadata(&case).and_then(|()| restart::check(&case, &mut limits)) {
             let rule = message.split(':').next().unwrap().to_owned();
             let (seeds, shortest) = failures.entry((was_restored, rule)).or_default();
             let text = format!("SEEDS={seed}: {message}\n{case}");
@@ -57,9 +60,10 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
             (true, _) => &mut restored,
         };
         tally.histories += 1;
-        tally.compared += usize::from(case.is_compared);
+        tally.compared += usize::from(case.comparison == Comparison::Asked);
+        tally.compared_unasked += usize::from(case.comparison == Comparison::Unasked);
         tally.refused += usize::from(!case.choices.topics.is_empty() || !case.choices.replicas.is_empty());
-        earlier.into_iter().for_each(|one| tally.earlier.entry(one).or_insert((0, seed)).0 += 1);
+        limits.into_iter().for_each(|one| tally.limits.entry(one).or_insert((0, seed)).0 += 1);
     }
     println!(
         "seeds {:?}\nplain: {plain:?}\nafter a power loss: {with_power_loss:?}\nafter a restore: {restored:?}",
@@ -70,12 +74,14 @@ fn the_fit_keeps_every_acknowledged_record_that_a_disk_has_or_refuses() {
     }
     assert!(failures.is_empty(), "broken rules: {:?}", failures.keys());
     assert!(
-        plain.earlier.keys().all(|one| *one == Earlier::HiddenTail),
+        plain.limits.keys().all(|one| *one == Limit::HiddenTail),
         "only a power loss or a restore takes records: {plain:?}"
     );
     let (histories, refused) =
         (plain.histories + with_power_loss.histories, plain.refused + with_power_loss.refused);
+    assert_eq!(plain.compared + with_power_loss.compared, 0, "a comparison without a restore");
     if histories >= SHARE_HISTORIES_MIN {
+        assert!(restored.compared > 0, "the fit never asks for a comparison");
         assert!(
             refused * 100 <= histories * REFUSED_PERCENT_MAX,
             "{refused} refusals in {histories} histories"

@@ -12,8 +12,18 @@ use kraftlog_image::Image;
 /// The fit asks about brokers, then about topics, then about replicas.
 const REFUSALS_MAX: usize = 3;
 
-/// Compares the replicas if the fit asks for that. The manual says to do it unasked after a restore that the disks do not show.
-pub(super) fn compare_if_needed(cluster: &Cluster, copy: &Image, surveys: &mut [Survey]) -> bool {
+/// Whether all batches were compared, and why.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Comparison {
+    None,
+    /// The fit has refused the first surveys.
+    Asked,
+    /// The operator could not confirm that no producer wrote after a restore.
+    Unasked,
+}
+
+/// Compares the replicas if the fit asks for that. The plan says to do it also after a restore that the disks do not show.
+pub(super) fn compare_if_needed(cluster: &Cluster, copy: &Image, surveys: &mut [Survey]) -> Comparison {
     let mut input = FitInput::new(copy, surveys);
     input
         .choices
@@ -21,11 +31,11 @@ pub(super) fn compare_if_needed(cluster: &Cluster, copy: &Image, surveys: &mut [
         .extend(cluster.brokers.iter().filter(|(_, one)| one.is_lost).map(|(id, _)| id));
     let is_asked =
         fit(&input).is_err_and(|refusal| matches!(refusal.doubts[..], [Doubt::NotCompared { .. }]));
-    let is_needed = is_asked || cluster.has_old_producer_written;
-    if is_needed {
-        survey::compare(cluster, surveys);
+    if !is_asked && !cluster.has_old_producer_written {
+        return Comparison::None;
     }
-    is_needed
+    survey::compare(cluster, surveys);
+    if is_asked { Comparison::Asked } else { Comparison::Unasked }
 }
 
 /// Adds choices to the input until the fit succeeds.

@@ -191,6 +191,14 @@ fn a_replica_with_older_records_and_none_of_its_leader_is_moved_away() {
     }
 }
 
+/// The last segment still has records that were deleted.
+#[test]
+fn an_empty_replica_with_the_log_start_of_its_leader_stays() {
+    let [mut leader, mut empty] = [10, 4].map(|end| replica(&[(3, 4)], end));
+    (leader.log_start, empty.log_start) = (4, 4);
+    assert_eq!(fit_of([leader, empty]).unwrap().tasks(2), []);
+}
+
 /// A plain restore made broker 1 the leader in a lower epoch, so Kafka dropped the entry that showed the tail of broker 2.
 #[test]
 fn a_leader_that_has_lost_epochs_is_followed_only_by_replicas_whose_last_batch_it_has() {

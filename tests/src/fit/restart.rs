@@ -15,7 +15,7 @@ const FETCHES_MAX: usize = 40;
 
 /// What Kafka had done before the loss, and no fit can take back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Earlier {
+pub(super) enum Limit {
     /// It had lost an acknowledged record, and acknowledged others in its place. The plan names the replica, and the join keeps the record.
     Replaced,
     /// After it had lost records, its leader wrote below the log start to which retention had moved another replica. That one has followed
@@ -38,7 +38,7 @@ struct Used<'a> {
     cut_from: Option<i64>,
 }
 
-pub(super) fn check(case: &Case, earlier: &mut BTreeSet<Earlier>) -> Verdict {
+pub(super) fn check(case: &Case, limits: &mut BTreeSet<Limit>) -> Verdict {
     let mut used = do_tasks(case)?;
     let mut leaders = BTreeMap::new();
     for (key, all) in &mut used {
@@ -55,13 +55,13 @@ pub(super) fn check(case: &Case, earlier: &mut BTreeSet<Earlier>) -> Verdict {
             log.records.iter().filter(|record| !leader.is_some_and(|(_, leader)| leader.has(record.id)))
         {
             let cause = missing(case, (id, log), record, leader);
-            earlier.extend(
+            limits.extend(
                 cause.map_err(|rule| format!("{rule}: broker {id}, {}, #{}", log.name(), record.id))?,
             );
         }
     }
     for (key, followers) in &used {
-        followers.iter().try_for_each(|follower| follow(case, follower, &leaders[key], earlier))?;
+        followers.iter().try_for_each(|follower| follow(case, follower, &leaders[key], limits))?;
     }
     Ok(())
 }
@@ -76,7 +76,7 @@ fn missing(
     placed: Placed<'_>,
     record: &Record,
     leader: Option<Placed<'_>>,
-) -> Result<Option<Earlier>, &'static str> {
+) -> Result<Option<Limit>, &'static str> {
     let (cluster, key) = (&case.history.cluster, placed.1.key);
     let Some(fate) = cluster.ledger.fate(key, record.id).filter(|fate| *fate != Fate::Removed) else {
         return Ok(None);
@@ -101,15 +101,15 @@ fn missing(
         (is_kept_and_named(case, placed, record), record.offset < leader.1.start);
     match fate {
         _ if is_chosen && is_kept => Ok(None),
-        Fate::Replaced if is_kept => Ok(Some(Earlier::Replaced)),
+        Fate::Replaced if is_kept => Ok(Some(Limit::Replaced)),
         Fate::Unanswered if is_kept => Ok(None),
         _ if is_before_start && cluster.ledger.skipped.contains(&record.id) => {
-            Ok(Some(Earlier::BeforeLogStart))
+            Ok(Some(Limit::BeforeLogStart))
         }
         Fate::Owed => Err("an acknowledged record is lost"),
         // `follow` shows that a follower keeps it, or that it is copied.
         _ if !is_before_start && cluster.ledger.is_compacted(key, record.offset) => {
-            Ok(Some(Earlier::HiddenTail))
+            Ok(Some(Limit::HiddenTail))
         }
         _ => Err("a replaced record is not kept"),
     }
@@ -174,7 +174,7 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
 }
 
 /// A follower must become equal to its leader, and lose only what was copied or has expired.
-fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, earlier: &mut BTreeSet<Earlier>) -> Verdict {
+fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTreeSet<Limit>) -> Verdict {
     let (mut log, theirs) = (follower.log.clone(), &leader.log);
     let place = || format!("broker {}, {}", follower.placed.0, follower.placed.1.name());
     let fate = |record: &Record| case.history.cluster.ledger.fate(theirs.key, record.id);
@@ -186,7 +186,7 @@ fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, earlier: &mut BTr
     let mut excuse = |rule: &str, record: &Record| -> Verdict {
         let is_compacted = case.history.cluster.ledger.is_compacted(theirs.key, record.offset);
         ensure!(is_compacted && fate(record) != Some(Fate::Owed), "{rule}: {}, #{}", place(), record.id);
-        earlier.insert(Earlier::HiddenTail);
+        limits.insert(Limit::HiddenTail);
         Ok(())
     };
     for record in follower.log.records.iter().filter(counts).filter(|record| !theirs.has(record.id)) {

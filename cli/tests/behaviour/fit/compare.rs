@@ -2,6 +2,7 @@
 
 use super::cluster::*;
 use super::survey::producer_snapshot;
+use kraftlog_io::DirLock;
 use serde_json::{Value, json};
 
 const SNAPSHOT: &str = "11a/orders-0/00000000000000000001.snapshot";
@@ -54,7 +55,7 @@ fn the_comparison_finds_other_records_that_the_ends_do_not_show() {
         assert!(cluster.refusal("--accept-uncompared").contains("`surveys` on broker 12,"));
         compare(&cluster, &refusal, &[12]);
         let refusal = cluster.refusal("");
-        assert!(refusal.contains("they have other batches"), "{refusal}");
+        assert!(refusal.contains("they have different batches"), "{refusal}");
         assert_eq!(restore_and_join(&cluster, &option_with(&refusal, "11:orders-0"))["isCompared"], true);
         assert!(!cluster.place.path("12a/orders-0").exists());
         assert_eq!(cluster.kept(&format!("moved/orders-0/{FIRST}")), before);
@@ -146,12 +147,12 @@ fn the_plan_asks_about_an_earlier_restore_that_the_disks_do_not_show() {
             .place
             .write(&format!("{id}.json"), succeeded(cluster.place.run(&Vec::from_iter(line.split(' ')))));
     }
-    assert!(cluster.refusal("").contains("they have other batches"));
+    assert!(cluster.refusal("").contains("they have different batches"));
     assert!(!succeeded(cluster.run("--from backup --choose-replica 11")).contains("--compare-with"));
 }
 
 #[test]
-fn a_file_that_is_no_survey_is_refused_before_anything_is_read() {
+fn a_file_that_is_no_survey_is_refused() {
     let cluster = Cluster::new();
     cluster.place.write("empty.json", "");
     cluster.place.write("report.json", cluster.place.run(&["info", "backup", "--output", "json"]).out);
@@ -161,4 +162,53 @@ fn a_file_that_is_no_survey_is_refused_before_anything_is_read() {
         let ran = cluster.place.run(&["info", "-c", "11.properties", "--partitions", "--compare-with", file]);
         assert!(ran.code != 0 && ran.out.is_empty() && ran.err.contains(text), "{file}: {}", ran.err);
     }
+}
+
+/// The CRC of a batch does not cover its epoch.
+#[test]
+fn the_same_records_in_another_epoch_are_different_batches() {
+    let cluster = written_again(&[(0, &[run(1, 20)]), (0, &[run(1, 20)])]);
+    let segment = format!("12a/orders-0/{FIRST}");
+    let mut bytes = cluster.place.read(&segment);
+    let epoch_at = bytes.len() / 2 + 15;
+    bytes[epoch_at] = 0;
+    cluster.place.write(&segment, bytes);
+    cluster.survey_all();
+    compare(&cluster, &cluster.refusal(""), &BROKERS);
+    assert!(cluster.refusal("").contains("they have different batches"));
+}
+
+#[test]
+fn a_broker_that_has_run_since_its_first_survey_makes_the_others_compare_again() {
+    let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 5)])]);
+    let refusal = cluster.refusal("");
+    cluster.replica("12a/orders-0", 1, &[run(0, 9)]);
+    compare(&cluster, &refusal, &BROKERS);
+    let report: Value = serde_json::from_slice(&cluster.place.read("12.json")).unwrap();
+    let sums = report["survey"]["directories"][0]["replicas"][0]["sums"].as_array().unwrap();
+    assert_eq!(Vec::from_iter(sums.iter().map(|one| &one["offset"])), [0, 9]);
+    let refusal = cluster.refusal("");
+    assert!(refusal.contains("`surveys` on broker 11,"), "{refusal}");
+    compare(&cluster, &refusal, &[11]);
+    restore_and_join(&cluster, "");
+}
+
+#[test]
+fn sums_that_are_out_of_order_are_refused() {
+    let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 5)])]);
+    compare(&cluster, &cluster.refusal(""), &BROKERS);
+    let mut report: Value = serde_json::from_slice(&cluster.place.read("11.json")).unwrap();
+    report["survey"]["directories"][0]["replicas"][0]["sums"].as_array_mut().unwrap().reverse();
+    cluster.place.write("11.json", report.to_string());
+    assert!(cluster.run("--from backup").err.contains("invalid list of sums"));
+}
+
+#[test]
+fn a_running_broker_is_not_compared() {
+    let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 5)])]);
+    let words =
+        ["info", "-c", "11.properties", "--partitions", "--output", "json", "--compare-with", "12.json"];
+    assert!(cluster.place.run(&words).out.contains(r#""sums""#));
+    let _lock = DirLock::acquire(&cluster.place.path("11a")).unwrap();
+    assert!(!cluster.place.run(&words).out.contains(r#""sums""#));
 }

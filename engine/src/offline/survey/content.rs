@@ -90,7 +90,7 @@ pub struct Replica {
     pub producer_id_max: i64,
     /// The highest epoch of a transaction coordinator that it will know, or -1.
     pub coordinator_epoch_max: i32,
-    /// Sorted by offset. Empty without [`Survey::compare`].
+    /// Sorted by offset. Empty without [`Survey::add_sums`].
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     pub sums: Box<[ReplicaSum]>,
 }

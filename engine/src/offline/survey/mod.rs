@@ -2,15 +2,15 @@
 //!
 //! - `content`: the [`Survey`], and its JSON form; `settings`: the part that comes from the configuration;
 //! - `read`: the log directories of a broker; `replica`: one partition, as Kafka will load it;
-//! - `segment`: the batches of one of its segments; `compare`: the sums of all its batches; `pool`: shares memory between surveys.
+//! - `segment`: the batches of one of its segments; `sums`: checksums of all its batches; `pool`: shares memory between surveys.
 
-mod compare;
 mod content;
 mod pool;
 mod read;
 mod replica;
 pub(crate) mod segment;
 mod settings;
+mod sums;
 
 pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name};
 pub use content::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyedDir};

@@ -343,9 +343,9 @@ fn difference(surveyed: &Survey, now: &Survey) -> Option<String> {
         return Some(OTHER_DIRS.to_owned());
     }
     surveyed.directories.iter().zip(&now.directories).find_map(|(surveyed, now)| {
-        let without_sums = |one: &Replica| Replica { sums: Default::default(), ..one.clone() };
-        let at = (0..surveyed.replicas.len().max(now.replicas.len()))
-            .find(|at| surveyed.replicas.get(*at).map(without_sums).as_ref() != now.replicas.get(*at))?;
+        let at = (0..surveyed.replicas.len().max(now.replicas.len())).find(|at| {
+            surveyed.replicas.get(*at).map(Replica::without_sums).as_ref() != now.replicas.get(*at)
+        })?;
         let name = [surveyed, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
         Some(format!("{} has changed", Path::new(&now.path).join(&**name).display()))
     })

@@ -45,10 +45,10 @@ pub enum Doubt {
         "not all records of the copy could be replayed, so its state is not known; use a release of kraftlog that knows them, another copy, or an earlier point"
     )]
     UnknownState,
-    /// Needs [`Survey::compare`](crate::offline::Survey::compare) on these brokers, or
+    /// Needs [`Survey::add_sums`](crate::offline::Survey::add_sums) on these brokers, or
     /// [`FitChoices::accepts_uncompared`](super::FitChoices::accepts_uncompared).
     #[error(
-        "the replicas must be compared: after a restore without surveys, they can have other records at the same offsets, and their ends do not show that"
+        "the replicas must be compared: after a restore without surveys, they can have different records at the same offsets, and their ends do not show that"
     )]
     NotCompared { brokers: Vec<i32> },
     /// Needs [`FitChoices::topics`](super::FitChoices::topics).

@@ -26,7 +26,7 @@ pub(super) fn choose<'a>(
     });
     let has_all = |leader: &&Found<'_>| {
         let committed = committed_end(leader, all);
-        all.iter().all(|other| follows_from(other, leader, committed).is_some())
+        all.iter().all(|other| copy_start(other, leader, committed).is_some())
     };
     let chosen = || {
         choices.iter().find_map(|choice| {
@@ -45,7 +45,7 @@ fn has_two_histories(all: &[Found<'_>]) -> bool {
 
 /// See [`Doubt::Diverged`](super::Doubt::Diverged).
 pub(super) fn are_overlaps_equal(all: &[Found<'_>]) -> Option<bool> {
-    let is_compared = all.iter().all(|one| !one.replica.sums.is_empty());
+    let is_compared = all.iter().all(|one| one.replica.has_sums());
     let are_equal = is_compared.then(|| pairs(all).all(|(a, b)| is_overlap_equal(a, b)))?;
     (!are_equal || pairs(all).all(|(a, b)| a.log_start < b.end && b.log_start < a.end)).then_some(are_equal)
 }
@@ -60,7 +60,7 @@ fn pairs<'a>(all: &'a [Found<'a>]) -> impl Iterator<Item = (&'a Replica, &'a Rep
 pub(super) fn committed_end(leader: &Found<'_>, all: &[Found<'_>]) -> i64 {
     let known = all.iter().filter_map(|other| {
         let Replica { high_watermark, log_start, end, .. } = *other.replica;
-        // One above its end was meant for records that it has lost. Those that it has now may be others.
+        // A high watermark above its end was meant for records that it has lost. Those that it has now may be others.
         let own = if high_watermark > end { log_start } else { high_watermark.max(log_start) };
         Some(own.min(common_end(leader.replica, other.replica)?))
     });
@@ -69,14 +69,14 @@ pub(super) fn committed_end(leader: &Found<'_>, all: &[Found<'_>]) -> i64 {
 
 /// The offset from which `other` would copy `leader`. `None` if it may have a committed record that `leader` lacks, and has not removed
 /// by retention.
-pub(super) fn follows_from(other: &Found<'_>, leader: &Found<'_>, committed: i64) -> Option<i64> {
+pub(super) fn copy_start(other: &Found<'_>, leader: &Found<'_>, committed: i64) -> Option<i64> {
     let (ours, theirs) = (leader.replica, other.replica);
     if other.is(leader) || theirs.records() == 0 {
         return (theirs.end <= ours.end).then_some(theirs.end);
     }
     let common = common_end(ours, theirs)?;
     let has_tail = common < theirs.end;
-    let loses_nothing = if !theirs.sums.is_empty() {
+    let loses_nothing = if theirs.has_sums() {
         !has_tail && ours.log_start <= theirs.log_start && is_overlap_equal(ours, theirs)
     } else if (0..theirs.end).contains(&ours.gap) {
         // The survey has neither the end of this gap nor later ones.
@@ -92,27 +92,28 @@ pub(super) fn follows_from(other: &Found<'_>, leader: &Found<'_>, committed: i64
     loses_nothing.then_some(common)
 }
 
-/// True if nothing speaks for the records of `other` from `common` on. `leader` has committed others there.
+/// True if the records of `other` from `common` on are known to be uncommitted. `leader` has committed others there.
 fn has_uncommitted_tail(other: &Found<'_>, leader: &Found<'_>, common: i64) -> bool {
     let (ours, theirs) = (leader.replica, other.replica);
-    // Without a high watermark, everything may be committed. One above the end of the leader may be meant for this tail.
-    let is_open = (0..=common).contains(&theirs.high_watermark) && ours.high_watermark <= ours.end;
+    // Without a high watermark, everything may be committed. If that of the leader is above its end, it may be meant for this tail.
+    let is_above_watermark = (0..=common).contains(&theirs.high_watermark) && ours.high_watermark <= ours.end;
     // After an earlier restore, an unused or empty directory can look like a later leader, and a tail can have lost its epochs.
     let is_plausible = ours.bytes > 0
         && (other.is_set_aside() || !leader.is_set_aside())
         && entry_before(theirs, common.max(theirs.log_start) + 1).is_some();
-    is_open && is_plausible && has_led_later(ours, theirs)
+    is_above_watermark && is_plausible && has_seen_later_epoch(ours, theirs)
 }
 
 /// True if `ours` has seen a leader after the last record of `theirs`. If not, a leader that had lost records may have committed that
 /// record, after a power failure or an earlier restore. Its high watermark is written late, and such a restore makes the epochs go back.
-fn has_led_later(ours: &Replica, theirs: &Replica) -> bool {
+fn has_seen_later_epoch(ours: &Replica, theirs: &Replica) -> bool {
     let newest = |replica: &Replica| replica.epochs.last().map(|last| last.epoch);
-    (ours.epochs.is_empty() || newest(ours) > newest(theirs)) && !is_against_time(ours, theirs)
+    (ours.epochs.is_empty() || newest(ours) > newest(theirs))
+        && !has_later_epoch_but_older_batch(ours, theirs)
 }
 
 /// True if `ours` ends in a later epoch, but with an older batch.
-fn is_against_time(ours: &Replica, theirs: &Replica) -> bool {
+fn has_later_epoch_but_older_batch(ours: &Replica, theirs: &Replica) -> bool {
     last_epoch(ours) > last_epoch(theirs) && (0..theirs.last_batch_ms).contains(&ours.last_batch_ms)
 }
 
@@ -127,12 +128,18 @@ fn may_have_begun_again(other: &Found<'_>, leader: &Found<'_>) -> bool {
     let is_newer = ours.epochs.last().is_none_or(|last| last_epoch(theirs) > Some(last.epoch))
         || (0..theirs.last_batch_ms).contains(&ours.last_batch_ms);
     match (leader.is_set_aside(), other.is_set_aside()) {
+        // Its broker has set the leader aside, so the other one may have begun after that.
         (true, false) => true,
+        // An empty directory has no batch whose time could tell which is newer.
         (true, true) if ours.records() == 0 => true,
+        // A log start never goes back, so the leader is not a later state of the other.
         (false, true) if theirs.log_start > ours.log_start => true,
         // Producers set the times, so a follower that is a little behind can look newer.
         (_, is_set_aside) => {
-            is_newer && (is_set_aside || theirs.end <= ours.log_start || is_against_time(ours, theirs))
+            is_newer
+                && (is_set_aside
+                    || theirs.end <= ours.log_start
+                    || has_later_epoch_but_older_batch(ours, theirs))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The replicas of a partition: the brokers that have it, in the order and at least in the number that it had.
 
 use super::disks::Found;
-use super::leader::{committed_end, follows_from};
+use super::leader::{committed_end, copy_start};
 use super::pair::last_epoch;
 use crate::offline::Replica;
 use kraftlog_codecs::names::PartitionDirState;
@@ -76,11 +76,11 @@ fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)>
         let is_usable = |(common, one): &(i64, Found<'a>)| {
             let Replica { log_start, bytes, gap, .. } = *one.replica;
             (*common > ours.log_start || log_start >= ours.log_start || bytes == 0)
-                && (gap < 0 || !one.replica.sums.is_empty())
+                && (gap < 0 || one.replica.has_sums())
         };
         let found = own
             .iter()
-            .filter_map(|one| Some((follows_from(one, leader, committed)?, *one)))
+            .filter_map(|one| Some((copy_start(one, leader, committed)?, *one)))
             .filter(is_usable)
             .max_by_key(|(common, one)| (*common, one.state == PartitionDirState::Live))
             .map(|(_, one)| one);

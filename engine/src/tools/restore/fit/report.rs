@@ -14,7 +14,7 @@ pub struct FitReport {
     pub lost_brokers: Vec<i32>,
     /// Those on which an earlier join has moved replicas away. No survey has these.
     pub brokers_with_moved_replicas: Vec<i32>,
-    /// True if all batches of the replicas were compared, and not only their ends.
+    /// True if the replicas of each partition were compared by all their batches, and not only by their ends.
     pub is_compared: bool,
     /// The leader epoch and the partition epoch of all partitions.
     pub leader_epoch: i32,

@@ -104,7 +104,13 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
         fitter.leave_out(&found, Unused::Records(found.replica.records()));
     }
-    fitter.report.is_compared = comparison::check(input, disks.values())?;
+    if comparison::is_needed(input) {
+        let brokers = comparison::brokers_without_sums(disks.values());
+        if !brokers.is_empty() {
+            return Err(Doubt::NotCompared { brokers }.into());
+        }
+        fitter.report.is_compared = true;
+    }
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
     for (name, all) in names {

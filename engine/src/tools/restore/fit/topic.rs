@@ -6,7 +6,7 @@ use super::disks::Found;
 use super::doubt::{Doubt, ReplicaSide};
 use super::identity::Candidate;
 use super::input::FitInput;
-use super::leader::{self, committed_end, follows_from};
+use super::leader::{self, committed_end, copy_start};
 use super::placement::{Member, Spare, place};
 use super::records::{NewPartition, Records};
 use super::report::{FitReport, FittedTopic, KeptReplica};
@@ -245,7 +245,7 @@ impl Fitter<'_> {
         let committed = committed_end(leader, all);
         for found in all {
             let replica = found.replica;
-            let common = follows_from(found, leader, committed).unwrap_or(0).max(replica.log_start);
+            let common = copy_start(found, leader, committed).unwrap_or(0).max(replica.log_start);
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
                 // Retention has probably removed these from the leader, but an earlier restore can have replaced them.
                 let older = (leader.replica.log_start.min(common) - replica.log_start).max(0);

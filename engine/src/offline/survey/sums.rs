@@ -22,7 +22,7 @@ impl Survey {
     ///
     /// # Cancel safety
     /// Dropping the future leaves some replicas without sums. A restore refuses that survey.
-    pub async fn compare(
+    pub async fn add_sums(
         &mut self,
         disk: &dyn Disk,
         others: &[Survey],
@@ -64,6 +64,16 @@ impl Replica {
         let others = all.filter(|other| !std::ptr::eq(*other, self) && other.records() > 0);
         let bounds = others.flat_map(|other| [other.log_start, other.end]);
         bounds.chain([self.log_start]).map(|offset| offset.clamp(self.log_start, self.end)).collect()
+    }
+
+    /// True if its survey was made for a comparison.
+    pub(crate) fn has_sums(&self) -> bool {
+        !self.sums.is_empty()
+    }
+
+    /// What a survey without a comparison would say.
+    pub(crate) fn without_sums(&self) -> Replica {
+        Replica { sums: Box::default(), ..self.clone() }
     }
 
     pub(crate) fn sum_at(&self, offset: i64) -> Option<&ReplicaSum> {
