@@ -10,6 +10,7 @@ use crate::args::InfoArgs;
 use crate::exit::{Exit, Failure, chain};
 use crate::log_section::LogSection;
 use crate::output::{Output, say};
+use crate::restore::names::counted;
 use crate::restore::sources;
 use crate::survey_section;
 use crate::verify::findings::first_ones;
@@ -151,6 +152,10 @@ fn survey(disk: &dyn Disk, config: &NodeConfig, files: &[PathBuf], is_json: bool
     first_ones(survey.problems.iter().filter(|_| is_json).cloned())
         .iter()
         .for_each(|problem| say(format_args!("problem: {problem}")));
+    let damaged = Vec::from_iter(survey.replicas().filter(|one| one.is_damaged()).map(|one| &one.name));
+    if !damaged.is_empty() {
+        say(format_args!("warning: a batch is damaged in {}", counted(&damaged, "replica")));
+    }
     if survey.running {
         say("warning: the broker runs, so `restore` does not take this report for a survey; stop it first");
     }

@@ -62,12 +62,14 @@ fn sides(doubt: &Doubt) -> Vec<String> {
                 super::step::nodes("broker", brokers)
             ),
             "this reads all records. Then name each new file with --from, in the place of the survey of its broker".to_owned(),
+            "if you have done this, the folder had an old survey, or lacked one: put the newest file of each broker there, and repeat it".to_owned(),
             "if the earlier restore had the newest metadata log, or if you accept that acknowledged records may be missing, keep the first surveys and add: --accept-uncompared".to_owned(),
         ],
         Doubt::Diverged { sides, are_overlaps_equal, .. } => {
-            let compared = are_overlaps_equal.map(|are_equal| match are_equal {
+            let is_damaged = sides.iter().any(|side| side.replica.is_damaged());
+            let compared = are_overlaps_equal.filter(|_| !is_damaged).map(|are_equal| match are_equal {
                 true => "at the offsets that they share, all batches are equal; retention alone can cause the difference",
-                false => "at offsets that they share, they have different batches, or one is damaged; compaction can cause this, too",
+                false => "at offsets that they share, they have different batches; in a compacted topic, compaction alone can cause this",
             });
             compared.map(str::to_owned).into_iter().chain(sides.iter().map(replica_side)).collect()
         }
@@ -97,8 +99,10 @@ fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> Stri
     let epochs =
         Vec::from_iter(epochs.iter().map(|one| format!("{} from {}", one.epoch, one.offset))).join(", ");
     let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
+    let damage =
+        if replica.is_damaged() { "DAMAGED, so that consumers and followers would stop; " } else { "" };
     format!(
-        "--choose-replica {}   # offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
+        "--choose-replica {}   # {damage}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
         quote(&replica_text(*broker, Some(name))),
         replica.log_start,
         replica.end,

@@ -53,11 +53,12 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     };
     let lines = [
         about(&report.shortened_partitions, "partition", |which| format!("{committed} of {which}.")),
+        about(&report.chosen_partitions, "partition", |which| format!("What only the replicas have that you did not choose, of {which}. This can be ACKNOWLEDGED records.")),
         has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
         about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
         about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
         about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept. To get one back, add --undelete NAME, without --choose-topic.")),
-        about(&kept, "replica", |which| format!("Records and bytes that no leader has, in {which}. A copy is kept.")),
+        about(&kept, "replica", |which| format!("Records and bytes that the leader may lack, in {which}. A copy is kept.")),
         about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
         (!report.brokers_with_moved_replicas.is_empty()).then(|| format!(
             "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use a replica there, move it into the log directory of its stopped broker as NAME.00000000000000000000000000000001-stray, and survey again.",

@@ -18,7 +18,7 @@ pub(super) fn list(names: &[String]) -> String {
 }
 
 /// `3 topics (a, b, c)`.
-pub(super) fn counted(names: &[impl AsRef<str>], what: &str) -> String {
+pub(crate) fn counted(names: &[impl AsRef<str>], what: &str) -> String {
     let number = count(names.len(), what);
     if names.is_empty() { number } else { format!("{number} ({})", first_of(names, FEW_NAMES_MAX, "")) }
 }

@@ -105,7 +105,9 @@ pub(crate) fn surveys(paths: &[PathBuf]) -> Result<Vec<Survey>, Failure> {
         let wrong = |text: &str| unusable(Exit::USAGE, "UsageError", text);
         let about =
             std::fs::metadata(path).map_err(|error| unusable(Exit::IO, "IoError", &error.to_string()))?;
-        if about.is_file() && about.len() == 0 {
+        if about.is_dir() {
+            return Err(wrong("it is a folder; name the surveys in it"));
+        } else if about.is_file() && about.len() == 0 {
             return Err(wrong(
                 "it is empty; the output of this command must go to a file that is not named here",
             ));

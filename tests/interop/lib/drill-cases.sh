@@ -93,7 +93,7 @@ written_again() { # producers write after a restore without surveys, so all batc
     restore_with_surveys --from "$cluster/backup" || return 1
     where=$desk
     [[ $chosen == *compared* ]] || { why="restore did not ask for a comparison"; return 1; }
-    grep -q 'replicas of hidden-0 differ' "$desk"/refusal-* || { why="the comparison did not find the other batch"; return 1; }
+    grep -q '13:hidden-0 .*DAMAGED' "$desk"/refusal-* || { why="the comparison did not find the other batch"; return 1; }
     ! grep -qE 'replicas of (orders|newer)-. differ' "$desk"/refusal-* || { why="replicas that Kafka has copied count as different"; return 1; }
     start_restored 13 12 11 && check_restored && conclude "the comparison found a batch that the ends do not show"
 }

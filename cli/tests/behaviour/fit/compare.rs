@@ -34,6 +34,15 @@ fn compare(cluster: &Cluster, text: &str, brokers: &[i32]) {
     }
 }
 
+/// Changes the first record. After a clean stop, Kafka does not check it.
+fn damage(cluster: &Cluster, dir: &str) {
+    let segment = format!("{dir}/orders-0/{FIRST}");
+    let mut bytes = cluster.place.read(&segment);
+    bytes[70] ^= 1;
+    cluster.place.write(&segment, bytes);
+    cluster.place.write(&format!("{dir}/.kafka_cleanshutdown"), "");
+}
+
 fn restore_and_join(cluster: &Cluster, words: &str) -> Value {
     let fit = cluster.restore(words)["fit"].take();
     BROKERS.iter().for_each(|id| drop(succeeded(cluster.join(*id, "--from d1 --yes"))));
@@ -41,6 +50,7 @@ fn restore_and_join(cluster: &Cluster, words: &str) -> Value {
 }
 
 /// Follows the row "must be compared".
+/// Follows the row "they have different batches".
 #[test]
 fn the_comparison_finds_other_records_that_the_ends_do_not_show() {
     let (ours, in_the_middle, at_the_end) =
@@ -56,7 +66,12 @@ fn the_comparison_finds_other_records_that_the_ends_do_not_show() {
         compare(&cluster, &refusal, &[12]);
         let refusal = cluster.refusal("");
         assert!(refusal.contains("they have different batches"), "{refusal}");
-        assert_eq!(restore_and_join(&cluster, &option_with(&refusal, "11:orders-0"))["isCompared"], true);
+        let dump = succeeded(cluster.place.run(&["dump", &format!("12a/orders-0/{FIRST}")]));
+        assert!(dump.contains("baseOffset: 5 "), "{dump}");
+        let option = option_with(&refusal, "11:orders-0");
+        let plan = succeeded(cluster.run(&format!("--from backup {option} --output json")));
+        assert!(plan.contains("of 1 partition (orders-0). This can be ACKNOWLEDGED records"), "{plan}");
+        assert_eq!(restore_and_join(&cluster, &option)["isCompared"], true);
         assert!(!cluster.place.path("12a/orders-0").exists());
         assert_eq!(cluster.kept(&format!("moved/orders-0/{FIRST}")), before);
     }
@@ -77,12 +92,14 @@ fn parts_of_one_log_follow_it_without_a_question_whatever_their_segments_are() {
     compare(&cluster, &cluster.refusal(""), &BROKERS);
     let fit = restore_and_join(&cluster, "");
     assert_eq!(cluster.partition("orders", 0), (11, vec![11, 12, 13]));
+    assert_eq!(fit["chosenPartitions"], json!([]));
     assert_eq!(
         json!([fit["kept"][0]["records"], fit["kept"][0]["invalidBytes"], fit["kept"][1]]),
         json!([0, 4, null])
     );
 }
 
+/// Follows the row "all batches are equal".
 #[test]
 fn a_compared_leader_must_have_every_offset_of_the_others() {
     for (what, start, ours, theirs) in [
@@ -106,16 +123,29 @@ fn a_compared_leader_must_have_every_offset_of_the_others() {
 #[test]
 fn replicas_with_the_same_damage_are_not_known_to_be_equal() {
     let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 5), again(0, 1), run(0, 14)])]);
-    for dir in ["11a", "12a"] {
-        let segment = format!("{dir}/orders-0/{FIRST}");
-        let mut bytes = cluster.place.read(&segment);
-        bytes[70] ^= 1;
-        cluster.place.write(&segment, bytes);
-        cluster.place.write(&format!("{dir}/.kafka_cleanshutdown"), "");
-    }
+    ["11a", "12a"].iter().for_each(|dir| damage(&cluster, dir));
     cluster.survey_all();
     compare(&cluster, &cluster.refusal(""), &BROKERS);
-    assert!(cluster.refusal("").contains("or one is damaged"));
+    assert_eq!(cluster.refusal("").matches("DAMAGED").count(), 2);
+}
+
+/// Follows the row "DAMAGED".
+#[test]
+fn a_damaged_replica_is_marked_and_not_chosen_with_its_broker() {
+    let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 20)])]);
+    damage(&cluster, "11a");
+    cluster.survey_all();
+    let ran =
+        cluster.place.run(&["info", "-c", "11.properties", "--partitions", "--compare-with", "12.json"]);
+    assert!(ran.err.contains("damaged in 1 replica (orders-0)"), "{}", ran.err);
+    compare(&cluster, &cluster.refusal(""), &BROKERS);
+    assert_eq!(
+        option_with(&cluster.refusal("--choose-replica 11"), "DAMAGED").trim(),
+        "--choose-replica 11:orders-0"
+    );
+    restore_and_join(&cluster, "--choose-replica 11 --choose-replica 12");
+    assert_eq!(cluster.partition("orders", 0), (12, vec![11, 12]));
+    assert!(!cluster.place.path("11a/orders-0").exists());
 }
 
 #[test]
@@ -156,9 +186,12 @@ fn a_file_that_is_no_survey_is_refused() {
     let cluster = Cluster::new();
     cluster.place.write("empty.json", "");
     cluster.place.write("report.json", cluster.place.run(&["info", "backup", "--output", "json"]).out);
-    for (file, text) in
-        [("empty.json", "it is empty"), ("report.json", "not the survey"), ("none.json", "No such file")]
-    {
+    for (file, text) in [
+        ("empty.json", "it is empty"),
+        ("report.json", "not the survey"),
+        ("none.json", "No such file"),
+        ("backup", "it is a folder"),
+    ] {
         let ran = cluster.place.run(&["info", "-c", "11.properties", "--partitions", "--compare-with", file]);
         assert!(ran.code != 0 && ran.out.is_empty() && ran.err.contains(text), "{file}: {}", ran.err);
     }

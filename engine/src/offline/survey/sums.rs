@@ -59,6 +59,11 @@ impl Survey {
 }
 
 impl Replica {
+    /// True if [`Survey::add_sums`] has found an invalid batch that Kafka will not cut. Consumers and followers stop there.
+    pub fn is_damaged(&self) -> bool {
+        self.sums.iter().any(|one| one.sum.is_none())
+    }
+
     /// Where it needs a sum. `all` are the replicas of its partition.
     pub(crate) fn offsets_to_compare<'a>(&self, all: impl Iterator<Item = &'a Replica>) -> BTreeSet<i64> {
         let others = all.filter(|other| !std::ptr::eq(*other, self) && other.records() > 0);

@@ -25,7 +25,7 @@ pub enum Doubt {
     Running { broker: i32 },
     #[error("the survey of broker {broker} is not complete: {problem}; then survey it again")]
     Incomplete { broker: i32, problem: String },
-    #[error("broker {broker} has two surveys; name only the one from after its last stop")]
+    #[error("broker {broker} has two surveys; name only the newer one")]
     TwoSurveys { broker: i32 },
     #[error("broker {broker} is declared lost, but has a survey; leave out one of the two")]
     LostButSurveyed { broker: i32 },

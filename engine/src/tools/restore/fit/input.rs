@@ -58,7 +58,7 @@ pub struct ReplicaChoice {
 }
 
 impl ReplicaChoice {
-    /// Without a name, it is the best replica that the broker has of each partition.
+    /// Without a name, it is the best replica that the broker has of each partition, unless that is known to be damaged.
     pub fn new(broker: i32, name: Option<String>) -> ReplicaChoice {
         ReplicaChoice { broker, name }
     }

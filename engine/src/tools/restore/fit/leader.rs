@@ -31,7 +31,8 @@ pub(super) fn choose<'a>(
     let chosen = || {
         choices.iter().find_map(|choice| {
             ranked.iter().find(|one| {
-                one.broker == choice.broker && choice.name.as_deref().is_none_or(|chosen| chosen == name(one))
+                one.broker == choice.broker
+                    && choice.name.as_deref().map_or(!one.replica.is_damaged(), |chosen| chosen == name(one))
             })
         })
     };

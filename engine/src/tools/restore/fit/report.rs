@@ -36,6 +36,8 @@ pub struct FitReport {
     pub shortened_partitions: Vec<String>,
     /// The offsets between their ends and these high watermarks.
     pub committed_records_lost: i64,
+    /// Partitions whose leader was chosen, and may lack committed records of another replica.
+    pub chosen_partitions: Vec<String>,
     /// Partitions that had a replica on a lost disk, which may have had more.
     pub partitions_at_risk: Vec<String>,
     /// Partitions with fewer brokers than `min.insync.replicas`. Their high watermark does not move until a lost broker is replaced.
@@ -79,7 +81,7 @@ pub struct KeptReplica {
     pub broker: i32,
     /// Its name in the survey.
     pub name: String,
-    /// The number of its offsets that the leader does not have.
+    /// The number of its offsets that the leader is not known to have.
     pub records: i64,
     /// The bytes from its first invalid batch on.
     pub invalid_bytes: u64,

@@ -243,9 +243,11 @@ impl Fitter<'_> {
         members: &[Member<'_>],
     ) {
         let committed = committed_end(leader, all);
+        let mut is_chosen = false;
         for found in all {
-            let replica = found.replica;
-            let common = copy_start(found, leader, committed).unwrap_or(0).max(replica.log_start);
+            let (replica, start) = (found.replica, copy_start(found, leader, committed));
+            is_chosen |= start.is_none();
+            let common = start.unwrap_or(0).max(replica.log_start);
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
                 // Retention has probably removed these from the leader, but an earlier restore can have replaced them.
                 let older = (leader.replica.log_start.min(common) - replica.log_start).max(0);
@@ -260,6 +262,7 @@ impl Fitter<'_> {
                 self.add_kept(found, Unused::Records(replica.end - common));
             }
         }
+        self.report.chosen_partitions.extend(is_chosen.then(name));
     }
 
     fn add_task(&mut self, found: &Found<'_>, action: ReplicaAction) {
