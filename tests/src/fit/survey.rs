@@ -74,10 +74,8 @@ pub(super) fn replica(broker: &Broker, log: &Log) -> Replica {
     let marked = replica.epochs.iter().filter(|one| one.offset < log.end).rev().take(MARKED_EPOCHS);
     let mut read = marked.filter_map(|one| log.at(one.offset - 1)).chain(last);
     replica.has_lost_epochs = read.any(|record| {
-        log.epochs
-            .iter()
-            .rfind(|entry| entry.offset <= record.offset)
-            .is_none_or(|entry| entry.epoch < record.epoch)
+        let entry = log.epochs.iter().rfind(|entry| entry.offset <= record.offset);
+        entry.or(log.epochs.first()).is_none_or(|entry| entry.epoch < record.epoch)
     });
     (replica.log_start, replica.end, replica.gap) = (log.start, log.end, log.gap.unwrap_or(-1));
     replica.high_watermark = broker.checkpointed(log).unwrap_or(-1);

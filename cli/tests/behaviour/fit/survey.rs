@@ -229,6 +229,9 @@ fn a_batch_above_its_recorded_epoch_shows_that_entries_were_lost() {
         cluster.place.write("11a/orders-0/leader-epoch-checkpoint", format!("0\n2\n0 0\n{entry}\n"));
         assert_eq!(first(&cluster)["hasLostEpochs"], true, "{entry}");
     }
+    // Records were deleted just before the broker was killed.
+    cluster.place.write("11a/orders-0/leader-epoch-checkpoint", "0\n1\n3 7\n");
+    assert_eq!(first(&cluster)["hasLostEpochs"], false);
 }
 
 #[test]

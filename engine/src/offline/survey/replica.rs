@@ -235,7 +235,7 @@ impl Log {
         }
         let written = epochs.partition_point(|one| one.offset < replica.end);
         for number in written.saturating_sub(MARKED_EPOCHS)..written {
-            let (earlier, [one, ..]) = epochs.split_at_mut(number) else { continue };
+            let mut one = epochs[number];
             let at =
                 |header: &BatchHeader| header.base_offset == one.offset && header.leader_epoch == one.epoch;
             one.crc = batch_with(disk, files, one.offset).await?.filter(at).as_ref().and_then(crc_as_written);
@@ -243,18 +243,20 @@ impl Log {
                 let before = batch_with(disk, files, one.offset - 1).await?;
                 let before = before.filter(|header| header.next_offset() == one.offset);
                 one.crc_before = before.as_ref().and_then(crc_as_written);
-                replica.has_lost_epochs |= before.as_ref().is_some_and(|header| lacks_entry(earlier, header));
+                replica.has_lost_epochs |= before.as_ref().is_some_and(|header| lacks_entry(&epochs, header));
                 one.is_first = before.is_some_and(|header| header.leader_epoch != one.epoch);
             }
+            epochs[number] = one;
         }
         Ok(Replica { epochs: epochs.into(), ..replica })
     }
 }
 
-/// True if the entries give the batch a lower epoch than it has.
+/// True if the entries give the batch a lower epoch than it has. The first one also counts for earlier batches: Kafka moves it to a new log
+/// start at once, but writes that log start only every minute.
 fn lacks_entry(epochs: &[ReplicaEpoch], header: &BatchHeader) -> bool {
     let entry = epochs[..epochs.partition_point(|one| one.offset <= header.last_offset())].last();
-    entry.map_or(-1, |entry| entry.epoch) < header.leader_epoch
+    entry.or(epochs.first()).map_or(-1, |entry| entry.epoch) < header.leader_epoch
 }
 
 async fn batch_with(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Option<BatchHeader>, IoError> {
