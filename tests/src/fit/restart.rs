@@ -84,7 +84,12 @@ fn missing(
     let Some(leader) = leader else {
         let named = case.image.topics().by_name(key.name).map(|topic| topic.id());
         let is_chosen = named.is_some_and(|id| id != key.topic && case.choices.topics.contains(&id));
-        return if is_chosen { Ok(None) } else { Err("a topic is lost") };
+        let is_replaced = fate != Fate::Owed && is_kept_and_named(case, placed, record);
+        return match (is_chosen, is_replaced) {
+            (true, _) => Ok(None),
+            (false, true) => Ok(Some(Limit::Replaced)),
+            (false, false) => Err("a topic is lost"),
+        };
     };
     let prefix = format!("{}-{}", key.name, key.partition);
     let mut chosen = case
