@@ -14,7 +14,7 @@ const AFTERWARDS: &str = "After a restore";
 #[derive(Args)]
 #[command(after_help = point::HELP)]
 #[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
-#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared"])
+#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired"])
     .multiple(true).conflicts_with_all(["join", "undo", "discard_old", "compare_ends"])))]
 pub(crate) struct RestoreArgs {
     /// The server.properties file of the controller that becomes the first member of the restored quorum. With --join, that of the node
@@ -72,6 +72,9 @@ pub(crate) struct RestoreArgs {
     /// Decide by the ends of the replicas, although an earlier restore may have left other records in them.
     #[arg(long, help_heading = WITH_SURVEYS)]
     pub(super) accept_uncompared: bool,
+    /// Let no join copy the records that a follower has before the log start of its leader. Kafka removes them.
+    #[arg(long, help_heading = WITH_SURVEYS)]
+    drop_expired: bool,
     /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
     #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
     pub(crate) join: bool,
@@ -99,6 +102,7 @@ impl RestoreArgs {
         choices.topics.extend(&self.choose_topic);
         choices.replicas.clone_from(&self.choose_replica);
         choices.accepts_uncompared = self.accept_uncompared;
+        choices.drops_expired = self.drop_expired;
         choices
     }
 
@@ -149,6 +153,7 @@ impl RestoreArgs {
         );
         let flags = [
             (self.accept_uncompared, "--accept-uncompared"),
+            (self.drop_expired, "--drop-expired"),
             (self.join, "--join"),
             (self.accept_loss, "--accept-loss"),
             (self.undo, "--undo"),

@@ -152,9 +152,9 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
     let (mut moved, mut renamed, mut cut) = (Vec::new(), Vec::new(), Vec::new());
     for task in join.tasks() {
         match &task.action {
-            ReplicaAction::Use { new_name, cut_from } => {
+            ReplicaAction::Use { new_name, cut_from, cut_before } => {
                 renamed.extend(new_name);
-                cut.extend(cut_from.map(|_| new_name.as_ref().unwrap_or(&task.name)));
+                cut.extend(cut_from.or(*cut_before).map(|_| new_name.as_ref().unwrap_or(&task.name)));
             }
             _ => moved.push(&task.name),
         }

@@ -52,6 +52,7 @@ fn restored(file_system: FileSystem) -> Machine {
         ("b/torn-0".to_owned(), 2, 5, 30),
         (marked("a/torn-0", "future"), 2, 2, 0),
         (marked("b/gone-0", "delete"), 3, 5, 0),
+        ("b/behind-0".to_owned(), 4, 5, 0),
     ] {
         let mut bytes = Vec::new();
         for offset in 0..records {
@@ -74,10 +75,15 @@ fn restored(file_system: FileSystem) -> Machine {
     let (rt, backend) = (machine.rt(), machine.backend());
     machine.block_on(in_lane(&machine, move |disk| async move {
         let mut request = RestoreRequest::find(&*disk, config(), &[], "here".into()).await.unwrap();
-        request.surveys = [Survey::read(&*disk, &broker(), &|_| {}).await].into();
+        let survey = Survey::read(&*disk, &broker(), &|_| {}).await;
+        let mut other = survey.clone();
+        other.directories.iter_mut().for_each(|dir| dir.replicas.retain(|one| &*one.name == "behind-0"));
+        let leader = &mut other.directories[1].replicas[0];
+        (other.node_id, leader.log_start, leader.end, leader.has_lost_epochs) = (12, 2, 8, false);
+        request.surveys = [survey, other].into();
         request.source = RestoreSource::Rebuild(Rebuild::new("4.0"));
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
-        assert_eq!(plan.fit().unwrap().tasks(11).len(), 5);
+        assert_eq!(plan.fit().unwrap().tasks(11).len(), 6);
         plan.execute(&*disk, &rt, backend, &mut |_| {}).await.unwrap();
     }));
     machine
@@ -138,6 +144,7 @@ fn after_a_power_cut_at_any_step_of_a_join_or_an_undo_both_can_be_completed() {
     let mut disks = disks_during(&machine, || join(&machine).unwrap());
     let after = files(machine.disk());
     assert!(after.contains_key(Path::new("/broker/a/orders-0/partition.metadata")) && disks.len() > 50);
+    assert!(after.keys().any(|path| path.to_str().unwrap().contains("/expired/behind-0/")));
     disks.extend(disks_during(&machine, || undo(&machine).unwrap()));
     assert!(files(machine.disk()) == before);
     for (step, disk) in disks.iter().enumerate() {

@@ -19,7 +19,7 @@ pub(super) enum Limit {
     /// It had lost an acknowledged record, and acknowledged others in its place. The plan names the replica, and the join keeps the record.
     Replaced,
     /// After it had lost records, its leader wrote below the log start to which retention had moved another replica. That one has followed
-    /// without these records, and leads now.
+    /// without these records, and leads now. The plan names the replica that has them, and the join keeps them.
     BeforeLogStart,
     /// A replica that copied a compacted log has an epoch from a later offset on. So Kafka does not find a tail that another replica should
     /// cut, with or without a restore. None of these records is owed.
@@ -34,8 +34,6 @@ struct Used<'a> {
     /// As it was surveyed.
     placed: Placed<'a>,
     log: Log,
-    /// The records from here on were copied.
-    cut_from: Option<i64>,
 }
 
 pub(super) fn check(case: &Case, limits: &mut BTreeSet<Limit>) -> Verdict {
@@ -108,7 +106,7 @@ fn missing(
         _ if is_chosen && is_kept => Ok(None),
         Fate::Replaced if is_kept => Ok(Some(Limit::Replaced)),
         Fate::Unanswered if is_kept => Ok(None),
-        _ if is_before_start && cluster.ledger.skipped.contains(&record.id) => {
+        _ if is_kept && is_before_start && cluster.ledger.skipped.contains(&record.id) => {
             Ok(Some(Limit::BeforeLogStart))
         }
         Fate::Owed => Err("an acknowledged record is lost"),
@@ -124,7 +122,9 @@ fn is_kept_and_named(case: &Case, (broker, log): Placed<'_>, record: &Record) ->
     let mut tasks = case.fit.tasks(broker).iter();
     let task = tasks.find(|one| one.directory == log.directory && one.name == log.name());
     let is_kept = task.is_some_and(|task| match task.action {
-        ReplicaAction::Use { cut_from, .. } => cut_from.is_some_and(|from| from <= record.offset),
+        ReplicaAction::Use { cut_from, cut_before, .. } => {
+            cut_from.is_some_and(|from| from <= record.offset) || cut_before > Some(record.offset)
+        }
         _ => true,
     });
     is_kept && case.fit.report().kept.iter().any(|kept| kept.broker == broker && kept.name == log.name())
@@ -140,7 +140,7 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
         done += usize::from(task.is_some());
         let cut_from = match task.map(|task| &task.action) {
             Some(ReplicaAction::MoveAway) => continue,
-            Some(ReplicaAction::Use { new_name, cut_from }) => {
+            Some(ReplicaAction::Use { new_name, cut_from, .. }) => {
                 if let Some(new_name) = new_name {
                     log.state = PartitionDirState::Live;
                     ensure!(*new_name == log.name(), "a new name is wrong: {new_name}");
@@ -171,19 +171,23 @@ fn do_tasks(case: &Case) -> Result<BTreeMap<Key, Vec<Used<'_>>>, String> {
         log.truncate(log.end);
         let checkpointed = case.history.cluster.brokers[&broker].checkpointed(placed.1);
         log.high_watermark = checkpointed.unwrap_or(0).clamp(log.start, log.end);
-        used.entry(key).or_default().push(Used { placed, log, cut_from });
+        used.entry(key).or_default().push(Used { placed, log });
     }
     let tasks: usize = case.history.cluster.brokers.keys().map(|id| case.fit.tasks(*id).len()).sum();
     ensure!(tasks == done, "a task has no directory of its own: {done} of {tasks}");
     Ok(used)
 }
 
-/// A follower must become equal to its leader, and lose only what was copied or has expired.
+/// A follower must become equal to its leader, and lose only what was copied.
 fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTreeSet<Limit>) -> Verdict {
     let (mut log, theirs) = (follower.log.clone(), &leader.log);
     let place = || format!("broker {}, {}", follower.placed.0, follower.placed.1.name());
     let fate = |record: &Record| case.history.cluster.ledger.fate(theirs.key, record.id);
     ensure!((0..FETCHES_MAX).any(|_| log.fetch(theirs, usize::MAX)), "a follower cannot fetch: {}", place());
+    let is_copied = |record: &Record| is_kept_and_named(case, follower.placed, record);
+    let expired =
+        follower.log.records.iter().find(|record| record.offset < theirs.start && !is_copied(record));
+    ensure!(expired.is_none(), "a record expires without a copy: {}, {expired:?}", place());
     // Each replica has its own log start. `missing` has judged the records before that of the leader.
     let counts = |record: &&Record| {
         record.offset >= log.start.max(theirs.start) && fate(record) != Some(Fate::Removed)
@@ -198,8 +202,7 @@ fn follow(case: &Case, follower: &Used<'_>, leader: &Used<'_>, limits: &mut BTre
         if log.has(record.id) {
             excuse("a follower keeps a record that its leader lacks", record)?;
         } else {
-            let is_copied = follower.cut_from.is_some_and(|from| from <= record.offset);
-            ensure!(is_copied, "a record is cut without a copy: {}, #{}", place(), record.id);
+            ensure!(is_copied(record), "a record is cut without a copy: {}, #{}", place(), record.id);
         }
     }
     for record in theirs.records.iter().filter(counts).filter(|record| !log.has(record.id)) {

@@ -56,6 +56,34 @@ fn a_replica_that_retention_has_emptied_leads_and_the_stale_one_is_kept() {
     assert_eq!(cluster.kept(&format!("moved/orders-0/{FIRST}")), stale);
 }
 
+/// After a power failure, they can be acknowledged records that the leader never had.
+#[test]
+fn the_records_of_a_follower_before_the_log_start_of_its_leader_are_copied_unless_the_operator_drops_them() {
+    for drops in [false, true] {
+        let cluster = orders(&[11, 12]);
+        cluster.replica("11a/orders-0", 1, &[run(0, 20)]);
+        cluster.replica_from("12a/orders-0", 1, 8, &[run(0, 22)]);
+        let (path, second) = (format!("11a/orders-0/{FIRST}"), "orders-0/00000000000000000005.log");
+        let bytes = cluster.place.read(&path);
+        let batches = |from: usize, to: usize| &bytes[bytes.len() / 20 * from..bytes.len() / 20 * to];
+        cluster.place.write(&path, batches(0, 5));
+        cluster.place.write(&format!("11a/{second}"), batches(5, 20));
+        // The operator has read the warning only after the restore.
+        cluster.survey_all();
+        let report = cluster.restore("");
+        assert!(report["warnings"].to_string().contains("restore with --drop-expired"), "{report}");
+        assert!(report["lost"].to_string().contains("8 records of orders-0 on 11"), "{report}");
+        cluster.restore(if drops { "--drop-expired" } else { "" });
+        succeeded(cluster.join(11, "--from d1 --yes"));
+        assert_eq!(cluster.place.tree().keys().any(|path| path.contains("/expired/")), !drops);
+        if !drops {
+            assert_eq!(cluster.kept(&format!("expired/orders-0/{FIRST}")), batches(0, 5));
+            assert_eq!(cluster.kept(&format!("expired/{second}")), batches(5, 8));
+        }
+        assert_eq!(cluster.place.read(&path), batches(0, 5));
+    }
+}
+
 #[test]
 fn committed_records_of_an_older_epoch_win_against_a_longer_end_of_a_newer_one() {
     let cluster = orders(&[12, 11]);

@@ -16,5 +16,5 @@ pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name};
 pub use content::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyedDir};
 pub use pool::SurveyPool;
 pub(crate) use read::replica_sizes;
-pub(crate) use replica::tail;
+pub(crate) use replica::{head, tail};
 pub use settings::{BrokerSettings, InternalTopic};

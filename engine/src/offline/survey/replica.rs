@@ -288,3 +288,16 @@ pub(crate) async fn tail(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<Vec
     }
     Ok(tail)
 }
+
+/// The segments of a replica that have batches before `offset`, each with the position at which those end.
+pub(crate) async fn head(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<Vec<(Segment, u64)>, IoError> {
+    let files = Files::list(disk, dir.to_path_buf()).await?;
+    let (earlier, rest) = files.segments.split_at(files.segment_of(offset));
+    let mut head = Vec::from_iter(earlier.iter().map(|segment| (*segment, segment.len)));
+    if let Some(segment) = rest.first() {
+        let sought = OpenSegment::open(disk, dir, *segment).await?.seek(offset, usize::MAX).await?;
+        head.push((*segment, sought.header.map_or(segment.len, |_| sought.position)));
+    }
+    head.retain(|(_, end)| *end > 0);
+    Ok(head)
+}

@@ -338,8 +338,15 @@ fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
 
 /// Of everything that changes the result, except passwords.
 fn options_hash(request: &RestoreRequest) -> u64 {
-    let FitChoices { lost_brokers, lost_directories, undelete, topics, replicas, accepts_uncompared } =
-        &request.choices;
+    let FitChoices {
+        lost_brokers,
+        lost_directories,
+        undelete,
+        topics,
+        replicas,
+        accepts_uncompared,
+        drops_expired,
+    } = &request.choices;
     let source = match &request.source {
         RestoreSource::Copy | RestoreSource::At(Point::End) => json!(null),
         RestoreSource::At(Point::Offset(offset)) => json!({ "offset": offset.0 }),
@@ -350,6 +357,16 @@ fn options_hash(request: &RestoreRequest) -> u64 {
     let replicas = Vec::from_iter(replicas.iter().map(|choice| (choice.broker, &choice.name)));
     let older = request.older_copy.as_deref().map(|path| real_path(path).display().to_string());
     let quorum = request.quorum.map(QuorumKind::name);
-    let options = json!([source, lost_brokers, undelete, ids, replicas, accepts_uncompared, older, quorum]);
+    let options = json!([
+        source,
+        lost_brokers,
+        undelete,
+        ids,
+        replicas,
+        accepts_uncompared,
+        drops_expired,
+        older,
+        quorum
+    ]);
     XxHash64::oneshot(0, options.to_string().as_bytes())
 }

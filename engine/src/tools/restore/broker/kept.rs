@@ -16,6 +16,8 @@ pub(super) struct Kept {
     pub(super) moved: PathBuf,
     /// For each replica that Kafka will cut: its batches from there on.
     pub(super) cut: PathBuf,
+    /// For each follower: its batches before the log start of its leader.
+    pub(super) expired: PathBuf,
     /// The files with an offset for each partition, as they were.
     pub(super) offsets: PathBuf,
 }
@@ -39,6 +41,7 @@ impl Kept {
         Kept {
             moved: folder.join(KEPT_REPLICAS),
             cut: folder.join("cut"),
+            expired: folder.join("expired"),
             offsets: folder.join("offsets"),
             folder,
         }

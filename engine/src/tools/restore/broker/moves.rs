@@ -14,7 +14,7 @@ use super::kept::{Kept, old_log};
 use crate::files::steps::{FILE_MODE, remove_if_exists, remove_tree};
 use crate::node::{JOIN_JOURNAL, JOINING_IDENTITY, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::offline::judge::kafka_files::read_offsets;
-use crate::offline::survey::tail;
+use crate::offline::survey::{head, tail};
 
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::event::RestoreEvent;
@@ -163,16 +163,19 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 );
             }
             for task in self.journal.instructions.tasks_in(directory) {
-                let ReplicaAction::Use { cut_from: Some(offset), .. } = task.action else { continue };
-                let replica = dir.join(&task.name);
-                for (segment, position) in tail(disk, &replica, offset).await? {
+                let ReplicaAction::Use { cut_from, cut_before, .. } = task.action else { continue };
+                let (replica, mut parts) = (dir.join(&task.name), Vec::new());
+                if let Some(offset) = cut_from {
+                    let tail = tail(disk, &replica, offset).await?.into_iter();
+                    parts.extend(tail.map(|(segment, from)| (segment, from..segment.len, &kept.cut)));
+                }
+                if let Some(offset) = cut_before {
+                    let head = head(disk, &replica, offset).await?.into_iter();
+                    parts.extend(head.map(|(segment, end)| (segment, 0..end, &kept.expired)));
+                }
+                for (segment, part, folder) in parts {
                     let name = names::segment_name(segment.base);
-                    copies.push((
-                        replica.join(&name),
-                        position..segment.len,
-                        kept.cut.join(&task.name),
-                        name,
-                    ));
+                    copies.push((replica.join(&name), part, folder.join(&task.name), name));
                 }
             }
         }

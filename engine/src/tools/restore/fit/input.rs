@@ -45,6 +45,8 @@ pub struct FitChoices {
     /// True if the ends of the replicas decide, although producers have written after an earlier restore. It has no effect if a survey
     /// has sums.
     pub accepts_uncompared: bool,
+    /// True if a follower's records before the log start of its leader are not copied. That saves time and space on a broker that is behind.
+    pub drops_expired: bool,
 }
 
 /// One replica, or all of a broker.

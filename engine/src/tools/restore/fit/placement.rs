@@ -71,8 +71,8 @@ fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)>
         if broker == leader.broker {
             return (Claim::Leader, Member { broker, found: Some(*leader) });
         }
-        // Kafka removes the records before the log start of the leader. If no later ones agree, they may be other records than those that
-        // retention has removed there. Kafka would never fill a gap, and only sums show that the leader has the same ones.
+        // Kafka would remove all records of a replica that has none of the leader. It would never fill a gap, and only sums show that the
+        // leader has the same ones.
         let is_usable = |(common, one): &(i64, Found<'a>)| {
             let Replica { log_start, bytes, gap, .. } = *one.replica;
             (*common > ours.log_start || log_start >= ours.log_start || bytes == 0)

@@ -38,6 +38,8 @@ pub struct FitReport {
     pub committed_records_lost: i64,
     /// Partitions whose leader was chosen, and may lack committed records of another replica.
     pub chosen_partitions: Vec<String>,
+    /// Partitions in which a follower has records before the log start of the leader. Its join copies them.
+    pub partitions_with_expired_records: Vec<String>,
     /// Partitions that had a replica on a lost disk, which may have had more.
     pub partitions_at_risk: Vec<String>,
     /// Partitions with fewer brokers than `min.insync.replicas`. Their high watermark does not move until a lost broker is replaced.

@@ -28,5 +28,8 @@ pub enum ReplicaAction {
         new_name: Option<String>,
         /// From this offset on, Kafka will remove records or invalid bytes. They are copied first.
         cut_from: Option<i64>,
+        /// The log start of its leader, if Kafka will remove records before that. They are copied first, too.
+        #[serde(default)]
+        cut_before: Option<i64>,
     },
 }

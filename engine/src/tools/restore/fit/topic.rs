@@ -243,26 +243,31 @@ impl Fitter<'_> {
         members: &[Member<'_>],
     ) {
         let committed = committed_end(leader, all);
-        let mut is_chosen = false;
+        let (mut is_chosen, mut has_expired) = (false, false);
         for found in all {
             let (replica, start) = (found.replica, copy_start(found, leader, committed));
             is_chosen |= start.is_none();
             let common = start.unwrap_or(0).max(replica.log_start);
+            // Retention has probably removed these from the leader. But after a power failure or an earlier restore, they can be newer.
+            let (older, tail) =
+                ((leader.replica.log_start.min(common) - replica.log_start).max(0), replica.end - common);
             if !members.iter().any(|member| member.found.is_some_and(|used| used.is(found))) {
-                // Retention has probably removed these from the leader, but an earlier restore can have replaced them.
-                let older = (leader.replica.log_start.min(common) - replica.log_start).max(0);
-                self.leave_out(found, Unused::Records(older + (replica.end - common)));
+                self.leave_out(found, Unused::Records(older + tail));
                 continue;
             }
+            let older = if self.input.choices.drops_expired || replica.bytes == 0 { 0 } else { older };
+            has_expired |= older > 0;
             let new_name = (found.state != PartitionDirState::Live).then(&name);
-            let is_cut = common < replica.end || replica.invalid_bytes > 0;
+            let is_cut = tail > 0 || replica.invalid_bytes > 0;
             let cut_from = is_cut.then_some(if replica.invalid_bytes == replica.bytes { 0 } else { common });
-            if new_name.is_some() || is_cut {
-                self.add_task(found, ReplicaAction::Use { new_name, cut_from });
-                self.add_kept(found, Unused::Records(replica.end - common));
+            let cut_before = (older > 0).then_some(leader.replica.log_start);
+            if new_name.is_some() || is_cut || older > 0 {
+                self.add_task(found, ReplicaAction::Use { new_name, cut_from, cut_before });
+                self.add_kept(found, Unused::Records(older + tail));
             }
         }
-        self.report.chosen_partitions.extend(is_chosen.then(name));
+        self.report.chosen_partitions.extend(is_chosen.then(&name));
+        self.report.partitions_with_expired_records.extend(has_expired.then(&name));
     }
 
     fn add_task(&mut self, found: &Found<'_>, action: ReplicaAction) {
