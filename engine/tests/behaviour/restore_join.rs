@@ -61,6 +61,7 @@ fn restored(file_system: FileSystem) -> Machine {
             builder.finish();
         }
         write(&format!("{name}/00000000000000000000.log"), &[bytes, vec![7; garbage]].concat());
+        write(&format!("{name}/leader-epoch-checkpoint"), b"0\n1\n0 0\n");
         write(
             &format!("{name}/partition.metadata"),
             format!("version: 0\ntopic_id: {}\n", Uuid([topic; 16])).as_bytes(),
@@ -79,7 +80,7 @@ fn restored(file_system: FileSystem) -> Machine {
         let mut other = survey.clone();
         other.directories.iter_mut().for_each(|dir| dir.replicas.retain(|one| &*one.name == "behind-0"));
         let leader = &mut other.directories[1].replicas[0];
-        (other.node_id, leader.log_start, leader.end, leader.has_lost_epochs) = (12, 2, 8, false);
+        (other.node_id, leader.log_start, leader.end) = (12, 2, 8);
         request.surveys = [survey, other].into();
         request.source = RestoreSource::Rebuild(Rebuild::new("4.0"));
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
