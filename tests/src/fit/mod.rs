@@ -5,7 +5,8 @@
 //! - `history`: random steps; `survey` and `copy`: what the fit gets; `operator`: answers its refusals; [`case`]: all of this for a seed;
 //! - `judge`, `restart`: what must hold for the records, and after the start of the brokers.
 //!
-//! A batch has one record. The model has no unclean elections, no transactions, and no lost log directories.
+//! A batch has one record. The model has no unclean elections, no transactions, no lost log directories, no earlier fit, and no
+//! damage that a survey does not read.
 
 mod broker;
 pub mod case;
