@@ -112,6 +112,10 @@ fn an_empty_last_segment_ends_at_its_base_and_zeros_are_no_cut() {
     cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
     cluster.place.write("11a/orders-0/00000000000000000050.log", "");
     assert_eq!(first(&cluster)["gap"], 3, "without a recovery point, nothing is known to be synced");
+    for (compacted_end, gap) in [(50, -1), (3, 3)] {
+        cluster.offsets("11a", "cleaner", &[&format!("orders 0 {compacted_end}")]);
+        assert_eq!(first(&cluster)["gap"], gap);
+    }
     cluster.offsets("11a", "recovery-point", &["orders 0 50"]);
     assert_eq!(json!([first(&cluster)["end"], first(&cluster)["gap"]]), json!([50, -1]));
 }

@@ -76,7 +76,7 @@ pub struct Replica {
     pub high_watermark: i64,
     /// The offset after the last record that Kafka will keep.
     pub end: i64,
-    /// The first offset that is missing between two segments after the recovery point, or -1.
+    /// The first offset that is missing between two segments after the recovery point and the compacted part, or -1.
     pub gap: i64,
     /// The size of its segments.
     pub bytes: u64,

@@ -10,7 +10,7 @@ use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::partition_dir::partition_names;
 use crate::offline::progress::{Progress, Task};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
-use kraftlog_codecs::offsets_file::{HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
+use kraftlog_codecs::offsets_file::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{DirLock, Disk, IoError};
 use std::collections::{BTreeMap, HashMap};
@@ -116,7 +116,8 @@ impl Survey {
             moved_replicas: moved_replicas(disk, path).await?,
             replicas: Vec::new(),
         });
-        let mut offsets = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS].map(|name| (name, HashMap::new()));
+        let mut offsets = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANER_OFFSETS]
+            .map(|name| (name, HashMap::new()));
         for (name, map) in &mut offsets {
             match read_offsets(disk, &path.join(&name)).await? {
                 Ok(entries) => {
@@ -136,11 +137,11 @@ impl Survey {
             // The entries are those of the replica that is in use. A join removes them if it gives this name to another one.
             let is_used = !partition.state.is_set_aside();
             let key = (partition.topic.to_owned(), partition.partition);
-            let [recovery_point, log_start, high_watermark] =
+            let [recovery_point, log_start, high_watermark, compacted_end] =
                 offsets.each_ref().map(|(_, map)| map.get(&key).copied().filter(|_| is_used));
             // Kafka has not synced a replica that is newer than the file.
             let recovery_point = recovery_point.or(is_used.then_some(0));
-            let known = Checkpoints { is_clean, recovery_point, log_start, high_watermark };
+            let known = Checkpoints { is_clean, recovery_point, log_start, high_watermark, compacted_end };
             match Files::list(disk, dir.clone()).await {
                 Ok(files) => listed.push(Listed { directory, name, files, known }),
                 Err(error) => self.add_problem(&dir, Unreadable::Io(error)),

@@ -28,6 +28,7 @@ pub(super) struct Checkpoints {
     pub(super) recovery_point: Option<i64>,
     pub(super) log_start: Option<i64>,
     pub(super) high_watermark: Option<i64>,
+    pub(super) compacted_end: Option<i64>,
 }
 
 /// Why it is not known what Kafka will have of a replica.
@@ -146,11 +147,13 @@ impl Log {
         progress: OnProgress<'_>,
     ) -> Result<(), Unreadable> {
         for (number, segment) in segments.iter().enumerate() {
-            // A power failure can take the end of one segment and leave the next. Kafka does not notice that.
+            // A power failure can take the end of one segment and leave the next. Kafka does not notice that. Compaction also leaves gaps,
+            // and can be ahead of the recovery point, which is written only every minute. It syncs its segments.
             let end = self.replica.end;
             if number > 0
                 && end < segment.base
                 && known.recovery_point.is_some_and(|point| end >= point)
+                && known.compacted_end <= Some(end)
                 && self.replica.gap < 0
             {
                 self.replica.gap = end;
