@@ -49,6 +49,12 @@ impl<'a> Walk<'a> {
         Walk { file, placed, wanted, buf, buf_at, at: 0, expected, boundary }
     }
 
+    /// The size of the buffer for a read from this position on.
+    pub(crate) fn planned_bytes(placed: &Placed, position: u64, bytes_max: usize) -> usize {
+        let wanted = (bytes_max as u64).saturating_add(SEARCH_BYTES).min(PLANNED_BYTES_MAX);
+        wanted.min(placed.bytes.saturating_sub(position)) as usize
+    }
+
     /// Finds the batch with the wanted offset and collects complete batches from there. Batches before a damaged one are
     /// returned; the next read, which starts at the damage, returns the error.
     ///
@@ -56,11 +62,8 @@ impl<'a> Walk<'a> {
     pub(crate) async fn collect(mut self) -> Result<Fetched, ReadError> {
         let Wanted { from, limit, bytes_max, .. } = self.wanted;
         // One buffer for the complete answer. One that grows would copy each byte again.
-        let planned = (bytes_max as u64)
-            .saturating_add(SEARCH_BYTES)
-            .min(PLANNED_BYTES_MAX)
-            .min(self.placed.bytes.saturating_sub(self.buf_at));
-        self.buf = for_read(BytesMut::new(), planned as usize, self.buf_at);
+        self.buf =
+            for_read(BytesMut::new(), Walk::planned_bytes(self.placed, self.buf_at, bytes_max), self.buf_at);
         let mut header = self.header().await?;
         while header.next_offset() <= from.0 {
             self.skip(&header);

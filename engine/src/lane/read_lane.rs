@@ -1,4 +1,4 @@
-//! The read lane: positional reads of batches that are not in memory any more. Reads that wait at the same time run together.
+//! The read lane: positional reads of batches that are not in memory any more. Reads that wait at the same time run together, up to a limit for their bytes.
 //!
 //! It takes the place of an offset from the contents of the log, reads without a lock, and then looks at the generation:
 //! if records were removed in the meantime, the bytes may belong to two histories, and it reads again. A few segment files
@@ -25,7 +25,13 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
     let lane = &ReadLane { shared, files: OpenFiles::new(disk, FILES_MAX), ahead: ReadAhead::default() };
     let mut ops = VecDeque::new();
     while lane.shared.read_queue.take(&mut ops).await {
-        serve_all(&mut ops, async |op, is_alone| lane.answer(op, is_alone).await).await;
+        serve_all(
+            &*lane.shared.rt,
+            &mut ops,
+            |op| lane.planned_bytes(op.wanted),
+            async |op, is_alone| lane.answer(op, is_alone).await,
+        )
+        .await;
         // An open file would keep the space of a removed segment.
         let generation = lane.shared.contents.view().generation;
         lane.files.retain(|(_, opened_in)| *opened_in == generation);
@@ -49,6 +55,11 @@ impl Drop for ReadLane {
 }
 
 impl ReadLane {
+    fn planned_bytes(&self, wanted: Wanted) -> usize {
+        let placed = self.shared.contents.with(|contents| contents.place(wanted.from));
+        placed.map_or(0, |placed| Walk::planned_bytes(&placed, placed.floor.position, wanted.bytes_max))
+    }
+
     /// Answers a read, or gives it back as [`serve_all`] allows.
     async fn answer(&self, op: ReadOp, is_alone: bool) -> Option<ReadOp> {
         let read = self.serve(op.wanted).await;

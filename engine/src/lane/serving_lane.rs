@@ -38,7 +38,7 @@ pub(crate) async fn run(shared: Arc<Shared>, disk: Arc<dyn Disk>) {
             op.answer.send(read);
             None
         };
-        serve_all(&mut ops, serve).await;
+        serve_all(&*shared.rt, &mut ops, |op| op.len, serve).await;
         // An open file would keep the space of a deleted snapshot.
         files.retain(|file| shared.snapshots.is_listed(*file));
     }

@@ -150,3 +150,27 @@ fn a_read_that_a_truncation_overtakes_does_not_return_the_removed_batch() {
         assert!(matches!(error, ReadError::OutOfRange { .. }), "{error}");
     });
 }
+
+#[test]
+fn large_fetches_run_two_at_a_time_unless_the_disk_is_slow() {
+    const MIB: usize = 1 << 20;
+    for (micros, expected) in [(100, &[2, 2, 2, 2][..]), (20_000, &[2, 6])] {
+        let machine = machine(Latency::Between(micros, micros));
+        let log = machine.block_on(async {
+            let mut config = LogConfig::default();
+            (config.segment_bytes_max, config.tail_cache_bytes_max, config.check_records) =
+                (MIB as u64 * 3 / 2, 0, false);
+            let log = try_open(&machine, config).await.unwrap().0;
+            log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+            for _ in 0..8 {
+                log.append_records(Epoch(1), [vec![7; MIB]]).unwrap().durable().await.unwrap();
+            }
+            log
+        });
+        let fetches =
+            together((0..8).map(|from| log.read(Offset(from), Isolation::Uncommitted, MIB)).collect());
+        let (fetched, opens) = waves(&machine, Op::Open, ".log", fetches);
+        assert_eq!(opens, expected);
+        assert!((1..).zip(fetched).all(|(next, read)| read.unwrap().next == Offset(next)));
+    }
+}

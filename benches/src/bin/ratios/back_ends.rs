@@ -61,7 +61,8 @@ pub(crate) fn one_by_one(table: &mut Table, base: &Path, backend: &str, choice: 
 pub(crate) fn together(table: &mut Table, base: &Path, backend: &str, choice: BackendChoice) {
     let rounds = table.rounds(30);
     let mut add = |what: String, most, side: &dyn Fn(BackendChoice) -> Spent| {
-        let goal = if choice == Auto { Goal::AtMost(most) } else { Goal::None };
+        let of_ring = if what.contains("warm fetches of 1024") { Goal::AtMost(1.15) } else { Goal::None };
+        let goal = if choice == Auto { Goal::AtMost(most) } else { of_ring };
         table.add(what, backend, Unit::Time, goal, || {
             Pairs::of(&pairs::in_turn(rounds, || side(choice), || side(Portable)))
         });
