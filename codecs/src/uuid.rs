@@ -4,6 +4,7 @@ use crate::error::DecodeError;
 use base64::Engine as _;
 use base64::alphabet::URL_SAFE;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
@@ -17,9 +18,24 @@ const BASE64_URL: GeneralPurpose = GeneralPurpose::new(
 );
 
 /// A UUID (`org.apache.kafka.common.Uuid`), ordered by its bytes.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[repr(transparent)]
 pub struct Uuid(pub [u8; 16]);
+
+/// The order of the bytes. As one integer, they are compared without a branch.
+impl Ord for Uuid {
+    #[inline]
+    fn cmp(&self, other: &Uuid) -> Ordering {
+        u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
+    }
+}
+
+impl PartialOrd for Uuid {
+    #[inline]
+    fn partial_cmp(&self, other: &Uuid) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 impl Uuid {
     /// All zero: no id. As the directory of a replica: MIGRATING.

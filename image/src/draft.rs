@@ -10,8 +10,10 @@ use crate::nodes::{Broker, Controller};
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topic_editor::TopicEditor;
+use crate::topics::{Pages, Topic};
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord, PartitionRecord};
+use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
+use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 use std::sync::Arc;
 
@@ -22,7 +24,8 @@ const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
 
 #[derive(Clone, Default)]
 pub(crate) struct Draft {
-    state: State,
+    /// Lacks what is still in the editor.
+    pub(crate) state: State,
     editor: TopicEditor,
     /// An aborted transaction does not undo this: the unknown record may have ended it.
     pub(crate) incomplete: Option<Incomplete>,
@@ -45,32 +48,62 @@ impl Draft {
 
     /// The state after all records so far.
     pub(crate) fn freeze(&mut self) -> Arc<State> {
-        self.editor.flush(&mut self.state.topics);
+        self.flush();
         Arc::new(self.state.clone())
     }
 
-    /// Applies an encoded record. A marker is returned to the caller.
-    #[inline(always)]
-    pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
-        // Most records of a snapshot.
-        let applied = match PartitionRecord::decode_in_sync(value) {
-            // The usual replication factor gets code in which all lengths are constants.
-            Some(record) if record.replicas.as_bytes().len() == 3 * size_of::<i32>() => {
-                self.editor.set(&mut self.state.topics, &record)
-            }
-            _ => return self.decode_and_apply(offset, value),
-        };
-        applied.or_else(|conflict| self.conflict(offset, conflict)).map(|()| None)
+    /// Puts all changes into the state.
+    pub(crate) fn flush(&mut self) {
+        self.editor.flush(&mut self.state.topics);
     }
 
-    #[inline(never)]
-    fn decode_and_apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
+    /// The number of topics that `flush` has to sort.
+    pub(crate) fn new_topics(&self) -> usize {
+        self.editor.new.len()
+    }
+
+    /// The same as the record of the topic at `offset`, and then those of its partitions.
+    pub(crate) fn add_topic(
+        &mut self,
+        offset: i64,
+        topic: Arc<Topic>,
+        partitions: usize,
+    ) -> Result<(), ReplayError> {
+        match self.editor.check_new(&mut self.state.topics, &topic) {
+            Ok(()) => {
+                self.state.topics.partition_count += partitions;
+                self.editor.new.push(topic);
+                Ok(())
+            }
+            Err(conflict) => {
+                self.conflict(offset, conflict)?;
+                self.add_pages(offset, topic.id, &topic.pages)
+            }
+        }
+    }
+
+    /// The same as the records of these partitions, from `offset` on.
+    pub(crate) fn add_pages(
+        &mut self,
+        offset: i64,
+        topic_id: Uuid,
+        pages: &Pages,
+    ) -> Result<(), ReplayError> {
+        let added = self.editor.add_pages(&mut self.state.topics, topic_id, pages);
+        added.or_else(|conflict| self.conflict(offset, conflict))
+    }
+
+    /// Applies an encoded record. A marker is returned to the caller.
+    pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);
         let framed = decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?;
         let applied = match &framed.record {
             MetadataRecord::Partition(record) if record.unknown_tags.is_empty() => {
                 self.editor.set(&mut self.state.topics, record).map(|()| None)
+            }
+            MetadataRecord::PartitionChange(record) if record.unknown_tags.is_empty() => {
+                self.editor.change(&mut self.state.topics, record).map(|()| None)
             }
             record => {
                 if let Some(missing) = Missing::of(record) {

@@ -1,8 +1,10 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod ahead;
 mod difference;
 mod draft;
+mod entry;
 mod error;
 mod group;
 mod image;
@@ -10,17 +12,25 @@ mod incomplete;
 mod load;
 mod loss;
 mod map;
+mod name_order;
+mod new_settings;
 mod new_topics;
 mod nodes;
+mod pack;
 mod page;
 mod partition;
-mod placements;
 mod records;
 mod replay;
+mod replica_codes;
 mod security;
 mod settings;
+mod settings_packer;
 mod topic_editor;
 mod topics;
+mod tree;
+mod tree_difference;
+#[cfg(test)]
+mod tree_tests;
 mod write;
 
 pub use difference::Difference;
@@ -31,6 +41,7 @@ pub use load::SnapshotLoader;
 pub use loss::Loss;
 pub use map::{Change, Map};
 pub use nodes::{Broker, Controller, Listener};
+pub use pack::{BatchPacker, PackedBatch};
 pub use partition::{Partition, REPLICAS_MAX};
 pub use replay::Replayer;
 pub use security::{Acl, DelegationToken, ScramCredential, ScramUser};

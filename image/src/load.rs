@@ -2,17 +2,33 @@
 //!
 //! Nobody sees the state before the end, so it is changed in place. Whether the file is complete and has correct checksums is the
 //! concern of its reader.
+//!
+//! Invariant: a packed batch has the same result as its records one by one, also in its errors.
 
 use crate::draft::Draft;
 use crate::error::{Conflict, ReplayError};
 use crate::image::{Image, Provenance};
-use kraftlog_codecs::batch::{Batch, Record};
-use kraftlog_codecs::control::ControlRecord;
+use crate::new_settings::NewSettings;
+use crate::pack::{BatchPacker, PackedBatch, Part};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::{MetadataRecord, ReplicaTable};
+use std::fmt;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex};
+
+/// Fewer topics or settings are sorted in less time than a thread needs to start.
+const SORTED_ON_A_THREAD_MIN: usize = 2048;
 
 /// Builds the image of a snapshot.
-#[derive(Debug)]
+///
+/// To use several threads, give each of them a [`packer`](SnapshotLoader::packer), and [apply](SnapshotLoader::apply_packed) their
+/// results in the order of the file. The image and the errors are those of one thread.
 pub struct SnapshotLoader {
     draft: Draft,
+    settings: NewSettings,
+    table: Arc<ReplicaTable>,
+    /// For `apply_batch`.
+    packer: Option<BatchPacker>,
     provenance: Provenance,
     /// The offset of the next record in the snapshot.
     next: i64,
@@ -22,8 +38,16 @@ pub struct SnapshotLoader {
 impl SnapshotLoader {
     /// Begins the snapshot with this id.
     pub fn new(end_offset: i64, epoch: i32) -> SnapshotLoader {
-        let provenance = Provenance { end_offset, epoch, ..Provenance::default() };
-        SnapshotLoader { draft: Draft::default(), provenance, next: 0, first_error: None }
+        let mut draft = Draft::default();
+        SnapshotLoader {
+            table: Arc::clone(draft.state.topics.table.get_or_insert_default()),
+            draft,
+            settings: NewSettings::default(),
+            packer: None,
+            provenance: Provenance { end_offset, epoch, ..Provenance::default() },
+            next: 0,
+            first_error: None,
+        }
     }
 
     /// Sets the time of the last log record that the snapshot contains, for a caller that does not pass the header batch.
@@ -38,7 +62,8 @@ impl SnapshotLoader {
     /// # Errors
     /// [`ReplayError`]. The snapshot has no image then.
     pub fn apply_batch(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
-        self.apply_records(batch).map_err(|error| self.fail(error))
+        let packed = self.packer.get_or_insert_with(|| BatchPacker::new(&self.table)).pack(batch);
+        self.apply_packed(packed)
     }
 
     /// Applies the next encoded record.
@@ -46,54 +71,115 @@ impl SnapshotLoader {
     /// # Errors
     /// [`ReplayError`]. The snapshot has no image then.
     pub fn apply_record(&mut self, value: &[u8]) -> Result<(), ReplayError> {
-        self.apply(value).map_err(|error| self.fail(error))
+        self.apply(self.next, value).map_err(|error| self.fail(error))?;
+        self.next = self.next.saturating_add(1);
+        Ok(())
+    }
+
+    /// A packer, with which another thread can do most of the work of [`apply_batch`](SnapshotLoader::apply_batch).
+    pub fn packer(&self) -> BatchPacker {
+        BatchPacker::new(&self.table)
+    }
+
+    /// As [`apply_batch`](SnapshotLoader::apply_batch), for a batch that was packed.
+    ///
+    /// # Errors
+    /// [`ReplayError`]. The snapshot has no image then.
+    ///
+    /// # Panics
+    /// If the packer belongs to another loader.
+    pub fn apply_packed(&mut self, batch: PackedBatch) -> Result<(), ReplayError> {
+        let PackedBatch { table, parts, records, timestamp_ms, next_offset, error } = batch;
+        assert!(Arc::ptr_eq(&table, &self.table), "the batch was packed for another loader");
+        let applied = parts.into_iter().try_for_each(|part| match part {
+            Part::Topic { offset, topic, partitions } => self.draft.add_topic(offset, topic, partitions),
+            Part::Partitions { offset, topic_id, pages } => self.draft.add_pages(offset, topic_id, &pages),
+            Part::Settings(settings) => {
+                self.settings.append(*settings);
+                Ok(())
+            }
+            Part::Record { offset, value } => self.apply(offset, &records[value]),
+        });
+        self.provenance.timestamp_ms = timestamp_ms.unwrap_or(self.provenance.timestamp_ms);
+        let error = applied.err().or(error);
+        self.next = error.as_ref().map_or(next_offset, |error| error.offset);
+        error.map_or(Ok(()), |error| Err(self.fail(error)))
     }
 
     /// Returns the image.
     ///
     /// # Errors
     /// The first error of an earlier call.
-    pub fn finish(mut self) -> Result<Image, ReplayError> {
-        let image = Image {
+    pub fn finish(self) -> Result<Image, ReplayError> {
+        self.finish_on(NonZeroUsize::MIN)
+    }
+
+    /// As [`finish`](SnapshotLoader::finish), on up to this many threads including this one.
+    ///
+    /// # Errors
+    /// The first error of an earlier call.
+    pub fn finish_on(mut self, threads: NonZeroUsize) -> Result<Image, ReplayError> {
+        if let Some(error) = self.first_error {
+            return Err(error);
+        }
+        self.flush(threads);
+        Ok(Image {
             state: self.draft.freeze(),
             provenance: self.provenance,
             incomplete: self.draft.incomplete,
-        };
-        self.first_error.map_or(Ok(image), Err)
-    }
-
-    fn apply_records(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
-        self.next = batch.header().base_offset;
-        let is_control = batch.header().is_control();
-        for record in batch.records().map_err(|cause| ReplayError::new(self.next, cause))? {
-            let record = record.map_err(|cause| ReplayError::new(self.next, cause))?;
-            if is_control {
-                self.apply_control(&record);
-            } else {
-                self.apply(record.payload())?;
-            }
-        }
-        Ok(())
+        })
     }
 
     #[inline(always)]
-    fn apply(&mut self, value: &[u8]) -> Result<(), ReplayError> {
-        if self.draft.apply(self.next, value)?.is_some() {
-            return Err(ReplayError::new(self.next, Conflict::TransactionInSnapshot));
+    fn apply(&mut self, offset: i64, value: &[u8]) -> Result<(), ReplayError> {
+        if self.settings.len() > 0 && changes_settings(value) {
+            self.flush(NonZeroUsize::MIN);
         }
-        self.next = self.next.saturating_add(1);
-        Ok(())
+        match self.draft.apply(offset, value)? {
+            Some(_) => Err(ReplayError::new(offset, Conflict::TransactionInSnapshot)),
+            None => Ok(()),
+        }
     }
 
-    fn apply_control(&mut self, record: &Record<'_>) {
-        let control = ControlRecord::decode(record.key.unwrap_or_default(), record.payload());
-        if let Ok(ControlRecord::SnapshotHeader(header)) = control {
-            self.provenance.timestamp_ms = header.last_contained_log_timestamp;
-        }
-        self.next = self.next.saturating_add(1);
+    /// Puts the new topics and settings into their trees.
+    fn flush(&mut self, threads: NonZeroUsize) {
+        let is_large = self.draft.new_topics().min(self.settings.len()) >= SORTED_ON_A_THREAD_MIN;
+        let settings = Mutex::new(std::mem::take(&mut self.settings));
+        let sort = || std::mem::take(&mut *settings.lock().expect("one thread sorts")).sort();
+        let sorted = std::thread::scope(|scope| {
+            // On this thread if the system has no other.
+            let other = (threads.get() > 1 && is_large)
+                .then(|| std::thread::Builder::new().spawn_scoped(scope, sort).ok());
+            self.draft.flush();
+            other.flatten().map_or_else(sort, |other| {
+                other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+        });
+        sorted.move_to(&mut self.draft.state);
     }
 
     fn fail(&mut self, error: ReplayError) -> ReplayError {
         self.first_error.get_or_insert(error).clone()
     }
+}
+
+impl fmt::Debug for SnapshotLoader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotLoader")
+            .field("draft", &self.draft)
+            .field("provenance", &self.provenance)
+            .field("next", &self.next)
+            .field("first_error", &self.first_error)
+            .finish()
+    }
+}
+
+fn changes_settings(value: &[u8]) -> bool {
+    use MetadataRecord as R;
+    MetadataRecord::decode(value).is_ok_and(|framed| {
+        matches!(
+            framed.record,
+            R::Config(_) | R::RemoveTopic(_) | R::AccessControlEntry(_) | R::RemoveAccessControlEntry(_)
+        )
+    })
 }

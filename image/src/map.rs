@@ -1,14 +1,14 @@
-//! The sorted, persistent map of the image. It keeps `imbl` out of the public API.
+//! The sorted, persistent map of the image. Its values are behind references, so that a node of the tree is cheap to copy.
 
-use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
+use crate::tree::Tree;
+use crate::tree_difference::differences;
 use std::borrow::Borrow;
 use std::fmt;
 use std::sync::Arc;
 
 /// A sorted map that can only be read. A clone shares all entries.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Map<K: Ord, V>(OrdMap<K, Arc<V>>);
+pub struct Map<K: Ord, V>(pub(crate) Tree<K, Arc<V>>);
 
 /// A value in two images. At least one of them has it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl<K: Ord, V> Map<K, V> {
 
     /// The keys in ascending order.
     pub fn keys(&self) -> impl Iterator<Item = &K> {
-        self.0.keys()
+        self.0.iter().map(|(key, _)| key)
     }
 
     /// The values in the order of their keys.
@@ -50,7 +50,7 @@ impl<K: Ord, V> Map<K, V> {
 
     /// True if there are no entries.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.len() == 0
     }
 }
 
@@ -80,17 +80,22 @@ impl<K: Ord + Clone, V: Clone> Map<K, V> {
 impl<K: Ord + Clone, L: Ord + Clone, V: Clone> Map<K, Map<L, V>> {
     /// As [`Map::set`] for the inner map of `outer`, which exists only while it has entries.
     pub(crate) fn set_inner(&mut self, outer: K, key: L, value: Option<V>) {
-        let inner = Arc::make_mut(self.0.entry(outer.clone()).or_default());
-        inner.set(key, value);
-        if inner.is_empty() {
-            self.remove(&outer);
+        if let Some(inner) = self.get_mut(&outer) {
+            inner.set(key, value);
+            if inner.is_empty() {
+                self.remove(&outer);
+            }
+        } else if let Some(value) = value {
+            let mut inner = Map::default();
+            inner.insert(key, value);
+            self.insert(outer, inner);
         }
     }
 }
 
 impl<K: Ord, V> Default for Map<K, V> {
     fn default() -> Self {
-        Map(OrdMap::new())
+        Map(Tree::default())
     }
 }
 
@@ -122,17 +127,7 @@ impl<'a, K: Ord, V: Eq> Change<&'a Map<K, V>> {
     /// The entries that differ. Nodes that both maps share are not visited.
     pub(crate) fn entries(self) -> impl Iterator<Item = (&'a K, Change<&'a V>)> {
         let Change { before, after } = self.map(|map| &map.0);
-        let both = before.zip(after).into_iter().flat_map(|(before, after)| before.diff(after));
-        let removed = before.filter(|_| after.is_none()).into_iter().flatten();
-        let added = after.filter(|_| before.is_none()).into_iter().flatten();
-        both.chain(removed.map(|(key, value)| DiffItem::Remove(key, value)))
-            .chain(added.map(|(key, value)| DiffItem::Add(key, value)))
-            .map(|item| match item {
-                DiffItem::Add(key, new) => (key, Change { before: None, after: Some(&**new) }),
-                DiffItem::Remove(key, old) => (key, Change { before: Some(&**old), after: None }),
-                DiffItem::Update { old: (key, old), new: (_, new) } => {
-                    (key, Change { before: Some(&**old), after: Some(&**new) })
-                }
-            })
+        differences([before, after])
+            .map(|(key, before, after)| (key, Change { before, after }.map(|value| &**value)))
     }
 }

@@ -1,15 +1,7 @@
-//! One partition: how records change it, and its packed form in a page.
-//!
-//! The packed form has leader, leader epoch, partition epoch, the cell of its placement (`placements.rs`), replicas and directories if
-//! they are in no cell, in-sync replicas, and the other fields. It ends early if the rest is as usual: the in-sync replicas equal the
-//! replicas, and no other field is set. Lists are encoded as in records, so they are read without a copy.
-//! With the same table of placements, equal partitions have equal bytes.
+//! One partition: its rules, and how records change it. `entry.rs` has its packed form.
 
 use crate::error::Conflict;
-use crate::placements::{NOT_SHARED, Placements, same};
-use kraftlog_codecs::cursor::{Put, Reader};
-use kraftlog_codecs::error::{DecodeError, EncodeError};
-use kraftlog_codecs::metadata::{Array, Field, PartitionChangeRecord, PartitionRecord};
+use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 
 /// The most entries of a list of a partition. It limits what one small change record can make the image copy.
@@ -68,6 +60,7 @@ impl<'a> Partition<'a> {
     }
 
     /// The partition after a change. Epochs wrap around, as in Kafka.
+    #[inline(always)]
     pub(crate) fn changed(mut self, record: &PartitionChangeRecord<'a>) -> Partition<'a> {
         if record.leader != LEADER_UNCHANGED {
             self.leader = record.leader;
@@ -95,6 +88,7 @@ impl<'a> Partition<'a> {
         }
     }
 
+    #[inline(always)]
     pub(crate) fn has_directories(&self) -> bool {
         self.directories.iter().any(|directory| directory != Uuid::ZERO)
     }
@@ -103,9 +97,9 @@ impl<'a> Partition<'a> {
         !self.eligible_leader_replicas.is_empty() || !self.last_known_elr.is_empty()
     }
 
-    /// Checks the partition and, if it is valid, appends its packed form. An empty list of directories stands for migrating ones.
+    /// An empty list of directories stands for migrating ones.
     #[inline(always)]
-    pub(crate) fn pack(&self, placements: &Placements, out: &mut Vec<u8>) -> Result<(), Conflict> {
+    pub(crate) fn check(&self) -> Result<(), Conflict> {
         if self.id < 0 {
             return Err(Conflict::BadField { field: "partitionId", value: self.id });
         }
@@ -117,76 +111,26 @@ impl<'a> Partition<'a> {
         if directories != 0 && directories != replicas {
             return Err(Conflict::DirectoryCount { replicas, directories });
         }
-        let count = self.rare_lists().iter().map(Array::len).fold(replicas.max(self.isr.len()), usize::max);
+        let count = self.longest_list();
         if count > REPLICAS_MAX {
             return Err(Conflict::TooManyReplicas { count, limit: REPLICAS_MAX });
         }
-        self.write(placements, out).expect("the lists are short");
         Ok(())
     }
 
-    pub(crate) fn unpack(id: i32, packed: &'a [u8], placements: &'a Placements) -> Partition<'a> {
-        Partition::read(id, &mut Reader::new(packed), placements).expect("`pack` wrote these bytes")
-    }
-
+    /// The lists that are empty in most partitions.
     #[inline(always)]
-    fn rare_lists(&self) -> [Array<'a, i32>; 4] {
+    pub(crate) fn rare_lists(&self) -> [Array<'a, i32>; 4] {
         [self.removing_replicas, self.adding_replicas, self.eligible_leader_replicas, self.last_known_elr]
     }
 
     #[inline(always)]
-    fn write(&self, placements: &Placements, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-        let cell = placements.share(self.replicas, self.directories);
-        let mut head = [0; 14];
-        head[..4].copy_from_slice(&self.leader.to_be_bytes());
-        head[4..8].copy_from_slice(&self.leader_epoch.to_be_bytes());
-        head[8..12].copy_from_slice(&self.partition_epoch.to_be_bytes());
-        head[12..].copy_from_slice(&cell.to_be_bytes());
-        out.put(&head);
-        if cell == NOT_SHARED {
-            self.replicas.write(out)?;
-            if self.directories.is_empty() {
-                out.put_compact_len(Some(self.replicas.len()))?;
-                self.replicas.iter().for_each(|_| out.put_uuid(Uuid::ZERO));
-            } else {
-                self.directories.write(out)?;
-            }
-        }
-        let has_rare = self.leader_recovery_state != 0 || !self.rare_lists().iter().all(Array::is_empty);
-        if has_rare || !same::<4>(self.isr.as_bytes().as_chunks().0, self.replicas.as_bytes()) {
-            self.isr.write(out)?;
-        }
-        if has_rare {
-            out.put_i8(self.leader_recovery_state);
-            self.rare_lists().iter().try_for_each(|list| list.write(out))?;
-        }
-        Ok(())
+    pub(crate) fn has_rare_fields(&self) -> bool {
+        self.leader_recovery_state != 0 || !self.rare_lists().iter().all(Array::is_empty)
     }
 
-    fn read(
-        id: i32,
-        packed: &mut Reader<'a>,
-        placements: &'a Placements,
-    ) -> Result<Partition<'a>, DecodeError> {
-        let mut partition = Partition {
-            id,
-            leader: Field::read(packed)?,
-            leader_epoch: Field::read(packed)?,
-            partition_epoch: Field::read(packed)?,
-            ..Partition::default()
-        };
-        (partition.replicas, partition.directories) = match placements.get(Field::read(packed)?) {
-            Some(shared) => shared,
-            None => (Field::read(packed)?, Field::read(packed)?),
-        };
-        partition.isr = if packed.is_empty() { partition.replicas } else { Field::read(packed)? };
-        if !packed.is_empty() {
-            partition.leader_recovery_state = Field::read(packed)?;
-            partition.removing_replicas = Field::read(packed)?;
-            partition.adding_replicas = Field::read(packed)?;
-            partition.eligible_leader_replicas = Field::read(packed)?;
-            partition.last_known_elr = Field::read(packed)?;
-        }
-        Ok(partition)
+    #[inline(always)]
+    pub(crate) fn longest_list(&self) -> usize {
+        self.rare_lists().iter().map(Array::len).fold(self.replicas.len().max(self.isr.len()), usize::max)
     }
 }

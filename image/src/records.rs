@@ -1,19 +1,30 @@
-//! The encoded record of each part of an image.
+//! The encoded record of each part of an image. Each function appends one record.
 //!
 //! Encoding cannot fail: every value was decoded from a record, and fields that the version does not have are left out.
 
 use crate::loss::{Loss, Target};
 use crate::nodes::{Broker, Controller};
+use crate::partition::Partition;
 use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
-use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity, Settings};
+use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topics::Topic;
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::tagged::UnknownTags;
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
 
-/// Enough for a partition with three replicas.
-const USUAL_RECORD_BYTES: usize = 128;
+/// Buffers for the lists of records. They are used again for the next record.
+#[derive(Default)]
+pub(crate) struct Lists {
+    broker_end_points: ArrayBuf<BrokerEndpoint<'static>>,
+    broker_features: ArrayBuf<BrokerFeature<'static>>,
+    controller_end_points: ArrayBuf<ControllerEndpoint<'static>>,
+    controller_features: ArrayBuf<ControllerFeature<'static>>,
+    log_dirs: ArrayBuf<Uuid>,
+    cordoned_log_dirs: ArrayBuf<Uuid>,
+    entity: ArrayBuf<EntityData<'static>>,
+    renewers: ArrayBuf<&'static str>,
+}
 
 /// A record or a nested struct without unknown tags. It takes no defaults, so a new field of a schema must be handled here.
 macro_rules! complete {
@@ -31,104 +42,125 @@ macro_rules! end_points_and_features {
             let (min_supported_version, max_supported_version) = levels.clone().into_inner();
             complete!($feature { name, min_supported_version, max_supported_version })
         });
-        (array(end_points), array(features))
+        (end_points, features)
     }};
 }
 
-pub(crate) fn feature(name: &str, feature_level: i16) -> Vec<u8> {
-    encode(0, complete!(FeatureLevelRecord { name, feature_level }))
+pub(crate) fn feature(name: &str, feature_level: i16, out: &mut Vec<u8>) {
+    encode(0, complete!(FeatureLevelRecord { name, feature_level }), out);
 }
 
-pub(crate) fn migration(zk_migration_state: i8) -> Vec<u8> {
-    encode(0, complete!(ZkMigrationStateRecord { zk_migration_state }))
+pub(crate) fn migration(zk_migration_state: i8, out: &mut Vec<u8>) {
+    encode(0, complete!(ZkMigrationStateRecord { zk_migration_state }), out);
 }
 
-pub(crate) fn cluster_id(cluster_id: &str) -> Vec<u8> {
-    encode(0, complete!(ClusterIdRecord { cluster_id }))
+pub(crate) fn cluster_id(cluster_id: &str, out: &mut Vec<u8>) {
+    encode(0, complete!(ClusterIdRecord { cluster_id }), out);
 }
 
-pub(crate) fn broker(broker: &Broker, target: Target) -> Vec<u8> {
+pub(crate) fn broker(broker: &Broker, target: Target, lists: &mut Lists, out: &mut Vec<u8>) {
     let (end_points, features) = end_points_and_features!(broker, BrokerEndpoint, BrokerFeature);
-    let log_dirs = array(broker.log_dirs.iter().copied().filter(|_| target.keeps(Loss::LogDirs)));
-    let cordoned =
-        broker.cordoned_log_dirs.clone().filter(|_| target.keeps(Loss::CordonedLogDirs)).map(array);
+    let log_dirs = broker.log_dirs.iter().copied().filter(|_| target.keeps(Loss::LogDirs));
+    let cordoned = broker.cordoned_log_dirs.as_ref().filter(|_| target.keeps(Loss::CordonedLogDirs));
     let record = complete!(RegisterBrokerRecord {
         broker_id: broker.id,
         is_migrating_zk_broker: broker.is_migrating_zk_broker && target.keeps(Loss::MigratingZkBrokers),
         incarnation_id: broker.incarnation_id,
         broker_epoch: broker.epoch,
-        end_points: end_points.array(),
-        features: features.array(),
+        end_points: fill(&mut lists.broker_end_points, end_points),
+        features: fill(&mut lists.broker_features, features),
         rack: broker.rack.as_deref(),
         fenced: broker.fenced,
         in_controlled_shutdown: broker.in_controlled_shutdown,
-        log_dirs: log_dirs.array(),
-        cordoned_log_dirs: cordoned.as_ref().map(ArrayBuf::array),
+        log_dirs: fill(&mut lists.log_dirs, log_dirs),
+        cordoned_log_dirs: cordoned.map(|dirs| fill(&mut lists.cordoned_log_dirs, dirs.iter().copied())),
     });
-    encode(target.version.register_broker_version(), record)
+    encode(target.version.register_broker_version(), record, out);
 }
 
-pub(crate) fn controller(controller: &Controller) -> Vec<u8> {
+pub(crate) fn controller(controller: &Controller, lists: &mut Lists, out: &mut Vec<u8>) {
     let (end_points, features) = end_points_and_features!(controller, ControllerEndpoint, ControllerFeature);
     let record = complete!(RegisterControllerRecord {
         controller_id: controller.id,
         incarnation_id: controller.incarnation_id,
         zk_migration_ready: controller.zk_migration_ready,
-        end_points: end_points.array(),
-        features: features.array(),
+        end_points: fill(&mut lists.controller_end_points, end_points),
+        features: fill(&mut lists.controller_features, features),
     });
-    encode(0, record)
+    encode(0, record, out);
 }
 
-/// The topic, then its partitions.
-pub(crate) fn topic(topic: &Topic, target: Target) -> impl Iterator<Item = Vec<u8>> {
-    let (topic_id, has_directories) = (topic.id(), target.keeps(Loss::ReplicaDirectories));
-    let is_written =
-        move |elr: &Array<'_, i32>| !elr.is_empty() && target.keeps(Loss::EligibleLeaderReplicas);
-    let partitions = topic.partitions().map(move |partition| {
-        let record = complete!(PartitionRecord {
-            partition_id: partition.id,
-            topic_id,
-            replicas: partition.replicas,
-            isr: partition.isr,
-            removing_replicas: partition.removing_replicas,
-            adding_replicas: partition.adding_replicas,
-            leader: partition.leader,
-            leader_recovery_state: partition.leader_recovery_state,
-            leader_epoch: partition.leader_epoch,
-            partition_epoch: partition.partition_epoch,
-            directories: if has_directories { partition.directories } else { Array::empty() },
-            eligible_leader_replicas: Some(partition.eligible_leader_replicas).filter(is_written),
-            last_known_elr: Some(partition.last_known_elr).filter(is_written),
-        });
-        encode(target.version.partition_version(), record)
-    });
-    std::iter::once(encode(0, complete!(TopicRecord { name: topic.name(), topic_id }))).chain(partitions)
+pub(crate) fn topic(topic: &Topic, out: &mut Vec<u8>) {
+    encode(0, complete!(TopicRecord { name: topic.name(), topic_id: topic.id() }), out);
 }
 
-pub(crate) fn configs(
-    (resource, configs): (&ConfigResource, &Settings<ConfigValue>),
-) -> impl Iterator<Item = Vec<u8>> {
+/// How the partitions of a snapshot are written. It is the same for all of them.
+#[derive(Clone, Copy)]
+pub(crate) struct PartitionForm {
+    version: i16,
+    has_directories: bool,
+    has_elr: bool,
+}
+
+impl PartitionForm {
+    pub(crate) fn of(target: Target) -> PartitionForm {
+        PartitionForm {
+            version: target.version.partition_version(),
+            has_directories: target.keeps(Loss::ReplicaDirectories),
+            has_elr: target.keeps(Loss::EligibleLeaderReplicas),
+        }
+    }
+}
+
+#[inline(always)]
+pub(crate) fn partition(topic_id: Uuid, partition: &Partition<'_>, form: PartitionForm, out: &mut Vec<u8>) {
+    let is_written = |elr: &Array<'_, i32>| !elr.is_empty() && form.has_elr;
+    let record = complete!(PartitionRecord {
+        partition_id: partition.id,
+        topic_id,
+        replicas: partition.replicas,
+        isr: partition.isr,
+        removing_replicas: partition.removing_replicas,
+        adding_replicas: partition.adding_replicas,
+        leader: partition.leader,
+        leader_recovery_state: partition.leader_recovery_state,
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        directories: if form.has_directories { partition.directories } else { Array::empty() },
+        eligible_leader_replicas: Some(partition.eligible_leader_replicas).filter(is_written),
+        last_known_elr: Some(partition.last_known_elr).filter(is_written),
+    });
+    if !record.encode_usual(form.version, out) {
+        encode(form.version, record, out);
+    }
+}
+
+pub(crate) fn config(resource: &ConfigResource, (name, value): (&Arc<str>, &ConfigValue), out: &mut Vec<u8>) {
     let (resource_type, resource_name) = (resource.resource_type, &*resource.name);
-    configs.iter().map(move |(name, value)| {
-        encode(0, complete!(ConfigRecord { resource_type, resource_name, name, value: Some(value.as_str()) }))
-    })
+    encode(
+        0,
+        complete!(ConfigRecord { resource_type, resource_name, name, value: Some(value.as_str()) }),
+        out,
+    );
 }
 
-pub(crate) fn quotas((entity, quotas): (&QuotaEntity, &Settings<Quota>)) -> impl Iterator<Item = Vec<u8>> {
+pub(crate) fn quota(
+    entity: &QuotaEntity,
+    (key, quota): (&Arc<str>, &Quota),
+    lists: &mut Lists,
+    out: &mut Vec<u8>,
+) {
     let parts =
         entity.parts().map(|(entity_type, entity_name)| complete!(EntityData { entity_type, entity_name }));
-    let entity = array(parts);
-    quotas.iter().map(move |(key, quota)| {
-        encode(0, complete!(ClientQuotaRecord { entity: entity.array(), key, value: quota.0, remove: false }))
-    })
+    let entity = fill(&mut lists.entity, parts);
+    encode(0, complete!(ClientQuotaRecord { entity, key, value: quota.0, remove: false }), out);
 }
 
-pub(crate) fn producer_ids(next_producer_id: i64) -> Vec<u8> {
-    encode(0, complete!(ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id }))
+pub(crate) fn producer_ids(next_producer_id: i64, out: &mut Vec<u8>) {
+    encode(0, complete!(ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id }), out);
 }
 
-pub(crate) fn acl((id, acl): (&Uuid, &Acl)) -> Vec<u8> {
+pub(crate) fn acl((id, acl): (&Uuid, &Acl), out: &mut Vec<u8>) {
     let record = complete!(AccessControlEntryRecord {
         id: *id,
         resource_type: acl.resource_type,
@@ -139,10 +171,10 @@ pub(crate) fn acl((id, acl): (&Uuid, &Acl)) -> Vec<u8> {
         operation: acl.operation,
         permission_type: acl.permission_type,
     });
-    encode(0, record)
+    encode(0, record, out);
 }
 
-pub(crate) fn credential((user, credential): (&ScramUser, &ScramCredential)) -> Vec<u8> {
+pub(crate) fn credential((user, credential): (&ScramUser, &ScramCredential), out: &mut Vec<u8>) {
     let record = complete!(UserScramCredentialRecord {
         name: &user.name,
         mechanism: user.mechanism,
@@ -151,29 +183,32 @@ pub(crate) fn credential((user, credential): (&ScramUser, &ScramCredential)) -> 
         server_key: &credential.server_key,
         iterations: credential.iterations,
     });
-    encode(0, record)
+    encode(0, record, out);
 }
 
-pub(crate) fn token((token_id, token): (&Arc<str>, &DelegationToken)) -> Vec<u8> {
-    let renewers = array(token.renewers.iter().map(String::as_str));
+pub(crate) fn token((token_id, token): (&Arc<str>, &DelegationToken), lists: &mut Lists, out: &mut Vec<u8>) {
     let record = complete!(DelegationTokenRecord {
         owner: &token.owner,
         requester: &token.requester,
-        renewers: renewers.array(),
+        renewers: fill(&mut lists.renewers, token.renewers.iter().map(String::as_str)),
         issue_timestamp: token.issue_timestamp,
         max_timestamp: token.max_timestamp,
         expiration_timestamp: token.expiration_timestamp,
         token_id,
     });
-    encode(0, record)
+    encode(0, record, out);
 }
 
-fn array<'a, I: Element<'a>>(items: impl IntoIterator<Item = I>) -> ArrayBuf<I::At<'static>> {
-    ArrayBuf::of(items).expect("the elements were decoded from a record")
+fn fill<'a, 'b, T: Element<'static>, I: Element<'a, At<'static> = T>>(
+    list: &'b mut ArrayBuf<T>,
+    items: impl IntoIterator<Item = I>,
+) -> Array<'b, T::At<'b>> {
+    list.clear();
+    items.into_iter().try_for_each(|item| list.push(item)).expect("the elements were decoded from a record");
+    list.array()
 }
 
-fn encode<'a>(version: i16, record: impl Into<MetadataRecord<'a>>) -> Vec<u8> {
-    let mut value = Vec::with_capacity(USUAL_RECORD_BYTES);
-    record.into().encode(version, &mut value).expect("the version has all fields that are set");
-    value
+#[inline(always)]
+fn encode<'a>(version: i16, record: impl Into<MetadataRecord<'a>>, out: &mut Vec<u8>) {
+    record.into().encode(version, out).expect("the version has all fields that are set");
 }

@@ -1,14 +1,16 @@
 //! From the batches of the log to one image after the other, with transactions.
 //!
 //! Each call is one step, which is applied completely or not at all. Between steps, the draft has the state of the open transaction,
-//! or else that of the image.
+//! or else that of the image. Staged batches extend a step: no image is made between them, so they change the draft in place.
 
+use crate::ahead::WINDOW;
 use crate::draft::{Draft, Marker};
 use crate::error::{Conflict, ReplayError};
 use crate::image::{Image, Provenance, State};
 use crate::incomplete::Missing;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::metadata::PartitionChangeRecord;
 use std::sync::Arc;
 
 /// Applies the log to an image. The default begins with the empty image at offset 0.
@@ -18,8 +20,8 @@ use std::sync::Arc;
 pub struct Replayer {
     position: Position,
     draft: Draft,
-    /// The offset of a record that was refused, until the position has passed it.
-    refused: Option<i64>,
+    /// The position before the staged batches, and the end of the last one.
+    staged: Option<(Position, Provenance)>,
 }
 
 /// What a failed step returns to.
@@ -31,6 +33,8 @@ struct Position {
     /// The offset at which the open transaction began.
     open: Option<i64>,
     next: i64,
+    /// The offset of a record that was refused, until the position has passed it.
+    refused: Option<i64>,
 }
 
 impl Replayer {
@@ -38,11 +42,11 @@ impl Replayer {
     pub fn new(image: Image) -> Replayer {
         let mut replayer = Replayer::default();
         let (latest, next) = (Arc::clone(&image.state), image.provenance.end_offset);
-        replayer.return_to(Position { image, latest, open: None, next });
+        replayer.return_to(Position { image, latest, open: None, next, refused: None });
         replayer
     }
 
-    /// The newest image. It ends before the open transaction, if there is one.
+    /// The newest image. It ends before the open transaction, if there is one. It may lack [staged](Replayer::stage_batch) batches.
     pub fn image(&self) -> &Image {
         &self.position.image
     }
@@ -70,6 +74,18 @@ impl Replayer {
     /// # Errors
     /// As `apply_batch`.
     pub fn apply_batch_before(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
+        self.publish_staged();
+        self.stage_batch(batch, end_offset).map(|()| self.publish_staged())
+    }
+
+    /// As [`apply_batch_before`](Replayer::apply_batch_before), but the image is made only by
+    /// [`publish_staged`](Replayer::publish_staged) or by the next call that applies records. This is faster for a reader that catches
+    /// up: a part of the image that many batches change is copied once.
+    ///
+    /// # Errors
+    /// [`ReplayError`]. Nothing of this batch and of the staged ones is applied, and [`next_offset`](Replayer::next_offset) is the one
+    /// before them.
+    pub fn stage_batch(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
         let header = batch.header();
         let after = Provenance {
             end_offset: end_offset.min(header.next_offset()),
@@ -86,56 +102,79 @@ impl Replayer {
         }
     }
 
+    /// Makes the image with the staged batches.
+    pub fn publish_staged(&mut self) {
+        if let Some((_, end)) = self.staged.take() {
+            self.publish(end);
+        }
+    }
+
     /// Applies an encoded record as a batch of its own, with the epoch and the time of the image.
     ///
     /// # Errors
     /// As [`apply_batch`](Replayer::apply_batch).
     pub fn apply_record(&mut self, offset: i64, value: &[u8]) -> Result<(), ReplayError> {
         let end_offset = offset.checked_add(1).ok_or(ReplayError::new(offset, DecodeError::BadOffset))?;
+        self.publish_staged();
         let after = Provenance { end_offset, is_batch_end: true, ..self.image().provenance };
-        self.step(offset, std::iter::once(Ok(value)), after)
+        self.step(offset, std::iter::once(Ok(value)), after).map(|()| self.publish_staged())
     }
 
     /// Moves to the end of control batches that were left out. `epoch` is that of the last one.
     pub fn advance(&mut self, end_offset: i64, epoch: i32) {
         if end_offset > self.position.next {
+            self.publish_staged();
             self.skip_to(end_offset);
-            self.end_step(Provenance { end_offset, epoch, is_batch_end: true, ..self.image().provenance });
+            self.stage(
+                self.position.clone(),
+                Provenance { end_offset, epoch, is_batch_end: true, ..self.image().provenance },
+            );
+            self.publish_staged();
         }
     }
 
     fn step<'a>(
         &mut self,
         base_offset: i64,
-        values: impl Iterator<Item = Result<&'a [u8], DecodeError>>,
+        values: impl Iterator<Item = Result<&'a [u8], DecodeError>> + Clone,
         after: Provenance,
     ) -> Result<(), ReplayError> {
         let first = base_offset.max(self.position.next);
         if after.end_offset <= first {
             return Ok(());
         }
-        let before = self.position.clone();
+        let (before, staged_end) = self.staged.take().unzip();
+        let before = before.unwrap_or_else(|| self.position.clone());
         self.skip_to(first);
         // The end of a batch is checked only by asking for a record after its last one.
         let last = if after.is_batch_end { after.end_offset } else { after.end_offset - 1 };
-        let applied = (base_offset..=last).zip(values).try_for_each(|(offset, value)| {
-            let value =
-                value.map_err(|cause| ReplayError::new(offset.clamp(first, after.end_offset - 1), cause))?;
-            if offset >= first
-                && let Some(marker) = self.draft.apply(offset, value)?
-            {
-                if offset > first {
-                    self.publish(Provenance { end_offset: offset, is_batch_end: false, ..after });
+        let (mut later, has_many) = (values.clone(), last - first > 1);
+        let applied =
+            (base_offset..=last).zip(values).enumerate().try_for_each(|(index, (offset, value))| {
+                if has_many && index % WINDOW == 0 {
+                    let changes =
+                        later.by_ref().take(WINDOW).flatten().filter_map(PartitionChangeRecord::partition_of);
+                    self.draft.state.topics.touch(changes);
                 }
-                self.apply_marker(offset, marker)?;
-            }
-            Ok::<(), ReplayError>(())
-        });
+                let value = value
+                    .map_err(|cause| ReplayError::new(offset.clamp(first, after.end_offset - 1), cause))?;
+                if offset >= first
+                    && let Some(marker) = self.draft.apply(offset, value)?
+                {
+                    if offset > first {
+                        self.publish(Provenance { end_offset: offset, is_batch_end: false, ..after });
+                    } else if let Some(end) = staged_end {
+                        self.publish(end);
+                    }
+                    self.apply_marker(offset, marker)?;
+                }
+                Ok::<(), ReplayError>(())
+            });
         match &applied {
-            Ok(()) => self.end_step(after),
+            Ok(()) => self.stage(before, after),
             Err(error) => {
-                self.refused.get_or_insert(error.offset);
                 self.return_to(before);
+                self.position.refused.get_or_insert(error.offset);
             }
         }
         applied
@@ -158,15 +197,15 @@ impl Replayer {
 
     /// Notices if the records that are left out include a refused one.
     fn skip_to(&mut self, offset: i64) {
-        if let Some(refused) = self.refused.filter(|refused| *refused < offset) {
+        if let Some(refused) = self.position.refused.filter(|refused| *refused < offset) {
             self.draft.lacks(refused, Missing::Refused);
         }
     }
 
-    fn end_step(&mut self, after: Provenance) {
-        self.publish(after);
+    fn stage(&mut self, before: Position, after: Provenance) {
         self.position.next = after.end_offset;
-        self.refused.take_if(|refused| *refused < after.end_offset);
+        self.position.refused.take_if(|refused| *refused < after.end_offset);
+        self.staged = Some((before, after));
     }
 
     /// Makes the draft the image, unless a transaction is open.

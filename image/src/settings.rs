@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+/// The type of a resource that is a topic.
+pub(crate) const TOPIC: i8 = 2;
+
 /// The configs of one resource or the quotas of one entity, by their names.
 pub type Settings<V> = Map<Arc<str>, V>;
 
@@ -32,7 +35,7 @@ pub struct Quota(pub f64);
 impl ConfigResource {
     /// The topic with this name.
     pub fn topic(name: &str) -> ConfigResource {
-        ConfigResource { resource_type: 2, name: name.into() }
+        ConfigResource { resource_type: TOPIC, name: name.into() }
     }
 }
 

@@ -1,14 +1,13 @@
 //! Applies records to topics and partitions.
 //!
-//! The page of the last record and new topics stay in the editor. `flush` must come before any other use of the topics.
+//! The page of the last PartitionRecord and new topics stay in the editor. `flush` must come before any other use of the topics.
 
 use crate::error::Conflict;
 use crate::new_topics::NewTopics;
 use crate::page::{Page, PageEditor, SLOTS};
 use crate::partition::Partition;
-use crate::placements::Placements;
-use crate::topics::{Topic, Topics};
-use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord};
+use crate::topics::{Pages, Topic, Topics};
+use kraftlog_codecs::metadata::{Array, PartitionChangeRecord, PartitionRecord, ReplicaTable};
 use kraftlog_codecs::uuid::Uuid;
 use std::sync::Arc;
 
@@ -16,38 +15,55 @@ use std::sync::Arc;
 pub(crate) struct TopicEditor {
     /// The id of the topic and the number of the page.
     open: Option<(Uuid, i32)>,
-    page: PageEditor,
-    new: NewTopics,
+    page: Option<PageEditor>,
+    pub(crate) new: NewTopics,
 }
 
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
+        let topic = Topic { id, name: name.into(), pages: Pages::default() };
+        self.check_new(topics, &topic).map(|()| self.new.push(Arc::new(topic)))
+    }
+
+    /// Must come before a topic is added to `new`.
+    pub(crate) fn check_new(&mut self, topics: &mut Topics, topic: &Topic) -> Result<(), Conflict> {
         self.close_page(topics);
-        if !self.new.claim(id, name) {
+        if !self.new.claim(topic) {
             self.new.move_to(topics);
-            self.new.claim(id, name);
+            self.new.claim(topic);
         }
-        if let Some(topic) = topics.by_id(id).or_else(|| topics.by_name(name)) {
+        if let Some(topic) = topics.by_id(topic.id).or_else(|| topics.by_name(topic.name())) {
             return Err(Conflict::TopicExists { name: topic.name().into(), id: topic.id });
         }
-        topics.placements.get_or_insert_default();
-        self.new.push(id, name);
+        topics.table.get_or_insert_default();
         Ok(())
     }
 
     pub(crate) fn remove(&mut self, topics: &mut Topics, id: Uuid) -> Result<Arc<Topic>, Conflict> {
         self.flush(topics);
         let topic = topics.by_id.remove(&id).ok_or(Conflict::UnknownTopic(id))?;
-        let id_of_name = topics.ids.remove(topic.name());
+        let id_of_name = topics.ids.remove(&topic.name);
         assert_eq!(id_of_name, Some(id));
         topics.partition_count -= topic.partition_count();
         Ok(topic)
     }
 
-    #[inline(always)]
     pub(crate) fn set(&mut self, topics: &mut Topics, record: &PartitionRecord<'_>) -> Result<(), Conflict> {
-        self.seek(topics, record.topic_id, record.partition_id)?;
-        self.page.set(&Partition::of(record), placements(topics))
+        self.seek(topics, record.topic_id, record.partition_id)?.set(&Partition::of(record))
+    }
+
+    /// Adds or replaces all partitions of these pages.
+    pub(crate) fn add_pages(&mut self, topics: &mut Topics, id: Uuid, pages: &Pages) -> Result<(), Conflict> {
+        for (&number, page) in pages.iter() {
+            let editor = self.seek(topics, id, number * SLOTS)?;
+            if editor.is_empty() {
+                self.open = None;
+                self.put(topics, id, number, page.clone());
+            } else {
+                page.iter(number).try_for_each(|partition| editor.set(&partition))?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn change(
@@ -55,8 +71,10 @@ impl TopicEditor {
         topics: &mut Topics,
         record: &PartitionChangeRecord<'_>,
     ) -> Result<(), Conflict> {
-        self.seek(topics, record.topic_id, record.partition_id)?;
-        self.page.change(record, placements(topics))
+        self.flush(topics);
+        let topic = topics.by_id.get_mut(&record.topic_id).ok_or(Conflict::UnknownTopic(record.topic_id))?;
+        let page = topic.pages.get_mut(record.partition_id.div_euclid(SLOTS));
+        editor_for(&mut self.page, topics.table.as_ref()).change(page, record)
     }
 
     /// Removes the eligible leader replicas of one topic, or of all if the name is empty. For a partition that has any, this
@@ -96,12 +114,17 @@ impl TopicEditor {
 
     /// Opens the page of a partition.
     #[inline(always)]
-    fn seek(&mut self, topics: &mut Topics, topic_id: Uuid, partition_id: i32) -> Result<(), Conflict> {
+    fn seek(
+        &mut self,
+        topics: &mut Topics,
+        topic_id: Uuid,
+        partition_id: i32,
+    ) -> Result<&mut PageEditor, Conflict> {
         let number = partition_id.div_euclid(SLOTS);
         if self.open != Some((topic_id, number)) {
             self.open_page(topics, topic_id, number)?;
         }
-        Ok(())
+        Ok(self.page.as_mut().expect("a page is open"))
     }
 
     fn open_page(&mut self, topics: &mut Topics, topic_id: Uuid, number: i32) -> Result<(), Conflict> {
@@ -113,23 +136,31 @@ impl TopicEditor {
                 &topics.by_id(topic_id).ok_or(Conflict::UnknownTopic(topic_id))?.pages
             }
         };
-        self.page.begin(pages.get(number));
+        editor_for(&mut self.page, topics.table.as_ref()).begin(pages.get(number));
         self.open = Some((topic_id, number));
         Ok(())
     }
 
     fn close_page(&mut self, topics: &mut Topics) {
         let Some((id, number)) = self.open.take() else { return };
-        let Some(page) = self.page.finish(placements(topics)) else { return };
+        if let Some(page) = self.page.as_mut().and_then(PageEditor::finish) {
+            self.put(topics, id, number, page);
+        }
+    }
+
+    /// The topic must be in the trees, or the newest.
+    fn put(&mut self, topics: &mut Topics, id: Uuid, number: i32, page: Page) {
         let pages = self.new.last(id).or_else(|| topics.by_id.get_mut(&id).map(|topic| &mut topic.pages));
-        let pages = pages.expect("the topic of an open page exists");
-        let added = page.len() - pages.get(number).map_or(0, Page::len);
-        pages.set(number, page);
-        topics.partition_count += added;
+        topics.partition_count += pages.expect("the topic of an open page exists").set(number, page);
     }
 }
 
-#[inline]
-fn placements(topics: &Topics) -> &Arc<Placements> {
-    topics.placements.as_ref().expect("the first topic has created the table")
+fn editor_for<'a>(
+    editor: &'a mut Option<PageEditor>,
+    table: Option<&Arc<ReplicaTable>>,
+) -> &'a mut PageEditor {
+    let table = table.expect("the first topic has created the table");
+    // An aborted transaction can return to a state without a table.
+    editor.take_if(|editor| !Arc::ptr_eq(editor.table(), table));
+    editor.get_or_insert_with(|| PageEditor::new(table))
 }

@@ -2,11 +2,12 @@
 //!
 //! Invariant: `by_id` and `ids` contain the same topics.
 
+use crate::ahead::{WINDOW, ends_of, touch_all};
 use crate::map::{Change, Map};
-use crate::page::{Page, SLOTS};
+use crate::page::{Page, PageIter, SLOTS};
 use crate::partition::Partition;
-use crate::placements::Placements;
-use imbl::OrdMap;
+use crate::tree::{Iter, Tree};
+use kraftlog_codecs::metadata::ReplicaTable;
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 use std::sync::Arc;
@@ -15,10 +16,10 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub struct Topics {
     pub(crate) by_id: Map<Uuid, Topic>,
-    pub(crate) ids: OrdMap<Arc<str>, Uuid>,
+    pub(crate) ids: Tree<Arc<str>, Uuid>,
     pub(crate) partition_count: usize,
     /// The table of all pages. An image that never had a topic needs none.
-    pub(crate) placements: Option<Arc<Placements>>,
+    pub(crate) table: Option<Arc<ReplicaTable>>,
 }
 
 /// A topic and its partitions.
@@ -35,6 +36,12 @@ pub(crate) struct Pages {
     /// Page 0. Most topics have no other, and so need no tree.
     first: Option<Page>,
     later: Map<i32, Page>,
+}
+
+/// The partitions of a topic in the order of their numbers.
+pub(crate) struct Partitions<'a> {
+    page: Option<PageIter<'a>>,
+    later: Iter<'a, i32, Arc<Page>>,
 }
 
 impl Topics {
@@ -55,7 +62,21 @@ impl Topics {
 
     /// The topics in the order of their names.
     pub fn iter_by_name(&self) -> impl Iterator<Item = &Topic> {
-        self.ids.values().map(|id| self.by_id(*id).expect("both maps have the same topics"))
+        self.ids.iter().map(|(_, id)| self.by_id(*id).expect("both maps have the same topics"))
+    }
+
+    /// Reads what changes of these partitions will need, as [`ahead`](crate::ahead) does.
+    pub(crate) fn touch(&self, partitions: impl Iterator<Item = (Uuid, i32)>) {
+        let (mut topics, mut pages) = ([None; WINDOW], [None; WINDOW]);
+        for (topic, (topic_id, id)) in topics.iter_mut().zip(partitions) {
+            *topic = self.by_id(topic_id).map(|topic| (topic, id));
+        }
+        touch_all(topics.iter().flatten(), |(topic, _)| ends_of(topic.name()));
+        for (page, (topic, id)) in pages.iter_mut().zip(topics.iter().flatten()) {
+            *page = topic.pages.get(id.div_euclid(SLOTS)).map(|page| (page, *id));
+        }
+        touch_all(pages.iter().flatten(), |(page, _)| page.touch());
+        touch_all(pages.iter().flatten(), |(page, id)| page.touch_entry(*id));
     }
 
     /// The number of topics.
@@ -92,7 +113,7 @@ impl Topic {
 
     /// The partitions in the order of their numbers.
     pub fn partitions(&self) -> impl Iterator<Item = Partition<'_>> {
-        self.pages.iter().flat_map(|(number, page)| page.iter(*number))
+        self.pages.partitions()
     }
 
     /// The number of partitions.
@@ -106,12 +127,47 @@ impl Pages {
         if number == 0 { self.first.as_ref() } else { self.later.get(&number) }
     }
 
-    pub(crate) fn set(&mut self, number: i32, page: Page) {
-        if number == 0 { self.first = Some(page) } else { self.later.insert(number, page) }
+    pub(crate) fn get_mut(&mut self, number: i32) -> Option<&mut Page> {
+        if number == 0 { self.first.as_mut() } else { self.later.get_mut(&number) }
     }
 
-    fn iter(&self) -> impl Iterator<Item = (&i32, &Page)> {
+    /// Returns how many partitions the page has in addition to the one that it replaces.
+    pub(crate) fn set(&mut self, number: i32, page: Page) -> usize {
+        let added = page.len() - self.get(number).map_or(0, Page::len);
+        if number == 0 {
+            self.first = Some(page)
+        } else {
+            self.later.insert(number, page)
+        }
+        added
+    }
+
+    pub(crate) fn partitions(&self) -> Partitions<'_> {
+        Partitions { page: self.first.as_ref().map(|page| page.iter(0)), later: self.later.0.iter() }
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&i32, &Page)> {
         self.first.iter().map(|page| (&0, page)).chain(self.later.iter())
+    }
+}
+
+impl<'a> Partitions<'a> {
+    /// The page with the next partition.
+    #[inline(always)]
+    pub(crate) fn page(&mut self) -> Option<&mut PageIter<'a>> {
+        if self.page.as_ref().is_none_or(PageIter::is_empty) {
+            self.page = self.later.next().map(|(number, page)| page.iter(*number));
+        }
+        self.page.as_mut()
+    }
+}
+
+impl<'a> Iterator for Partitions<'a> {
+    type Item = Partition<'a>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Partition<'a>> {
+        self.page()?.next()
     }
 }
 

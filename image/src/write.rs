@@ -1,17 +1,33 @@
 //! From an image to the records of a snapshot: which ones, and in which order. `records.rs` encodes them.
 
-use crate::group::{Group, boxed};
+use crate::ahead::{ahead, ends_of};
 use crate::image::Image;
 use crate::incomplete::Incomplete;
 use crate::loss::{Loss, Target};
-use crate::records;
+use crate::page::Page;
+use crate::records::{self, Lists, PartitionForm};
+use crate::settings::Settings;
+use crate::topics::{Partitions, Topics};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
+use kraftlog_codecs::uuid::Uuid;
+use std::collections::VecDeque;
 use std::fmt;
+use std::sync::Arc;
+
+/// Enough for a partition with three replicas.
+const USUAL_RECORD_BYTES: usize = 128;
 
 /// The encoded records of a snapshot. Each one is created when it is asked for.
 ///
 /// The groups are in Kafka's order. Inside a group, records are sorted by their keys, so equal images have equal records.
-pub struct SnapshotRecords<'a>(Group<'a, Vec<u8>>);
+/// As an iterator, this allocates each record; [`append_next`](SnapshotRecords::append_next) does not.
+pub struct SnapshotRecords<'a> {
+    groups: VecDeque<Group<'a>>,
+    lists: Box<Lists>,
+}
+
+/// Appends the next record of one kind. False if there is none.
+type Group<'a> = Box<dyn FnMut(&mut Lists, &mut Vec<u8>) -> bool + Send + 'a>;
 
 /// Why an image cannot be written as a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -72,23 +88,35 @@ impl Image {
             return Err(WriteError::NoClusterId(version));
         }
         let target = Target::new(self, version);
-        let if_kept = |kind, group| if target.keeps(kind) { group } else { boxed([]) };
+        let if_kept = |kind, group| if target.keeps(kind) { group } else { each([], |(), _, _| {}) };
+        let configs = ahead(self.configs().iter(), |(resource, _)| ends_of(&*resource.name));
+        let acls = ahead(self.acls().iter(), |(_, acl)| ends_of(&acl.resource_name) ^ ends_of(&acl.host));
         let groups = [
-            boxed([records::feature(METADATA_VERSION, version.0)]),
-            boxed(self.features().iter().map(|(name, level)| records::feature(name, *level))),
-            if_kept(Loss::ZkMigrationState, boxed(self.zk_migration_state().map(records::migration))),
-            if_kept(Loss::ClusterId, boxed(self.cluster_id().map(records::cluster_id))),
-            boxed(self.brokers().values().map(move |broker| records::broker(broker, target))),
-            if_kept(Loss::Controllers, boxed(self.controllers().values().map(records::controller))),
-            boxed(self.topics().iter().flat_map(move |topic| records::topic(topic, target))),
-            boxed(self.configs().iter().flat_map(records::configs)),
-            boxed(self.quotas().iter().flat_map(records::quotas)),
-            boxed(self.next_producer_id().map(records::producer_ids)),
-            boxed(self.acls().iter().map(records::acl)),
-            if_kept(Loss::ScramCredentials, boxed(self.scram_credentials().iter().map(records::credential))),
-            if_kept(Loss::DelegationTokens, boxed(self.delegation_tokens().iter().map(records::token))),
+            each([version.0], |level, _, out| records::feature(METADATA_VERSION, level, out)),
+            each(self.features().iter(), |(name, level), _, out| records::feature(name, *level, out)),
+            if_kept(
+                Loss::ZkMigrationState,
+                each(self.zk_migration_state(), |state, _, out| records::migration(state, out)),
+            ),
+            if_kept(Loss::ClusterId, each(self.cluster_id(), |id, _, out| records::cluster_id(id, out))),
+            each(self.brokers().values(), move |broker, lists, out| {
+                records::broker(broker, target, lists, out)
+            }),
+            if_kept(Loss::Controllers, each(self.controllers().values(), records::controller)),
+            topics(self.topics(), PartitionForm::of(target)),
+            each(settings(configs), |(resource, config), _, out| records::config(resource, config, out)),
+            each(settings(self.quotas().iter()), |(entity, quota), lists, out| {
+                records::quota(entity, quota, lists, out)
+            }),
+            each(self.next_producer_id(), |id, _, out| records::producer_ids(id, out)),
+            each(acls, |acl, _, out| records::acl(acl, out)),
+            if_kept(
+                Loss::ScramCredentials,
+                each(self.scram_credentials().iter(), |one, _, out| records::credential(one, out)),
+            ),
+            if_kept(Loss::DelegationTokens, each(self.delegation_tokens().iter(), records::token)),
         ];
-        Ok(SnapshotRecords(boxed(groups.into_iter().flatten())))
+        Ok(SnapshotRecords { groups: groups.into(), lists: Box::default() })
     }
 
     fn check_complete(&self) -> Result<(), WriteError> {
@@ -96,11 +124,26 @@ impl Image {
     }
 }
 
+impl SnapshotRecords<'_> {
+    /// Appends the next record to `out`. False after the last one.
+    #[inline]
+    pub fn append_next(&mut self, out: &mut Vec<u8>) -> bool {
+        while let Some(group) = self.groups.front_mut() {
+            if group(&mut self.lists, out) {
+                return true;
+            }
+            self.groups.pop_front();
+        }
+        false
+    }
+}
+
 impl Iterator for SnapshotRecords<'_> {
     type Item = Vec<u8>;
 
     fn next(&mut self) -> Option<Vec<u8>> {
-        self.0.next()
+        let mut record = Vec::with_capacity(USUAL_RECORD_BYTES);
+        self.append_next(&mut record).then_some(record)
     }
 }
 
@@ -108,4 +151,42 @@ impl fmt::Debug for SnapshotRecords<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SnapshotRecords").finish_non_exhaustive()
     }
+}
+
+/// One record for each item.
+fn each<'a, T>(
+    items: impl IntoIterator<Item = T, IntoIter: Send + 'a>,
+    write: impl Fn(T, &mut Lists, &mut Vec<u8>) + Send + 'a,
+) -> Group<'a> {
+    let mut items = items.into_iter();
+    Box::new(move |lists, out| items.next().map(|item| write(item, lists, out)).is_some())
+}
+
+/// Each topic, then its partitions.
+fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
+    let mut topics =
+        ahead(topics.iter(), |topic| ends_of(topic.name()) ^ topic.pages.get(0).map_or(0, Page::touch));
+    let mut open = None::<(Uuid, Partitions<'_>)>;
+    Box::new(move |_, out| {
+        if let Some((topic_id, partitions)) = &mut open
+            && let Some(page) = partitions.page()
+        {
+            let written = page.visit_next(
+                #[inline(always)]
+                |partition| records::partition(*topic_id, &partition, form, out),
+            );
+            return written.is_some();
+        }
+        open = topics
+            .next()
+            .inspect(|topic| records::topic(topic, out))
+            .map(|topic| (topic.id(), topic.pages.partitions()));
+        open.is_some()
+    })
+}
+
+fn settings<'a, K: 'a, V: 'a>(
+    all: impl Iterator<Item = (&'a K, &'a Settings<V>)>,
+) -> impl Iterator<Item = (&'a K, (&'a Arc<str>, &'a V))> {
+    all.flat_map(|(owner, settings)| settings.iter().map(move |setting| (owner, setting)))
 }

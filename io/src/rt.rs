@@ -9,6 +9,7 @@ use crate::disk::{self, Disk};
 use crate::error::Result;
 use crate::lock::{DirId, DirLock, HeldLock, LockError};
 use std::future::Future;
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -60,6 +61,14 @@ pub trait Rt: Send + Sync {
     /// Those of [`spawn_lane`](Rt::spawn_lane).
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.spawn_shared_lane(name, dir, lane)
+    }
+
+    /// How many lanes can compute at the same time.
+    ///
+    /// The default is one, so that a simulated run does not depend on the machine. A runtime that wraps another one must forward this,
+    /// or snapshots are loaded on one lane.
+    fn parallelism(&self) -> NonZeroUsize {
+        NonZeroUsize::MIN
     }
 
     /// Completes after `time`, on any executor, and never earlier. If the clock cannot represent the end, it

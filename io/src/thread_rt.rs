@@ -16,6 +16,7 @@ use crate::timer::{self, Sleep, Timer};
 use crate::uring;
 use std::future::Future;
 use std::hash::{BuildHasher, RandomState};
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -100,6 +101,10 @@ impl Rt for ThreadRt {
             }
             None => executor::block_on(guarded(lane, route)),
         })
+    }
+
+    fn parallelism(&self) -> NonZeroUsize {
+        std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {

@@ -6,6 +6,7 @@ use crate::secrets::Secrets;
 use crate::state::change::print_changes;
 use crate::state::load::load;
 use crate::state::point::{self, Point};
+use crate::state::threads::Threads;
 use clap::Args;
 use std::path::PathBuf;
 
@@ -26,11 +27,13 @@ pub(crate) struct DiffArgs {
     /// Also print passwords and keys.
     #[arg(long)]
     show_secrets: bool,
+    #[command(flatten)]
+    threads: Threads,
 }
 
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let before = load(&args.a, args.from)?;
-    let after = load(args.b.as_ref().unwrap_or(&args.a), args.to)?;
+    let before = load(&args.a, args.from, args.threads)?;
+    let after = load(args.b.as_ref().unwrap_or(&args.a), args.to, args.threads)?;
     let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), out)?;
     Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

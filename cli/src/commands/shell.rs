@@ -7,6 +7,7 @@ use crate::secrets::Secrets;
 use crate::shell::{Line, Session, read_commands};
 use crate::state::load::load;
 use crate::state::point::{self, Point};
+use crate::state::threads::Threads;
 use crate::state::tree::Node;
 use clap::Args;
 use std::ffi::OsString;
@@ -29,6 +30,8 @@ pub(crate) struct ShellArgs {
     /// Also print passwords and keys.
     #[arg(long)]
     show_secrets: bool,
+    #[command(flatten)]
+    threads: Threads,
 }
 
 pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -38,7 +41,7 @@ pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
     let words = Vec::from_iter(words.map(|word| word.to_string_lossy().into_owned()));
     refuse_second_path(Path::new(path), &words)?;
     let line = Line::of(words)?;
-    let image = load(Path::new(path), args.at)?;
+    let image = load(Path::new(path), args.at, args.threads)?;
     let mut session = Session::new(Node::root(&image, Secrets::shown_if(args.show_secrets)), out);
     match line {
         Some(line) => session.run(line).map(|()| session.exit),

@@ -4,6 +4,7 @@ use super::{machine, read_config};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, say};
 use crate::restore::loss::topics_line;
+use crate::state::threads::Threads;
 use crate::verify::failure::of_verify;
 use crate::verify::findings::{line, node_object, print_findings, print_notes, print_summary};
 use crate::verify::progress::with_bar;
@@ -28,6 +29,8 @@ pub(crate) struct VerifyArgs {
     /// Read beside a running node. Files that grow or vanish are no findings.
     #[arg(long)]
     live: bool,
+    #[command(flatten)]
+    threads: Threads,
 }
 
 pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -35,6 +38,7 @@ pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> 
     targets.extend(args.dirs.iter().map(Target::dir));
     let mut options = VerifyOptions::default();
     (options.deep, options.live, options.two_threads) = (args.deep, args.live, true);
+    options.load_threads = Some(args.threads.count());
     if args.live {
         say(
             "warning: beside a running node, the end of the log may look torn; with --live this is no finding",

@@ -3,6 +3,7 @@
 use crate::exit::{Exit, Failure};
 use crate::input::read_settings;
 use crate::output::say;
+use crate::state::threads::Threads;
 use clap::{Args, value_parser};
 use kraftlog::settings::Settings;
 use kraftlog::{LogConfig, NodeId};
@@ -44,6 +45,8 @@ pub(crate) struct ObserveArgs {
     /// Serve /metrics for Prometheus and /ready over HTTP, for example on 127.0.0.1:9404.
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) status_listener: Option<String>,
+    #[command(flatten)]
+    threads: Threads,
 }
 
 impl ObserveArgs {
@@ -77,6 +80,7 @@ impl ObserveArgs {
         }
         let mut config = ObserverConfig::new(&self.dir, connection);
         config.log = log_config(&settings, &config.log)?;
+        config.log.load_threads = Some(self.threads.count());
         config.cluster_id.clone_from(&self.cluster_id);
         (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
         Ok(config)

@@ -2,22 +2,24 @@
 
 use super::names::printable;
 use super::point::{Point, utc};
+use super::threads::Threads;
 use crate::dump::io_failure;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::say;
 use crate::verify::findings::{first_ones, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::Offset;
-use kraftlog::offline::{self, Finding, State, StateError, state_at};
+use kraftlog::offline::{self, Finding, State, StateError, state_at_on};
 use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, rt};
 use std::path::Path;
 
 /// The image at a point, or at the end. Says on standard error what it lacks.
-pub(crate) fn load(path: &Path, at: Option<Point>) -> Result<Image, Failure> {
+pub(crate) fn load(path: &Path, at: Option<Point>, threads: Threads) -> Result<Image, Failure> {
     path.metadata().map_err(|error| io_failure(path, "open", &error))?;
     let point = at.map_or(offline::Point::End, offline::Point::from);
-    let state = with_bar(|bar| rt::block_on(state_at(&*PortableDisk::new(), path, point, bar)));
+    let state =
+        with_bar(|bar| rt::block_on(state_at_on(&*PortableDisk::new(), path, point, threads.count(), bar)));
     let State { image, end, open_transaction, is_at_point, stopped_at, doubts, .. } =
         state.map_err(|error| failure(path, at, &error))?;
     let newest = image.provenance().timestamp_ms;

@@ -8,4 +8,5 @@ mod entry;
 pub(crate) mod load;
 pub(crate) mod names;
 pub(crate) mod point;
+pub(crate) mod threads;
 pub(crate) mod tree;

@@ -28,6 +28,7 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
     ("`foreign`", &["identity/other-node"]),
     ("several directories", &["the_logs_of_one_quorum_agree"]),
     ("`--deep`", &["snapshot/other-state"]),
+    ("`--threads COUNT`", &["the_number_of_threads_changes_no_output"]),
     ("`--live`", &["a_locked_directory_is_refused_under_each_name_unless_it_is_read_live"]),
     ("none", &["derived/index-entry", "derived/state", "torn/header", "snapshot/record", "kafka-files"]),
     (

@@ -106,3 +106,17 @@ fn diff_has_the_paths_and_values_of_the_tree_and_both_escape_names() {
     }
     assert!(text.contains(r"grüße\n") && !text.contains("grüße\n"), "{text}");
 }
+
+#[test]
+fn the_number_of_threads_changes_no_output() {
+    let place = lived();
+    for command in [&["shell", "d", "tree", "/image"][..], &["diff", "rare", "d"], &["verify", "--deep", "d"]]
+    {
+        let run = |more: &[&str]| place.run(&[&command[..1], more, &command[1..]].concat());
+        let [default, one, seven] =
+            [&[][..], &["--threads", "1"], &["--threads", "7"]].map(run).map(|ran| (ran.code, ran.out));
+        assert!(default.0 <= 1 && !default.1.is_empty() && one == default && seven == default, "{command:?}");
+        let refused = run(&["--threads", "0"]);
+        assert!(refused.code == 2 && refused.err.contains("--threads"), "{}", refused.err);
+    }
+}

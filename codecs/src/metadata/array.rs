@@ -2,8 +2,9 @@
 //!
 //! Invariant: the bytes of an [`Array`] are complete, valid elements. [`Array::read`] checks them, [`ArrayBuf`] writes them, and
 //! [`Array::of`] gets as many bytes as its elements need, which are valid with any value. So the iteration cannot fail; a failure
-//! would be a bug and panics.
+//! would be a bug and panics. In an array of a [`CodeReader`], the bytes are codes, and every code has an element.
 
+use super::coded::{CodeReader, ReplicaCode};
 use super::schema::{Field, TagPath, TagVisitor};
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
@@ -37,11 +38,13 @@ impl<'a> Element<'a> for &'a str {
 /// A borrowed array in its encoded form. Two arrays are equal if they have equal elements in the same
 /// order.
 ///
-/// It has only the size of a slice, because the values that contain it are moved once for every record. The
+/// It stores no count, because the values that contain it are moved once for every record. The
 /// number of elements is computed from the bytes if all elements have the same size, otherwise by
 /// iteration.
 pub struct Array<'a, T> {
     bytes: &'a [u8],
+    /// Set if the bytes are codes.
+    codes: Option<&'a CodeReader>,
     of: PhantomData<T>,
 }
 
@@ -49,19 +52,32 @@ impl<'a, T: Element<'a>> Array<'a, T> {
     /// An array without elements.
     #[inline]
     pub fn empty() -> Self {
-        Array { bytes: &[], of: PhantomData }
+        Array::encoded(&[])
+    }
+
+    #[inline(always)]
+    fn encoded(bytes: &'a [u8]) -> Self {
+        Array { bytes, codes: None, of: PhantomData }
+    }
+
+    #[inline(always)]
+    pub(super) fn coded(codes: &'a [ReplicaCode], reader: &'a CodeReader) -> Self {
+        Array { bytes: codes.as_flattened(), codes: Some(reader), of: PhantomData }
     }
 
     /// The array with these elements of a fixed size.
     #[inline(always)]
     pub(super) fn of(bytes: &'a [u8]) -> Self {
         debug_assert!(T::WIDTH != 0 && bytes.len().is_multiple_of(T::WIDTH), "{} bytes", bytes.len());
-        Array { bytes, of: PhantomData }
+        Array::encoded(bytes)
     }
 
     /// Number of elements. If their sizes differ, this iterates over all of them.
     #[inline]
     pub fn len(&self) -> usize {
+        if self.codes.is_some() {
+            return self.bytes.len() / size_of::<ReplicaCode>();
+        }
         self.bytes.len().checked_div(T::WIDTH).unwrap_or_else(|| self.iter().count())
     }
 
@@ -72,27 +88,41 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         self.bytes.is_empty()
     }
 
-    /// The encoded elements, without the count.
+    /// The encoded elements, without the count. For a list of a [`CodeReader`], such as those of a metadata image, this allocates;
+    /// prefer [`iter`](Array::iter).
     #[inline]
     pub fn as_bytes(&self) -> &'a [u8] {
-        self.bytes
+        self.codes.map_or(self.bytes, |reader| reader.elements(self.bytes, T::WIDTH))
+    }
+
+    /// As [`as_bytes`](Array::as_bytes), but the list of a [`CodeReader`] is encoded in the result of `room` if it fits.
+    #[inline(always)]
+    pub fn as_bytes_in<'b>(&self, room: impl FnOnce() -> &'b mut [u8]) -> &'b [u8]
+    where
+        'a: 'b,
+    {
+        let Some(room) = self.codes.and_then(|_| room().get_mut(..self.len() * T::WIDTH)) else {
+            return self.as_bytes();
+        };
+        self.copy_to(room);
+        room
     }
 
     /// The elements in order.
     #[inline]
     pub fn iter(&self) -> Iter<'a, T> {
-        Iter { rest: Reader::new(self.bytes), of: PhantomData }
+        Iter { rest: Reader::new(self.bytes), codes: self.codes, of: PhantomData }
     }
 
     /// The element at `index`. If the sizes differ, this iterates up to it.
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, index: usize) -> Option<T> {
         let width = T::WIDTH;
         if width == 0 {
             return self.iter().nth(index);
         }
-        let bytes = self.bytes.get(index.checked_mul(width)?..)?;
-        if bytes.is_empty() { None } else { Some(element(&mut Reader::new(bytes))) }
+        let width = if self.codes.is_some() { size_of::<ReplicaCode>() } else { width };
+        Array { bytes: self.bytes.get(index.checked_mul(width)?..)?, ..*self }.iter().next()
     }
 
     /// True if an element equals `value`.
@@ -111,7 +141,7 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         let width = T::WIDTH;
         if width != 0 {
             let bytes = reader.take(count.saturating_mul(width))?;
-            return Ok(Array { bytes, of: PhantomData });
+            return Ok(Array::encoded(bytes));
         }
         Array::read_varying(reader, count)
     }
@@ -123,7 +153,16 @@ impl<'a, T: Element<'a>> Array<'a, T> {
             T::read(reader)?;
         }
         let bytes = start.get(..start.len() - reader.len()).ok_or(DecodeError::Truncated)?;
-        Ok(Array { bytes, of: PhantomData })
+        Ok(Array::encoded(bytes))
+    }
+
+    /// Writes the elements of a fixed size into exactly as many bytes as they need.
+    #[inline(always)]
+    pub(super) fn copy_to(&self, out: &mut [u8]) {
+        let Some(reader) = self.codes else { return out.copy_from_slice(self.bytes) };
+        for (place, code) in out.chunks_exact_mut(T::WIDTH).zip(self.bytes.as_chunks().0) {
+            place.copy_from_slice(reader.element(*code, T::WIDTH));
+        }
     }
 
     pub(crate) fn visit_items(&self, name: &'static str, path: &TagPath<'_>, visit: &mut TagVisitor<'_>) {
@@ -154,7 +193,13 @@ impl<'a, T: Element<'a>> Default for Array<'a, T> {
 impl<'a, T: Element<'a>> PartialEq for Array<'a, T> {
     #[inline]
     fn eq(&self, other: &Self) -> bool {
-        if T::WIDTH != 0 { self.bytes == other.bytes } else { self.iter().eq(other.iter()) }
+        if self.is_empty() || other.is_empty() {
+            self.is_empty() == other.is_empty()
+        } else if T::WIDTH != 0 && self.codes.is_none() && other.codes.is_none() {
+            self.bytes == other.bytes
+        } else {
+            self.iter().eq(other.iter())
+        }
     }
 }
 
@@ -186,14 +231,18 @@ impl<'a, T: Element<'a>> IntoIterator for &Array<'a, T> {
 #[derive(Clone, Debug)]
 pub struct Iter<'a, T> {
     rest: Reader<'a>,
+    codes: Option<&'a CodeReader>,
     of: PhantomData<T>,
 }
 
 impl<'a, T: Element<'a>> Iterator for Iter<'a, T> {
     type Item = T;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<T> {
+        if let Some(reader) = self.codes {
+            return Some(element(&mut Reader::new(reader.element(self.rest.array().ok()?, T::WIDTH))));
+        }
         // An element has at least one byte.
         if self.rest.is_empty() { None } else { Some(element(&mut self.rest)) }
     }
@@ -201,7 +250,7 @@ impl<'a, T: Element<'a>> Iterator for Iter<'a, T> {
     #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         let bytes = self.rest.len();
-        match bytes.checked_div(T::WIDTH) {
+        match bytes.checked_div(if self.codes.is_some() { size_of::<ReplicaCode>() } else { T::WIDTH }) {
             Some(exact) => (exact, Some(exact)),
             None => (usize::from(bytes > 0), Some(bytes)),
         }
@@ -293,7 +342,7 @@ impl<T: Element<'static>> ArrayBuf<T> {
     /// The elements as an [`Array`] for a record.
     #[inline]
     pub fn array(&self) -> Array<'_, T::At<'_>> {
-        Array { bytes: &self.bytes, of: PhantomData }
+        Array::encoded(&self.bytes)
     }
 }
 
@@ -316,13 +365,21 @@ impl<'a, T: Element<'a>> Field<'a> for Array<'a, T> {
         let (array, rest) = reader.rest().split_at_checked(usize::from(count) * T::WIDTH + 1 - T::WIDTH)?;
         let (_, bytes) = array.split_first()?;
         *reader = Reader::new(rest);
-        Some(Array { bytes, of: PhantomData })
+        Some(Array::encoded(bytes))
     }
 
-    #[inline]
+    #[inline(always)]
     fn write(&self, out: &mut impl Put) -> Result<(), EncodeError> {
+        if self.is_empty() {
+            return out.put_compact_len(Some(0));
+        }
         out.put_compact_len(Some(self.len()))?;
-        out.put(self.bytes);
+        match self.codes {
+            None => out.put(self.bytes),
+            Some(reader) => {
+                self.bytes.as_chunks().0.iter().for_each(|code| out.put(reader.element(*code, T::WIDTH)));
+            }
+        }
         Ok(())
     }
 

@@ -11,6 +11,7 @@
 //! tagged fields must be in order and have the correct size, and there must be no extra bytes.
 
 mod array;
+mod coded;
 mod known;
 mod schema;
 #[cfg(test)]
@@ -19,6 +20,7 @@ mod tests;
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 pub use array::{Array, ArrayBuf, Element, Iter};
+pub use coded::{CodeReader, ReplicaCode, ReplicaTable};
 pub use known::{Known, NotKnown, examine};
 pub use schema::{Field, TagPath, TagVisitor};
 

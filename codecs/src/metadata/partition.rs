@@ -2,6 +2,7 @@
 
 use super::array::Array;
 use super::schema::schema;
+use super::{FRAME_VERSION, PARTITION, PARTITION_VERSION_MAX};
 use crate::tagged::UnknownTags;
 use crate::uuid::Uuid;
 
@@ -40,8 +41,53 @@ schema! {
 
 /// The encoded length of an empty array: one more than the number of elements.
 const EMPTY: u8 = 1;
+/// Frame, ids, five lengths, leader and epochs, and the number of tagged fields.
+const USUAL_BYTES_WITHOUT_LISTS: usize = 3 + 20 + 5 + 12 + 1;
 
 impl<'a> PartitionRecord<'a> {
+    /// Appends the value of the record if it is the usual one of a snapshot: a version with directories, no reassignment, and no tagged
+    /// fields. For any other record, this returns false; use [`MetadataRecord::encode`](super::MetadataRecord::encode).
+    ///
+    /// The bytes are those of `encode`, but their number is known before the first one is written.
+    #[inline(always)]
+    pub fn encode_usual(&self, version: i16, out: &mut Vec<u8>) -> bool {
+        let counts = [self.replicas.len(), self.isr.len(), self.directories.len()];
+        let length = |count| u8::try_from(count + usize::from(EMPTY));
+        let lengths = [length(counts[0]), length(counts[1]), length(counts[2])];
+        let (Ok(version @ 1..=PARTITION_VERSION_MAX), [Ok(replicas @ ..0x80), Ok(isr @ ..0x80), Ok(directories @ ..0x80)]) =
+            (u8::try_from(version), lengths)
+        else {
+            return false;
+        };
+        let has_tags = self.leader_recovery_state != 0
+            || self.eligible_leader_replicas.is_some()
+            || self.last_known_elr.is_some()
+            || !self.unknown_tags.is_empty();
+        if has_tags || !self.removing_replicas.is_empty() || !self.adding_replicas.is_empty() {
+            return false;
+        }
+        let sizes = [4 * counts[0], 4 * counts[1], 16 * counts[2]];
+        let start = out.len();
+        // The last zero is the number of tagged fields.
+        out.resize(start + USUAL_BYTES_WITHOUT_LISTS + sizes[0] + sizes[1] + sizes[2], 0);
+        let mut rest = out.get_mut(start..).unwrap_or_default();
+        let mut next = |size: usize| rest.split_off_mut(..size).expect("the size was computed");
+        next(3).copy_from_slice(&[FRAME_VERSION, PARTITION, version]);
+        next(4).copy_from_slice(&self.partition_id.to_be_bytes());
+        next(16).copy_from_slice(&self.topic_id.0);
+        next(1).copy_from_slice(&[replicas]);
+        self.replicas.copy_to(next(sizes[0]));
+        next(1).copy_from_slice(&[isr]);
+        self.isr.copy_to(next(sizes[1]));
+        next(2).copy_from_slice(&[EMPTY, EMPTY]);
+        for number in [self.leader, self.leader_epoch, self.partition_epoch] {
+            next(4).copy_from_slice(&number.to_be_bytes());
+        }
+        next(1).copy_from_slice(&[directories]);
+        self.directories.copy_to(next(sizes[2]));
+        true
+    }
+
     /// Reads the body of a partition whose replicas are all in sync and which no reassignment changes. `None` for any other body.
     ///
     /// Most records of a snapshot have such a body. Its arrays have the same length or none, so the positions of all fields
@@ -115,6 +161,36 @@ mod tests {
 
     fn long(body: &[u8], version: i16) -> Option<PartitionRecord<'_>> {
         PartitionRecord::read_whole(Reader::new(body), version).ok()
+    }
+
+    #[test]
+    fn the_short_way_writes_the_same_as_the_long_one_or_nothing() {
+        let mut written = 0;
+        for version in 0..=PartitionRecord::HIGHEST_VERSION + 1 {
+            for replicas in [0, 1, 3, 126, 127] {
+                let body = in_sync(replicas, 1);
+                let usual = long(&body, 1).unwrap();
+                let (list, none) = (usual.replicas, Array::empty());
+                for record in [
+                    usual,
+                    PartitionRecord { isr: none, ..usual },
+                    PartitionRecord { directories: Array::empty(), ..usual },
+                    PartitionRecord { removing_replicas: list, ..usual },
+                    PartitionRecord { adding_replicas: list, ..usual },
+                    PartitionRecord { leader_recovery_state: 1, ..usual },
+                    PartitionRecord { eligible_leader_replicas: Some(none), ..usual },
+                    PartitionRecord { last_known_elr: Some(list), ..usual },
+                ] {
+                    let (mut short, mut expected) = (vec![7], vec![7]);
+                    if record.encode_usual(version, &mut short) {
+                        MetadataRecord::from(record).encode(version, &mut expected).unwrap();
+                        written += 1;
+                    }
+                    assert_eq!(short, expected, "version {version} of {record:?}");
+                }
+            }
+        }
+        assert_eq!(written, 2 * (4 * 3 + 2));
     }
 
     #[test]

@@ -4,12 +4,13 @@
 //! node knows each cluster id that a reader has seen.
 
 use super::error::LoadError;
+use super::load::load;
 use super::published::Published;
 use super::snapshots;
 use super::state::State;
 use crate::contents::observed::Observed;
 use crate::log::handle::MetadataLog;
-use crate::log::replay::Replayed;
+use crate::log::replay::{Replay, Replayed};
 use crate::node::{IdentityFiles, LearnedClusterId};
 use crate::values::conflict::ReplayConflict;
 use crate::values::error::ErrorKind;
@@ -48,13 +49,13 @@ impl LoaderLane {
     }
 
     async fn follow(&self) -> Result<Infallible, LoadError> {
-        let (mut replay, mut state) = (self.log.replay(None), State::default());
+        let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
         // Under constant load, a replay may never catch up. So it is enough to reach what was committed at the last image.
         let mut goal = self.log.high_watermark();
         loop {
-            let step = self.with_retries(async || Ok(replay.next().await?)).await?;
+            let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
             let of_log = match &step {
-                Replayed::Batch(batch) if batch.snapshot().is_none() => Some(batch.header()),
+                Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
             };
             // If this batch begins a transaction, the image must still pass the control batches before it.
@@ -73,10 +74,30 @@ impl LoaderLane {
             } else if !matches!(step, Replayed::CaughtUp(_)) {
                 continue;
             }
+            state.publish();
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
             goal = self.log.high_watermark();
             self.publish(&state);
             snapshots::begin_if_due(&self.log, &self.published);
+        }
+    }
+
+    /// A snapshot is loaded into `state` at once, so its first step is its end.
+    async fn next_step(&self, replay: &mut Replay, state: &mut State) -> Result<Replayed, LoadError> {
+        loop {
+            let step = replay.next().await?;
+            let Replayed::Snapshot { id, .. } = step else { return Ok(step) };
+            *state = State::default();
+            let read = match load(self.log.shared(), id).await {
+                Ok(loaded) => {
+                    *state = loaded.inspect_err(|error| self.keep_records(error, None))?;
+                    Ok(())
+                }
+                Err(error) => Err(error),
+            };
+            if let Some(step) = replay.end_offered(read)? {
+                return Ok(step);
+            }
         }
     }
 

@@ -22,11 +22,13 @@
 //! directory that no node will use, call `log.update_high_watermark(log.end_offset())` first.
 //!
 //! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
-//! lock guards what is published, and they take no other lock while they hold it.
+//! lock guards what is published, and they take no other lock while they hold it. Up to
+//! [`load_threads`](crate::LogConfig::load_threads) threads `kraftlog-snapshot-read` load a snapshot.
 
 mod error;
 mod follow;
 mod handle;
+mod load;
 mod published;
 mod snapshots;
 mod state;

@@ -16,6 +16,7 @@ use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_image::Image;
 use kraftlog_io::Rt;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -84,23 +85,25 @@ async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
 }
 
 async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
-    let (id, records) = (id_of(image), image.snapshot_records()?);
+    let (id, mut records) = (id_of(image), image.snapshot_records()?);
     // A log that does not check its records knows no transactions.
     if !log.shared().config.check_records && has_begin(log, id.end_offset).await {
         return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None }.into());
     }
     let mut writer = log.create_snapshot(id).await?;
-    let (mut chunk, mut bytes) = (Vec::new(), 0);
-    for record in records {
-        if bytes + record.len() > CHUNK_BYTES_MAX && !chunk.is_empty() {
-            writer.append(&chunk).await?;
-            chunk.clear();
-            bytes = 0;
+    let (mut bytes, mut places) = (Vec::new(), Vec::new());
+    loop {
+        let start = bytes.len();
+        let has_more = records.append_next(&mut bytes);
+        if !has_more || (bytes.len() > CHUNK_BYTES_MAX && start > 0) {
+            writer.append(&Vec::from_iter(places.drain(..).map(|place| &bytes[place]))).await?;
+            bytes.drain(..start);
         }
-        bytes += record.len();
-        chunk.push(record);
+        if !has_more {
+            break;
+        }
+        places.push(places.last().map_or(0, |last: &Range<usize>| last.end)..bytes.len());
     }
-    writer.append(&chunk).await?;
     Ok(writer.freeze().await?)
 }
 

@@ -5,14 +5,16 @@ use crate::bootstrap::{HistoryError, ReplayedState};
 use crate::contents::marks::Mark;
 use crate::log::replay::{ReplayError, Replayed};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use kraftlog_image::{Image, Replayer, SnapshotLoader};
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_image::{Image, PackedBatch, Replayer, SnapshotLoader};
 use std::cell::Cell;
+use std::num::NonZeroUsize;
 
 #[derive(Default)]
 pub(super) struct State {
     replayer: Replayer,
-    /// Set between the begin and the end of a snapshot.
-    loading: Option<SnapshotLoader>,
+    /// Set between the begin and the end of a snapshot, with the number of threads for the end.
+    loading: Option<(SnapshotLoader, NonZeroUsize)>,
     pub(super) replayed: ReplayedState,
     /// The first rule of `replayed` that was broken.
     broken_rule: Option<HistoryError>,
@@ -21,8 +23,32 @@ pub(super) struct State {
 }
 
 impl State {
+    /// The state at the begin of a snapshot.
+    pub(super) fn loading(id: SnapshotId, loader: SnapshotLoader, threads: NonZeroUsize) -> State {
+        State { loading: Some((loader, threads)), snapshot: Some(id), ..State::default() }
+    }
+
+    /// Applies the next batch of the snapshot.
+    pub(super) fn apply_packed(&mut self, batch: PackedBatch) -> Result<(), LoadError> {
+        let Some((loader, _)) = &mut self.loading else { unreachable!("a snapshot has begun") };
+        for (offset, value) in batch.other_records().filter(|(_, value)| Mark::of_value(value).is_some()) {
+            if let Ok(framed) = MetadataRecord::decode(value)
+                && let Err(error) = self.replayed.apply_record(Offset(offset), &framed.record)
+            {
+                self.broken_rule.get_or_insert(error);
+            }
+        }
+        loader.apply_packed(batch).map_err(|cause| LoadError::Conflict { snapshot: self.snapshot, cause })
+    }
+
+    /// May lack the batches since [`publish`](State::publish).
     pub(super) fn image(&self) -> &Image {
         self.replayer.image()
+    }
+
+    /// Makes the image of all steps so far.
+    pub(super) fn publish(&mut self) {
+        self.replayer.publish_staged();
     }
 
     /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
@@ -43,8 +69,11 @@ impl State {
         if let Err(error) = self.replayed.apply_selected(step, is_marked) {
             self.broken_rule.get_or_insert(error);
         }
-        // A newer Kafka may have other rules. Whether it has written a snapshot is known at the end of that.
-        let knows_rules = self.loading.is_none() && self.image().incomplete().is_none();
+        if self.broken_rule.is_some() {
+            self.publish();
+        }
+        // A newer Kafka may have other rules.
+        let knows_rules = self.image().incomplete().is_none();
         self.broken_rule.take_if(|_| knows_rules).map_or(Ok(has_begin.get()), |error| Err(error.into()))
     }
 
@@ -54,23 +83,18 @@ impl State {
         match step {
             Replayed::Bootstrap(_) => {}
             Replayed::Restart { .. } => *self = State::default(),
-            Replayed::Snapshot { id, head } => {
-                let loading = SnapshotLoader::new(id.end_offset.0, id.epoch.0)
-                    .with_timestamp_ms(head.last_contained_log_timestamp);
-                *self = State { loading: Some(loading), snapshot: Some(*id), ..State::default() };
-            }
+            Replayed::Snapshot { id, .. } => unreachable!("snapshot {id} is loaded, not replayed"),
             Replayed::Batch(batch) => {
-                assert_eq!(batch.snapshot(), snapshot, "the batch belongs to what is being read");
+                assert_eq!(batch.snapshot(), None, "the batch belongs to the log");
                 let offset = Offset(batch.header().base_offset);
                 let batch = batch.plain().map_err(|cause| ReplayError::BadBatch { offset, cause })?;
-                match &mut self.loading {
-                    Some(loading) => loading.apply_batch(&batch).map_err(conflict)?,
-                    None => self.replayer.apply_batch(&batch).map_err(conflict)?,
-                }
+                self.replayer.stage_batch(&batch, i64::MAX).map_err(conflict)?;
             }
             Replayed::SnapshotEnd { id } => {
-                let Some(loading) = self.loading.take() else { unreachable!("snapshot {id} has not begun") };
-                self.replayer = Replayer::new(loading.finish().map_err(conflict)?);
+                let Some((loader, threads)) = self.loading.take() else {
+                    unreachable!("snapshot {id} has not begun")
+                };
+                self.replayer = Replayer::new(loader.finish_on(threads).map_err(conflict)?);
             }
             Replayed::CaughtUp(id) => self.replayer.advance(id.end_offset.0, id.epoch.0),
         }

@@ -178,6 +178,9 @@ enum State {
     /// Nothing is chosen yet.
     Begin,
     Snapshot(Box<SnapshotReader>),
+    /// The caller reads this snapshot.
+    #[cfg(feature = "loader")]
+    Offered(SnapshotId),
     /// Batches of the log that were read and not returned yet.
     Log(Bytes),
 }
@@ -193,6 +196,8 @@ pub struct Replay {
     interrupted: Option<SnapshotId>,
     /// Snapshots that were found damaged.
     damaged: Vec<(SnapshotId, SnapshotFault)>,
+    #[cfg(feature = "loader")]
+    offers_snapshots: bool,
 }
 
 impl MetadataLog {
@@ -204,8 +209,16 @@ impl MetadataLog {
     /// - Apply the records of a metadata transaction, between Begin and End, as one step.
     /// - [`Replayed::Snapshot`] and [`Replayed::Restart`] mean: forget the state so far.
     pub fn replay(&self, from: Option<Offset>) -> Replay {
-        let (log, state) = (self.clone(), State::Begin);
-        Replay { log, next: from, state, caught_up: None, interrupted: None, damaged: Vec::new() }
+        Replay {
+            log: self.clone(),
+            next: from,
+            state: State::Begin,
+            caught_up: None,
+            interrupted: None,
+            damaged: Vec::new(),
+            #[cfg(feature = "loader")]
+            offers_snapshots: false,
+        }
     }
 }
 
@@ -222,6 +235,8 @@ impl Replay {
             let step = match &mut self.state {
                 State::Begin => self.begin().await?,
                 State::Snapshot(_) => Some(self.snapshot_step().await?),
+                #[cfg(feature = "loader")]
+                State::Offered(id) => unreachable!("snapshot {id} has not ended"),
                 State::Log(_) => self.log_step().await?,
             };
             if let Some(step) = step {
@@ -247,6 +262,26 @@ impl Replay {
         self.next
     }
 
+    /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be
+    /// [`end_offered`](Self::end_offered).
+    #[cfg(feature = "loader")]
+    pub(crate) fn offering_snapshots(self) -> Replay {
+        Replay { offers_snapshots: true, ..self }
+    }
+
+    /// The step that follows from the caller's read of the snapshot. `None` if the log does not list it any more.
+    #[cfg(feature = "loader")]
+    pub(crate) fn end_offered(
+        &mut self,
+        read: Result<(), SnapshotError>,
+    ) -> Result<Option<Replayed>, ReplayError> {
+        let State::Offered(id) = self.state else { unreachable!("a snapshot was offered") };
+        match self.end_snapshot(id, read) {
+            Err(ReplayError::Snapshot(SnapshotError::Unknown { .. })) => Ok(None),
+            step => step.map(Some),
+        }
+    }
+
     async fn begin(&mut self) -> Result<Option<Replayed>, ReplayError> {
         let start = self.log.start_offset();
         if self.next.is_some_and(|next| next >= start) {
@@ -263,6 +298,11 @@ impl Replay {
             self.state = State::Log(Bytes::new());
             return Ok(None);
         };
+        #[cfg(feature = "loader")]
+        if self.offers_snapshots && id != SnapshotId::ZERO {
+            self.drop_state(State::Offered(id));
+            return Ok(Some(Replayed::Snapshot { id, head: SnapshotHead::default() }));
+        }
         let reader = match self.log.open_snapshot(id).await {
             Ok(reader) => reader,
             Err(SnapshotError::Invalid { fault, .. }) => return self.restart(id, fault).map(Some),
@@ -329,18 +369,28 @@ impl Replay {
                     let (header, bytes) = (*batch.header(), batch.bytes().clone());
                     return Ok(Replayed::Batch(ReplayBatch::new(header, bytes, Some(id), Offset::ZERO)));
                 }
-                Ok(None) => {
-                    self.next = Some(id.end_offset);
-                    self.state = State::Log(Bytes::new());
-                    return Ok(Replayed::SnapshotEnd { id });
-                }
-                Err(SnapshotError::Invalid { fault, .. }) => return self.restart(id, fault),
-                Err(error) => {
-                    // A reader returns its error forever, so the next step needs a new one.
-                    self.drop_state(State::Begin);
-                    self.interrupted = Some(id);
-                    return Err(error.into());
-                }
+                ended => return self.end_snapshot(id, ended.map(drop)),
+            }
+        }
+    }
+
+    fn end_snapshot(
+        &mut self,
+        id: SnapshotId,
+        read: Result<(), SnapshotError>,
+    ) -> Result<Replayed, ReplayError> {
+        match read {
+            Ok(()) => {
+                self.next = Some(id.end_offset);
+                self.state = State::Log(Bytes::new());
+                Ok(Replayed::SnapshotEnd { id })
+            }
+            Err(SnapshotError::Invalid { fault, .. }) => self.restart(id, fault),
+            Err(error) => {
+                // A reader returns its error forever, so the next step needs a new one.
+                self.drop_state(State::Begin);
+                self.interrupted = Some(id);
+                Err(error.into())
             }
         }
     }

@@ -25,13 +25,6 @@ pub(crate) struct Chain {
     pub(crate) log_end: Option<EpochEnd>,
 }
 
-/// What a visitor gets, in this order. Batches are not compressed.
-pub(crate) enum Step<'a> {
-    Snapshot { position: u64, batch: &'a Batch<'a> },
-    SnapshotEnd,
-    Log { path: &'a Path, position: u64, batch: &'a Batch<'a> },
-}
-
 /// Why a chain was not read to its end.
 pub(crate) enum Stop<E> {
     Io(IoError),
@@ -102,28 +95,18 @@ impl Chain {
         self.snapshot.as_ref().map_or(Offset::ZERO, |(id, _)| id.end_offset)
     }
 
-    /// Visits all batches, until the visitor returns an error. Memory is that of one batch.
-    pub(crate) async fn read<E>(
+    /// Visits the batches of the log, without their compression and each with its file and position, until the visitor returns an
+    /// error. Memory is that of one batch.
+    pub(crate) async fn read_log<E>(
         &self,
         disk: &dyn Disk,
         progress: OnProgress<'_>,
-        mut visit: impl FnMut(Step<'_>) -> Result<(), E>,
+        mut visit: impl FnMut(&Path, u64, &Batch<'_>) -> Result<(), E>,
     ) -> Result<(), Stop<E>> {
-        if let Some((_, path)) = &self.snapshot {
-            let mut visited = Ok(());
-            let read = snapshot_batches(disk, path, progress, |position, batch| {
-                if visited.is_ok() {
-                    visited = with_decompressed(batch, |batch| visit(Step::Snapshot { position, batch }));
-                }
-            });
-            read.await.map_err(Stop::Io)?.map_err(Stop::Snapshot)?;
-            visited.and_then(|()| visit(Step::SnapshotEnd)).map_err(Stop::Visitor)?;
-        }
         let mut walk = Walk::new(disk, self.runs.clone(), progress).await.map_err(Stop::Io)?;
         while let Some((batch, run)) = walk.current() {
             let (path, position) = (&run.path, run.bytes.start);
-            with_decompressed(&batch, |batch| visit(Step::Log { path, position, batch }))
-                .map_err(Stop::Visitor)?;
+            with_decompressed(&batch, |batch| visit(path, position, batch)).map_err(Stop::Visitor)?;
             walk.advance().await.map_err(Stop::Io)?;
         }
         Ok(())
@@ -136,12 +119,7 @@ impl Chain {
         mut visit: impl FnMut(Option<(Offset, &Batch<'_>)>, MetadataRecord<'_>),
     ) -> Result<(), IoError> {
         let start = self.start();
-        let read = self.read::<()>(disk, &|_| {}, |step| {
-            let (batch, is_log) = match step {
-                Step::Snapshot { batch, .. } => (batch, false),
-                Step::Log { batch, .. } => (batch, true),
-                Step::SnapshotEnd => return Ok(()),
-            };
+        let mut visit_batch = |batch: &Batch<'_>, is_log: bool| {
             let records = batch.records().ok().filter(|_| !batch.header().is_control());
             for record in records.into_iter().flatten().map_while(Result::ok) {
                 if let (true, Ok(framed)) =
@@ -150,6 +128,15 @@ impl Chain {
                     visit(is_log.then_some((Offset(record.offset), batch)), framed.record);
                 }
             }
+        };
+        if let Some((_, path)) = &self.snapshot {
+            let read = snapshot_batches(disk, path, &|_| {}, |_, batch| {
+                with_decompressed(batch, |batch| visit_batch(batch, false))
+            });
+            read.await?.map_err(|fault| Stop::<()>::Snapshot(fault).into_io(self))?;
+        }
+        let read = self.read_log::<()>(disk, &|_| {}, |_, _, batch| {
+            visit_batch(batch, true);
             Ok(())
         });
         read.await.map_err(|stop| stop.into_io(self))

@@ -1,11 +1,12 @@
 //! What the records say: the image that a node would load, and the parts of its history on which a start depends.
 
 use crate::bootstrap::{HistoryError, ReplayedState};
+use crate::files::snapshot::in_order::Placed;
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{Conflict, Image, ReplayError, Replayer, SnapshotLoader};
+use kraftlog_image::{Conflict, Image, PackedBatch, ReplayError, Replayer, SnapshotLoader};
 use std::collections::{BTreeMap, HashSet};
 
 /// Why records with a correct checksum cannot be loaded.
@@ -69,23 +70,37 @@ impl Content {
     pub(crate) fn add_snapshot_batch(
         &mut self,
         loader: &mut SnapshotLoader,
-        batch: &Batch<'_>,
+        placed: &Placed,
+        batch: PackedBatch,
     ) -> Result<(), RecordFault> {
-        loader.apply_batch(batch).map_err(conflict)?;
-        self.add_history(batch)
+        let bad = |cause| HistoryError::BadRecord { at: Offset(placed.header.base_offset), cause };
+        // The history needs none of the records that are packed.
+        let history = batch.other_records().try_for_each(|(offset, value)| {
+            self.add_record(Offset(offset), &MetadataRecord::decode(value).map_err(bad)?.record)
+        });
+        loader.apply_packed(batch).map_err(conflict).and(history)
     }
 
-    pub(crate) fn end_snapshot(&mut self, loader: SnapshotLoader, end: Offset) -> Result<(), RecordFault> {
-        self.replayer = Replayer::new(loader.finish().map_err(conflict)?);
+    pub(crate) fn end_snapshot(
+        &mut self,
+        loaded: Result<Image, ReplayError>,
+        end: Offset,
+    ) -> Result<(), RecordFault> {
+        self.replayer = Replayer::new(loaded.map_err(conflict)?);
         self.image().metadata_version().ok_or(RecordFault::NoMetadataVersion)?;
         Ok(self.state.check(end)?)
     }
 
-    /// Records that the snapshot contains are ignored.
+    /// Records that the snapshot contains are ignored. [`end_log`](Content::end_log) must follow the last batch.
     pub(crate) fn add_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
         self.add_history(batch)?;
         self.state.check(Offset(batch.header().base_offset))?;
-        self.replayer.apply_batch(batch).map_err(conflict)
+        self.replayer.stage_batch(batch, i64::MAX).map_err(conflict)
+    }
+
+    /// Makes the image of the batches so far.
+    pub(crate) fn end_log(&mut self) {
+        self.replayer.publish_staged();
     }
 
     fn add_history(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {

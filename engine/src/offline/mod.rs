@@ -37,6 +37,8 @@ pub(crate) mod finding;
 pub(crate) mod history;
 pub(crate) mod judge;
 mod kind;
+#[cfg(feature = "loader")]
+pub(crate) mod load;
 pub(crate) mod log_map;
 pub(crate) mod partition_dir;
 pub(crate) mod place;
@@ -64,7 +66,7 @@ pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
 #[cfg(feature = "loader")]
-pub use state::{Point, State, StateError, state_at};
+pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_on};
 #[cfg(feature = "image")]
 pub use survey::{
     BrokerSettings, InternalTopic, Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyPool,

@@ -1,14 +1,12 @@
 //! Replays a snapshot and the log after it as a controller does, and says where it cannot continue.
 
-use super::chain::{Chain, Step, Stop};
+use super::chain::{Chain, Stop};
 use super::content::{Content, RecordFault};
 use super::finding::{Finding, with_causes};
 use super::kind::Kind;
-use super::progress::OnProgress;
+use super::load::Load;
 use crate::bootstrap::HistoryError;
 use crate::values::ids::Offset;
-use kraftlog_image::SnapshotLoader;
-use kraftlog_io::Disk;
 use std::path::{Path, PathBuf};
 
 /// The first batch that a controller does not accept.
@@ -37,14 +35,9 @@ impl Refused {
 }
 
 /// Memory is that of the metadata image.
-pub(crate) async fn replay(
-    disk: &dyn Disk,
-    chain: &Chain,
-    progress: OnProgress<'_>,
-) -> Result<Content, Stop<Refused>> {
+pub(crate) async fn replay(load: Load<'_>, chain: &Chain) -> Result<Content, Stop<Refused>> {
     // The records of the zero checkpoint count only when a leader has written them to the log.
     let snapshot = chain.snapshot.as_ref().filter(|(id, _)| id.end_offset > Offset::ZERO);
-    let mut loader = snapshot.map(|(id, _)| SnapshotLoader::new(id.end_offset.0, id.epoch.0));
     let of_snapshot = |position, fault| Refused {
         path: snapshot.map(|(_, path)| path.clone()).unwrap_or_default(),
         position,
@@ -52,14 +45,17 @@ pub(crate) async fn replay(
         fault,
     };
     let mut content = Content::default();
-    let read = chain.read(disk, progress, |step| match step {
-        Step::Snapshot { position, batch } => loader.as_mut().map_or(Ok(()), |loader| {
-            content.add_snapshot_batch(loader, batch).map_err(|fault| of_snapshot(position, fault))
-        }),
-        Step::SnapshotEnd => loader.take().map_or(Ok(()), |loader| {
-            content.end_snapshot(loader, chain.start()).map_err(|fault| of_snapshot(0, fault))
-        }),
-        Step::Log { path, position, batch } => content.add_log_batch(batch).map_err(|fault| match fault {
+    if let Some((id, path)) = &chain.snapshot {
+        let loading = load.snapshot(*id, path, |loader, placed, batch| {
+            let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, placed, batch));
+            added.map_err(|fault| of_snapshot(placed.position, fault))
+        });
+        let loaded = loading.await?;
+        let ended = snapshot.map_or(Ok(()), |_| content.end_snapshot(loaded, id.end_offset));
+        ended.map_err(|fault| Stop::Visitor(of_snapshot(0, fault)))?;
+    }
+    let read = chain.read_log(load.disk, load.progress, |path, position, batch| {
+        content.add_log_batch(batch).map_err(|fault| match fault {
             RecordFault::History(HistoryError::EndOutside { at })
                 if snapshot.is_some() && content.first_transaction.is_none() =>
             {
@@ -71,9 +67,11 @@ pub(crate) async fn replay(
                 offset: Some(Offset(batch.header().base_offset)),
                 fault,
             },
-        }),
+        })
     });
-    read.await.map(|()| content)
+    read.await?;
+    content.end_log();
+    Ok(content)
 }
 
 pub(super) fn conflict(segment: &Path, fault: &RecordFault) -> Finding {

@@ -4,6 +4,7 @@ use super::place::Place;
 use super::progress::OnProgress;
 use crate::values::error::{ErrorKind, io_kind};
 use kraftlog_io::{Disk, IoError, LockError};
+use std::num::NonZeroUsize;
 
 /// How to verify.
 #[derive(Debug, Clone, Copy, Default)]
@@ -16,6 +17,8 @@ pub struct VerifyOptions {
     /// Reads the log and the snapshots at the same time, on two new threads. The call then blocks until both are read, and the disk must work on any
     /// thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does.
     pub two_threads: bool,
+    /// With `deep`, loads each snapshot on up to this many threads, under the same conditions as `two_threads`. `None` is the same as one.
+    pub load_threads: Option<NonZeroUsize>,
 }
 
 /// Why there is no verdict.

@@ -3,17 +3,19 @@
 //! The state is the result of consecutive records: if one is missing, there is none. Only a damaged or lost end is accepted, and reported.
 //! Whether the last records are committed is not known.
 
-use super::chain::{Chain, Step, Stop};
+use super::chain::{Chain, Stop};
 use super::finding::Finding;
 use super::kind::Kind;
-use super::progress::{OnProgress, Progress, Task};
+use super::load::Load;
+use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use crate::files::snapshot::inspect::inspect;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_codecs::batch::Batch;
-use kraftlog_image::{Image, ReplayError, Replayer, SnapshotLoader};
+use kraftlog_image::{Image, ReplayError, Replayer};
 use kraftlog_io::{Disk, IoError};
+use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -87,10 +89,28 @@ pub async fn state_at(
     point: Point,
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<State, StateError> {
+    state_at_on(disk, path, point, NonZeroUsize::MIN, progress).await
+}
+
+/// As [`state_at`], and loads the snapshot on up to this many threads. With more than one, the call blocks while it loads, and the disk
+/// must work on any thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does.
+///
+/// # Errors
+/// [`StateError`]. They do not depend on the number of threads.
+///
+/// # Cancel safety
+/// Dropping the future has no effect.
+pub async fn state_at_on(
+    disk: &dyn Disk,
+    path: &Path,
+    point: Point,
+    threads: NonZeroUsize,
+    progress: &(dyn Fn(Progress) + Sync),
+) -> Result<State, StateError> {
     let mut attempts = 1;
     loop {
         let files = StateFiles::read(disk, path, progress).await?;
-        match build(disk, &files, point, progress).await {
+        match build(Load { disk, threads, progress }, &files, point).await {
             Err(StateError::Io(_) | StateError::Missing { .. } | StateError::Snapshot { .. })
                 if files.is_in_use && attempts < ATTEMPTS_MAX =>
             {
@@ -101,12 +121,40 @@ pub async fn state_at(
     }
 }
 
-async fn build(
+/// Reads one snapshot file with this id, and checks it while it builds the image. `threads` is as for [`state_at_on`].
+///
+/// # Errors
+/// [`StateError`]. They do not depend on the number of threads.
+///
+/// # Cancel safety
+/// Dropping the future has no effect.
+pub async fn snapshot_image(
     disk: &dyn Disk,
-    files: &StateFiles,
-    point: Point,
-    progress: OnProgress<'_>,
-) -> Result<State, StateError> {
+    path: &Path,
+    id: SnapshotId,
+    threads: NonZeroUsize,
+) -> Result<Image, StateError> {
+    image_of(Load { disk, threads, progress: &|_| {} }, id, path).await
+}
+
+async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Result<Image, StateError> {
+    let refused = |source| StateError::Replay { path: path.to_path_buf(), source };
+    let mut next = 0;
+    let loading = load.snapshot(id, path, |loader, placed, batch| {
+        if std::mem::replace(&mut next, placed.header.next_offset()) != placed.header.base_offset {
+            return Err(StateError::SnapshotGap { path: path.to_path_buf(), position: placed.position });
+        }
+        loader.apply_packed(batch).map_err(refused)
+    });
+    match loading.await {
+        Ok(loaded) => loaded.map_err(refused),
+        Err(Stop::Visitor(error)) => Err(error),
+        Err(Stop::Snapshot(source)) => Err(StateError::Snapshot { path: path.to_path_buf(), source }),
+        Err(Stop::Io(error)) => Err(error.into()),
+    }
+}
+
+async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State, StateError> {
     let report = &files.report;
     let unchecked = report
         .notes
@@ -116,12 +164,12 @@ async fn build(
     if files.is_empty {
         return Err(StateError::NoFiles { dir: files.dir.clone(), doubts });
     }
-    let snapshot = choose_snapshot(disk, files, point).await?;
+    let snapshot = choose_snapshot(load.disk, files, point).await?;
     let is_replaced =
         report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
     let chain = Chain::new(snapshot, if is_replaced { Vec::new() } else { report.map.runs() });
     let mut log = Log { replayer: Replayer::default(), point, is_after_time: false };
-    log.read(disk, &chain, progress).await.map_err(|error| match error {
+    log.read(load, &chain).await.map_err(|error| match error {
         StateError::Missing { path, offsets, .. } => {
             StateError::Missing { path, damage: damage_at(files, offsets.start).map(Box::new), offsets }
         }
@@ -190,53 +238,28 @@ impl Log {
         if let Point::Offset(offset) = self.point { offset.0.saturating_add(1) } else { i64::MAX }
     }
 
-    async fn read(
-        &mut self,
-        disk: &dyn Disk,
-        chain: &Chain,
-        progress: OnProgress<'_>,
-    ) -> Result<(), StateError> {
-        let (mut loader, mut snapshot) = (None, PathBuf::new());
+    async fn read(&mut self, load: Load<'_>, chain: &Chain) -> Result<(), StateError> {
+        let Load { disk, progress, .. } = load;
         let mut bytes = chain.runs.iter().map(|run| run.bytes.end - run.bytes.start).sum();
-        if let Some((id, path)) = &chain.snapshot {
-            loader = Some(
-                SnapshotLoader::new(id.end_offset.0, id.epoch.0)
-                    .with_timestamp_ms(time_ms(disk, path).await?),
-            );
+        if let Some((_, path)) = &chain.snapshot {
+            // The first and the last bytes show most incomplete files.
+            time_ms(disk, path).await?;
             bytes += disk.stat(path).await?.map_or(0, |entry| entry.len);
-            snapshot.clone_from(path);
         }
         progress(Progress::Begin(Task::Replay, bytes));
-        let refused = |source| Some(StateError::Replay { path: snapshot.clone(), source });
-        let mut next = 0;
+        if let Some((id, path)) = &chain.snapshot {
+            self.replayer = Replayer::new(image_of(load, *id, path).await?);
+        }
         // The visitor stops without an error at the point.
-        let read = chain.read(disk, progress, |step| match step {
-            Step::Snapshot { position, batch } if batch.header().base_offset != next => {
-                Err(Some(StateError::SnapshotGap { path: snapshot.clone(), position }))
-            }
-            Step::Snapshot { batch, .. } => {
-                next = batch.header().next_offset();
-                loader.as_mut().map_or(Ok(()), |loader| loader.apply_batch(batch).map_err(refused))
-            }
-            Step::SnapshotEnd => {
-                self.replayer = Replayer::new(
-                    loader
-                        .take()
-                        .map(SnapshotLoader::finish)
-                        .transpose()
-                        .map_err(refused)?
-                        .unwrap_or_default(),
-                );
-                Ok(())
-            }
-            Step::Log { .. } if self.is_at_point() => Err(None),
-            Step::Log { path, batch, .. } => self.apply(path, batch).map_err(Some),
+        let read = chain.read_log(disk, progress, |path, _, batch| {
+            if self.is_at_point() { Err(None) } else { self.apply(path, batch).map_err(Some) }
         });
-        match read.await {
+        let read = read.await;
+        self.replayer.publish_staged();
+        match read {
             Ok(()) | Err(Stop::Visitor(None)) => Ok(()),
             Err(Stop::Visitor(Some(error))) => Err(error),
-            Err(Stop::Snapshot(source)) => Err(StateError::Snapshot { path: snapshot, source }),
-            Err(Stop::Io(error)) => Err(error.into()),
+            Err(stop) => Err(stop.into_io(chain).into()),
         }
     }
 
@@ -254,7 +277,7 @@ impl Log {
         if self.is_after_time {
             return Ok(());
         }
-        let applied = self.replayer.apply_batch_before(batch, self.end_offset());
+        let applied = self.replayer.stage_batch(batch, self.end_offset());
         applied.map_err(|source| StateError::Replay { path: path.to_path_buf(), source })
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::values::ids::{NodeId, VoterSet};
 use kraftlog_codecs::batch::HEADER_BYTES;
+use std::num::NonZeroUsize;
 
 /// The role of this node in the quorum. Recovery depends on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -99,6 +100,9 @@ pub struct LogConfig {
     /// is then refused instead of being misread. New snapshots are checked, too: see
     /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
     pub check_records: bool,
+    /// Most threads on which a loader reads a snapshot. Each has the memory of one batch, which is up to 9 MiB. `None`: one for each
+    /// [processor](kraftlog_io::Rt::parallelism).
+    pub load_threads: Option<NonZeroUsize>,
 }
 
 impl Default for LogConfig {
@@ -124,6 +128,7 @@ impl Default for LogConfig {
             tail_cache_bytes_max: 4 << 20,
             queue_bytes_max: 64 << 20,
             check_records: true,
+            load_threads: None,
         }
     }
 }

@@ -37,6 +37,8 @@ mod loader;
 #[cfg(feature = "image")]
 mod loader_faults;
 #[cfg(feature = "image")]
+mod loader_threads;
+#[cfg(feature = "image")]
 mod loader_transactions;
 mod lock_lost;
 mod log_again;

@@ -3,9 +3,11 @@
 
 mod conflicts;
 mod incomplete;
+mod loading;
 mod memory;
 mod placements;
 mod reading;
+mod staging;
 mod support;
 mod transactions;
 mod writing;

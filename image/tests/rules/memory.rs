@@ -2,7 +2,9 @@
 
 use crate::support::*;
 use allocation_counter::measure;
-use kraftlog_image::{Image, Replayer};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::{ArrayBuf, EntityData};
+use kraftlog_image::{Image, Replayer, SnapshotLoader};
 
 fn with_partitions(topics: u64, partitions: i32) -> Image {
     let records =
@@ -19,13 +21,24 @@ fn a_partition_with_a_common_placement_needs_less_than_40_bytes() {
 }
 
 #[test]
-fn a_partition_with_its_own_placement_needs_less_than_100_bytes() {
+fn a_partition_with_its_own_placement_needs_less_than_40_bytes_too() {
     let own = |number, id| placed(number, id, &[number as i32, id, 1], &[1, 2, 3]);
     let records = |number| [topic(number)].into_iter().chain((0..50).map(move |id| own(number, id)));
     let mut image = Image::default();
     let bytes = measure(|| image = loaded((0..400).flat_map(records))).bytes_current;
     assert_eq!(image.topics().partition_count(), 20_000);
-    assert!(bytes < 100 * 20_000, "{bytes}");
+    assert!(bytes < 40 * 20_000, "{bytes}");
+}
+
+#[test]
+fn a_partition_with_its_own_directories_needs_less_than_100_bytes() {
+    let own =
+        |number, id| placed(number, id, &[1, 2, 3], &[1, 2, 3].map(|n| n << 40 | number << 20 | id as u64));
+    let records = |number| [topic(number)].into_iter().chain((0..50).map(move |id| own(number, id)));
+    let mut image = Image::default();
+    let bytes = measure(|| image = loaded((0..4000).flat_map(records))).bytes_current;
+    assert_eq!(image.topics().partition_count(), 200_000);
+    assert!(bytes < 100 * 200_000, "{bytes}");
 }
 
 #[test]
@@ -46,4 +59,70 @@ fn a_partition_id_of_two_billion_allocates_nothing_large() {
     let topic = replayer.image().topics().by_id(id(1)).unwrap();
     assert!(topic.partitions().map(|partition| partition.id).eq(ids));
     assert_eq!([-1, 0, 2_000_000_001].map(|id| topic.partition(id)), [None; 3]);
+}
+
+#[test]
+fn reading_partitions_allocates_nothing() {
+    let image = with_partitions(1, 500);
+    let (topic, mut directories) = (image.topics().by_id(id(0)).unwrap(), 0);
+    let reading =
+        measure(|| directories = topic.partitions().flat_map(|partition| partition.directories).count());
+    assert_eq!((directories, reading.count_total), (1500, 0));
+}
+
+#[test]
+fn resources_share_their_names_with_topics_and_equal_configs_with_each_other() {
+    let config = |number, name, value| record!(ConfigRecord, resource_type: 2, resource_name: &format!("t{number}"), name, value: Some(value));
+    let configs = [config(1, "a", "x"), config(2, "a", "x"), config(3, "a", "x"), config(3, "b", "y")];
+    let mut loader = SnapshotLoader::new(100, EPOCH);
+    loader
+        .apply_batch(&Batch::check(&batch(0, &[&[topic(2), topic(1)], &configs[..]].concat())).unwrap())
+        .unwrap();
+    let image = loader.finish().unwrap();
+    let [first, second, third] = Vec::from_iter(image.configs().iter())[..] else { panic!("{image:?}") };
+    assert!(std::ptr::eq(&*second.0.name, image.topics().by_id(id(2)).unwrap().name()));
+    assert!(std::ptr::eq(first.1, second.1));
+    assert!(std::ptr::eq(first.1.get("a").unwrap(), third.1.get("a").unwrap()));
+}
+
+#[test]
+fn snapshot_records_of_every_kind_need_no_allocation_each() {
+    let allocations = |count: u64| {
+        let records = |number: u64| {
+            let (name, dirs) = (&*format!("t{number}"), ArrayBuf::of([id(number)]).unwrap());
+            let entity = ArrayBuf::of([EntityData {
+                entity_type: "user",
+                entity_name: Some(name),
+                ..Default::default()
+            }])
+            .unwrap();
+            let renewers = ArrayBuf::of([name]).unwrap();
+            [
+                record!(RegisterBrokerRecord, broker_id: number as i32, log_dirs: dirs.array()),
+                record!(RegisterControllerRecord, controller_id: number as i32),
+                topic(number),
+                partition(number, 0),
+                partition(number, 70),
+                record!(ConfigRecord, resource_type: 2, resource_name: name, name: "k", value: Some("v")),
+                record!(ClientQuotaRecord, entity: entity.array(), key: "k"),
+                record!(AccessControlEntryRecord, id: id(number), resource_name: name),
+                record!(UserScramCredentialRecord, name),
+                record!(DelegationTokenRecord, token_id: name, renewers: renewers.array()),
+            ]
+        };
+        let image = loaded([version(27)].into_iter().chain((0..count).flat_map(records)));
+        let (mut out, mut written) = (Vec::with_capacity(1 << 20), 0);
+        let writing = measure(|| {
+            let mut records = image.snapshot_records().unwrap();
+            while records.append_next(&mut out) {
+                written += 1;
+            }
+        });
+        assert_eq!(
+            (written, out),
+            (1 + 10 * count, Vec::from_iter(image.snapshot_records().unwrap().flatten()))
+        );
+        writing.count_total
+    };
+    assert_eq!(allocations(1000), allocations(200));
 }

@@ -1,7 +1,7 @@
 //! The rules for a complete snapshot file, without I/O.
 //!
 //! [`FileCheck`] has the rules: the header batch first, the footer batch last, nothing after it, every CRC
-//! right, and a kraft.version that this build supports. `fold` uses it directly. [`BatchScan`] splits a file into checked
+//! right, and a kraft.version that this build supports. `in_order` uses it directly. [`BatchScan`] splits a file into checked
 //! batches, for readers that keep each batch in memory. [`Verifier`] accepts pieces of any size and keeps only the header
 //! batch. Because all of them use `FileCheck`, all readers and the writer give the same answer for a file.
 //!
@@ -121,6 +121,11 @@ impl FileCheck {
         }
         self.pass(header, bytes);
         Ok(())
+    }
+
+    /// The contents of the header batch, if that was accepted.
+    pub(crate) fn into_head(self) -> Option<SnapshotHead> {
+        self.head
     }
 
     /// True before the first batch, which has to be read completely.

@@ -13,7 +13,6 @@ use kraftlog_io::buf::{PAGE_BYTES, room_for, skip_for};
 use kraftlog_io::{IoError, Op};
 use std::fs::File;
 use std::io::{self, Read};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// Size of a read.
@@ -184,13 +183,7 @@ impl Source {
         }
     }
 
-    /// Fills `into` with the bytes from `position` on, which are inside the length.
-    pub(crate) fn read_at(&self, position: u64, into: &mut [u8]) -> Result<(), SnapshotError> {
-        let read = self.file.read_exact_at(into, position);
-        read.map_err(|cause| IoError::new(Op::Read, &self.path, cause).into())
-    }
-
-    pub(crate) fn invalid(&self, fault: SnapshotFault) -> SnapshotError {
+    fn invalid(&self, fault: SnapshotFault) -> SnapshotError {
         SnapshotError::Invalid { path: self.path.clone(), fault }
     }
 }

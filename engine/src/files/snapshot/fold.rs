@@ -1,15 +1,15 @@
-//! Reads a snapshot file on several threads. Each of them takes the next batch, reads and checks it, and gives it to the
-//! caller's function, so that only the headers of the batches are read one after the other.
+//! Gives the batches of a snapshot file to the caller's function, on several threads and in any order.
 
-use crate::files::snapshot::complete::{FRONT_BYTES, FileCheck, check_crc};
-use crate::files::snapshot::file::{READ_BYTES, Source};
-use crate::sync::Mutex;
-use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
-use kraftlog_codecs::batch::{Batch, BatchHeader, CRC_FROM, HEADER_BYTES};
-use kraftlog_codecs::crc;
-use kraftlog_io::buf::{PAGE_BYTES, room_for, skip_for};
+use crate::files::snapshot::file::Source;
+use crate::files::snapshot::in_order::{InOrder, Outline, on_threads};
+use crate::values::snapshot::fault::SnapshotError;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_io::{OpenHow, PortableDisk};
 use std::num::NonZeroUsize;
+use std::ops::ControlFlow;
 use std::path::Path;
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 
 /// Reads a snapshot file on up to `threads` threads, including this one. Each thread gets a state from `begin` and gives its
 /// batches to `fold`. Returns the states.
@@ -40,151 +40,27 @@ pub fn fold_file<S: Send>(
     begin: impl Fn() -> S + Sync,
     fold: impl Fn(&mut S, &Batch<'_>) + Sync,
 ) -> Result<Vec<S>, SnapshotError> {
-    let source = Source::open(path.as_ref())?;
-    let progress = Progress { check: FileCheck::new(source.len), fault: None };
-    let reading = Reading { source, progress: Mutex::new(progress) };
+    let (path, len) = (path.as_ref(), Source::open(path.as_ref())?.len);
+    let file = at_once(PortableDisk::new().open(path, OpenHow::Read))?;
+    let reading = InOrder::new(at_once(Outline::read(&*file, len))?, ());
     let work = || {
         let mut state = begin();
-        reading.serve(&mut |batch| fold(&mut state, batch));
+        let prepare = |batch: &Batch<'_>| {
+            if !batch.header().is_control() {
+                fold(&mut state, batch);
+            }
+        };
+        at_once(reading.serve(&*file, prepare, |(), _, ()| ControlFlow::Continue(())));
         state
     };
-    let states = std::thread::scope(|scope| {
-        // With fewer threads if the system has no more.
-        let start = |_| std::thread::Builder::new().spawn_scoped(scope, work).ok();
-        let others: Vec<_> = (1..threads.get()).map_while(start).collect();
-        let own = work();
-        let others = others
-            .into_iter()
-            .map(|other| other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
-        std::iter::once(own).chain(others).collect()
-    });
-    let fault = reading.progress.lock().fault.take();
-    fault.map_or(Ok(states), |(_, error)| Err(error))
+    let states = on_threads(threads.get() - 1, work, work);
+    reading.finish().map(|()| states)
 }
 
-/// What the threads share.
-struct Reading {
-    source: Source,
-    progress: Mutex<Progress>,
-}
-
-struct Progress {
-    check: FileCheck,
-    /// The first fault in the file, and where. After a fault, no more batches are taken.
-    fault: Option<(u64, SnapshotError)>,
-}
-
-impl Progress {
-    fn fail(&mut self, position: u64, error: SnapshotError) {
-        if self.fault.as_ref().is_none_or(|(first, _)| position < *first) {
-            self.fault = Some((position, error));
-        }
-    }
-}
-
-impl Reading {
-    /// Takes batches until there are no more.
-    fn serve(&self, fold: &mut dyn FnMut(&Batch<'_>)) {
-        let mut memory = Vec::new();
-        while let Some((position, header)) = self.take(&mut memory) {
-            match self.read(position, &header, &mut memory) {
-                // The footer.
-                Ok(batch) if batch.header().is_control() => {}
-                Ok(batch) => fold(&batch),
-                Err(error) => self.progress.lock().fail(position, error),
-            }
-        }
-    }
-
-    /// The next batch, and where it starts; `None` after the last one or a fault.
-    fn take(&self, memory: &mut Vec<u8>) -> Option<(u64, BatchHeader)> {
-        let mut progress = self.progress.lock();
-        if progress.fault.is_some() {
-            return None;
-        }
-        let taken = self.try_take(&mut progress.check, memory);
-        let position = progress.check.position();
-        taken.unwrap_or_else(|error| {
-            progress.fail(position, error);
-            None
-        })
-    }
-
-    fn try_take(
-        &self,
-        check: &mut FileCheck,
-        memory: &mut Vec<u8>,
-    ) -> Result<Option<(u64, BatchHeader)>, SnapshotError> {
-        let invalid = |fault| self.source.invalid(fault);
-        loop {
-            let (position, left) = (check.position(), check.left());
-            if left < HEADER_BYTES as u64 {
-                return check.end().map(|_| None).map_err(invalid);
-            }
-            let mut front = [0; FRONT_BYTES];
-            let front = &mut front[..FRONT_BYTES.min(usize::try_from(left).unwrap_or(usize::MAX))];
-            self.source.read_at(position, front)?;
-            let header = check.header(front).map_err(invalid)?;
-            if !check.is_at_start() {
-                check.pass(&header, front);
-                return Ok(Some((position, header)));
-            }
-            let (bytes, sum) = self.read_bytes(position, header.size(), memory)?;
-            check.batch(&header, bytes, sum).map_err(invalid)?;
-        }
-    }
-
-    /// Reads and checks a batch.
-    fn read<'m>(
-        &self,
-        position: u64,
-        header: &BatchHeader,
-        memory: &'m mut Vec<u8>,
-    ) -> Result<Batch<'m>, SnapshotError> {
-        let (bytes, sum) = self.read_bytes(position, header.size(), memory)?;
-        check_crc(header, position, sum)
-            .and_then(|()| Batch::parse(bytes).map_err(|cause| SnapshotFault::BadBatch { position, cause }))
-            .map_err(|fault| self.source.invalid(fault))
-    }
-
-    /// The bytes of a batch and their CRC, which is computed while the CPU cache has them.
-    fn read_bytes<'m>(
-        &self,
-        position: u64,
-        size: usize,
-        memory: &'m mut Vec<u8>,
-    ) -> Result<(&'m [u8], u32), SnapshotError> {
-        if memory.len() < size + PAGE_BYTES {
-            // Free the old memory first.
-            *memory = Vec::new();
-            *memory = room_for(size);
-        }
-        let skip = skip_for(memory, position);
-        let bytes = &mut memory[skip..skip + size];
-        let (mut sum, mut at) = (0, 0);
-        for piece in bytes.chunks_mut(READ_BYTES) {
-            self.source.read_at(position + at as u64, piece)?;
-            sum = crc::extend(sum, &piece[CRC_FROM.saturating_sub(at)..]);
-            at += piece.len();
-        }
-        Ok((bytes, sum))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The threads reach them in any order.
-    #[test]
-    fn the_first_fault_in_the_file_is_reported() {
-        let mut progress = Progress { check: FileCheck::new(100), fault: None };
-        for position in [40, 20, 30] {
-            let fault = SnapshotFault::BytesAfterFooter { position, bytes: 1 };
-            progress.fail(position, SnapshotError::Invalid { path: "a".into(), fault });
-        }
-        let (position, error) = progress.fault.unwrap();
-        let SnapshotError::Invalid { fault, .. } = error else { panic!("{error}") };
-        assert_eq!((position, fault), (20, SnapshotFault::BytesAfterFooter { position: 20, bytes: 1 }));
+/// The portable disk makes plain calls, so its futures need no executor. One would forbid blocking calls in `fold`.
+fn at_once<F: Future>(future: F) -> F::Output {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(output) => output,
+        Poll::Pending => unreachable!("the portable disk never waits"),
     }
 }

@@ -8,6 +8,7 @@ use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::load::Load;
 use crate::offline::progress::{Progress, Task};
 use crate::offline::replay::{conflict, replay, unusable};
 use crate::offline::report::NodeReport;
@@ -16,6 +17,7 @@ use crate::offline::walk::Walk;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Offset, SnapshotId};
 use kraftlog_io::IoError;
+use std::num::NonZeroUsize;
 use std::path::Path;
 
 /// `replacement` is a snapshot that replaces the log.
@@ -110,13 +112,17 @@ impl Replay<'_> {
             }
             self.walk.advance().await?;
         }
+        if let Some((content, _)) = &mut self.state {
+            content.end_log();
+        }
         Ok(())
     }
 }
 
 async fn load(job: Job<'_>, path: &Path, id: SnapshotId) -> Result<Result<Content, Box<Finding>>, IoError> {
     let chain = Chain::new(Some((id, path.to_path_buf())), Vec::new());
-    match replay(job.disk, &chain, job.progress).await {
+    let threads = job.options.load_threads.unwrap_or(NonZeroUsize::MIN);
+    match replay(Load { disk: job.disk, threads, progress: job.progress }, &chain).await {
         Ok(content) => Ok(Ok(content)),
         Err(Stop::Visitor(refused)) => Ok(Err(Box::new(refused.finding()))),
         Err(stop) => Err(stop.into_io(&chain)),

@@ -6,6 +6,7 @@ use super::snapshots::{can_start_without, effect_on_kafka};
 use crate::contents::catalog::checkpoint_path;
 use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
+use crate::offline::load::Load;
 use crate::offline::replay::{Refused, replay};
 use crate::offline::{Directory, Kind, NodeReport};
 use crate::recover::survey::Survey;
@@ -37,7 +38,7 @@ impl Judged<'_> {
             snapshot,
             if plan.truncate_fully_to.is_some() { Vec::new() } else { report.map.runs() },
         );
-        let content = replay(self.disk, &chain, &|_| {}).await.map_err(|stop| {
+        let content = replay(Load::plain(self.disk), &chain).await.map_err(|stop| {
             match (stop, chain.snapshot.clone()) {
                 (Stop::Visitor(refused), _) => self.refused(plan.latest, refused),
                 (Stop::Snapshot(fault), Some((id, path))) => {

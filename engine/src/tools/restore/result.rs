@@ -27,9 +27,10 @@ pub(super) async fn replay(
 ) -> Result<(Replayed, Option<kraftlog_image::Image>), RestoreError> {
     use crate::offline::chain::Stop;
     use crate::offline::content::RecordFault;
+    use crate::offline::load::Load;
     use crate::offline::replay::{Refused, replay};
 
-    let refused = match replay(disk, &copy.chain, &|_| {}).await {
+    let refused = match replay(Load::plain(disk), &copy.chain).await {
         Ok(content) => match Refused::before_transaction(&copy.chain, &content) {
             Some(refused) => refused,
             None => {

@@ -123,10 +123,13 @@ pub(super) async fn write_snapshot(
         |cause: &dyn std::error::Error| RestoreError::StateNotWritable { cause: cause.to_string() };
     let (mut bytes, time_ms) = (Vec::new(), head.last_contained_log_timestamp);
     let mut encoder = SnapshotEncoder::new(id.epoch, head, time_ms, &mut bytes);
-    for record in image.snapshot_records().map_err(|cause| unwritable(&cause))? {
+    let (mut records, mut record) =
+        (image.snapshot_records().map_err(|cause| unwritable(&cause))?, Vec::new());
+    while records.append_next(&mut record) {
         bytes.extend(
-            encoder.append(&[record], || time_ms).map_err(|cause| unwritable(&cause))?.unwrap_or_default(),
+            encoder.append(&[&record], || time_ms).map_err(|cause| unwritable(&cause))?.unwrap_or_default(),
         );
+        record.clear();
     }
     bytes.extend(encoder.finish(time_ms));
     let file = disk

@@ -1,0 +1,110 @@
+//! Packed batches against the same records one by one, also for snapshots that no Kafka writes.
+
+use crate::support::*;
+use fastrand::Rng;
+use kraftlog_codecs::batch::Batch;
+use kraftlog_image::{Image, Incomplete, ReplayError, SnapshotLoader};
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+
+/// `odd` of 1,000 records are out of their place, or wrong.
+fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
+    let (mut records, mut topics, mut next) = (Vec::new(), 0, 0);
+    while records.len() < 300 {
+        let (any, name) = (rng.u64(..=topics), &*format!("t{}", rng.u64(..topics + 2)));
+        let (resource_type, key) = ([2, 2, 4, -1][rng.usize(..4)], ["a", "b", "c"][rng.usize(..3)]);
+        let config = |value| record!(ConfigRecord, resource_type, resource_name: name, name: key, value);
+        let nodes = Vec::from_iter((0..rng.u8(1..5)).map(|_| rng.i32(0..9)));
+        let of =
+            |topic, id| placed(topic, id, &nodes, &Vec::from_iter(nodes.iter().map(|node| *node as u64)));
+        let record = match if rng.u32(..1000) < odd { rng.u8(20..33) } else { rng.u8(..20) } {
+            _ if records.is_empty() => topic(0),
+            0 => {
+                (topics, next) = (topics + 1, 0);
+                topic(topics)
+            }
+            1..4 => config(Some(["x", "y"][rng.usize(..2)])),
+            4 => record!(AccessControlEntryRecord, id: id(rng.u64(..9)), resource_name: name),
+            5..20 => {
+                next += rng.i32(1..12);
+                of(topics, next)
+            }
+            20 | 21 => of(any, rng.i32(0..150)),
+            22 => config(None),
+            23 => record!(RemoveTopicRecord, topic_id: id(any)),
+            24 => record!(RemoveAccessControlEntryRecord, id: id(rng.u64(..9))),
+            25 => new_leader(topics, next, 1),
+            26 => record!(TopicRecord, name, topic_id: id(rng.u64(..topics + 9))),
+            27 => {
+                [of(topics + 1, 0), of(topics, -1), placed(topics, 0, &[1], &[1, 2])][rng.usize(..3)].clone()
+            }
+            28 => {
+                [record!(BeginTransactionRecord), vec![1, 3, 2], record!(NoOpRecord)][rng.usize(..3)].clone()
+            }
+            29 => vec![1, 99, 0],
+            _ => {
+                // The last byte is the number of tagged fields.
+                let known =
+                    [topic(topics + 20), of(topics, 0), config(Some("z")), record!(AccessControlEntryRecord)];
+                [known[rng.usize(..4)].split_last().unwrap().1, &[1, 50, 0]].concat()
+            }
+        };
+        records.push(record);
+    }
+    records
+}
+
+fn result(loader: SnapshotLoader, threads: usize) -> Result<(Option<Incomplete>, usize, Image), ReplayError> {
+    let image = loader.finish_on(NonZeroUsize::new(threads).unwrap())?;
+    Ok((image.incomplete(), image.topics().partition_count(), image))
+}
+
+#[test]
+fn batches_that_are_packed_in_any_order_give_the_image_or_the_error_of_single_records() {
+    let mut seen = BTreeSet::new();
+    for seed in 0..1500 {
+        let rng = &mut Rng::with_seed(seed);
+        let records = snapshot(rng, [0, 5, 20, 200][seed as usize % 4]);
+        let mut one_by_one = SnapshotLoader::new(100, EPOCH);
+        let first_error = records.iter().try_for_each(|record| one_by_one.apply_record(record));
+        let expected = result(one_by_one, 1);
+
+        let (mut loader, size) = (SnapshotLoader::new(100, EPOCH), rng.usize(1..150));
+        let mut packers = [loader.packer(), loader.packer(), loader.packer()];
+        let batches =
+            records.chunks(size).enumerate().map(|(index, part)| batch((index * size) as i64, part));
+        let pack = |bytes: Vec<u8>| packers[rng.usize(..3)].pack(&Batch::check(&bytes).unwrap());
+        let packed = Vec::from_iter(batches.rev().map(pack));
+        assert_eq!(
+            packed.into_iter().rev().try_for_each(|batch| loader.apply_packed(batch)),
+            first_error,
+            "seed {seed}"
+        );
+        assert_eq!(result(loader, 2), expected, "seed {seed}");
+        seen.insert(match expected {
+            Ok((incomplete, ..)) => format!("{}", incomplete.is_some()),
+            Err(error) => format!("{:?}", std::mem::discriminant(&error.conflict)),
+        });
+    }
+    assert_eq!(seen.len(), 2 + 8, "{seen:?}");
+}
+
+#[test]
+fn many_topics_and_settings_are_sorted_on_two_threads_as_on_one() {
+    let numbers = || (0..3000).map(|number: u64| number * 7919 % 3000);
+    let acl = |number| record!(AccessControlEntryRecord, id: id(number));
+    let config = |number| record!(ConfigRecord, resource_type: 2, resource_name: &format!("t{number}"), name: "k", value: Some("v"));
+    let records = Vec::from_iter(numbers().map(topic).chain(numbers().map(config)).chain(numbers().map(acl)));
+    let mut loader = SnapshotLoader::new(100, EPOCH);
+    loader.apply_batch(&Batch::check(&batch(0, &records)).unwrap()).unwrap();
+    let image = result(loader, 2).unwrap().2;
+    assert_eq!((image.topics().len(), image.configs().len(), image.acls().len()), (3000, 3000, 3000));
+    assert!(image == loaded(records));
+}
+
+#[test]
+#[should_panic(expected = "another loader")]
+fn a_batch_that_was_packed_for_another_loader_is_a_bug_of_the_caller() {
+    let packed = SnapshotLoader::new(1, 1).packer().pack(&Batch::check(&batch(0, &[topic(1)])).unwrap());
+    let _ = SnapshotLoader::new(1, 1).apply_packed(packed);
+}
