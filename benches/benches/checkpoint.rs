@@ -1,15 +1,20 @@
-//! Writes, verifies, and loads a snapshot, and compares this with bare writes and reads of the same size.
+//! Writes, verifies, and loads a snapshot, and compares this with bare writes and reads of the same size. Loads, writes, and
+//! changes a metadata image.
 #![expect(missing_docs, reason = "criterion's macros make public functions")]
 
-use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use kraftlog_benches::bare;
+use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::input::{self, Records};
 use kraftlog_benches::place;
 use kraftlog_benches::subject::{self, BACKENDS, Subject, refusal};
+use kraftlog_benches::{bare, cluster};
+use kraftlog_io::BackendChoice;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 /// A quarter of `KRAFTLOG_BENCH_CHECKPOINT_MIB`, because criterion has more repetitions than `ratios`.
 const PART: u64 = 4;
+const IMAGE_PARTITIONS: i32 = 250_000;
+const LOG_CHANGES: usize = 25_000;
 
 fn checkpoint(criterion: &mut Criterion) {
     let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
@@ -55,5 +60,33 @@ fn checkpoint(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, checkpoint);
+/// The metadata image of the mixed cluster.
+fn image(criterion: &mut Criterion) {
+    let dir = place::fresh(env!("CARGO_TARGET_TMPDIR"));
+    let log = Subject::create(dir.path(), "image", BackendChoice::Portable);
+    log.append_durably(input::batch_of(512));
+    let checkpoint = log.write_checkpoint_of(cluster::mixed(IMAGE_PARTITIONS));
+    log.close();
+    let mut group = criterion.benchmark_group("image");
+    group.sample_size(10).warm_up_time(Duration::from_millis(200)).measurement_time(Duration::from_secs(2));
+    group.throughput(Throughput::Elements(IMAGE_PARTITIONS as u64));
+    for (name, threads) in [("one thread", NonZeroUsize::MIN), ("all processors", subject::processors())] {
+        group.bench_function(format!("load/{name}"), |bencher| {
+            bencher.iter_batched(
+                || (),
+                |()| subject::load_image(&checkpoint.path, threads),
+                BatchSize::PerIteration,
+            );
+        });
+    }
+    let image = subject::load_image(&checkpoint.path, NonZeroUsize::MIN);
+    group.bench_function("write", |bencher| bencher.iter(|| subject::write_records(&image)));
+    let changes = cluster::failing_brokers(&image, LOG_CHANGES);
+    group.throughput(Throughput::Elements(LOG_CHANGES as u64)).bench_function("replay", |bencher| {
+        bencher.iter_batched(|| (), |()| subject::replay(&image, &changes), BatchSize::PerIteration);
+    });
+    group.finish();
+}
+
+criterion_group!(benches, checkpoint, image);
 criterion_main!(benches);

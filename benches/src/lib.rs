@@ -6,6 +6,7 @@
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
 //! - [`clients`]: many clients at the same time;
 //! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
+//! - [`cluster`]: the snapshot and the log of a cluster that has lived;
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
 //! - [`process`]: the bytes that this process reads, and its memory;
@@ -18,6 +19,7 @@ pub mod bare;
 pub mod broker;
 pub mod clients;
 pub mod clock;
+pub mod cluster;
 #[cfg(target_os = "linux")]
 pub mod direct;
 pub mod guard;

@@ -2,9 +2,11 @@
 
 use crate::input::Records;
 use crate::place::must;
+use kraftlog::image::{Image, Replayer};
+use kraftlog::offline::snapshot_image;
 use kraftlog::snapshot::{SnapshotFile, fold_file};
 use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, SnapshotId, Ticket};
-use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::{BackendChoice, ThreadRt, atomic};
 use std::borrow::Borrow;
@@ -224,6 +226,44 @@ pub fn load(path: &Path) -> u64 {
 pub fn load_on_two_threads(path: &Path) -> u64 {
     let folded = fold_file(path, TWO, Fold::default, |fold, batch| fold.batch(batch, path));
     must(folded, path).iter().map(|fold| fold.records).sum()
+}
+
+/// Reads a snapshot into an image, which gets the offset 1.
+pub fn load_image(path: &Path, threads: NonZeroUsize) -> Image {
+    let disk = kraftlog_io::PortableDisk::new();
+    must(kraftlog_io::rt::block_on(snapshot_image(&*disk, path, SnapshotId::new(1, 1), threads)), path)
+}
+
+/// The number of threads that a loader uses by default.
+pub fn processors() -> NonZeroUsize {
+    std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
+}
+
+/// Encodes the snapshot records of an image, each in the memory of the one before it. Returns their bytes.
+///
+/// # Panics
+/// If the image cannot be written.
+pub fn write_records(image: &Image) -> usize {
+    let (mut records, mut record, mut bytes) =
+        (image.snapshot_records().expect("a complete image"), Vec::new(), 0);
+    while records.append_next(&mut record) {
+        bytes += std::hint::black_box(&record).len();
+        record.clear();
+    }
+    bytes
+}
+
+/// Checks and applies the batches of a log, as a loader that catches up.
+///
+/// # Panics
+/// If they do not continue the image.
+pub fn replay(image: &Image, log: &[u8]) -> Image {
+    let mut replayer = Replayer::new(image.clone());
+    for (_, batch) in Batches::new(log) {
+        replayer.stage_batch(&batch.expect("a sound batch"), i64::MAX).expect("a batch that fits");
+    }
+    replayer.publish_staged();
+    replayer.image().clone()
 }
 
 /// Reads fields of each record, so that the compiler cannot remove the decoding.

@@ -1,42 +1,57 @@
-//! Compares the metadata image with Kafka's, and writes the result to `docs/performance.md`. `README.md` explains the rows.
+//! Compares the metadata image with Kafka's and with that of the released commit, and writes the result to `docs/performance.md`.
+//! `README.md` explains the rows.
 #![forbid(unsafe_code)]
 
 mod checkpoint;
 #[path = "../peer.rs"]
 mod peer;
 mod run;
+mod tables;
 
-use checkpoint::TOPIC_PARTITIONS;
-use kraftlog_benches::page;
+use checkpoint::Shape;
 use kraftlog_benches::place::{self, must};
+use kraftlog_benches::{cluster, page, subject};
 use peer::Peer;
 use run::Run;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
+use tables::{Measured, Results};
 
 const KAFKA: &str = "4.4.0";
 const PARTITIONS: i32 = 1_000_000;
+const LOG_CHANGES: usize = 100_000;
 /// Runs in which the JVM compiles the code that is used most. They do not count.
-const WARM_UP_RUNS: usize = 2;
+const WARM_UP_RUNS: usize = 3;
+
+/// The programs that are compared with this one.
+struct Others {
+    kafka: Peer,
+    released: PathBuf,
+}
 
 fn main() -> ExitCode {
     let arguments = Vec::from_iter(std::env::args().skip(1));
     let is_quick = match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
         [] => false,
         ["--quick"] => true,
-        ["--once", file] => {
-            println!("{}", run::measure(Path::new(file)));
+        ["--once", file, ref log @ ..] if log.len() <= 1 => {
+            println!("{}", run::measure(Path::new(file), log.first().map(Path::new)));
+            return ExitCode::SUCCESS;
+        }
+        ["--decode", file] => {
+            println!("decode={}", run::decode(Path::new(file)));
             return ExitCode::SUCCESS;
         }
         _ => {
-            eprintln!("usage: image [--quick | --once CHECKPOINT]");
+            eprintln!("usage: image [--quick | --once CHECKPOINT [LOG] | --decode CHECKPOINT]");
             return ExitCode::from(2);
         }
     };
-    let Some(markdown) = compare(if is_quick { 1 } else { 7 }) else {
+    let Some(results) = compare(if is_quick { 1 } else { 7 }) else {
         eprintln!("not run: the Kafka process has ended");
         return ExitCode::FAILURE;
     };
+    let markdown = results.markdown(KAFKA);
     println!("\n{markdown}");
     if !is_quick && !page::write_section("image", &markdown) {
         eprintln!("docs/performance.md has no section for the image");
@@ -45,46 +60,55 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn compare(rounds: usize) -> Option<String> {
+fn compare(rounds: usize) -> Option<Results> {
+    let released = output(&Path::new(env!("CARGO_MANIFEST_DIR")).join("released/build"), &[]).into();
+    let others = &mut Others { kafka: Peer::start(KAFKA, &["image".as_ref()]), released };
+    Some(Results {
+        mixed: measure(others, Shape::Mixed, PARTITIONS, rounds)?,
+        uniform: measure(others, Shape::Uniform, PARTITIONS, rounds)?,
+        tenfold: measure(others, Shape::Mixed, 10 * PARTITIONS, rounds)?,
+        small: measure(others, Shape::Mixed, 1000, 5 * rounds)?,
+        own_directories: measure(others, Shape::OwnDirectories, PARTITIONS, rounds)?,
+        most_replicas: measure(others, Shape::MostReplicas, 1000, rounds)?,
+        rounds,
+    })
+}
+
+/// The sides take turns, so that a change in the speed of the machine affects all of them.
+fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) -> Option<Measured> {
+    eprintln!("{shape:?}, {partitions} partitions");
     let dir = place::fresh(place::beside_program());
-    eprintln!("writing checkpoints to {}", dir.path().display());
-    let [small, large] = [PARTITIONS, 10 * PARTITIONS].map(|count| checkpoint::write(dir.path(), count));
-    let mut peer = Peer::start(KAFKA, &["image".as_ref(), small.as_os_str()]);
-    let [mut kafka, mut ours, mut tenfold] = [const { Vec::new() }; 3];
-    for round in 1..=WARM_UP_RUNS + rounds {
-        eprintln!("round {round} of {}", WARM_UP_RUNS + rounds);
-        kafka.push(Run::parse(&peer.ask("")?, PARTITIONS));
-        ours.push(in_new_process(&small, PARTITIONS));
-        tenfold.push(in_new_process(&large, 10 * PARTITIONS));
+    let (file, log) = (checkpoint::write(dir.path(), shape, partitions), dir.path().join("log"));
+    let has_kafka = partitions == PARTITIONS && matches!(shape, Shape::Mixed | Shape::Uniform);
+    let changes = if has_kafka { LOG_CHANGES } else { 0 };
+    let batches = cluster::failing_brokers(&subject::load_image(&file, subject::processors()), changes);
+    #[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
+    must(std::fs::write(&log, batches), &log);
+    let this = must(std::env::current_exe(), &file);
+    let [mut kafka, mut released, mut ours] = [const { Vec::new() }; 3];
+    for _ in 0..WARM_UP_RUNS + rounds {
+        if has_kafka {
+            kafka.push(Run::parse(
+                &others.kafka.ask(&format!("{}\t{}", file.display(), log.display()))?,
+                partitions,
+            ));
+        }
+        released.push(Run::parse(&output(&others.released, &[&file]), partitions));
+        let once = output(&this, &["--once".as_ref(), &file, &log]);
+        ours.push(Run::parse(
+            &format!("{once} {}", output(&this, &["--decode".as_ref(), &file])),
+            partitions,
+        ));
     }
-    Some(markdown([kafka, ours, tenfold].map(|runs| Run::median(&runs[WARM_UP_RUNS..])), rounds))
+    let median = |runs: Vec<Run>| Run::median(&runs[WARM_UP_RUNS..]);
+    let (kafka, ours) = (has_kafka.then(|| median(kafka)), median(ours));
+    assert!(kafka.as_ref().is_none_or(|kafka| kafka.get("sum") == ours.get("sum")), "the replays differ");
+    Some(Measured { partitions, kafka, released: median(released), ours })
 }
 
-fn in_new_process(file: &Path, partitions: i32) -> Run {
-    let mut command = Command::new(must(std::env::current_exe(), file));
-    let output = must(command.arg("--once").arg(file).stderr(Stdio::inherit()).output(), file);
-    Run::parse(&String::from_utf8_lossy(&output.stdout), partitions)
-}
-
-fn markdown([kafka, ours, tenfold]: [Run; 3], rounds: usize) -> String {
-    let row = |what: &str, unit: &str, value: fn(Run) -> f64, goals: &str| {
-        let (kafka, ours) = (value(kafka), value(ours));
-        format!("| {what} | {kafka:.1} {unit} | {ours:.1} {unit} | {:.1} | {goals} |\n", kafka / ours)
-    };
-    let rows = [
-        row("checkpoint to image", "ms", |run| run.load_s * 1e3, "8 | 20"),
-        row("memory for each partition", "B", |run| run.bytes / f64::from(PARTITIONS), "160 B | 100 B"),
-        row("a new image after one partition change", "us", |run| run.change_s * 1e6, "1 | 5"),
-    ];
-    format!(
-        "One million partitions with three replicas, {TOPIC_PARTITIONS} in each topic; medians of {rounds} runs. Command and method:\n\
-         [benches/compare](../benches/compare/README.md#the-metadata-image).\n\n\
-         | what | Kafka {KAFKA}, warm | kraftlog | ratio | floor | aim |\n\
-         | --- | --- | --- | --- | --- | --- |\n{}\n\
-         Ten million partitions take {:.1} times the time and {:.1} times the memory; the limit is 13. A change then takes {:.1} us.\n",
-        rows.concat(),
-        tenfold.load_s / ours.load_s,
-        tenfold.bytes / ours.bytes,
-        tenfold.change_s * 1e6,
-    )
+/// The line that a new process prints.
+fn output(program: &Path, arguments: &[&Path]) -> String {
+    let output = must(Command::new(program).args(arguments).stderr(Stdio::inherit()).output(), program);
+    assert!(output.status.success(), "{} has failed", program.display());
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }

@@ -1,54 +1,77 @@
-//! One run of one side: load a checkpoint, then change partitions. `kafka/KafkaImagePeer.java` does the same.
+//! One run of one side: load a checkpoint, write its records, replay a log, and change partitions. `kafka/KafkaImagePeer.java` does the same.
 
-use kraftlog::snapshot::SnapshotFile;
 use kraftlog_benches::input::Records;
 use kraftlog_benches::place::must;
-use kraftlog_benches::{clock, process};
+use kraftlog_benches::{clock, process, subject};
 use kraftlog_codecs::metadata::PartitionChangeRecord;
-use kraftlog_image::{Image, Replayer, SnapshotLoader};
+use kraftlog_image::{Image, Replayer, Topic};
+use std::collections::BTreeMap;
+use std::hint::black_box;
 use std::path::Path;
 
 const CHANGES: i32 = 100_000;
 
-#[derive(Clone, Copy)]
-pub(crate) struct Run {
-    pub(crate) load_s: f64,
-    pub(crate) bytes: f64,
-    pub(crate) change_s: f64,
-}
+/// Values by their names. Times are in seconds.
+pub(crate) struct Run(BTreeMap<String, f64>);
 
 impl Run {
-    /// Reads the line of either side, which must have found all partitions.
+    /// Reads the line of any side, which must have found all partitions.
     pub(crate) fn parse(line: &str, partitions: i32) -> Run {
-        match Vec::from_iter(line.split_whitespace().map_while(|word| word.parse().ok()))[..] {
-            [found, load_s, bytes, change_s] if found == f64::from(partitions) => {
-                Run { load_s, bytes, change_s }
-            }
-            _ => panic!("not the result of a run with {partitions} partitions: {line:?}"),
-        }
+        let values = line.split_whitespace().filter_map(|word| word.split_once('='));
+        let run =
+            Run(values.filter_map(|(name, value)| Some((name.to_owned(), value.parse().ok()?))).collect());
+        assert_eq!(
+            run.0.get("partitions"),
+            Some(&f64::from(partitions)),
+            "not the result of a run: {line:?}"
+        );
+        run
     }
 
     pub(crate) fn median(runs: &[Run]) -> Run {
-        let median = |field: fn(&Run) -> f64| {
-            let mut values = Vec::from_iter(runs.iter().map(field));
+        let median = |name: &String| {
+            let mut values = Vec::from_iter(runs.iter().map(|run| run.0[name]));
             values.sort_by(f64::total_cmp);
-            values[values.len() / 2]
+            (name.clone(), values[values.len() / 2])
         };
-        Run {
-            load_s: median(|run| run.load_s),
-            bytes: median(|run| run.bytes),
-            change_s: median(|run| run.change_s),
-        }
+        Run(runs[0].0.keys().map(median).collect())
+    }
+
+    pub(crate) fn get(&self, name: &str) -> f64 {
+        self.0[name]
     }
 }
 
 /// Measures our image, and returns the line for [`Run::parse`]. The process must be new, so that it has no free memory to use again.
-pub(crate) fn measure(path: &Path) -> String {
+pub(crate) fn measure(path: &Path, log: Option<&Path>) -> String {
     let resident = || process::peak_memory(|| ()).1;
-    let (before, mut image) = (resident(), Image::default());
-    let load_s = clock::time(|| image = load(path)).as_secs_f64();
-    let (bytes, partitions) = (resident() - before, image.topics().partition_count());
+    let (before, threads, mut image) = (resident(), subject::processors(), Image::default());
+    let (time, peak) = process::peak_memory(|| clock::time(|| image = subject::load_image(path, threads)));
+    let (load, bytes, peak) = (time.as_secs_f64(), resident() - before, peak - before);
+    let write = clock::time(|| _ = black_box(subject::write_records(&image))).as_secs_f64();
+    let (replay, sum) = log.map_or((0.0, 0), |log| replay(&image, log));
+    let (partitions, change) = (image.topics().partition_count(), change(image, path));
+    format!(
+        "partitions={partitions} load={load} bytes={bytes} peak={peak} write={write} replay={replay} sum={sum} change={change}"
+    )
+}
 
+/// The time to read, check, and decode the file on two threads.
+pub(crate) fn decode(path: &Path) -> f64 {
+    clock::time(|| _ = black_box(subject::load_on_two_threads(path))).as_secs_f64()
+}
+
+/// The time, and a sum by which the sides compare their results.
+fn replay(image: &Image, log: &Path) -> (f64, i64) {
+    let mut after = Image::default();
+    let time = clock::time(|| after = subject::replay(image, &must(std::fs::read(log), log)));
+    let partitions = after.topics().iter().flat_map(Topic::partitions);
+    let numbers =
+        partitions.flat_map(|one| one.isr.iter().chain([one.leader, one.leader_epoch, one.partition_epoch]));
+    (time.as_secs_f64(), numbers.map(i64::from).sum())
+}
+
+fn change(mut image: Image, path: &Path) -> f64 {
     let ids = Vec::from_iter(image.topics().iter_by_name().map(|topic| topic.id()));
     let mut changes = Records::default();
     for (change, &topic_id) in (0..CHANGES).zip(ids.iter().cycle()) {
@@ -61,16 +84,8 @@ pub(crate) fn measure(path: &Path) -> String {
         for record in changes.iter() {
             must(replayer.apply_record(replayer.next_offset(), record), path);
             // A reader holds each image until the next one is there.
-            image = std::hint::black_box(replayer.image().clone());
+            image = black_box(replayer.image().clone());
         }
     });
-    format!("{partitions} {load_s} {bytes} {}", all_changes.as_secs_f64() / f64::from(CHANGES))
-}
-
-fn load(path: &Path) -> Image {
-    let (mut file, mut loader) = (must(SnapshotFile::open(path), path), SnapshotLoader::new(1, 1));
-    while let Some(batch) = must(file.next_batch(), path) {
-        must(loader.apply_batch(&batch), path);
-    }
-    must(loader.finish(), path)
+    all_changes.as_secs_f64() / f64::from(CHANGES)
 }
