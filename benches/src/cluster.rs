@@ -1,4 +1,4 @@
-//! The snapshot of a cluster that has lived, and a log in which its brokers fail and return. Each run creates the same data.
+//! The snapshot of a cluster with mixed topics, and a log in which its brokers fail and return. Each run creates the same data.
 //!
 //! There are 90 brokers in three racks, with four directories each. A topic has 1 to 200 partitions with 1 to 5 replicas at random
 //! places, two configs, and one ACL. One partition in 30 has lost an in-sync replica, and one in 200 is being moved. As in a snapshot
@@ -16,7 +16,7 @@ const BROKERS: i32 = 90;
 const BATCH_RECORDS: usize = 10_000;
 const TOPIC: i8 = 2;
 
-/// The numbers of `java.util.Random`, so that a Java program can create the same cluster.
+/// The numbers of `java.util.Random`, which its documentation fixes. So the cluster does not change with the version of a crate.
 struct Random(u64);
 
 struct Cluster {

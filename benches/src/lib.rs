@@ -6,7 +6,7 @@
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
 //! - [`clients`]: many clients at the same time;
 //! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
-//! - [`cluster`]: the snapshot and the log of a cluster that has lived;
+//! - [`cluster`]: the snapshot and the log of a cluster with mixed topics;
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
 //! - [`process`]: the bytes that this process reads, and its memory;

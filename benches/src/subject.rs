@@ -260,9 +260,9 @@ pub fn write_records(image: &Image) -> usize {
 pub fn replay(image: &Image, log: &[u8]) -> Image {
     let mut replayer = Replayer::new(image.clone());
     for (_, batch) in Batches::new(log) {
-        replayer.stage_batch(&batch.expect("a sound batch"), i64::MAX).expect("a batch that fits");
+        replayer.stage_batch(&batch.expect("a sound batch")).expect("a batch that fits");
     }
-    replayer.publish_staged();
+    replayer.publish_staged().expect("batches that fit");
     replayer.image().clone()
 }
 

@@ -11,6 +11,7 @@ use crate::security::{Acl, DelegationToken, ScramCredential, ScramUser};
 use crate::settings::{ConfigResource, ConfigValue, Quota, QuotaEntity};
 use crate::topic_editor::TopicEditor;
 use crate::topics::{Pages, Topic};
+use crate::waiting_changes::WaitingChanges;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use kraftlog_codecs::uuid::Uuid;
@@ -24,9 +25,10 @@ const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
 
 #[derive(Clone, Default)]
 pub(crate) struct Draft {
-    /// Lacks what is still in the editor.
+    /// Lacks what is still in the editor, and the waiting changes.
     pub(crate) state: State,
     editor: TopicEditor,
+    waiting: WaitingChanges,
     /// An aborted transaction does not undo this: the unknown record may have ended it.
     pub(crate) incomplete: Option<Incomplete>,
 }
@@ -43,6 +45,7 @@ impl Draft {
     /// Continues with another state.
     pub(crate) fn reset(&mut self, state: &State) {
         self.editor.discard();
+        self.waiting.clear();
         self.state = state.clone();
     }
 
@@ -54,11 +57,12 @@ impl Draft {
 
     /// Puts all changes into the state.
     pub(crate) fn flush(&mut self) {
+        assert!(self.waiting.is_empty(), "the waiting changes were applied");
         self.editor.flush(&mut self.state.topics);
     }
 
     /// The number of topics that `flush` has to sort.
-    pub(crate) fn new_topics(&self) -> usize {
+    pub(crate) fn new_topic_count(&self) -> usize {
         self.editor.new.len()
     }
 
@@ -94,25 +98,41 @@ impl Draft {
     }
 
     /// Applies an encoded record. A marker is returned to the caller.
-    pub(crate) fn apply(&mut self, offset: i64, value: &[u8]) -> Result<Option<Marker>, ReplayError> {
+    ///
+    /// If `may_wait`, a partition change may be left to [`apply_waiting`](Draft::apply_waiting). So the error can be that of an earlier record.
+    pub(crate) fn apply(
+        &mut self,
+        offset: i64,
+        value: &[u8],
+        may_wait: bool,
+    ) -> Result<Option<Marker>, ReplayError> {
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);
-        let framed = decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?;
-        let applied = match &framed.record {
-            MetadataRecord::Partition(record) if record.unknown_tags.is_empty() => {
-                self.editor.set(&mut self.state.topics, record).map(|()| None)
+        match decoded.as_ref().map(|framed| &framed.record) {
+            Ok(MetadataRecord::PartitionChange(record))
+                if may_wait
+                    && record.unknown_tags.is_empty()
+                    && self.waiting.push(offset, record, value, self.incomplete.is_some()) =>
+            {
+                return Ok(None);
             }
-            MetadataRecord::PartitionChange(record) if record.unknown_tags.is_empty() => {
-                self.editor.change(&mut self.state.topics, record).map(|()| None)
-            }
-            record => {
-                if let Some(missing) = Missing::of(record) {
-                    self.lacks(offset, missing);
-                }
-                self.apply_record(offset, record)
-            }
-        };
-        applied.or_else(|conflict| self.conflict(offset, conflict).map(|()| None))
+            _ => self.apply_waiting()?,
+        }
+        let record = &decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?.record;
+        if let Some(missing) = Missing::of(record) {
+            self.lacks(offset, missing);
+        }
+        self.apply_record(offset, record).or_else(|conflict| self.conflict(offset, conflict).map(|()| None))
+    }
+
+    /// Must come before the state is used.
+    #[inline]
+    pub(crate) fn apply_waiting(&mut self) -> Result<(), ReplayError> {
+        if self.waiting.is_empty() {
+            Ok(())
+        } else {
+            self.waiting.apply(&mut self.editor, &mut self.state.topics)
+        }
     }
 
     /// A conflict is an error, unless it can be the result of an earlier record that is missing.
@@ -125,7 +145,6 @@ impl Draft {
         self.incomplete.get_or_insert(Incomplete { offset, missing });
     }
 
-    #[inline(never)]
     fn apply_record(&mut self, offset: i64, record: &MetadataRecord<'_>) -> Result<Option<Marker>, Conflict> {
         use MetadataRecord as R;
         let Draft { state, editor, .. } = self;
@@ -154,7 +173,9 @@ impl Draft {
                 state.configs.remove(&ConfigResource::topic(topic.name()));
             }
             R::Partition(record) => editor.set(&mut state.topics, record)?,
-            R::PartitionChange(record) => editor.change(&mut state.topics, record)?,
+            R::PartitionChange(record) => {
+                editor.changes_of(&mut state.topics, record.topic_id).change(record)?
+            }
             R::ClearElr(record) => editor.clear_elr(&mut state.topics, record.topic_name)?,
             R::Config(record) => state.configs.set_inner(
                 ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },

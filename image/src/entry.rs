@@ -33,15 +33,19 @@ const SHORT_HEAD: usize = 3;
 const WIDE_HEAD: usize = 7;
 /// The usual form without the rare fields.
 const USUAL_BYTES_MAX: usize = (WIDE_HEAD + 2 * CODES_MAX) * CODE_BYTES;
+const PLAIN_IN_A_ROW: u8 = 15;
 const NO_DIRECTORY: [u8; 16] = Uuid::ZERO.0;
 
 /// Packs partitions for the pages that have one table.
 #[derive(Clone)]
 pub(crate) struct EntryPacker {
     pub(crate) codes: ReplicaCodes,
-    /// By the last byte of a broker: its index among the replicas, probably. The order of the in-sync replicas cannot be predicted,
+    /// By the last byte of a broker: a guess of its index among the replicas, which `index_of` checks. The order of the in-sync replicas cannot be predicted,
     /// so a search for each of them would take longer than all other work.
     indexes: [u8; 256],
+    /// This many more partitions get the plain form without a search. In a full table, a search that fails is slow, and the next ones
+    /// usually fail, too.
+    plain_left: u8,
 }
 
 /// The encoded ids of brokers.
@@ -50,7 +54,7 @@ type Codes = [ReplicaCode; CODES_MAX];
 
 impl EntryPacker {
     pub(crate) fn new(table: Arc<ReplicaTable>) -> EntryPacker {
-        EntryPacker { codes: ReplicaCodes::new(table), indexes: [0; 256] }
+        EntryPacker { codes: ReplicaCodes::new(table), indexes: [0; 256], plain_left: 0 }
     }
 
     /// Appends a partition that was [checked](Partition::check).
@@ -58,6 +62,11 @@ impl EntryPacker {
     pub(crate) fn pack(&mut self, partition: &Partition<'_>, out: &mut Vec<u8>) {
         let start = out.len();
         if self.pack_usual(partition, out).is_none() {
+            self.plain_left = self.plain_left.checked_sub(1).unwrap_or(if self.codes.is_full() {
+                PLAIN_IN_A_ROW
+            } else {
+                0
+            });
             out.truncate(start);
             put_plain(partition, out).expect("the lists are short");
         }
@@ -66,7 +75,7 @@ impl EntryPacker {
     /// As `pack`. `None` if the partition needs the plain form; `out` may have a part of it then.
     #[inline(always)]
     pub(crate) fn pack_usual(&mut self, partition: &Partition<'_>, out: &mut Vec<u8>) -> Option<()> {
-        if partition.longest_list() > CODES_MAX {
+        if partition.longest_list() > CODES_MAX || self.plain_left > 0 {
             return None;
         }
         let (mut rooms, mut codes) = ([None; 3], [[0; CODE_BYTES]; CODES_MAX]);

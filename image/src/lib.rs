@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
-mod ahead;
+mod config_packer;
 mod difference;
 mod draft;
 mod entry;
@@ -19,18 +19,19 @@ mod nodes;
 mod pack;
 mod page;
 mod partition;
+mod prefetch;
 mod records;
 mod replay;
 mod replica_codes;
 mod security;
 mod settings;
-mod settings_packer;
 mod topic_editor;
 mod topics;
 mod tree;
 mod tree_difference;
 #[cfg(test)]
 mod tree_tests;
+mod waiting_changes;
 mod write;
 
 pub use difference::Difference;

@@ -1,7 +1,6 @@
 //! From the records of a snapshot to an image.
 //!
-//! Nobody sees the state before the end, so it is changed in place. Whether the file is complete and has correct checksums is the
-//! concern of its reader.
+//! Nobody sees the state before the end, so it is changed in place.
 //!
 //! Invariant: a packed batch has the same result as its records one by one, also in its errors.
 
@@ -19,7 +18,8 @@ use std::sync::{Arc, Mutex};
 /// Fewer topics or settings are sorted in less time than a thread needs to start.
 const SORTED_ON_A_THREAD_MIN: usize = 2048;
 
-/// Builds the image of a snapshot.
+/// Builds the image of a snapshot. The caller must check that the file is complete and has correct checksums: a part of a snapshot
+/// gives an image, too.
 ///
 /// To use several threads, give each of them a [`packer`](SnapshotLoader::packer), and [apply](SnapshotLoader::apply_packed) their
 /// results in the order of the file. The image and the errors are those of one thread.
@@ -27,7 +27,7 @@ pub struct SnapshotLoader {
     draft: Draft,
     settings: NewSettings,
     table: Arc<ReplicaTable>,
-    /// For `apply_batch`.
+    /// Kept between calls of `apply_batch`, because it remembers codes and configs.
     packer: Option<BatchPacker>,
     provenance: Provenance,
     /// The offset of the next record in the snapshot.
@@ -111,14 +111,14 @@ impl SnapshotLoader {
     /// # Errors
     /// The first error of an earlier call.
     pub fn finish(self) -> Result<Image, ReplayError> {
-        self.finish_on(NonZeroUsize::MIN)
+        self.finish_with_threads(NonZeroUsize::MIN)
     }
 
     /// As [`finish`](SnapshotLoader::finish), on up to this many threads including this one.
     ///
     /// # Errors
     /// The first error of an earlier call.
-    pub fn finish_on(mut self, threads: NonZeroUsize) -> Result<Image, ReplayError> {
+    pub fn finish_with_threads(mut self, threads: NonZeroUsize) -> Result<Image, ReplayError> {
         if let Some(error) = self.first_error {
             return Err(error);
         }
@@ -135,7 +135,7 @@ impl SnapshotLoader {
         if self.settings.len() > 0 && changes_settings(value) {
             self.flush(NonZeroUsize::MIN);
         }
-        match self.draft.apply(offset, value)? {
+        match self.draft.apply(offset, value, false)? {
             Some(_) => Err(ReplayError::new(offset, Conflict::TransactionInSnapshot)),
             None => Ok(()),
         }
@@ -143,18 +143,9 @@ impl SnapshotLoader {
 
     /// Puts the new topics and settings into their trees.
     fn flush(&mut self, threads: NonZeroUsize) {
-        let is_large = self.draft.new_topics().min(self.settings.len()) >= SORTED_ON_A_THREAD_MIN;
-        let settings = Mutex::new(std::mem::take(&mut self.settings));
-        let sort = || std::mem::take(&mut *settings.lock().expect("one thread sorts")).sort();
-        let sorted = std::thread::scope(|scope| {
-            // On this thread if the system has no other.
-            let other = (threads.get() > 1 && is_large)
-                .then(|| std::thread::Builder::new().spawn_scoped(scope, sort).ok());
-            self.draft.flush();
-            other.flatten().map_or_else(sort, |other| {
-                other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            })
-        });
+        let is_large = self.draft.new_topic_count().min(self.settings.len()) >= SORTED_ON_A_THREAD_MIN;
+        let settings = std::mem::take(&mut self.settings);
+        let sorted = run_both(threads.get() > 1 && is_large, || self.draft.flush(), || settings.sort());
         sorted.move_to(&mut self.draft.state);
     }
 
@@ -174,6 +165,22 @@ impl fmt::Debug for SnapshotLoader {
     }
 }
 
+/// Runs `other` on a new thread if that is wanted and the system has one, and otherwise after `own`.
+fn run_both<T: Send>(wants_thread: bool, own: impl FnOnce(), other: impl FnOnce() -> T + Send) -> T {
+    // A thread that cannot be started does not give its work back.
+    let other = Mutex::new(Some(other));
+    let run = || other.lock().ok().and_then(|mut other| other.take()).expect("it runs once")();
+    std::thread::scope(|scope| {
+        let start =
+            || std::thread::Builder::new().name("kraftlog-sort".to_owned()).spawn_scoped(scope, run).ok();
+        let thread = wants_thread.then(start).flatten();
+        own();
+        thread
+            .map_or_else(run, |thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}
+
+/// True for each type with which [`Draft`] changes configs or ACLs.
 fn changes_settings(value: &[u8]) -> bool {
     use MetadataRecord as R;
     MetadataRecord::decode(value).is_ok_and(|framed| {

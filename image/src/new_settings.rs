@@ -2,14 +2,17 @@
 //!
 //! These records only add or replace, and never conflict. So they can wait until a record needs their trees.
 
-use crate::ahead::{ahead, ends_of};
 use crate::image::State;
 use crate::name_order::name_order;
+use crate::prefetch::{prefetched, touch_bytes};
 use crate::security::Acl;
 use crate::settings::{ConfigResource, ConfigValue, Settings, TOPIC};
 use kraftlog_codecs::uuid::Uuid;
 use std::ops::Range;
 use std::sync::Arc;
+
+/// With fewer resources, they do not share the names of their topics.
+const TOPICS_FOR_EACH_RESOURCE_MAX: usize = 16;
 
 /// In the order of their records.
 #[derive(Default)]
@@ -89,13 +92,14 @@ impl SortedSettings {
         let SortedSettings { settings: NewSettings { configs, names, acls }, order } = self;
         state.acls.0.insert_sorted(acls.len(), acls.into_iter());
         let sorted = order.iter().map(|index| &configs[*index]);
-        let sorted = ahead(sorted, |(_, name, _)| ends_of(&names[name.clone()])).map(
+        let sorted = prefetched(sorted, |(_, name, _)| touch_bytes(&names[name.clone()])).map(
             |(resource_type, name, configs)| (*resource_type, &names[name.clone()], Arc::clone(configs)),
         );
-        if state.configs.is_empty() {
+        // The pass over all topics must not be repeated for a few resources at a time.
+        if state.configs.is_empty() && order.len() >= state.topics.len() / TOPICS_FOR_EACH_RESOURCE_MAX {
             // Both lists are sorted, so one pass finds each topic whose name a resource can share.
             let topics = state.topics.ids.iter().map(|(name, _)| name);
-            let mut topics = ahead(topics, |name| ends_of(name.as_bytes())).peekable();
+            let mut topics = prefetched(topics, |name| touch_bytes(name.as_bytes())).peekable();
             let resources = sorted.map(|(resource_type, name, configs)| {
                 while topics.next_if(|topic| resource_type == TOPIC && ***topic < *name).is_some() {}
                 let name = topics.next_if(|topic| ***topic == *name).map_or_else(|| name.into(), Arc::clone);

@@ -3,8 +3,8 @@
 //! A snapshot has its topics in hash order. Inserted one by one, each of them misses the cache at every level of two trees, and
 //! ten times as many topics take twenty times as long. So they are collected here, and the trees are built from sorted lists.
 
-use crate::ahead::{ahead, ends_of};
 use crate::name_order::name_order;
+use crate::prefetch::{prefetched, touch_bytes};
 use crate::topics::{Pages, Topic, Topics};
 use foldhash::HashSet;
 use kraftlog_codecs::uuid::Uuid;
@@ -48,7 +48,7 @@ impl NewTopics {
         let by_name = name_order(topics.len(), |index| topics[index].name.as_bytes())
             .into_iter()
             .map(|index| &topics[index]);
-        let by_name = ahead(by_name, |topic| ends_of(topic.name()));
+        let by_name = prefetched(by_name, |topic| touch_bytes(topic.name()));
         trees.ids.insert_sorted(topics.len(), by_name.map(|topic| (Arc::clone(&topic.name), topic.id)));
         let mut by_id = Vec::from_iter(topics.into_iter().map(|topic| (topic.id, topic)));
         by_id.sort_unstable_by_key(|(id, _)| *id);

@@ -3,12 +3,12 @@
 //! Topics, partitions, configs, and ACLs get the form that they have in an image. Every other record, and each one that is not valid
 //! or not completely known, is kept as it is. `load.rs` then applies the parts in the order of their records.
 
+use crate::config_packer::ConfigPacker;
 use crate::error::ReplayError;
 use crate::new_settings::NewSettings;
 use crate::page::{PageEditor, SLOTS};
 use crate::partition::Partition;
 use crate::security::Acl;
-use crate::settings_packer::SettingsPacker;
 use crate::topics::{Pages, Topic};
 use kraftlog_codecs::batch::{Batch, Record};
 use kraftlog_codecs::control::ControlRecord;
@@ -27,7 +27,7 @@ pub struct BatchPacker {
     /// The last one has the open page.
     groups: Vec<Group>,
     names: String,
-    configs: SettingsPacker,
+    configs: ConfigPacker,
     settings: NewSettings,
     parts: Vec<Part>,
     records: Vec<u8>,
@@ -85,7 +85,7 @@ impl BatchPacker {
             open_page: None,
             groups: Vec::new(),
             names: String::new(),
-            configs: SettingsPacker::default(),
+            configs: ConfigPacker::default(),
             settings: NewSettings::default(),
             parts: Vec::new(),
             records: Vec::new(),
@@ -95,7 +95,9 @@ impl BatchPacker {
     /// Decodes and packs a batch. Errors are returned when it is applied. The checksum is not checked.
     pub fn pack(&mut self, batch: &Batch<'_>) -> PackedBatch {
         let (mut next_offset, mut timestamp_ms) = (batch.header().base_offset, None);
-        grow_heap(batch.header().size() / 2);
+        if cfg!(target_env = "gnu") {
+            grow_heap(batch.header().size() / 2);
+        }
         let is_control = batch.header().is_control();
         let mut pack_all = || {
             for record in batch.records()? {
@@ -258,9 +260,10 @@ fn time_of_header(record: &Record<'_>) -> Option<i64> {
 }
 
 /// glibc extends the heap of a thread with one system call for each 4 KiB, and the call delays the page faults of the other threads.
-/// Memory that was allocated once stays accessible. These blocks are not written, so they need no pages.
+/// Memory that was allocated once stays accessible. These blocks are not written, so they need no pages. This saves about 7,000 calls
+/// for a million partitions.
 fn grow_heap(bytes: usize) {
-    /// Below the size from which a block is not taken from the heap.
+    /// Below glibc's `M_MMAP_THRESHOLD` of 128 KiB, from which a block is not taken from the heap.
     const BLOCK_BYTES: usize = 120 << 10;
     drop(std::hint::black_box(Vec::from_iter(
         (0..bytes / BLOCK_BYTES).map(|_| Vec::<u8>::with_capacity(BLOCK_BYTES)),

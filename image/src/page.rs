@@ -3,10 +3,10 @@
 //! The bytes are the entries in the order of their slots, then a table with the end of each entry. An empty slot needs no memory.
 //! An end has two bytes, or four in a page that is too large for that. What an entry means is in `entry.rs`.
 
-use crate::ahead::ends_of;
 use crate::entry::{EntryPacker, unpack, unpack_short};
 use crate::error::Conflict;
 use crate::partition::Partition;
+use crate::prefetch::touch_bytes;
 use kraftlog_codecs::metadata::{CodeReader, PartitionChangeRecord, ReplicaTable};
 use std::ops::Range;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ impl Page {
         Some(unpack(id, &self.bytes[self.place(id)?], &self.reader))
     }
 
-    /// The partitions in ascending order, if the page has this number.
+    /// The partitions in ascending order. `number` is the number of this page.
     pub(crate) fn iter(&self, number: i32) -> PageIter<'_> {
         PageIter {
             page: self,
@@ -76,16 +76,16 @@ impl Page {
         }
     }
 
-    /// For [`ahead`](crate::ahead): the first entry and the ends.
+    /// For [`prefetch`](crate::prefetch): the first entry and the ends.
     #[inline(always)]
     pub(crate) fn touch(&self) -> usize {
-        ends_of(&self.bytes)
+        touch_bytes(&self.bytes)
     }
 
-    /// For [`ahead`](crate::ahead): the entry of this partition.
+    /// For [`prefetch`](crate::prefetch): the entry of this partition.
     #[inline(always)]
     pub(crate) fn touch_entry(&self, id: i32) -> usize {
-        self.place(id).map_or(0, |place| ends_of(&self.bytes[place]))
+        self.place(id).map_or(0, |place| touch_bytes(&self.bytes[place]))
     }
 
     /// Where the entry of a partition is.
@@ -244,7 +244,7 @@ impl PageEditor {
         } else {
             self.begin(Some(page));
             self.place_spare(partition_id);
-            page.bytes = self.bytes();
+            page.bytes = self.seal();
         }
         Ok(())
     }
@@ -253,12 +253,13 @@ impl PageEditor {
     pub(crate) fn finish(&mut self) -> Option<Page> {
         self.is_edited.then(|| Page {
             used: self.used,
-            bytes: self.bytes(),
+            bytes: self.seal(),
             reader: CodeReader::new(Arc::clone(self.table())),
         })
     }
 
-    fn bytes(&mut self) -> Arc<[u8]> {
+    /// Appends the ends to the entries, so `begin` must follow.
+    fn seal(&mut self) -> Arc<[u8]> {
         let entries = self.entries.len();
         assert!(u32::try_from(entries).is_ok(), "a page has {entries} bytes");
         if entries + self.ends.len() * 2 <= SMALL_BYTES_MAX {

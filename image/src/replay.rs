@@ -3,14 +3,12 @@
 //! Each call is one step, which is applied completely or not at all. Between steps, the draft has the state of the open transaction,
 //! or else that of the image. Staged batches extend a step: no image is made between them, so they change the draft in place.
 
-use crate::ahead::WINDOW;
 use crate::draft::{Draft, Marker};
 use crate::error::{Conflict, ReplayError};
 use crate::image::{Image, Provenance, State};
 use crate::incomplete::Missing;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
-use kraftlog_codecs::metadata::PartitionChangeRecord;
 use std::sync::Arc;
 
 /// Applies the log to an image. The default begins with the empty image at offset 0.
@@ -74,18 +72,26 @@ impl Replayer {
     /// # Errors
     /// As `apply_batch`.
     pub fn apply_batch_before(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
-        self.publish_staged();
-        self.stage_batch(batch, end_offset).map(|()| self.publish_staged())
+        self.publish_staged()?;
+        self.stage_batch_before(batch, end_offset)?;
+        self.publish_staged()
     }
 
-    /// As [`apply_batch_before`](Replayer::apply_batch_before), but the image is made only by
-    /// [`publish_staged`](Replayer::publish_staged) or by the next call that applies records. This is faster for a reader that catches
-    /// up: a part of the image that many batches change is copied once.
+    /// As [`apply_batch`](Replayer::apply_batch), but the work may be left to [`publish_staged`](Replayer::publish_staged), with which
+    /// each call of `apply_*` begins, too. This is faster for a reader that catches up: a topic that many batches change is found and
+    /// copied once. At most 8 MiB of records wait.
     ///
     /// # Errors
-    /// [`ReplayError`]. Nothing of this batch and of the staged ones is applied, and [`next_offset`](Replayer::next_offset) is the one
-    /// before them.
-    pub fn stage_batch(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
+    /// As `publish_staged`. The error of a batch may also come from a later call.
+    pub fn stage_batch(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
+        self.stage_batch_before(batch, i64::MAX)
+    }
+
+    /// As [`stage_batch`](Replayer::stage_batch), for the records below `end_offset`.
+    ///
+    /// # Errors
+    /// As `stage_batch`.
+    pub fn stage_batch_before(&mut self, batch: &Batch<'_>, end_offset: i64) -> Result<(), ReplayError> {
         let header = batch.header();
         let after = Provenance {
             end_offset: end_offset.min(header.next_offset()),
@@ -94,19 +100,26 @@ impl Replayer {
             is_batch_end: end_offset >= header.next_offset(),
         };
         if header.is_control() {
-            return self.step(header.base_offset, std::iter::empty(), after);
+            return self.step(header.base_offset, std::iter::empty(), after, true);
         }
         match batch.records() {
-            Ok(records) => self.step(header.base_offset, records.map(|record| Ok(record?.payload())), after),
-            Err(cause) => self.step(header.base_offset, std::iter::once(Err(cause)), after),
+            Ok(records) => {
+                self.step(header.base_offset, records.map(|record| Ok(record?.payload())), after, true)
+            }
+            Err(cause) => self.step(header.base_offset, std::iter::once(Err(cause)), after, true),
         }
     }
 
     /// Makes the image with the staged batches.
-    pub fn publish_staged(&mut self) {
-        if let Some((_, end)) = self.staged.take() {
-            self.publish(end);
-        }
+    ///
+    /// # Errors
+    /// The first [`ReplayError`] of the staged batches. Nothing of any of them is applied, and
+    /// [`next_offset`](Replayer::next_offset) is the one before them.
+    pub fn publish_staged(&mut self) -> Result<(), ReplayError> {
+        let Some((before, end)) = self.staged.take() else { return Ok(()) };
+        self.draft.apply_waiting().map_err(|error| self.refuse(before, error))?;
+        self.publish(end);
+        Ok(())
     }
 
     /// Applies an encoded record as a batch of its own, with the epoch and the time of the image.
@@ -114,30 +127,33 @@ impl Replayer {
     /// # Errors
     /// As [`apply_batch`](Replayer::apply_batch).
     pub fn apply_record(&mut self, offset: i64, value: &[u8]) -> Result<(), ReplayError> {
+        self.publish_staged()?;
         let end_offset = offset.checked_add(1).ok_or(ReplayError::new(offset, DecodeError::BadOffset))?;
-        self.publish_staged();
         let after = Provenance { end_offset, is_batch_end: true, ..self.image().provenance };
-        self.step(offset, std::iter::once(Ok(value)), after).map(|()| self.publish_staged())
+        self.step(offset, std::iter::once(Ok(value)), after, false)?;
+        self.publish_staged()
     }
 
-    /// Moves to the end of control batches that were left out. `epoch` is that of the last one.
+    /// Moves to the end of control batches that were left out. `epoch` is that of the last one. After a staged batch, this is staged, too.
     pub fn advance(&mut self, end_offset: i64, epoch: i32) {
         if end_offset > self.position.next {
-            self.publish_staged();
             self.skip_to(end_offset);
-            self.stage(
-                self.position.clone(),
-                Provenance { end_offset, epoch, is_batch_end: true, ..self.image().provenance },
-            );
-            self.publish_staged();
+            self.pass(end_offset);
+            let after = |last| Provenance { end_offset, epoch, is_batch_end: true, ..last };
+            match &mut self.staged {
+                Some((_, end)) => *end = after(*end),
+                None => self.publish(after(self.image().provenance)),
+            }
         }
     }
 
+    /// Stages the records. `may_wait` is as for [`Draft::apply`].
     fn step<'a>(
         &mut self,
         base_offset: i64,
-        values: impl Iterator<Item = Result<&'a [u8], DecodeError>> + Clone,
+        values: impl Iterator<Item = Result<&'a [u8], DecodeError>>,
         after: Provenance,
+        may_wait: bool,
     ) -> Result<(), ReplayError> {
         let first = base_offset.max(self.position.next);
         if after.end_offset <= first {
@@ -148,36 +164,34 @@ impl Replayer {
         self.skip_to(first);
         // The end of a batch is checked only by asking for a record after its last one.
         let last = if after.is_batch_end { after.end_offset } else { after.end_offset - 1 };
-        let (mut later, has_many) = (values.clone(), last - first > 1);
-        let applied =
-            (base_offset..=last).zip(values).enumerate().try_for_each(|(index, (offset, value))| {
-                if has_many && index % WINDOW == 0 {
-                    let changes =
-                        later.by_ref().take(WINDOW).flatten().filter_map(PartitionChangeRecord::partition_of);
-                    self.draft.state.topics.touch(changes);
+        let applied = (base_offset..=last).zip(values).try_for_each(|(offset, value)| {
+            let value =
+                value.map_err(|cause| ReplayError::new(offset.clamp(first, after.end_offset - 1), cause))?;
+            if offset >= first
+                && let Some(marker) = self.draft.apply(offset, value, may_wait)?
+            {
+                if offset > first {
+                    self.publish(Provenance { end_offset: offset, is_batch_end: false, ..after });
+                } else if let Some(end) = staged_end {
+                    self.publish(end);
                 }
-                let value = value
-                    .map_err(|cause| ReplayError::new(offset.clamp(first, after.end_offset - 1), cause))?;
-                if offset >= first
-                    && let Some(marker) = self.draft.apply(offset, value)?
-                {
-                    if offset > first {
-                        self.publish(Provenance { end_offset: offset, is_batch_end: false, ..after });
-                    } else if let Some(end) = staged_end {
-                        self.publish(end);
-                    }
-                    self.apply_marker(offset, marker)?;
-                }
-                Ok::<(), ReplayError>(())
-            });
-        match &applied {
-            Ok(()) => self.stage(before, after),
-            Err(error) => {
-                self.return_to(before);
-                self.position.refused.get_or_insert(error.offset);
+                self.apply_marker(offset, marker)?;
             }
+            Ok::<(), ReplayError>(())
+        });
+        if let Err(error) = applied {
+            let first_error = self.draft.apply_waiting().err().unwrap_or(error);
+            return Err(self.refuse(before, first_error));
         }
-        applied
+        self.pass(after.end_offset);
+        self.staged = Some((before, after));
+        Ok(())
+    }
+
+    fn refuse(&mut self, before: Position, error: ReplayError) -> ReplayError {
+        self.return_to(before);
+        self.position.refused.get_or_insert(error.offset);
+        error
     }
 
     fn apply_marker(&mut self, offset: i64, marker: Marker) -> Result<(), ReplayError> {
@@ -202,10 +216,9 @@ impl Replayer {
         }
     }
 
-    fn stage(&mut self, before: Position, after: Provenance) {
-        self.position.next = after.end_offset;
-        self.position.refused.take_if(|refused| *refused < after.end_offset);
-        self.staged = Some((before, after));
+    fn pass(&mut self, end_offset: i64) {
+        self.position.next = end_offset;
+        self.position.refused.take_if(|refused| *refused < end_offset);
     }
 
     /// Makes the draft the image, unless a transaction is open.

@@ -3,7 +3,8 @@
 //! All images that follow from one snapshot have the same table, and several threads fill it at once. Each of them has its own index
 //! of the first codes. So a pair has at most one code, and only a pair that is new to the thread touches what the threads share.
 //!
-//! A load searches this index for every replica. It is so sparse that nearly every search ends at its first slot.
+//! A load searches this index for every replica. It is so sparse that nearly every search ends at its first slot. A hash map of
+//! std is denser, and its wrong first guesses took a seventh of the time of packing.
 
 use foldhash::fast::RandomState;
 use kraftlog_codecs::metadata::{ReplicaCode, ReplicaTable};
@@ -39,6 +40,10 @@ impl ReplicaCodes {
         &self.table
     }
 
+    pub(crate) fn is_full(&self) -> bool {
+        self.pairs.len() == usize::from(NO_CODE)
+    }
+
     /// `None` for a new pair if the table is full.
     #[inline(always)]
     pub(crate) fn of(&mut self, broker: [u8; 4], directory: &[u8; 16]) -> Option<ReplicaCode> {
@@ -54,6 +59,7 @@ impl ReplicaCodes {
             self.hasher.hash_one((u32::from_ne_bytes(broker), u128::from_ne_bytes(*directory))) as usize;
         loop {
             slot &= self.slots.len() - 1;
+            // No pair has the index `NO_CODE`, and there are more slots than pairs.
             match self.pairs.get(usize::from(self.slots[slot])) {
                 Some(pair) if pair.0 != broker || pair.1 != *directory => slot += 1,
                 _ => return slot,

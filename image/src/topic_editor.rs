@@ -19,6 +19,17 @@ pub(crate) struct TopicEditor {
     pub(crate) new: NewTopics,
 }
 
+/// The pages of a topic, if it exists.
+pub(crate) struct TopicChanges<'a>(Option<(&'a mut Pages, &'a mut PageEditor)>);
+
+impl TopicChanges<'_> {
+    /// The record must be about this topic.
+    pub(crate) fn change(&mut self, record: &PartitionChangeRecord<'_>) -> Result<(), Conflict> {
+        let (pages, editor) = self.0.as_mut().ok_or(Conflict::UnknownTopic(record.topic_id))?;
+        editor.change(pages.get_mut(record.partition_id.div_euclid(SLOTS)), record)
+    }
+}
+
 impl TopicEditor {
     pub(crate) fn create(&mut self, topics: &mut Topics, id: Uuid, name: &str) -> Result<(), Conflict> {
         let topic = Topic { id, name: name.into(), pages: Pages::default() };
@@ -66,15 +77,11 @@ impl TopicEditor {
         Ok(())
     }
 
-    pub(crate) fn change(
-        &mut self,
-        topics: &mut Topics,
-        record: &PartitionChangeRecord<'_>,
-    ) -> Result<(), Conflict> {
+    /// Finds a topic once for many changes.
+    pub(crate) fn changes_of<'a>(&'a mut self, topics: &'a mut Topics, id: Uuid) -> TopicChanges<'a> {
         self.flush(topics);
-        let topic = topics.by_id.get_mut(&record.topic_id).ok_or(Conflict::UnknownTopic(record.topic_id))?;
-        let page = topic.pages.get_mut(record.partition_id.div_euclid(SLOTS));
-        editor_for(&mut self.page, topics.table.as_ref()).change(page, record)
+        let topic = topics.by_id.get_mut(&id);
+        TopicChanges(topic.map(|topic| (&mut topic.pages, editor_for(&mut self.page, topics.table.as_ref()))))
     }
 
     /// Removes the eligible leader replicas of one topic, or of all if the name is empty. For a partition that has any, this
@@ -91,7 +98,7 @@ impl TopicEditor {
                     last_known_elr: Some(Array::empty()),
                     ..Default::default()
                 };
-                self.change(topics, &record)
+                self.changes_of(topics, topic.id).change(&record)
             })
         };
         if name.is_empty() {

@@ -2,10 +2,10 @@
 //!
 //! Invariant: `by_id` and `ids` contain the same topics.
 
-use crate::ahead::{WINDOW, ends_of, touch_all};
 use crate::map::{Change, Map};
 use crate::page::{Page, PageIter, SLOTS};
 use crate::partition::Partition;
+use crate::prefetch::{WINDOW, touch_all, touch_bytes};
 use crate::tree::{Iter, Tree};
 use kraftlog_codecs::metadata::ReplicaTable;
 use kraftlog_codecs::uuid::Uuid;
@@ -65,13 +65,16 @@ impl Topics {
         self.ids.iter().map(|(_, id)| self.by_id(*id).expect("both maps have the same topics"))
     }
 
-    /// Reads what changes of these partitions will need, as [`ahead`](crate::ahead) does.
+    /// Reads what changes of these partitions will need, as [`prefetch`](crate::prefetch) does.
     pub(crate) fn touch(&self, partitions: impl Iterator<Item = (Uuid, i32)>) {
-        let (mut topics, mut pages) = ([None; WINDOW], [None; WINDOW]);
+        let (mut topics, mut pages, mut last) = ([None; WINDOW], [None; WINDOW], None);
         for (topic, (topic_id, id)) in topics.iter_mut().zip(partitions) {
-            *topic = self.by_id(topic_id).map(|topic| (topic, id));
+            last = last
+                .filter(|(last, _)| *last == topic_id)
+                .or_else(|| Some((topic_id, self.by_id(topic_id)?)));
+            *topic = last.map(|(_, topic)| (topic, id));
         }
-        touch_all(topics.iter().flatten(), |(topic, _)| ends_of(topic.name()));
+        touch_all(topics.iter().flatten(), |(topic, _)| touch_bytes(topic.name()));
         for (page, (topic, id)) in pages.iter_mut().zip(topics.iter().flatten()) {
             *page = topic.pages.get(id.div_euclid(SLOTS)).map(|page| (page, *id));
         }

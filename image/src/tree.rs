@@ -9,7 +9,7 @@ use std::borrow::Borrow;
 use std::slice;
 use std::sync::Arc;
 
-/// A change counts a reference for each entry of each node on its path, so narrow nodes are faster to change.
+/// Copying a node increments one reference count for each entry, so wide nodes are slow to change.
 pub(crate) const WIDTH: usize = 16;
 pub(crate) const WIDTH_MIN: usize = WIDTH / 4;
 
@@ -111,7 +111,8 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
             level = nodes_of(level.len(), level.into_iter(), Node::branch);
         }
         self.0 = level.pop().map(|(_, root)| root);
-        debug_assert!(self.len() == count && self.iter().is_sorted_by(|(one, _), (next, _)| one < next));
+        assert_eq!(self.len(), count, "the number of entries was known");
+        debug_assert!(self.iter().is_sorted_by(|(one, _), (next, _)| one < next));
     }
 }
 

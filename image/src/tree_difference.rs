@@ -14,7 +14,7 @@ enum Part<'a, K, V> {
     Entry(&'a K, &'a V),
 }
 
-/// In the order of the keys. No tree is the same as an empty one.
+/// In the order of the keys. `None` counts as an empty tree.
 pub(crate) fn differences<'a, K: Ord, V: PartialEq>(
     trees: [Option<&'a Tree<K, V>>; 2],
 ) -> impl Iterator<Item = Different<'a, K, V>> {

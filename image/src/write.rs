@@ -1,10 +1,10 @@
 //! From an image to the records of a snapshot: which ones, and in which order. `records.rs` encodes them.
 
-use crate::ahead::{ahead, ends_of};
 use crate::image::Image;
 use crate::incomplete::Incomplete;
 use crate::loss::{Loss, Target};
 use crate::page::Page;
+use crate::prefetch::{prefetched, touch_bytes};
 use crate::records::{self, Lists, PartitionForm};
 use crate::settings::Settings;
 use crate::topics::{Partitions, Topics};
@@ -89,8 +89,10 @@ impl Image {
         }
         let target = Target::new(self, version);
         let if_kept = |kind, group| if target.keeps(kind) { group } else { each([], |(), _, _| {}) };
-        let configs = ahead(self.configs().iter(), |(resource, _)| ends_of(&*resource.name));
-        let acls = ahead(self.acls().iter(), |(_, acl)| ends_of(&acl.resource_name) ^ ends_of(&acl.host));
+        let configs = prefetched(self.configs().iter(), |(resource, _)| touch_bytes(&*resource.name));
+        let acls = prefetched(self.acls().iter(), |(_, acl)| {
+            touch_bytes(&acl.resource_name) ^ touch_bytes(&acl.host)
+        });
         let groups = [
             each([version.0], |level, _, out| records::feature(METADATA_VERSION, level, out)),
             each(self.features().iter(), |(name, level), _, out| records::feature(name, *level, out)),
@@ -164,8 +166,9 @@ fn each<'a, T>(
 
 /// Each topic, then its partitions.
 fn topics(topics: &Topics, form: PartitionForm) -> Group<'_> {
-    let mut topics =
-        ahead(topics.iter(), |topic| ends_of(topic.name()) ^ topic.pages.get(0).map_or(0, Page::touch));
+    let mut topics = prefetched(topics.iter(), |topic| {
+        touch_bytes(topic.name()) ^ topic.pages.get(0).map_or(0, Page::touch)
+    });
     let mut open = None::<(Uuid, Partitions<'_>)>;
     Box::new(move |_, out| {
         if let Some((topic_id, partitions)) = &mut open

@@ -38,7 +38,7 @@ pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> 
     targets.extend(args.dirs.iter().map(Target::dir));
     let mut options = VerifyOptions::default();
     (options.deep, options.live, options.two_threads) = (args.deep, args.live, true);
-    options.load_threads = Some(args.threads.count());
+    options.deep_threads = Some(args.threads.count());
     if args.live {
         say(
             "warning: beside a running node, the end of the log may look torn; with --live this is no finding",

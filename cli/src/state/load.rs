@@ -9,7 +9,7 @@ use crate::output::say;
 use crate::verify::findings::{first_ones, sentence};
 use crate::verify::progress::with_bar;
 use kraftlog::Offset;
-use kraftlog::offline::{self, Finding, State, StateError, state_at_on};
+use kraftlog::offline::{self, Finding, State, StateError, state_at_with_threads};
 use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, rt};
 use std::path::Path;
@@ -18,8 +18,9 @@ use std::path::Path;
 pub(crate) fn load(path: &Path, at: Option<Point>, threads: Threads) -> Result<Image, Failure> {
     path.metadata().map_err(|error| io_failure(path, "open", &error))?;
     let point = at.map_or(offline::Point::End, offline::Point::from);
-    let state =
-        with_bar(|bar| rt::block_on(state_at_on(&*PortableDisk::new(), path, point, threads.count(), bar)));
+    let state = with_bar(|bar| {
+        rt::block_on(state_at_with_threads(&*PortableDisk::new(), path, point, threads.count(), bar))
+    });
     let State { image, end, open_transaction, is_at_point, stopped_at, doubts, .. } =
         state.map_err(|error| failure(path, at, &error))?;
     let newest = image.provenance().timestamp_ms;

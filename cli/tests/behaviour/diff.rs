@@ -2,6 +2,9 @@
 
 use super::shell::{NEWEST, lived};
 use super::support::Place;
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::{MetadataRecord, PartitionChangeRecord, TopicRecord};
+use kraftlog_codecs::uuid::Uuid;
 
 /// The end offsets of the older snapshots that Kafka wrote.
 const OLDER: [i64; 6] = [323, 453, 592, 766, 953, 1127];
@@ -87,4 +90,43 @@ fn damage_is_refused_unless_it_is_at_the_end_of_the_log_or_before_the_snapshot()
     let footer_bytes = 75;
     place.write("cut", &bytes[..bytes.len() - footer_bytes]);
     expect(&place, &["shell", "cut", "ls"], 3, "damaged or incomplete");
+}
+
+/// A log of these batches, each with its epoch and one record, in segments of three.
+fn log_of(batches: &[(i32, MetadataRecord<'_>)]) -> Place {
+    let place = Place::empty();
+    for (segment, base) in batches.chunks(3).zip((0..).step_by(3)) {
+        let mut bytes = Vec::new();
+        for ((epoch, record), offset) in segment.iter().zip(base..) {
+            let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(offset, *epoch, 5));
+            batch.append_with(None, |out| record.encode(0, out)).unwrap();
+            batch.finish();
+        }
+        place.write(&self::segment(base), bytes);
+    }
+    place
+}
+
+fn topic(name: &str) -> MetadataRecord<'_> {
+    TopicRecord { name, topic_id: Uuid([name.as_bytes()[0]; 16]), ..Default::default() }.into()
+}
+
+#[test]
+fn batches_with_a_lower_epoch_end_the_state_with_a_warning() {
+    let place =
+        log_of(&[(5, topic("a")), (5, topic("b")), (5, topic("c")), (3, topic("d")), (3, topic("e"))]);
+    let ran = place.run(&["shell", "d", "ls", "/image/topics/byName"]);
+    assert!(
+        ran.code == 0 && ran.err.contains("warning") && !ran.out.contains('d'),
+        "{} {}",
+        ran.err,
+        ran.out
+    );
+}
+
+#[test]
+fn a_change_that_conflicts_is_reported_with_its_segment_also_if_more_follow() {
+    let change = || (1, PartitionChangeRecord::default().into());
+    let place = log_of(&[(1, topic("a")), (1, topic("b")), change(), change(), (1, topic("c"))]);
+    expect(&place, &["shell", "d", "ls"], 3, "00000000000000000000.log: the record at offset 2 cannot");
 }

@@ -1,6 +1,7 @@
 //! `shell` prints what kafka-metadata-shell prints, and no secrets.
 
 use super::support::{Place, Ran};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
 use kraftlog_tests::fixtures;
 use kraftlog_tests::image::history::History;
 use serde_json::{Value, json};
@@ -110,6 +111,29 @@ fn diff_has_the_paths_and_values_of_the_tree_and_both_escape_names() {
 #[test]
 fn the_number_of_threads_changes_no_output() {
     let place = lived();
+    let before = place.run(&["shell", "d", "tree", "/image"]).out;
+    // A thread needs a batch of its own.
+    let (old, mut new, mut offset) = (place.read(NEWEST), Vec::new(), 0);
+    for batch in Batches::new(&old).map(|(_, batch)| batch.unwrap()) {
+        let header = batch.header();
+        if header.is_control() {
+            new.extend_from_slice(batch.bytes());
+            offset = header.next_offset();
+            continue;
+        }
+        for record in batch.records().unwrap() {
+            let mut single = BatchBuilder::new(
+                &mut new,
+                BatchOptions::data(offset, header.leader_epoch, header.max_timestamp),
+            );
+            single.append(None, record.unwrap().payload()).unwrap();
+            offset = single.finish().next_offset();
+        }
+    }
+    assert!(Batches::new(&new).count() > 20);
+    std::fs::remove_file(place.path(NEWEST)).unwrap();
+    place.write(NEWEST, new);
+    assert_eq!(place.run(&["shell", "--threads", "7", "d", "tree", "/image"]).out, before);
     for command in [&["shell", "d", "tree", "/image"][..], &["diff", "rare", "d"], &["verify", "--deep", "d"]]
     {
         let run = |more: &[&str]| place.run(&[&command[..1], more, &command[1..]].concat());

@@ -63,7 +63,7 @@ impl CodeReader {
         CodeReader { table, encoded: OnceLock::new() }
     }
 
-    /// The table.
+    /// The table that gives the codes their meaning.
     #[inline]
     pub fn table(&self) -> &Arc<ReplicaTable> {
         &self.table

@@ -32,13 +32,3 @@ schema! {
         last_known_elr: Option<Array<'a, i32>> [since 2] => tag 7,
     }
 }
-
-impl PartitionChangeRecord<'_> {
-    /// The ids of the topic and the partition, if the value begins as such a record does. The other fields are not checked.
-    #[inline]
-    pub fn partition_of(value: &[u8]) -> Option<(Uuid, i32)> {
-        let (Self::API_KEY, _, mut body) = super::read_frame(value).ok()? else { return None };
-        let partition_id = body.i32().ok()?;
-        Some((Uuid(body.array().ok()?), partition_id))
-    }
-}

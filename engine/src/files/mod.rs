@@ -6,6 +6,7 @@
 pub(crate) mod active_segment;
 pub(crate) mod dir;
 pub(crate) mod open_files;
+pub(crate) mod read_groups;
 pub(crate) mod segment_walk;
 pub(crate) mod snapshot;
 pub(crate) mod steps;

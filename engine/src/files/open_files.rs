@@ -1,44 +1,10 @@
 //! The few files that a lane keeps open between reads. Reads that run together share them.
 
-use kraftlog_io::{Disk, File, IoError, OpenHow, Rt, together};
+use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::Arc;
-
-/// Most bytes of reads that run together while the disk is fast. Each of them needs a buffer of its own, and the kernel takes several
-/// times as long to provide new memory as to copy a file from the page cache. A later read gets the memory of a dropped answer.
-const TOGETHER_BYTES_MAX: usize = 5 << 19;
-/// Reads that take longer wait more for the disk than new memory would cost. This is 250 MB/s.
-const SLOW_NANOS_PER_BYTE: u128 = 4;
-
-/// Serves all operations in their order, and together as far as their `bytes` allow. `serve` gives an operation back if it finds no free
-/// file handle and is not alone, which its second argument tells. That one is served again after those that it ran with.
-pub(crate) async fn serve_all<T>(
-    rt: &dyn Rt,
-    ops: &mut VecDeque<T>,
-    bytes_of: impl Fn(&T) -> usize,
-    serve: impl AsyncFn(T, bool) -> Option<T>,
-) {
-    let (is_alone, mut is_slow) = (ops.len() == 1, false);
-    while !ops.is_empty() {
-        let sums = ops.iter().scan(0_usize, |sum, op| {
-            *sum = sum.saturating_add(bytes_of(op));
-            Some(*sum)
-        });
-        let limited = sums.take(if is_alone || is_slow { 0 } else { usize::MAX }).enumerate();
-        let fitting = limited.take_while(|(index, sum)| *index == 0 || *sum <= TOGETHER_BYTES_MAX).last();
-        let (count, bytes) = fitting.map_or((ops.len(), 0), |(index, sum)| (index + 1, sum));
-        let begun = rt.monotonic();
-        for op in
-            together(ops.drain(..count).map(|op| serve(op, is_alone)).collect()).await.into_iter().flatten()
-        {
-            assert!(serve(op, true).await.is_none(), "an operation that ran alone has no answer");
-        }
-        is_slow = (rt.monotonic() - begun).as_nanos()
-            > bytes.max(TOGETHER_BYTES_MAX / 2) as u128 * SLOW_NANOS_PER_BYTE;
-    }
-}
 
 /// Open files by key.
 pub(crate) struct OpenFiles<K> {

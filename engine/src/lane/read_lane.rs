@@ -5,7 +5,8 @@
 //! stay open; a file belongs to a segment's identity, not to its name.
 
 use crate::contents::log::{Placed, SegmentId};
-use crate::files::open_files::{OpenFiles, serve_all};
+use crate::files::open_files::OpenFiles;
+use crate::files::read_groups::serve_all;
 use crate::files::segment_walk::Walk;
 use crate::lane::read_ahead::ReadAhead;
 use crate::lane::shared::ops::ReadOp;

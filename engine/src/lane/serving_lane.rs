@@ -7,7 +7,8 @@
 //! The lane does not check the bytes. The follower has to check the complete file in any case.
 
 use crate::contents::catalog::checkpoint_path;
-use crate::files::open_files::{OpenFiles, serve_all};
+use crate::files::open_files::OpenFiles;
+use crate::files::read_groups::serve_all;
 use crate::lane::shared::snapshot_ops::ServeOp;
 use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;

@@ -74,7 +74,7 @@ impl LoaderLane {
             } else if !matches!(step, Replayed::CaughtUp(_)) {
                 continue;
             }
-            state.publish();
+            state.make_image().inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             self.with_retries(async || self.store_cluster_id(&state).await).await?;
             goal = self.log.high_watermark();
             self.publish(&state);
@@ -82,12 +82,15 @@ impl LoaderLane {
         }
     }
 
-    /// A snapshot is loaded into `state` at once, so its first step is its end.
+    /// Loads a complete snapshot into `state`, and returns only the step that ends it.
     async fn next_step(&self, replay: &mut Replay, state: &mut State) -> Result<Replayed, LoadError> {
         loop {
             let step = replay.next().await?;
             let Replayed::Snapshot { id, .. } = step else { return Ok(step) };
-            *state = State::default();
+            // The log start has passed the replay. A conflict in the batches so far must not be forgotten.
+            std::mem::take(state)
+                .make_image()
+                .inspect_err(|error| self.keep_records(error, Some(id.end_offset)))?;
             let read = match load(self.log.shared(), id).await {
                 Ok(loaded) => {
                     *state = loaded.inspect_err(|error| self.keep_records(error, None))?;

@@ -89,7 +89,7 @@ impl Job {
         let loader = SnapshotLoader::new(self.id.end_offset.0, self.id.epoch.0)
             .with_timestamp_ms(outline.head.last_contained_log_timestamp);
         let packer = loader.packer();
-        let reading = Arc::new(Reading::new(outline, Ok(State::loading(self.id, loader, workers))));
+        let reading = Arc::new(Reading::new(outline, workers, Ok(State::loading(self.id, loader, workers))));
         // With fewer lanes if the system has no more threads or file handles.
         let helpers = Vec::from_iter((1..workers.get()).map_while(|_| {
             let (reading, packer) = (Arc::clone(&reading), packer.clone());
@@ -103,24 +103,28 @@ impl Job {
     }
 
     async fn help(&self, disk: &dyn Disk, reading: &Reading, packer: BatchPacker) {
-        // A snapshot that the log has lost in the meantime may be another file under the same name.
-        if let Ok(file) = self.open(disk).await
-            && self.shared.upgrade().is_some_and(|shared| shared.snapshots.is_listed(self.file))
-        {
+        if let Ok(file) = self.open(disk).await {
             self.serve(&*file, reading, packer).await;
         }
     }
 
-    async fn open(&self, disk: &dyn Disk) -> Result<Arc<dyn File>, IoError> {
-        disk.open(&checkpoint_path(&self.dir, self.id), OpenHow::Read).await
+    async fn open(&self, disk: &dyn Disk) -> Result<Arc<dyn File>, SnapshotError> {
+        let file = disk.open(&checkpoint_path(&self.dir, self.id), OpenHow::Read).await?;
+        // A snapshot that the log has lost in the meantime may be another file under the same name.
+        let is_listed = self.shared.upgrade().is_some_and(|shared| shared.snapshots.is_listed(self.file));
+        is_listed.then_some(file).ok_or(SnapshotError::Unknown { id: self.id })
     }
 
     async fn serve(&self, file: &dyn File, reading: &Reading, mut packer: BatchPacker) {
         let serving = reading.serve(
             file,
-            |batch| pack(&mut packer, batch),
+            |batch| {
+                if self.wanted.strong_count() == 0 {
+                    reading.cancel();
+                }
+                pack(&mut packer, batch)
+            },
             |loaded, _, packed| {
-                let packed = if self.wanted.strong_count() == 0 { Err(LoadError::Closed) } else { packed };
                 if let (Ok(state), Some(packed)) = (&mut *loaded, packed.transpose())
                     && let Err(error) = packed.and_then(|packed| state.apply_packed(packed))
                 {

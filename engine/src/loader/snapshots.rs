@@ -16,7 +16,6 @@ use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_image::Image;
 use kraftlog_io::Rt;
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -91,19 +90,19 @@ async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
         return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None }.into());
     }
     let mut writer = log.create_snapshot(id).await?;
-    let (mut bytes, mut places) = (Vec::new(), Vec::new());
-    loop {
-        let start = bytes.len();
-        let has_more = records.append_next(&mut bytes);
-        if !has_more || (bytes.len() > CHUNK_BYTES_MAX && start > 0) {
-            writer.append(&Vec::from_iter(places.drain(..).map(|place| &bytes[place]))).await?;
-            bytes.drain(..start);
+    let (mut bytes, mut bounds) = (Vec::new(), vec![0]);
+    let mut append = async |bytes: &[u8], bounds: &[usize]| {
+        writer.append(&Vec::from_iter(bounds.windows(2).map(|record| &bytes[record[0]..record[1]]))).await
+    };
+    while records.append_next(&mut bytes) {
+        if let (true, &[_, .., before_newest]) = (bytes.len() > CHUNK_BYTES_MAX, &bounds[..]) {
+            append(&bytes, &bounds).await?;
+            bytes.drain(..before_newest);
+            bounds.truncate(1);
         }
-        if !has_more {
-            break;
-        }
-        places.push(places.last().map_or(0, |last: &Range<usize>| last.end)..bytes.len());
+        bounds.push(bytes.len());
     }
+    append(&bytes, &bounds).await?;
     Ok(writer.freeze().await?)
 }
 

@@ -41,14 +41,14 @@ impl State {
         loader.apply_packed(batch).map_err(|cause| LoadError::Conflict { snapshot: self.snapshot, cause })
     }
 
-    /// May lack the batches since [`publish`](State::publish).
+    /// May lack the batches since [`make_image`](State::make_image).
     pub(super) fn image(&self) -> &Image {
         self.replayer.image()
     }
 
     /// Makes the image of all steps so far.
-    pub(super) fn publish(&mut self) {
-        self.replayer.publish_staged();
+    pub(super) fn make_image(&mut self) -> Result<(), LoadError> {
+        self.replayer.publish_staged().map_err(|cause| LoadError::Conflict { snapshot: None, cause })
     }
 
     /// Notes that no metadata record below this offset follows. `epoch` is that of the record before it.
@@ -70,7 +70,7 @@ impl State {
             self.broken_rule.get_or_insert(error);
         }
         if self.broken_rule.is_some() {
-            self.publish();
+            self.make_image()?;
         }
         // A newer Kafka may have other rules.
         let knows_rules = self.image().incomplete().is_none();
@@ -88,13 +88,13 @@ impl State {
                 assert_eq!(batch.snapshot(), None, "the batch belongs to the log");
                 let offset = Offset(batch.header().base_offset);
                 let batch = batch.plain().map_err(|cause| ReplayError::BadBatch { offset, cause })?;
-                self.replayer.stage_batch(&batch, i64::MAX).map_err(conflict)?;
+                self.replayer.stage_batch(&batch).map_err(conflict)?;
             }
             Replayed::SnapshotEnd { id } => {
                 let Some((loader, threads)) = self.loading.take() else {
                     unreachable!("snapshot {id} has not begun")
                 };
-                self.replayer = Replayer::new(loader.finish_on(threads).map_err(conflict)?);
+                self.replayer = Replayer::new(loader.finish_with_threads(threads).map_err(conflict)?);
             }
             Replayed::CaughtUp(id) => self.replayer.advance(id.end_offset.0, id.epoch.0),
         }

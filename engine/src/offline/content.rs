@@ -1,7 +1,7 @@
 //! What the records say: the image that a node would load, and the parts of its history on which a start depends.
 
 use crate::bootstrap::{HistoryError, ReplayedState};
-use crate::files::snapshot::in_order::Placed;
+use crate::files::snapshot::in_order::BatchPlace;
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -70,7 +70,7 @@ impl Content {
     pub(crate) fn add_snapshot_batch(
         &mut self,
         loader: &mut SnapshotLoader,
-        placed: &Placed,
+        placed: &BatchPlace,
         batch: PackedBatch,
     ) -> Result<(), RecordFault> {
         let bad = |cause| HistoryError::BadRecord { at: Offset(placed.header.base_offset), cause };
@@ -91,16 +91,11 @@ impl Content {
         Ok(self.state.check(end)?)
     }
 
-    /// Records that the snapshot contains are ignored. [`end_log`](Content::end_log) must follow the last batch.
+    /// Records that the snapshot contains are ignored.
     pub(crate) fn add_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
         self.add_history(batch)?;
         self.state.check(Offset(batch.header().base_offset))?;
-        self.replayer.stage_batch(batch, i64::MAX).map_err(conflict)
-    }
-
-    /// Makes the image of the batches so far.
-    pub(crate) fn end_log(&mut self) {
-        self.replayer.publish_staged();
+        self.replayer.apply_batch(batch).map_err(conflict)
     }
 
     fn add_history(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {

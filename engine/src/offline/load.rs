@@ -3,7 +3,7 @@
 use super::chain::Stop;
 use super::progress::{OnProgress, Progress};
 use super::walk::changed;
-use crate::files::snapshot::in_order::{InOrder, Outline, Placed, on_threads};
+use crate::files::snapshot::in_order::{BatchPlace, InOrder, Outline, on_threads};
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotError;
@@ -36,7 +36,7 @@ impl<'a> Load<'a> {
         self,
         id: SnapshotId,
         path: &Path,
-        apply: impl FnMut(&mut SnapshotLoader, &Placed, PackedBatch) -> Result<(), E> + Send,
+        apply: impl FnMut(&mut SnapshotLoader, &BatchPlace, PackedBatch) -> Result<(), E> + Send,
     ) -> Result<Result<Image, ReplayError>, Stop<E>> {
         let stop = |error| match error {
             SnapshotError::Invalid { fault, .. } => Stop::Snapshot(fault),
@@ -48,7 +48,7 @@ impl<'a> Load<'a> {
         let workers = outline.workers(|| self.threads);
         let loader = SnapshotLoader::new(id.end_offset.0, id.epoch.0);
         let packer = loader.packer();
-        let reading = InOrder::new(outline, (loader, apply, Ok(())));
+        let reading = InOrder::new(outline, workers, (loader, apply, Ok(())));
         let serve = async |mut packer: BatchPacker| {
             let serving = reading.serve(
                 &*file,
@@ -64,11 +64,12 @@ impl<'a> Load<'a> {
             serving.await
         };
         if workers > NonZeroUsize::MIN {
+            // This thread is inside an executor, where `block_on` is refused. So it only waits.
             on_threads(workers.get(), || block_on(serve(packer.clone())), || ());
         }
         // Nothing is left if a thread could be started.
         serve(packer).await;
         let (loader, _, applied) = reading.finish().map_err(stop)?;
-        applied.map(|()| loader.finish_on(workers)).map_err(Stop::Visitor)
+        applied.map(|()| loader.finish_with_threads(workers)).map_err(Stop::Visitor)
     }
 }

@@ -66,7 +66,7 @@ pub use progress::{Progress, Task};
 pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
 pub use request::{VerifyError, VerifyOptions};
 #[cfg(feature = "loader")]
-pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_on};
+pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_with_threads};
 #[cfg(feature = "image")]
 pub use survey::{
     BrokerSettings, InternalTopic, Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyPool,

@@ -69,9 +69,7 @@ pub(crate) async fn replay(load: Load<'_>, chain: &Chain) -> Result<Content, Sto
             },
         })
     });
-    read.await?;
-    content.end_log();
-    Ok(content)
+    read.await.map(|()| content)
 }
 
 pub(super) fn conflict(segment: &Path, fault: &RecordFault) -> Finding {

@@ -18,7 +18,7 @@ pub struct VerifyOptions {
     /// thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does.
     pub two_threads: bool,
     /// With `deep`, loads each snapshot on up to this many threads, under the same conditions as `two_threads`. `None` is the same as one.
-    pub load_threads: Option<NonZeroUsize>,
+    pub deep_threads: Option<NonZeroUsize>,
 }
 
 /// Why there is no verdict.

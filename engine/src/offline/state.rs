@@ -89,18 +89,18 @@ pub async fn state_at(
     point: Point,
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<State, StateError> {
-    state_at_on(disk, path, point, NonZeroUsize::MIN, progress).await
+    state_at_with_threads(disk, path, point, NonZeroUsize::MIN, progress).await
 }
 
 /// As [`state_at`], and loads the snapshot on up to this many threads. With more than one, the call blocks while it loads, and the disk
-/// must work on any thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does.
+/// must work on any thread, as [`PortableDisk`](kraftlog_io::PortableDisk) does. In tokio, call it inside `spawn_blocking`.
 ///
 /// # Errors
 /// [`StateError`]. They do not depend on the number of threads.
 ///
 /// # Cancel safety
 /// Dropping the future has no effect.
-pub async fn state_at_on(
+pub async fn state_at_with_threads(
     disk: &dyn Disk,
     path: &Path,
     point: Point,
@@ -121,7 +121,8 @@ pub async fn state_at_on(
     }
 }
 
-/// Reads one snapshot file with this id, and checks it while it builds the image. `threads` is as for [`state_at_on`].
+/// Reads one snapshot file, and checks it while it builds the image. `id` becomes its provenance; [`state_at`] takes it from the name of the
+/// file instead, but reads the file twice. `threads` is as for [`state_at_with_threads`].
 ///
 /// # Errors
 /// [`StateError`]. They do not depend on the number of threads.
@@ -168,7 +169,13 @@ async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State
     let is_replaced =
         report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
     let chain = Chain::new(snapshot, if is_replaced { Vec::new() } else { report.map.runs() });
-    let mut log = Log { replayer: Replayer::default(), point, is_after_time: false };
+    let mut log = Log {
+        replayer: Replayer::default(),
+        point,
+        is_after_time: false,
+        segment: PathBuf::new(),
+        staged_epoch: i32::MIN,
+    };
     log.read(load, &chain).await.map_err(|error| match error {
         StateError::Missing { path, offsets, .. } => {
             StateError::Missing { path, damage: damage_at(files, offsets.start).map(Box::new), offsets }
@@ -227,6 +234,10 @@ struct Log {
     replayer: Replayer,
     point: Point,
     is_after_time: bool,
+    /// The file with the staged batches.
+    segment: PathBuf,
+    /// The epoch of the last staged batch that ends outside a transaction.
+    staged_epoch: i32,
 }
 
 impl Log {
@@ -255,7 +266,7 @@ impl Log {
             if self.is_at_point() { Err(None) } else { self.apply(path, batch).map_err(Some) }
         });
         let read = read.await;
-        self.replayer.publish_staged();
+        self.publish()?;
         match read {
             Ok(()) | Err(Stop::Visitor(None)) => Ok(()),
             Err(Stop::Visitor(Some(error))) => Err(error),
@@ -263,10 +274,21 @@ impl Log {
         }
     }
 
+    fn publish(&mut self) -> Result<(), StateError> {
+        self.replayer
+            .publish_staged()
+            .map_err(|source| StateError::Replay { path: self.segment.clone(), source })
+    }
+
     fn apply(&mut self, path: &Path, batch: &Batch<'_>) -> Result<(), StateError> {
+        if path.as_os_str() != self.segment {
+            self.publish()?;
+            path.clone_into(&mut self.segment);
+        }
         let (header, next) = (batch.header(), self.replayer.next_offset());
+        let epoch = self.replayer.image().provenance().epoch.max(self.staged_epoch);
         // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
-        if header.last_offset() < next || header.leader_epoch < self.replayer.image().provenance().epoch {
+        if header.last_offset() < next || header.leader_epoch < epoch {
             return Ok(());
         }
         if header.base_offset > next {
@@ -277,7 +299,10 @@ impl Log {
         if self.is_after_time {
             return Ok(());
         }
-        let applied = self.replayer.stage_batch(batch, self.end_offset());
+        let applied = self.replayer.stage_batch_before(batch, self.end_offset());
+        if self.replayer.open_transaction().is_none() {
+            self.staged_epoch = header.leader_epoch;
+        }
         applied.map_err(|source| StateError::Replay { path: path.to_path_buf(), source })
     }
 }

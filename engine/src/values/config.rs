@@ -100,7 +100,7 @@ pub struct LogConfig {
     /// is then refused instead of being misread. New snapshots are checked, too: see
     /// [`SnapshotWriter::append`](crate::snapshot::SnapshotWriter::append). Switch it off for a log that has other records.
     pub check_records: bool,
-    /// Most threads on which a loader reads a snapshot. Each has the memory of one batch, which is up to 9 MiB. `None`: one for each
+    /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
     /// [processor](kraftlog_io::Rt::parallelism).
     pub load_threads: Option<NonZeroUsize>,
 }

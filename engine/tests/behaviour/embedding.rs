@@ -58,7 +58,7 @@ fn a_snapshot_file_is_read_without_blocking() {
     assert!(matches!(block_on(verify_file_async(&path)), Err(SnapshotError::Invalid { .. })));
 }
 
-fn gzip(batch: &[u8]) -> Vec<u8> {
+pub(crate) fn gzip(batch: &[u8]) -> Vec<u8> {
     let batch = Batch::parse(batch).unwrap();
     let mut encoder = flate2::write::GzEncoder::new(vec![0; HEADER_BYTES], flate2::Compression::fast());
     encoder.write_all(batch.records_bytes()).unwrap();

@@ -4,9 +4,9 @@ use crate::loader::{commit, topic};
 use crate::support::records::{begin, value, version};
 use crate::support::sim_node::{leader, machine, open};
 use crate::support::voters_batch;
-use kraftlog::loader::Loader;
+use kraftlog::loader::{LoadError, Loader};
 use kraftlog::{Epoch, LogConfig, MetadataLog};
-use kraftlog_codecs::metadata::ConfigRecord;
+use kraftlog_codecs::metadata::{ConfigRecord, PartitionChangeRecord};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 use std::time::Duration;
@@ -64,6 +64,22 @@ fn the_log_is_not_applied_to_a_part_of_a_snapshot_that_was_removed() {
         machine.disk().remove_file(&log.snapshot_path(log.latest_snapshot().unwrap())).unwrap();
         assert_eq!(machine.block_on(loader.wait_for(log.end_offset())).unwrap().topics().len(), 2);
     }
+}
+
+#[test]
+fn a_change_that_conflicts_during_a_catch_up_stops_the_loader_at_its_offset() {
+    let machine = machine(Latency::None);
+    let log = machine.block_on(leader(&machine));
+    let wrong = commit(&log, &[version(33), topic(1)]);
+    commit(&log, &[value(PartitionChangeRecord::default())]);
+    let end = commit(&log, &[value(PartitionChangeRecord::default())]);
+    let loader = Loader::start_without_node(&log).unwrap();
+    let error = machine.block_on(loader.wait_for(end)).unwrap_err();
+    assert!(
+        matches!(&error, LoadError::Conflict { snapshot: None, cause } if cause.offset == wrong.0),
+        "{error}"
+    );
+    assert!(loader.image().topics().is_empty());
 }
 
 #[test]

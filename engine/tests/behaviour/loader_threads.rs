@@ -1,6 +1,7 @@
 //! Snapshots with many batches, sound and damaged, on 1, 2, and 7 threads. The expected result is that of reading one record after the
 //! other.
 
+use crate::embedding::gzip;
 use crate::loader::{commit, topic};
 use crate::support::lead;
 use crate::support::records::{value, version};
@@ -19,6 +20,7 @@ use kraftlog_io::sim::{Errno, Fault, Latency, Machine};
 use kraftlog_io::{Op, PortableDisk};
 use std::num::NonZeroUsize;
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 const ID: SnapshotId = SnapshotId { end_offset: Offset(1), epoch: Epoch(1) };
@@ -28,6 +30,13 @@ const THREADS: [usize; 3] = [1, 2, 7];
 struct Expected {
     image: Result<Image, ReplayError>,
     fault: Option<SnapshotFault>,
+}
+
+impl Expected {
+    /// Sound, with a conflict, or damaged.
+    fn kind(&self) -> usize {
+        if self.fault.is_some() { 2 } else { usize::from(self.image.is_err()) }
+    }
 }
 
 /// Up to two records conflict. Up to two bytes are changed, but none in the header or the footer.
@@ -137,8 +146,9 @@ fn a_file_gives_the_same_image_or_error_on_any_number_of_threads() {
     let (file, mut kinds) = (tempfile::NamedTempFile::new().unwrap(), [0; 3]);
     for seed in 0..300 {
         std::fs::write(&file, snapshot(seed)).unwrap();
-        let Expected { image, fault } = expected(file.path());
-        kinds[if fault.is_some() { 2 } else { usize::from(image.is_err()) }] += 1;
+        let expected = expected(file.path());
+        kinds[expected.kind()] += 1;
+        let Expected { image, fault } = expected;
         for threads in THREADS.map(|threads| NonZeroUsize::new(threads).unwrap()) {
             match block_on(snapshot_image(&*PortableDisk::new(), file.path(), ID, threads)) {
                 Ok(found) => {
@@ -166,8 +176,10 @@ on_every_backend! {
         commit(&log, &[version(33)]);
         let path = log.snapshot_path(ID);
         place.run(close_with_snapshot(log));
+        let mut kinds = [0; 3];
         for (seed, file) in (0..30).map(|seed| (seed, snapshot(seed))) {
             let expected = expected_of(&file);
+            kinds[expected.kind()] += 1;
             for threads in THREADS {
                 place.remove(&path);
                 place.write(&path, &file);
@@ -184,6 +196,7 @@ on_every_backend! {
                 log.close_blocking().unwrap();
             }
         }
+        assert!(kinds.iter().all(|count| *count > 2), "{kinds:?}");
     }
 }
 
@@ -219,12 +232,15 @@ fn a_load_in_which_one_step_of_any_lane_fails_ends_with_the_complete_image() {
     let (file, image) = sound();
     for failing in 0..2 * Batches::new(&file).count() + 8 {
         let (machine, log) = machine_with(&file, 7);
-        let (path, mut steps) = (log.snapshot_path(ID), 0..);
+        let (path, steps) = (log.snapshot_path(ID), Arc::new(AtomicUsize::new(0)));
+        let counted = Arc::clone(&steps);
         machine.disk().on_step(move |_, step| {
-            (step.path == path && steps.next() == Some(failing)).then_some(Fault::Fails(Errno::NOMEM))
+            (step.path == path && counted.fetch_add(1, Relaxed) == failing)
+                .then_some(Fault::Fails(Errno::NOMEM))
         });
         let loader = Loader::start_without_node(&log).unwrap();
         assert!(machine.block_on(loader.wait_for(ID.end_offset)).unwrap() == image, "step {failing}");
+        assert!(steps.load(Relaxed) > failing);
     }
 }
 
@@ -249,6 +265,22 @@ fn the_lanes_of_a_load_end_soon_after_the_close_of_the_log() {
     machine.block_on(machine.rt().sleep(std::time::Duration::from_secs(1)));
     assert_eq!(machine.disk().open_files(), 0);
     assert!(opens.lock().unwrap().1 < 10, "{opens:?}");
+}
+
+#[test]
+fn a_snapshot_with_a_compressed_batch_is_loaded_on_one_lane() {
+    let (file, image) = sound();
+    let starts = Vec::from_iter(Batches::new(&file).map(|(position, _)| position));
+    let file = [&file[..starts[5]], &gzip(&file[starts[5]..starts[6]]), &file[starts[6]..]].concat();
+    let ((machine, log), opens) = (machine_with(&file, 7), Arc::new(AtomicUsize::new(0)));
+    let (path, counted) = (log.snapshot_path(ID), Arc::clone(&opens));
+    machine.disk().on_step(move |_, step| {
+        counted.fetch_add(usize::from(step.path == path && step.op == Op::Open), Relaxed);
+        None
+    });
+    let loader = Loader::start_without_node(&log).unwrap();
+    assert!(machine.block_on(loader.wait_for(ID.end_offset)).unwrap() == image);
+    assert_eq!(opens.load(Relaxed), 1);
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn snapshot(rng: &mut Rng, odd: u32) -> Vec<Vec<u8>> {
 }
 
 fn result(loader: SnapshotLoader, threads: usize) -> Result<(Option<Incomplete>, usize, Image), ReplayError> {
-    let image = loader.finish_on(NonZeroUsize::new(threads).unwrap())?;
+    let image = loader.finish_with_threads(NonZeroUsize::new(threads).unwrap())?;
     Ok((image.incomplete(), image.topics().partition_count(), image))
 }
 
@@ -107,4 +107,17 @@ fn many_topics_and_settings_are_sorted_on_two_threads_as_on_one() {
 fn a_batch_that_was_packed_for_another_loader_is_a_bug_of_the_caller() {
     let packed = SnapshotLoader::new(1, 1).packer().pack(&Batch::check(&batch(0, &[topic(1)])).unwrap());
     let _ = SnapshotLoader::new(1, 1).apply_packed(packed);
+}
+
+#[test]
+fn the_other_records_and_later_single_records_have_their_offsets() {
+    let records = [version(27), topic(1), partition(1, 0), new_leader(1, 0, 2), vec![1, 99, 0]];
+    let mut loader = SnapshotLoader::new(1, 1);
+    let packed = loader.packer().pack(&Batch::check(&batch(10, &records)).unwrap());
+    assert_eq!(
+        Vec::from_iter(packed.other_records()),
+        [0, 3, 4].map(|index| (10 + index as i64, &records[index][..]))
+    );
+    loader.apply_packed(packed).unwrap();
+    assert_eq!(loader.apply_record(&[]).unwrap_err().offset, 15);
 }

@@ -5,7 +5,7 @@ mod conflicts;
 mod incomplete;
 mod loading;
 mod memory;
-mod placements;
+mod partition_forms;
 mod reading;
 mod staging;
 mod support;

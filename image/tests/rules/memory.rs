@@ -126,3 +126,26 @@ fn snapshot_records_of_every_kind_need_no_allocation_each() {
     };
     assert_eq!(allocations(1000), allocations(200));
 }
+
+#[test]
+fn staged_changes_of_one_page_copy_it_once() {
+    let before = with_partitions(1, 64);
+    let mut replayer = Replayer::new(before.clone());
+    let batches =
+        Vec::from_iter((0..1000).map(|index| batch(100 + index, &[new_leader(0, index as i32 % 64, 2)])));
+    let replay = measure(|| {
+        batches.iter().for_each(|bytes| replayer.stage_batch(&Batch::check(bytes).unwrap()).unwrap());
+        replayer.publish_staged().unwrap();
+    });
+    assert_eq!(before.differences(replayer.image()).count(), 64);
+    assert!(replay.count_total < 150, "{replay:?}");
+}
+
+#[test]
+fn a_packer_does_not_remember_all_configs() {
+    let config = |number: u32| record!(ConfigRecord, resource_name: &number.to_string(), value: Some(&number.to_string()));
+    let (bytes, mut packer) =
+        (batch(0, &Vec::from_iter((0..20_000).map(config))), SnapshotLoader::new(1, 1).packer());
+    let kept = measure(|| drop(packer.pack(&Batch::check(&bytes).unwrap()))).bytes_current;
+    assert!(kept < 1 << 20, "{kept}");
+}

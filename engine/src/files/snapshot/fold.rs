@@ -42,7 +42,7 @@ pub fn fold_file<S: Send>(
 ) -> Result<Vec<S>, SnapshotError> {
     let (path, len) = (path.as_ref(), Source::open(path.as_ref())?.len);
     let file = at_once(PortableDisk::new().open(path, OpenHow::Read))?;
-    let reading = InOrder::new(at_once(Outline::read(&*file, len))?, ());
+    let reading = InOrder::new(at_once(Outline::read(&*file, len))?, threads, ());
     let work = || {
         let mut state = begin();
         let prepare = |batch: &Batch<'_>| {

@@ -1,8 +1,9 @@
 //! Reads a snapshot file with several workers. The headers of the batches are read first, one after the other. Then each worker takes
 //! a batch, reads and checks it, and prepares it; the results are joined in the order of the file.
 //!
-//! So the joined batches and the first fault are those of one worker. No worker waits for another: a result that comes early is
-//! left for the worker that has the batch before it. Each worker has the memory of one batch. The caller provides the threads.
+//! So the joined batches and the first fault are those of one worker. A worker does not wait for an earlier batch: it leaves its result
+//! for the worker that has that one. It waits only while another worker joins. Each worker has a buffer for one batch, and the results
+//! that come early are at most those of the complete file. A worker is a lane or one of [`on_threads`].
 
 use crate::files::snapshot::complete::{FRONT_BYTES, FileCheck, check_crc};
 use crate::files::snapshot::file::READ_BYTES;
@@ -11,6 +12,7 @@ use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
 use crate::values::snapshot::head::SnapshotHead;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, HEADER_BYTES};
+use kraftlog_codecs::compress::Compression;
 use kraftlog_codecs::crc;
 use kraftlog_io::File;
 use kraftlog_io::buf::{ROOM_STEP_BYTES, for_read};
@@ -18,19 +20,31 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 
+/// Several workers begin with the batches that have these last bytes of the file.
+const TAIL_BYTES: u64 = BATCH_BYTES_MAX as u64;
+
 /// A batch in its file.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Placed {
+#[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only the loads of images read it"))]
+pub(crate) struct BatchPlace {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
 }
 
 /// Where the batches of a file are. Only the first one is checked.
 pub(crate) struct Outline {
+    #[cfg_attr(not(feature = "loader"), expect(dead_code, reason = "only the loader reads it"))]
     pub(crate) head: SnapshotHead,
-    batches: Vec<Placed>,
+    found: Found,
     /// What comes after these batches.
     end: Result<(), SnapshotError>,
+}
+
+#[derive(Default)]
+struct Found {
+    /// The position after each batch.
+    ends: Vec<u64>,
+    data_batches: usize,
+    has_compression: bool,
 }
 
 /// What the workers share. `S` is the state into which their results `T` are joined.
@@ -38,14 +52,14 @@ pub(crate) struct InOrder<S, T> {
     outline: Outline,
     /// The batch that is taken first.
     first: usize,
-    progress: Mutex<Progress<S, T>>,
+    queue: Mutex<Queue<S, T>>,
 }
 
-struct Progress<S, T> {
+struct Queue<S, T> {
     /// The numbers of batches that workers have taken, and that were joined.
     taken: usize,
     joined: usize,
-    early: BTreeMap<usize, Result<T, SnapshotError>>,
+    early: BTreeMap<usize, Result<(BatchPlace, T), SnapshotError>>,
     /// `None` after `finish`.
     state: Option<S>,
     /// Set by a fault, or if the caller needs no more batches.
@@ -55,34 +69,37 @@ struct Progress<S, T> {
 impl Outline {
     /// Returns an error only if not even the first batch can be used.
     pub(crate) async fn read(file: &dyn File, len: u64) -> Result<Outline, SnapshotError> {
-        let (mut check, mut batches) = (FileCheck::new(len), Vec::new());
-        let end = find_batches(file, &mut check, &mut batches).await;
+        let (mut check, mut found) = (FileCheck::new(len), Found::default());
+        let end = find_batches(file, &mut check, &mut found).await;
         match (check.into_head(), end) {
-            (Some(head), end) => Ok(Outline { head, batches, end }),
+            (Some(head), end) => Ok(Outline { head, found, end }),
             (None, end) => Err(end.expect_err("a complete file has a header")),
         }
     }
 
-    /// How many workers find work. `wanted` is not called for a file with one batch of records.
+    /// How many workers may prepare results that keep the records. `wanted` is called only if that can be more than one.
+    ///
+    /// A file with compressed batches gets one, because its size does not limit the results that come early.
+    #[cfg(feature = "loader")]
     pub(crate) fn workers(&self, wanted: impl FnOnce() -> NonZeroUsize) -> NonZeroUsize {
-        let data = self.batches.iter().filter(|batch| !batch.header.is_control()).count();
-        NonZeroUsize::new(data).filter(|_| data > 1).map_or(NonZeroUsize::MIN, |data| data.min(wanted()))
+        let Found { data_batches, has_compression, .. } = self.found;
+        let most = NonZeroUsize::new(data_batches).filter(|_| data_batches > 1 && !has_compression);
+        most.map_or(NonZeroUsize::MIN, |most| most.min(wanted()))
     }
 }
 
 impl<S, T> InOrder<S, T> {
-    pub(crate) fn new(outline: Outline, state: S) -> InOrder<S, T> {
-        let progress =
-            Progress { taken: 0, joined: 0, early: BTreeMap::new(), state: Some(state), stopped: None };
+    pub(crate) fn new(outline: Outline, workers: NonZeroUsize, state: S) -> InOrder<S, T> {
         // A snapshot ends with configs and ACLs, which take several times as long as the same bytes of partitions. If they came last,
         // one worker would pack them while the others have nothing to do.
-        let last_ones = outline
-            .batches
+        let ends = &outline.found.ends;
+        let tail = ends
             .last()
-            .map_or(0, |last| last.position)
-            .saturating_sub(BATCH_BYTES_MAX as u64 * 3 / 2);
-        let first = outline.batches.partition_point(|batch| batch.position < last_ones);
-        InOrder { outline, first, progress: Mutex::new(progress) }
+            .filter(|_| workers > NonZeroUsize::MIN)
+            .map_or(0, |len| len.saturating_sub(TAIL_BYTES));
+        let first = ends.partition_point(|end| *end <= tail);
+        let queue = Queue { taken: 0, joined: 0, early: BTreeMap::new(), state: Some(state), stopped: None };
+        InOrder { outline, first, queue: Mutex::new(queue) }
     }
 
     /// The work of one worker: takes batches, including header and footer, until there are no more. `prepare` may get batches after
@@ -91,43 +108,54 @@ impl<S, T> InOrder<S, T> {
         &self,
         file: &dyn File,
         mut prepare: impl FnMut(&Batch<'_>) -> T,
-        join: impl Fn(&mut S, &Placed, T) -> ControlFlow<()>,
+        join: impl Fn(&mut S, &BatchPlace, T) -> ControlFlow<()>,
     ) {
-        let mut memory = BytesMut::new();
-        while let Some((index, placed)) = self.take() {
-            let prepared = read_checked(file, placed, &mut memory).await.map(|batch| prepare(&batch));
-            let mut progress = self.progress.lock();
-            let Progress { joined, early, state, stopped, .. } = &mut *progress;
+        let (ends, mut memory) = (&self.outline.found.ends, BytesMut::new());
+        while let Some(index) = self.take() {
+            let position = index.checked_sub(1).map_or(0, |before| ends[before]);
+            let batch = read_checked(file, position, (ends[index] - position) as usize, &mut memory).await;
+            let prepared =
+                batch.map(|batch| (BatchPlace { position, header: *batch.header() }, prepare(&batch)));
+            let mut queue = self.queue.lock();
+            let Queue { joined, early, state, stopped, .. } = &mut *queue;
             early.insert(index, prepared);
             while let (None, Some(state), Some(next)) = (&stopped, &mut *state, early.remove(joined)) {
-                let flow = next.map(|prepared| join(state, &self.outline.batches[*joined], prepared));
-                *stopped = flow.map(ControlFlow::break_value).transpose();
+                *stopped = match next.map(|(placed, prepared)| join(state, &placed, prepared)) {
+                    Ok(ControlFlow::Continue(())) => None,
+                    Ok(ControlFlow::Break(())) => Some(Ok(())),
+                    Err(error) => Some(Err(error)),
+                };
                 *joined += 1;
             }
         }
     }
 
-    /// Returns the state after all workers have ended. The error is the first fault in the file, unless `join` has stopped before it.
-    pub(crate) fn finish(&self) -> Result<S, SnapshotError> {
-        let mut progress = self.progress.lock();
-        match progress.stopped.take() {
-            Some(stopped) => stopped?,
-            // A worker has panicked.
-            None if progress.joined < self.outline.batches.len() => return Err(SnapshotError::Closed),
-            None => self.outline.end.clone()?,
-        }
-        Ok(progress.state.take().expect("`finish` is called once"))
+    /// Each worker ends after its current batch.
+    #[cfg(feature = "loader")]
+    pub(crate) fn cancel(&self) {
+        self.queue.lock().stopped.get_or_insert(Err(SnapshotError::Closed));
     }
 
-    fn take(&self) -> Option<(usize, &Placed)> {
-        let mut progress = self.progress.lock();
-        let batches = &self.outline.batches;
-        if progress.taken == batches.len() || progress.stopped.is_some() {
+    /// Returns the state after all workers have ended. The error is the first fault in the file, unless `join` has stopped before it.
+    pub(crate) fn finish(&self) -> Result<S, SnapshotError> {
+        let mut queue = self.queue.lock();
+        match queue.stopped.take() {
+            Some(stopped) => stopped?,
+            // A lane has panicked with a batch. That is logged, and its readers see it as a close.
+            None if queue.joined < self.outline.found.ends.len() => return Err(SnapshotError::Closed),
+            None => self.outline.end.clone()?,
+        }
+        Ok(queue.state.take().expect("`finish` is called once"))
+    }
+
+    /// The index of a batch that no worker has yet.
+    fn take(&self) -> Option<usize> {
+        let (mut queue, count) = (self.queue.lock(), self.outline.found.ends.len());
+        if queue.taken == count || queue.stopped.is_some() {
             return None;
         }
-        let index = (self.first + progress.taken) % batches.len();
-        progress.taken += 1;
-        Some((index, &batches[index]))
+        queue.taken += 1;
+        Some((self.first + queue.taken - 1) % count)
     }
 }
 
@@ -151,7 +179,7 @@ pub(crate) fn on_threads<R: Send>(
 async fn find_batches(
     file: &dyn File,
     check: &mut FileCheck,
-    batches: &mut Vec<Placed>,
+    found: &mut Found,
 ) -> Result<(), SnapshotError> {
     let (invalid, mut bytes) = (|fault| invalid(file, fault), BytesMut::new());
     while check.left() >= HEADER_BYTES as u64 {
@@ -165,21 +193,23 @@ async fn find_batches(
         } else {
             check.pass(&header, &bytes);
         }
-        batches.push(Placed { position, header });
+        found.ends.push(check.position());
+        found.data_batches += usize::from(!header.is_control());
+        found.has_compression |= header.compression() != Ok(Compression::None);
     }
     check.end().map(drop).map_err(invalid)
 }
 
 async fn read_checked<'m>(
     file: &dyn File,
-    placed: &Placed,
+    position: u64,
+    size: usize,
     memory: &'m mut BytesMut,
 ) -> Result<Batch<'m>, SnapshotError> {
-    let Placed { position, header } = *placed;
-    let sum = read(file, position, header.size(), memory).await?;
-    check_crc(&header, position, sum)
-        .and_then(|()| Batch::parse(memory).map_err(|cause| SnapshotFault::BadBatch { position, cause }))
-        .map_err(|fault| invalid(file, fault))
+    let sum = read(file, position, size, memory).await?;
+    let batch =
+        Batch::parse(memory).map_err(|cause| invalid(file, SnapshotFault::BadBatch { position, cause }))?;
+    check_crc(batch.header(), position, sum).map(|()| batch).map_err(|fault| invalid(file, fault))
 }
 
 /// Replaces `bytes` with the first `size` bytes of the batch at `position`. Returns their CRC, which is computed while the CPU cache

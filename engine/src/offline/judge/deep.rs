@@ -112,16 +112,13 @@ impl Replay<'_> {
             }
             self.walk.advance().await?;
         }
-        if let Some((content, _)) = &mut self.state {
-            content.end_log();
-        }
         Ok(())
     }
 }
 
 async fn load(job: Job<'_>, path: &Path, id: SnapshotId) -> Result<Result<Content, Box<Finding>>, IoError> {
     let chain = Chain::new(Some((id, path.to_path_buf())), Vec::new());
-    let threads = job.options.load_threads.unwrap_or(NonZeroUsize::MIN);
+    let threads = job.options.deep_threads.unwrap_or(NonZeroUsize::MIN);
     match replay(Load { disk: job.disk, threads, progress: job.progress }, &chain).await {
         Ok(content) => Ok(Ok(content)),
         Err(Stop::Visitor(refused)) => Ok(Err(Box::new(refused.finding()))),

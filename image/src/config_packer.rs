@@ -9,11 +9,11 @@ use kraftlog_codecs::cursor::{Put, Reader};
 use kraftlog_codecs::metadata::ConfigRecord;
 use std::sync::Arc;
 
-/// Most values of one kind that are remembered for sharing.
+/// The maximum number of values of one kind that are remembered for sharing.
 const SHARED_MAX: usize = 1024;
 
 #[derive(Default)]
-pub(crate) struct SettingsPacker {
+pub(crate) struct ConfigPacker {
     resource_type: i8,
     resource_name: String,
     /// Name and value of each config of the resource so far, encoded.
@@ -26,8 +26,8 @@ pub(crate) struct SettingsPacker {
 /// Values by their bytes.
 struct Shared<T: ?Sized>(HashMap<Box<[u8]>, Arc<T>>);
 
-impl SettingsPacker {
-    /// `value` is that of the record.
+impl ConfigPacker {
+    /// Only for a record that has a value: one that removes a config needs the state.
     pub(crate) fn add(&mut self, record: &ConfigRecord<'_>, value: &str, packed: &mut NewSettings) {
         if (record.resource_type, record.resource_name) != (self.resource_type, &self.resource_name) {
             self.close(packed);
@@ -43,11 +43,12 @@ impl SettingsPacker {
         if self.open.is_empty() {
             return;
         }
-        let configs = self.sets.get(&self.open, || {
+        let configs = self.sets.get_or_insert(&self.open, || {
             let (mut configs, mut open) = (Map::default(), Reader::new(&self.open));
             while let (Ok(name), Ok(value)) = (open.string(), open.string()) {
-                let name = self.names.get(name.as_bytes(), || name.into());
-                let value = self.values.get(value.as_bytes(), || Arc::new(ConfigValue(value.into())));
+                let name = self.names.get_or_insert(name.as_bytes(), || name.into());
+                let value =
+                    self.values.get_or_insert(value.as_bytes(), || Arc::new(ConfigValue(value.into())));
                 configs.0.insert(name, value);
             }
             Arc::new(configs)
@@ -58,7 +59,7 @@ impl SettingsPacker {
 }
 
 impl<T: ?Sized> Shared<T> {
-    fn get(&mut self, bytes: &[u8], create: impl FnOnce() -> Arc<T>) -> Arc<T> {
+    fn get_or_insert(&mut self, bytes: &[u8], create: impl FnOnce() -> Arc<T>) -> Arc<T> {
         if let Some(value) = self.0.get(bytes) {
             return Arc::clone(value);
         }

@@ -8,7 +8,7 @@ use std::hint::black_box;
 pub(crate) const WINDOW: usize = 32;
 
 /// The same items. `touch` gets each one earlier, and returns something that depends on the memory that the item will need.
-pub(crate) fn ahead<T>(
+pub(crate) fn prefetched<T>(
     mut items: impl Iterator<Item = T>,
     touch: impl Fn(&T) -> usize,
 ) -> impl Iterator<Item = T> {
@@ -29,6 +29,6 @@ pub(crate) fn touch_all<T>(items: impl IntoIterator<Item = T>, touch: impl Fn(T)
 
 /// Depends on the first and the last byte.
 #[inline(always)]
-pub(crate) fn ends_of(bytes: impl AsRef<[u8]>) -> usize {
+pub(crate) fn touch_bytes(bytes: impl AsRef<[u8]>) -> usize {
     bytes.as_ref().first().zip(bytes.as_ref().last()).map_or(0, |(first, last)| usize::from(first ^ last))
 }

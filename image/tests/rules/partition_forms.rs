@@ -185,3 +185,25 @@ fn random_partitions_are_read_changed_and_written_as_plain_lists_are() {
         }
     }
 }
+
+#[test]
+fn pages_around_the_largest_size_with_small_ends_are_read_as_written() {
+    // 32 sizes in steps of four bytes, from below 65,535 to above it.
+    for extra in 0..32 {
+        let (nodes, isr) = (ArrayBuf::of(0..3200).unwrap(), ArrayBuf::of(0..340 + extra).unwrap());
+        let large = record!(PartitionRecord, topic_id: id(1), partition_id: 0, replicas: nodes.array(), isr: isr.array());
+        let image = image_of([large, partition(1, 1), partition(1, 2), partition(1, 3)]);
+        let lengths = image.topics().by_id(id(1)).unwrap().partitions().map(|partition| partition.isr.len());
+        assert_eq!(Vec::from_iter(lengths), [340 + extra as usize, 3, 3, 3]);
+    }
+}
+
+#[test]
+fn the_first_topic_may_be_aborted() {
+    let (begin, abort) = (record!(BeginTransactionRecord), record!(AbortTransactionRecord));
+    let kept = [topic(1), placed(1, 0, &[4, 5], &[4, 5]), new_leader(1, 0, 5)];
+    assert_eq!(
+        *replayed(&[&[begin, topic(1), partition(1, 0), abort], &kept[..]].concat()).image(),
+        loaded(kept)
+    );
+}
