@@ -106,18 +106,12 @@ impl Draft {
         value: &[u8],
         may_wait: bool,
     ) -> Result<Option<Marker>, ReplayError> {
+        if may_wait && self.waiting.push(offset, value, self.incomplete.is_some()) {
+            return Ok(None);
+        }
+        self.apply_waiting()?;
         // The record is only borrowed: to move it takes longer than to decode it.
         let decoded = MetadataRecord::decode(value);
-        match decoded.as_ref().map(|framed| &framed.record) {
-            Ok(MetadataRecord::PartitionChange(record))
-                if may_wait
-                    && record.unknown_tags.is_empty()
-                    && self.waiting.push(offset, record, value, self.incomplete.is_some()) =>
-            {
-                return Ok(None);
-            }
-            _ => self.apply_waiting()?,
-        }
         let record = &decoded.as_ref().map_err(|cause| ReplayError::new(offset, *cause))?.record;
         if let Some(missing) = Missing::of(record) {
             self.lacks(offset, missing);

@@ -38,34 +38,32 @@ impl WaitingChanges {
         self.changes.is_empty()
     }
 
-    /// `value` is the encoded record. False if there is no room for it.
-    pub(crate) fn push(
-        &mut self,
-        offset: i64,
-        record: &PartitionChangeRecord<'_>,
-        value: &[u8],
-        may_conflict: bool,
-    ) -> bool {
+    /// Keeps an encoded record. False if there is no room for it, or it is no partition change whose fields are all known.
+    pub(crate) fn push(&mut self, offset: i64, value: &[u8], may_conflict: bool) -> bool {
         let start = self.records.len();
-        let has_room = start + value.len() <= BYTES_MAX;
-        if has_room {
-            self.records.extend_from_slice(&offset.to_ne_bytes());
-            self.records.extend_from_slice(value);
-            let place = start as u32..self.records.len() as u32;
-            self.changes.push(Waiting {
-                topic_id: record.topic_id,
-                partition_id: record.partition_id,
-                place,
-                may_conflict,
-            });
-        }
-        has_room
+        let ids = with_change(value, |record| (record.topic_id, record.partition_id));
+        let Some((topic_id, partition_id)) = ids.filter(|_| start + value.len() <= BYTES_MAX) else {
+            return false;
+        };
+        self.records.extend_from_slice(&offset.to_ne_bytes());
+        self.records.extend_from_slice(value);
+        self.changes.push(Waiting {
+            topic_id,
+            partition_id,
+            place: start as u32..self.records.len() as u32,
+            may_conflict,
+        });
+        true
     }
 
     /// Applies all changes that fit, and returns the first one that does not.
     pub(crate) fn apply(&mut self, editor: &mut TopicEditor, topics: &mut Topics) -> Result<(), ReplayError> {
-        self.changes
-            .sort_unstable_by_key(|change| (change.topic_id, change.partition_id, change.place.start));
+        // One integer is compared faster. Topics whose ids begin equally are mixed, which costs only time.
+        self.changes.sort_unstable_by_key(|change| {
+            let within_topic =
+                u64::from(change.partition_id.cast_unsigned()) << 32 | u64::from(change.place.start);
+            u128::from(change.topic_id.msb()) << 64 | u128::from(within_topic)
+        });
         let bytes_of =
             |change: &Waiting| &self.records[change.place.start as usize..change.place.end as usize];
         let mut first: Option<ReplayError> = None;
@@ -79,13 +77,9 @@ impl WaitingChanges {
                 for change in of_topic {
                     let (offset, value) =
                         bytes_of(change).split_first_chunk().expect("`push` wrote an offset");
-                    let (offset, decoded) = (i64::from_ne_bytes(*offset), MetadataRecord::decode(value));
-                    let Ok(MetadataRecord::PartitionChange(record)) =
-                        decoded.as_ref().map(|framed| &framed.record)
-                    else {
-                        unreachable!("the record was decoded before")
-                    };
-                    if let Err(conflict) = topic.change(record)
+                    let offset = i64::from_ne_bytes(*offset);
+                    if let Err(conflict) =
+                        with_change(value, |record| topic.change(record)).expect("`push` has decoded it")
                         && !change.may_conflict
                         && first.as_ref().is_none_or(|first| offset < first.offset)
                     {
@@ -104,5 +98,21 @@ impl WaitingChanges {
         }
         self.changes.clear();
         self.records.clear();
+    }
+}
+
+/// Gives the record to `visit` if it is a partition change whose fields are all known.
+#[inline(always)]
+fn with_change<T>(value: &[u8], visit: impl FnOnce(&PartitionChangeRecord<'_>) -> T) -> Option<T> {
+    if let Some(record) = PartitionChangeRecord::decode_isr_and_leader(value) {
+        return Some(visit(&record));
+    }
+    // Another type must not be decoded twice. Each frame that Kafka writes has the type in its second byte.
+    if value.get(1).map(|key| i16::from(*key)) != Some(PartitionChangeRecord::API_KEY) {
+        return None;
+    }
+    match &MetadataRecord::decode(value).ok()?.record {
+        MetadataRecord::PartitionChange(record) if record.unknown_tags.is_empty() => Some(visit(record)),
+        _ => None,
     }
 }
