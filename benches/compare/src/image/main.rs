@@ -20,8 +20,8 @@ use tables::{Measured, Results};
 const KAFKA: &str = "4.4.0";
 const PARTITIONS: i32 = 1_000_000;
 const LOG_CHANGES: usize = 100_000;
-/// Runs in which the JVM compiles the code that is used most. They do not count.
-const WARM_UP_RUNS: usize = 3;
+/// Runs in which the JVM compiles the code that is used most, and gets the pages of its heap. They do not count.
+const WARM_UP_RUNS: usize = 5;
 
 /// The programs that are compared with this one.
 struct Others {
@@ -86,7 +86,8 @@ fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) ->
     must(std::fs::write(&log, batches), &log);
     let this = must(std::env::current_exe(), &file);
     let [mut kafka, mut released, mut ours] = [const { Vec::new() }; 3];
-    for _ in 0..WARM_UP_RUNS + rounds {
+    let warm_up = if has_kafka { WARM_UP_RUNS } else { 1 };
+    for _ in 0..warm_up + rounds {
         if has_kafka {
             kafka.push(Run::parse(
                 &others.kafka.ask(&format!("{}\t{}", file.display(), log.display()))?,
@@ -100,7 +101,7 @@ fn measure(others: &mut Others, shape: Shape, partitions: i32, rounds: usize) ->
             partitions,
         ));
     }
-    let median = |runs: Vec<Run>| Run::median(&runs[WARM_UP_RUNS..]);
+    let median = |runs: Vec<Run>| Run::median(&runs[warm_up..]);
     let (kafka, ours) = (has_kafka.then(|| median(kafka)), median(ours));
     assert!(kafka.as_ref().is_none_or(|kafka| kafka.get("sum") == ours.get("sum")), "the replays differ");
     Some(Measured { partitions, kafka, released: median(released), ours })
