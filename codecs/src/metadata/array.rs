@@ -165,6 +165,13 @@ impl<'a, T: Element<'a>> Array<'a, T> {
         }
     }
 
+    #[cold]
+    #[inline(never)]
+    fn write_each(&self, out: &mut impl Put) -> Result<(), EncodeError> {
+        out.put_compact_len(Some(self.len()))?;
+        self.iter().try_for_each(|element| element.write(out))
+    }
+
     pub(crate) fn visit_items(&self, name: &'static str, path: &TagPath<'_>, visit: &mut TagVisitor<'_>) {
         if T::NESTED {
             for (index, item) in self.iter().enumerate() {
@@ -373,13 +380,11 @@ impl<'a, T: Element<'a>> Field<'a> for Array<'a, T> {
         if self.is_empty() {
             return out.put_compact_len(Some(0));
         }
-        out.put_compact_len(Some(self.len()))?;
-        match self.codes {
-            None => out.put(self.bytes),
-            Some(reader) => {
-                self.bytes.as_chunks().0.iter().for_each(|code| out.put(reader.element(*code, T::WIDTH)));
-            }
+        if self.codes.is_some() {
+            return self.write_each(out);
         }
+        out.put_compact_len(Some(self.len()))?;
+        out.put(self.bytes);
         Ok(())
     }
 
