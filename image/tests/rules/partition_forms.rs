@@ -4,7 +4,7 @@ use crate::support::*;
 use fastrand::Rng;
 use kraftlog_codecs::metadata::{Array, ArrayBuf};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{Image, Partition, REPLICAS_MAX};
+use kraftlog_image::{Image, Partition, REPLICAS_MAX, Replayer};
 
 /// With more pairs of broker and directory than there are codes.
 const COUNT: i32 = 100_000;
@@ -202,8 +202,9 @@ fn pages_around_the_largest_size_with_small_ends_are_read_as_written() {
 fn the_first_topic_may_be_aborted() {
     let (begin, abort) = (record!(BeginTransactionRecord), record!(AbortTransactionRecord));
     let kept = [topic(1), placed(1, 0, &[4, 5], &[4, 5]), new_leader(1, 0, 5)];
-    assert_eq!(
-        *replayed(&[&[begin, topic(1), partition(1, 0), abort], &kept[..]].concat()).image(),
-        loaded(kept)
-    );
+    let first = replayed(&[&[begin, topic(1), partition(1, 0), abort], &kept[..2]].concat());
+    // A new replayer takes the table of codes from the image.
+    let mut second = Replayer::new(first.image().clone());
+    apply(&mut second, &kept[2..]).unwrap();
+    assert_eq!(*second.image(), loaded(kept));
 }
