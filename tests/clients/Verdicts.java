@@ -80,7 +80,7 @@ public final class Verdicts {
         if (failure instanceof TimeoutException) return "TimeoutException";
         String text = (failure.getClass().getSimpleName() + (failure.getMessage() == null ? "" : ": " + failure.getMessage()))
             .replace(System.getProperty("user.dir"), "@DIR@").replaceAll("\\s+", " ")
-            .replaceAll("The class .* encountered an error on configuration: ", "");
+            .replaceAll("The class \\S+ defined in the (\\S+) configuration", "$1");
         return text.substring(0, Math.min(text.length(), 160)).strip();
     }
 }
