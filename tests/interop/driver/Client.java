@@ -14,6 +14,10 @@ import org.apache.kafka.clients.admin.TopicDescription;
 import org.apache.kafka.clients.admin.UserScramCredentialUpsertion;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartitionInfo;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.InvalidPartitionsException;
@@ -21,9 +25,13 @@ import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.quota.ClientQuotaAlteration;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -32,6 +40,10 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -73,6 +85,7 @@ final class Client {
                     case "stable-leader": c.stableLeader(Integer.parseInt(args[++i])); break;
                     case "busy": c.busy(args[++i], Integer.parseInt(args[++i])); break;
                     case "change-until": c.changeUntil(Path.of(args[++i])); break;
+                    case "replace-acls": replaceAcls(p, Path.of(args[++i]), Path.of(args[++i])); break;
                     case "produce": Data.produce(p, args[++i], args[++i], Integer.parseInt(args[++i]), Optional.empty()); break;
                     case "transact": Data.produce(p, args[++i], args[++i], Integer.parseInt(args[++i]), Optional.of(args[++i])); break;
                     case "records": Data.expect(p, args[++i], args[++i], Integer.parseInt(args[++i])); break;
@@ -228,6 +241,60 @@ final class Client {
             createTopics(List.of(new NewTopic(name, 2, (short) 1).configs(stays ? Map.of("retention.ms", "8640000" + i) : Map.of())));
             if (stays) System.out.println("kept " + name);
             else change("topic deleted", () -> admin.deleteTopics(List.of(name)).all(), UnknownTopicOrPartitionException.class);
+        }
+    }
+
+    /**
+     * Creates 160 ACLs. From when `start` exists until `stop` exists, it adds one and removes the oldest, which is then older than a minute.
+     * Prints each of these changes after Kafka has acknowledged it. This works without any broker.
+     */
+    private static void replaceAcls(Properties settings, Path start, Path stop) throws Exception {
+        int count = 160;
+        Repeater repeater = new Repeater(settings);
+        List<AclBinding> first = IntStream.range(0, count).mapToObj(Client::longAcl).toList();
+        repeater.send("ACLs created", admin -> admin.createAcls(first).all());
+        System.out.println("ready");
+        eventually("file " + start, () -> Optional.of(start).filter(Files::exists));
+        for (int i = count; !Files.exists(stop); i++) {
+            AclBinding added = longAcl(i), removed = longAcl(i - count);
+            repeater.send("ACL created", admin -> admin.createAcls(List.of(added)).all());
+            System.out.println("+ change-" + i);
+            Thread.sleep(190);
+            repeater.send("ACL deleted", admin -> admin.deleteAcls(List.of(removed.toFilter())).all());
+            System.out.println("- change-" + (i - count));
+            Thread.sleep(190);
+        }
+    }
+
+    /** With such a long name, a few changes fill a pipe. */
+    private static AclBinding longAcl(int number) {
+        return new AclBinding(new ResourcePattern(ResourceType.GROUP, "change-" + number + "-" + "x".repeat(2000), PatternType.LITERAL),
+            new AccessControlEntry("User:reader", "*", AclOperation.READ, AclPermissionType.ALLOW));
+    }
+
+    /** Uses a new client after each failure: with `bootstrap.controllers`, a client may never find the next leader after one was killed. */
+    private static final class Repeater {
+        private final Properties settings;
+        private Admin admin;
+
+        Repeater(Properties settings) {
+            this.settings = settings;
+            admin = Admin.create(settings);
+        }
+
+        /** Repeats a request until it succeeds. A repetition of it must change nothing. */
+        void send(String what, Function<Admin, KafkaFuture<?>> request) throws Exception {
+            eventually(what, () -> {
+                try {
+                    request.apply(admin).get(10, TimeUnit.SECONDS);
+                    return Optional.of(true);
+                } catch (ExecutionException | TimeoutException e) {
+                    System.out.println("repeats: " + what + ": " + e);
+                    admin.close(Duration.ZERO);
+                    admin = Admin.create(settings);
+                    return Optional.empty();
+                }
+            });
         }
     }
 

@@ -11,6 +11,7 @@ follow_securely() {
     local sasl=("bootstrap.controllers=127.0.0.1:$sasl_port" security.protocol=SASL_SSL "${trust[@]}" sasl.mechanism=PLAIN "$(login admin "$secret")")
     local tls=("bootstrap.controllers=127.0.0.1:$tls_port" security.protocol=SSL "${trust[@]}")
     local own=("ssl.keystore.location=$keys/client.p12" "ssl.keystore.password=$secret")
+    local jks=("ssl.keystore.location=$keys/client.jks" "ssl.keystore.password=$secret")
     printf '%s\n' "${sasl[@]}" sasl.mechanism=SCRAM-SHA-512 >"$cluster/portable.properties"
     printf '%s\n' "${tls[@]}" "${own[@]}" >"$cluster/certified.properties"
     start_changes || return 1
@@ -76,10 +77,7 @@ good_settings() {
     { cat "$cluster/1.properties"; printf '%s\n' controller.listener.names=SASL sasl.mechanism.controller.protocol=PLAIN \
         "controller.quorum.bootstrap.servers=127.0.0.1:$sasl_port"; } >"$cluster/node.properties"
     observe_once 0 '^caught up' tried -c "$cluster/node.properties" || return 1
-    # The printed command converts the file.
-    try_settings 2 'JKS files are not supported' "${tls[@]}" "ssl.keystore.location=$keys/client.jks" || return 1
-    eval "$(grep -o 'keytool .*' "${node_log[tried]}") -srcstorepass $secret -deststorepass $secret" >>"$work/keys.log" 2>&1
-    try_settings 0 '^caught up' "${tls[@]}" "${own[@]:1}" "ssl.keystore.location=$keys/client.jks.p12"
+    try_settings 0 '^caught up' "${tls[@]}" "${jks[@]}"
 }
 
 bad_settings() {
@@ -91,6 +89,8 @@ bad_settings() {
         try_settings 2 'not for this host name' "${sasl[@]}" "bootstrap.controllers=localhost:$sasl_port" &&
         try_settings 2 'client certificate' "${tls[@]}" &&
         try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${own[0]}" &&
+        try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${own[0]}" "ssl.keystore.password=not-$secret" &&
+        try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${jks[0]}" "ssl.keystore.password=not-$secret" &&
         try_settings 2 'listener uses TLS' "${tls[0]}" &&
         try_settings 2 'does not use SASL' "${sasl[@]}" "${tls[0]}" "${own[@]}" &&
         try_settings 2 'port of a broker' "bootstrap.controllers=127.0.0.1:$broker_port" &&

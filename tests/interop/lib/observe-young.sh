@@ -1,0 +1,44 @@
+# Sourced by ../observe: a static quorum from its first start on, with a second listener, and observers that want the same node id.
+# shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
+
+follow_young_quorum() {
+    local secure=() secret=secret-of-a-test plain
+    configure_two_listeners young-quorum static SASL_PLAINTEXT || return 1
+    plain=(--bootstrap-controller "$(IFS=,; echo "${endpoints[*]}")")
+    wait_for_first_leader && follow_second_listener && reuse_node_id && no_faults_in c1 c2 c3 || return 1
+    stop_all
+    said="waits for the first leader; no advice on security.protocol on a second listener; takes the id of a stopped observer, not of a running one"
+}
+
+wait_for_first_leader() {
+    local id
+    start_node c1 "$cluster/c1.properties"
+    wait_log c1 'Awaiting socket connections' 2 || return 1
+    start_observer early "${plain[@]}"
+    # No event shows that the observer will not give up. This is the time of many attempts.
+    wait_log early '^warning: ' && sleep 10 && still_runs early || return 1
+    for id in 2 3; do start_node "c$id" "$cluster/c$id.properties"; done
+    wait_started c1 && wait_started c2 && wait_started c3 && until_true agree_on_leader && check_copy early "$leader" "${plain[@]}"
+}
+
+follow_second_listener() { # a static quorum announces only the addresses of its first listener
+    local kill
+    start_observer second --command-config "$cluster/client.properties"
+    wait_log second '^caught up' || return 1
+    for kill in 0 1; do
+        until_true agree_on_leader && change_leader "$kill" && until_true follows_or_ended second && still_runs second || return 1
+    done
+    where=${node_log[second]}
+    why=$(grep -m1 'security\.protocol' "$where") && { why="false advice: $why"; return 1; }
+    check_copy second "$leader" --command-config "$cluster/client.properties"
+}
+
+reuse_node_id() {
+    local start
+    start_observer owner "${plain[@]}" --node-id 77
+    wait_log owner '^caught up' && observe_once 5 'uses node id 77' rival "${plain[@]}" --node-id 77 && still_runs owner && stop_node owner || return 1
+    start=$SECONDS
+    observe_once 0 '^caught up' successor "${plain[@]}" --node-id 77 || return 1
+    # Kafka itself forgets an observer after five minutes.
+    [ $((SECONDS - start)) -lt 120 ] || { why="the id of a stopped observer was free only after $((SECONDS - start)) s"; return 1; }
+}
