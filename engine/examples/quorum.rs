@@ -8,7 +8,8 @@ use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog::codecs::quorum::Vote;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatRequest, format};
-use kraftlog::loader::Loader;
+use kraftlog::image::Replayer;
+use kraftlog::loader::{Loader, LoaderStatus};
 use kraftlog::node::{Node, NodeConfig};
 use kraftlog::{Ends, Epoch, FetchAnswer, FetchOutcome, Leader, MetadataLog, NodeId, Offset, VoteOutcome};
 use std::path::Path;
@@ -108,13 +109,26 @@ async fn lead(
     let replayed = leader.loader.replayed(first_end).await?;
     leader.log.activate(epoch, &replayed, leader.node.config().min_insync_replicas()).await?;
 
+    // The leader decides on this state, which also has its own records that are not committed yet.
+    let mut latest = Replayer::new(leader.loader.wait_for(leader.log.end_offset()).await?);
+
     let (topic_id, mut record) = (Uuid::random(|| leader.log.rt().random()), Vec::new());
     MetadataRecord::Topic(TopicRecord { name, topic_id, ..TopicRecord::default() }).encode(0, &mut record)?;
+    // A record that does not fit, such as a second topic with this name, is refused here and never reaches the log.
+    latest.apply_record(leader.log.end_offset().0, &record)?;
     let end = leader.log.append_records(epoch, [record])?.durable().await?.end();
     for other in others {
-        let image = other.loader.wait_for(end).await?;
+        // A node answers clients only from here on.
+        other.loader.caught_up().await?;
+        other.loader.wait_for(end).await?;
+        let LoaderStatus { image, leader, voters, stopped, .. } = other.loader.status();
+        if let Some(error) = stopped {
+            return Err(error.into());
+        }
+        assert_eq!(image.topics().len(), latest.image().topics().len());
         let names: Vec<&str> = image.topics().iter_by_name().map(|topic| topic.name()).collect();
-        println!("node {} sees {names:?}", other.id);
+        let (leader, voters) = leader.zip(voters).ok_or("the quorum is not known")?;
+        println!("node {} sees {names:?}, from {leader}, with {} voters", other.id, voters.voters.len());
     }
     Ok(())
 }

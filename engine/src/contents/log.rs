@@ -80,6 +80,8 @@ pub(crate) struct Contents {
     /// The log was told a high watermark since it was opened.
     #[cfg_attr(not(feature = "metrics"), allow(dead_code, reason = "only a gauge shows it"))]
     pub(crate) is_high_watermark_told: bool,
+    /// The first high watermark of the quorum since the open. It may be above the log end. That of a snapshot does not count.
+    pub(crate) first_high_watermark: Option<Offset>,
     committed: Offset,
     /// Where the log will end, while a truncation runs. The high watermark stays below it.
     truncating_to: Option<Offset>,
@@ -142,6 +144,7 @@ impl Contents {
             durable_end: end,
             high_watermark: snapshot_end.clamp(start, end),
             is_high_watermark_told: false,
+            first_high_watermark: None,
             committed: committed.min(end),
             truncating_to: None,
             generation: 0,
@@ -209,6 +212,12 @@ impl Contents {
         let highest = self.truncating_to.unwrap_or(self.end);
         self.high_watermark = self.high_watermark.max(offset.min(highest));
         self.check_end();
+    }
+
+    /// The quorum has committed everything below `offset`, and this log has the same records below `equal_end`.
+    pub(crate) fn quorum_committed(&mut self, offset: Offset, equal_end: Offset) {
+        self.first_high_watermark = self.first_high_watermark.or((offset > Offset::ZERO).then_some(offset));
+        self.raise_high_watermark(offset.min(equal_end));
     }
 
     /// An epoch begins at the log end.

@@ -48,7 +48,19 @@ impl LoaderLane {
         self.published.change(|published| published.ended = Some(error));
     }
 
+    /// After a record that does not fit, the last image has all batches before it.
     async fn follow(&self) -> Result<Infallible, LoadError> {
+        let Err(error) = self.apply_all().await;
+        if matches!(error, LoadError::Conflict { snapshot: None, .. } | LoadError::History(_))
+            && let Some(conflict) = self.log.conflict()
+            && let Err(error) = self.publish_before(conflict.offset).await
+        {
+            tracing::warn!(%error, "the last image lacks some records before the conflict");
+        }
+        Err(error)
+    }
+
+    async fn apply_all(&self) -> Result<Infallible, LoadError> {
         let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
         // Under constant load, a replay may never catch up. So it is enough to reach what was committed at the last image.
         let mut goal = self.log.high_watermark();
@@ -58,12 +70,7 @@ impl LoaderLane {
                 Replayed::Batch(batch) => Some(batch.header()),
                 _ => None,
             };
-            // If this batch begins a transaction, the image must still pass the control batches before it.
-            if let Some(base) = of_log.map(|batch| Offset(batch.base_offset))
-                && let Some(epoch) = self.log.epoch_at(base - 1)
-            {
-                state.advance(base, epoch)?;
-            }
+            self.advance_to(&step, &mut state)?;
             let has_begin =
                 state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
             if let Some(batch) = of_log.filter(|_| has_begin) {
@@ -80,6 +87,34 @@ impl LoaderLane {
             self.publish(&state);
             snapshots::begin_if_due(&self.log, &self.published);
         }
+    }
+
+    /// Reads the log a second time, because a conflict discards all batches since the last image.
+    async fn publish_before(&self, offset: Offset) -> Result<(), LoadError> {
+        let published = self.published.with(|published| published.replayed.end());
+        let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
+        loop {
+            let step = self.next_step(&mut replay, &mut state).await?;
+            self.advance_to(&step, &mut state)?;
+            match step {
+                Replayed::Batch(batch) if batch.header().next_offset() > offset.0 => break,
+                Replayed::CaughtUp(_) => break,
+                step => state.apply(&step)?,
+            };
+        }
+        state.make_image()?;
+        if state.replayed.end() > published {
+            self.store_cluster_id(&state).await?;
+            self.publish(&state);
+        }
+        Ok(())
+    }
+
+    /// If a batch begins a transaction or has a conflict, the image must still pass the control batches before it.
+    fn advance_to(&self, step: &Replayed, state: &mut State) -> Result<(), LoadError> {
+        let Replayed::Batch(batch) = step else { return Ok(()) };
+        let base = Offset(batch.header().base_offset);
+        self.log.epoch_at(base - 1).map_or(Ok(()), |epoch| state.advance(base, epoch))
     }
 
     /// Loads a complete snapshot into `state`, and returns only the step that ends it.
@@ -138,7 +173,11 @@ impl LoaderLane {
     }
 
     fn publish(&self, state: &State) {
+        let end = snapshots::id_of(state.image()).end_offset;
+        let voters =
+            self.log.shared().contents.with(|contents| contents.control().voters_before(end).cloned());
         let old = self.published.change(|published| {
+            published.voters = voters.map(Arc::new);
             let (old, new) = (published.replayed.end(), state.replayed.end());
             assert!(old <= new, "the loader went back from offset {old} to {new}");
             (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);

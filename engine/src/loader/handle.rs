@@ -4,15 +4,19 @@ use super::error::LoadError;
 use super::follow::LoaderLane;
 use super::published::Published;
 use super::snapshots::{self, id_of};
+use super::status::LoaderStatus;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::Observed;
+use crate::lane::shared::snapshots::check_is_newer;
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::write::Frozen;
 use crate::node::{IdentityFiles, Node};
 use crate::sync::oneshot::{Sender, oneshot};
 use crate::values::ids::{Offset, SnapshotId};
+use futures_util::future::{Either, select};
 use kraftlog_image::Image;
 use std::fmt;
+use std::pin::pin;
 use std::sync::Arc;
 
 /// Follows the committed log, publishes its images, and writes snapshots when they are [due](MetadataLog::snapshot_due). The log
@@ -48,9 +52,38 @@ impl Loader {
         Loader::start_with(log, None)
     }
 
-    /// The newest image. It is empty until the loader has read all that was committed at its start.
+    /// The newest image. It is empty until the loader has read all that was committed at its start, and stays the same after the loader
+    /// has stopped; see [`status`](Loader::status).
     pub fn image(&self) -> Image {
         self.published.with(|published| published.image.clone())
+    }
+
+    /// The newest image with its voters and the leader, whether it has caught up, and whether the loader has stopped. It does not wait.
+    pub fn status(&self) -> LoaderStatus {
+        let (shared, Published { image, voters, replayed, ended, .. }) =
+            (self.log.shared(), self.published.view());
+        LoaderStatus {
+            image,
+            voters: voters.map(Arc::unwrap_or_clone),
+            leader: shared.log_queue.with(|order, _| order.leader(shared.config.node_id)),
+            is_caught_up: self.goal().is_some_and(|goal| replayed.end() >= goal),
+            stopped: ended,
+        }
+    }
+
+    /// Waits until the quorum has told this log what is committed, and for an image with all of that. A transaction that is still open
+    /// there is left out. The first high watermark since the open counts, from [`apply_fetch`](MetadataLog::apply_fetch) or
+    /// [`update_high_watermark`](MetadataLog::update_high_watermark).
+    ///
+    /// # Errors
+    /// Why the loader has stopped before.
+    pub async fn caught_up(&self) -> Result<Image, LoadError> {
+        let (told, stopped) = (self.log.shared().contents.wait(|_| self.goal()), self.wait(|_| false));
+        let goal = match select(pin!(told), pin!(stopped)).await {
+            Either::Left((goal, _)) => goal.ok_or(LoadError::Closed)?,
+            Either::Right((stopped, _)) => return stopped.map(|published| published.image),
+        };
+        Ok(self.wait(|published| published.replayed.end() >= goal).await?.image)
     }
 
     /// Waits for an image that is newer than the last one of this call, and returns the newest. So a slow reader skips images;
@@ -89,12 +122,12 @@ impl Loader {
         self.published.with(|published| published.loaded_snapshot)
     }
 
-    /// Writes the newest image as a snapshot, also if none is due. If this loader has written it already, that snapshot is returned.
+    /// Writes the newest image as a snapshot, also if none is due. If the log has this snapshot already, it is checked and returned.
     /// It is durable on return.
     ///
     /// # Errors
-    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the next batch begins a transaction, and if the log has this snapshot from
-    /// another source. The loader continues after these. If it has stopped, its reason.
+    /// [`LoadError::Image`] or [`LoadError::Snapshot`], also if the next batch begins a transaction, and if the log has a newer
+    /// snapshot. The loader continues after these. If it has stopped, its reason.
     pub async fn write_snapshot(&self) -> Result<Frozen, LoadError> {
         loop {
             let Published { image, written, .. } =
@@ -104,6 +137,14 @@ impl Loader {
                 && self.log.latest_snapshot() == Some(frozen.id)
             {
                 return Ok(frozen);
+            }
+            if let Some(frozen) = snapshots::existing(&self.log, id_of(&image)).await {
+                return Ok(frozen);
+            }
+            // These calls come too early. They are no failures of a write, which would delay the next snapshot.
+            check_is_newer(&self.log.shared().snapshots, id_of(&image))?;
+            if image.provenance().end_offset == 0 {
+                image.snapshot_records()?;
             }
             if let Some(written) = snapshots::begin(&self.log, &self.published, &image) {
                 return written.into_answer().await.unwrap_or(Err(LoadError::LaneGone));
@@ -132,6 +173,11 @@ impl Loader {
         let (wanted, is_dropped) = oneshot();
         log.shared().spawn_lane("kraftlog-loader", |_, _| lane.run(is_dropped.into_answer()))?;
         Ok(Loader { log: log.clone(), published, seen: Offset::ZERO, _wanted: Arc::new(wanted) })
+    }
+
+    /// The offset at which the loader has caught up.
+    fn goal(&self) -> Option<Offset> {
+        self.log.shared().contents.with(|contents| contents.first_high_watermark)
     }
 
     async fn wait(&self, is_ready: impl Fn(&Published) -> bool) -> Result<Published, LoadError> {

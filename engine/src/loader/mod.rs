@@ -18,8 +18,13 @@
 //! }
 //! ```
 //!
-//! After an open, only the newest snapshot is known to be committed, so later images wait for the quorum. To look at a copy of a
+//! After an open, only the newest snapshot is known to be committed, so later images wait for the quorum. A node answers clients
+//! only after [`Loader::caught_up`], and [`Loader::status`] has leader and voters for an image. To look at a copy of a
 //! directory that no node will use, call `log.update_high_watermark(log.end_offset())` first.
+//!
+//! A leader decides on records that are not committed yet. After [`activate`](crate::MetadataLog::activate), it waits for the
+//! image at the log end, makes a [`Replayer`](crate::image::Replayer) of it, and applies each record that it appends. It drops that
+//! replayer when it resigns. The example `quorum` does so.
 //!
 //! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
 //! lock guards what is published, and they take no other lock while they hold it. Up to
@@ -32,6 +37,8 @@ mod load;
 mod published;
 mod snapshots;
 mod state;
+mod status;
 
 pub use error::LoadError;
 pub use handle::Loader;
+pub use status::LoaderStatus;

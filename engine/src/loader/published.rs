@@ -4,14 +4,17 @@ use super::error::LoadError;
 use crate::bootstrap::ReplayedState;
 use crate::contents::observed::View;
 use crate::log::snapshot::write::Frozen;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use kraftlog_image::Image;
+use std::sync::Arc;
 use std::time::Duration;
 
 #[derive(Clone, Default)]
 pub(super) struct Published {
     /// Its end offset only grows.
     pub(super) image: Image,
+    /// The voters at the end of the image.
+    pub(super) voters: Option<Arc<VoterSet>>,
     /// It ends after the image while a transaction is open.
     pub(super) replayed: ReplayedState,
     pub(super) loaded_snapshot: Option<SnapshotId>,

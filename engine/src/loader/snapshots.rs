@@ -68,6 +68,14 @@ pub(super) fn begin(
     Some(failed)
 }
 
+/// Reads the snapshot with this id completely. `None` if the log has no such snapshot, or a damaged one.
+pub(super) async fn existing(log: &MetadataLog, id: SnapshotId) -> Option<Frozen> {
+    // The zero checkpoint is not the state of an image.
+    let mut reader = log.open_snapshot(id).await.ok().filter(|_| id != SnapshotId::ZERO)?;
+    while reader.next_batch().await.ok()?.is_some() {}
+    reader.summary().map(|summary| Frozen { id, bytes: summary.bytes, records: summary.records })
+}
+
 pub(super) fn id_of(image: &Image) -> SnapshotId {
     SnapshotId { end_offset: Offset(image.provenance().end_offset), epoch: Epoch(image.provenance().epoch) }
 }

@@ -169,7 +169,7 @@ impl MetadataLog {
                 }
                 self.shared().contents.change(|contents| {
                     if contents.position() == position {
-                        contents.raise_high_watermark(high_watermark);
+                        contents.quorum_committed(high_watermark, position.end_offset);
                     }
                 });
                 Ok(FetchOutcome::Nothing)

@@ -117,7 +117,8 @@ impl MetadataLog {
     /// the end of this one. [`apply_fetch`](MetadataLog::apply_fetch) takes care of it.
     pub fn update_high_watermark(&self, offset: Offset) -> Offset {
         self.shared().contents.change(|contents| {
-            contents.raise_high_watermark(offset);
+            let end = contents.ends().end;
+            contents.quorum_committed(offset.min(end), end);
             contents.ends().high_watermark
         })
     }

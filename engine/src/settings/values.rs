@@ -60,6 +60,14 @@ impl Settings {
         Settings { written: properties.clone(), entries, ..Settings::default() }
     }
 
+    /// Returns the same settings, whose placeholders will be resolved again, for example after a secret was renewed.
+    #[must_use]
+    pub fn unresolved(&self) -> Settings {
+        let mut settings = self.clone();
+        settings.entries.values_mut().for_each(|entry| entry.resolved = OnceLock::new());
+        settings
+    }
+
     /// Returns the value of `key` with its placeholders replaced, not trimmed. It may be a secret: in messages, show the
     /// [`written`](Settings::written) value.
     ///
@@ -102,6 +110,13 @@ impl Settings {
         }
         mistakes.dedup();
         mistakes.into_iter().map(|mistake| remark(key, mistake)).collect()
+    }
+
+    /// Returns a remark for each placeholder without a result, in the values that were asked for so far.
+    pub fn placeholders_left(&self) -> Vec<Remark> {
+        let asked = self.entries.iter().filter(|(_, entry)| entry.resolved.get().is_some());
+        let remarks = asked.flat_map(|(key, _)| self.remarks(key));
+        remarks.filter(|remark| matches!(remark.mistake, Mistake::Unresolved(_))).collect()
     }
 
     /// Returns the remark that `key` has two values. No provider is asked.

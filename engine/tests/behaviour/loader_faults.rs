@@ -79,7 +79,7 @@ fn a_change_that_conflicts_during_a_catch_up_stops_the_loader_at_its_offset() {
         matches!(&error, LoadError::Conflict { snapshot: None, cause } if cause.offset == wrong.0),
         "{error}"
     );
-    assert!(loader.image().topics().is_empty());
+    assert_eq!(loader.image().topics().len(), 1);
 }
 
 #[test]

@@ -37,6 +37,7 @@ mod loader;
 #[cfg(feature = "image")]
 mod loader_faults;
 #[cfg(feature = "image")]
+mod loader_status;
 mod loader_threads;
 #[cfg(feature = "image")]
 mod loader_transactions;

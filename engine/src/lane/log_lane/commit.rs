@@ -235,7 +235,7 @@ impl LogLane {
                 }
                 // What the leader of these records has committed is committed here too, up to the end of what it sent.
                 if let Some(high_watermark) = op.high_watermark {
-                    contents.raise_high_watermark(high_watermark.min(op.appended.end()));
+                    contents.quorum_committed(high_watermark, op.appended.end());
                 }
             }
             contents.synced(contents.ends().end);

@@ -111,6 +111,7 @@ fn shared(
         last_epoch: contents.last_epoch(),
         leading: None,
         recorded_epoch: None,
+        recorded_leader: None,
         recording: VecDeque::new(),
         holds: 0,
         turn: 0,
@@ -137,8 +138,7 @@ fn shared(
 }
 
 fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found: &FoundDir) -> LogLane {
-    let recorded = found.quorum.as_ref().map(|state| Epoch(state.leader_epoch));
-    shared.log_queue.with(|order, _| order.recorded_epoch = recorded);
+    shared.log_queue.with(|order, _| order.recorded(found.quorum.as_ref()));
     LogLane {
         disk: Arc::clone(disk),
         active,

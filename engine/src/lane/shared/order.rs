@@ -1,6 +1,7 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::{Epoch, NodeId, Offset};
+use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -15,6 +16,8 @@ pub(crate) struct Order {
     pub(crate) leading: Option<Leading>,
     /// The epoch in `quorum-state`.
     pub(crate) recorded_epoch: Option<Epoch>,
+    /// The leader in `quorum-state`.
+    pub(crate) recorded_leader: Option<NodeId>,
     /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
     pub(crate) recording: VecDeque<Epoch>,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
@@ -26,6 +29,22 @@ pub(crate) struct Order {
 }
 
 impl Order {
+    /// Notes the durable content of `quorum-state`.
+    pub(crate) fn recorded(&mut self, state: Option<&QuorumState>) {
+        self.recorded_epoch = state.map(|state| Epoch(state.leader_epoch));
+        self.recorded_leader = state.and_then(|state| state.leader_id).map(NodeId);
+    }
+
+    /// The leader of the epoch in `quorum-state`. After this node has resigned or restarted, its own epoch has none.
+    #[cfg(feature = "loader")]
+    pub(crate) fn leader(&self, own: Option<NodeId>) -> Option<crate::values::ids::Leader> {
+        let (node, epoch) = match self.leading {
+            Some(leading) => (own.or(self.recorded_leader)?, leading.epoch),
+            None => (self.recorded_leader.filter(|node| Some(*node) != own)?, self.recorded_epoch?),
+        };
+        Some(crate::values::ids::Leader { node, epoch })
+    }
+
     /// True if records of the leader of this epoch are accepted. A node that has no id may have no epoch in `quorum-state`, or
     /// an older one.
     pub(crate) fn follows(&self, epoch: Epoch, has_node_id: bool) -> bool {
