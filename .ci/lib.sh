@@ -34,3 +34,15 @@ need_released() {
             not_run "$0 (commit $commit is not in this checkout and cannot be fetched)"
     done
 }
+
+# Builds the OpenSSL of Cargo.lock once, without optimization, for all later calls of cargo. Otherwise each build directory, platform, and
+# set of features would build it again, for minutes.
+share_openssl() {
+    [ -z "${OPENSSL_DIR:-}" ] || return 0
+    local built
+    built=$(CFLAGS=-O0 CARGO_PROFILE_DEV_DEBUG=0 cargo build --locked -p openssl-sys --target-dir "${CARGO_TARGET_DIR:-$PWD/target}/openssl" \
+        --message-format json-render-diagnostics)
+    OPENSSL_DIR=$(sed -n 's|.*"native=\([^"]*/openssl-build/[^"]*\)/lib".*|\1|p' <<<"$built")
+    [ -f "$OPENSSL_DIR/lib/libssl.a" ] || { echo "failed: the build of OpenSSL has no libssl.a" >&2 && return 1; }
+    export OPENSSL_DIR OPENSSL_NO_VENDOR=1 OPENSSL_STATIC=1
+}

@@ -26,6 +26,12 @@ impl Exit {
     /// The command would be unsafe.
     pub(crate) const REFUSED: Exit = Exit(5);
 
+    /// Ends the process, from any thread.
+    #[cfg(feature = "observe")]
+    pub(crate) fn now(self) -> ! {
+        std::process::exit(self.0.into())
+    }
+
     /// For a status that is a verdict: a closed pipe must not turn it into success.
     pub(crate) fn after(self, printed: Result<(), Failure>) -> Result<Exit, Failure> {
         match printed {

@@ -57,8 +57,7 @@ fn lock(existing: &Mutex<Option<PathBuf>>) -> MutexGuard<'_, Option<PathBuf>> {
 }
 
 fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
-    let ignored = ignored_signals();
-    let wanted = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| ignored >> (signal - 1) & 1 == 0);
+    let wanted = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| !is_ignored(*signal));
     // The disk may hang, so the second signal ends the process at once.
     let is_second = Arc::new(AtomicBool::new(false));
     for signal in wanted.clone() {
@@ -81,11 +80,12 @@ fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
     Ok(())
 }
 
-/// The signals that this process was started to ignore, such as SIGHUP with `nohup`: one bit for each. Only Linux reports them.
-fn ignored_signals() -> u64 {
+/// True if this process was started to ignore the signal, such as SIGHUP with `nohup`. Only Linux reports that.
+pub(crate) fn is_ignored(signal: i32) -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).unwrap_or_default()
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }
 
 /// Creates a directory and locks it. Another process may remove it before it is locked; then this creates the next one.

@@ -3,8 +3,9 @@
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
-use kraftlog::codecs::batch::BatchHeader;
+use kraftlog::codecs::batch::{BatchHeader, Batches};
 use kraftlog::codecs::uuid::Uuid;
+use kraftlog::control::ControlError;
 use kraftlog::image::Image;
 use kraftlog::node::Node;
 use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
@@ -12,10 +13,12 @@ use kraftlog::{
     AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
     LogConfig, MetadataLog, NodeId, Offset, OpenReport, TruncateError,
 };
+use std::sync::Arc;
 
 pub(crate) struct MetadataCopy {
     pub(crate) log: MetadataLog,
     pub(crate) node: Node,
+    config: LogConfig,
     cluster_id: String,
     replica: Replica,
     followed: Option<Leader>,
@@ -40,7 +43,7 @@ impl MetadataCopy {
         // The cluster may be newer than this build.
         config.check_records = false;
         (config.node_id, config.cluster_id) = (Some(replica.node), Some(cluster_id.clone()));
-        let (log, report) = MetadataLog::open(node.metadata_dir(), config)
+        let (log, report) = MetadataLog::open(node.metadata_dir(), config.clone())
             .await
             .map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
         let state =
@@ -49,7 +52,10 @@ impl MetadataCopy {
             Some(Leader { node: NodeId(state.leader_id?), epoch: Epoch(state.leader_epoch) })
         });
         let recorded = log.update_high_watermark(log.committed_end());
-        Ok((MetadataCopy { log, node, cluster_id, replica, followed, recorded, receiver: None }, report))
+        Ok((
+            MetadataCopy { log, node, config, cluster_id, replica, followed, recorded, receiver: None },
+            report,
+        ))
     }
 
     pub(crate) fn state(&self, image: Image) -> CopyState {
@@ -65,6 +71,17 @@ impl MetadataCopy {
             image,
             voters: voters.map(|voter| voter.directory_id).filter(|id| *id != Uuid::ZERO).collect(),
         }
+    }
+
+    /// Closes and opens the log, which then forgets a conflict, and removes what is older than the retention.
+    pub(crate) async fn open_again(&mut self) -> Result<(), ObserveError> {
+        self.close().await?;
+        let opened = MetadataLog::open(self.node.metadata_dir(), self.config.clone()).await;
+        (self.log, _) = opened.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
+        self.recorded = self.log.update_high_watermark(self.log.committed_end());
+        // The new loader may meet a conflict at once, which would stop the cleaning again. If this fails, the log tries again later.
+        let _ = self.log.clean().await;
+        Ok(())
     }
 
     pub(crate) async fn run(&mut self, operation: Operation) -> Event {
@@ -88,13 +105,9 @@ impl MetadataCopy {
     }
 
     /// Removes the file of an unfinished snapshot.
-    pub(crate) fn end_transfer(&mut self) {
+    pub(crate) async fn close(&mut self) -> Result<(), ObserveError> {
         self.receiver = None;
-    }
-
-    pub(crate) async fn close(mut self) -> Result<(), ObserveError> {
-        self.end_transfer();
-        self.log.close().await.map(drop).map_err(|cause| ObserveError::storage(cause.kind(), cause))
+        self.log.clone().close().await.map(drop).map_err(|cause| ObserveError::storage(cause.kind(), cause))
     }
 
     async fn read(&self, offset: Offset) -> Result<Event, Event> {
@@ -110,12 +123,18 @@ impl MetadataCopy {
             self.log.follow(leader.epoch, leader.node).await.map_err(|cause| failed(cause.kind(), cause))?;
             self.followed = Some(leader);
         }
+        // Snapshots with one id have other bytes on each node, so a transfer continues only with its leader.
+        let begun = self
+            .receiver
+            .take()
+            .filter(|begun| begun.leader() == leader && answer == FetchAnswer::Snapshot(begun.id()));
+        if let Some(receiver) = begun {
+            return Ok(self.continue_transfer(receiver));
+        }
         let outcome = match (self.log.apply_fetch(leader, asked, answer.clone()).await, answer) {
-            // The batches before a damaged one are good.
-            (
-                Err(FetchError::Append(AppendError::BadBatch { position: good @ 1.., .. })),
-                FetchAnswer::Records { bytes, high_watermark },
-            ) => {
+            (Err(FetchError::Append(error)), FetchAnswer::Records { bytes, high_watermark }) => {
+                let good =
+                    good_bytes(&error, &bytes).filter(|good| *good > 0).ok_or_else(|| refused(error))?;
                 self.log
                     .apply_fetch(
                         leader,
@@ -149,7 +168,7 @@ impl MetadataCopy {
             event => event,
         })?;
         if !stored.has_replaced_log && self.log.conflict().is_none() {
-            // It was fetched because the log is too large. After a conflict, the log keeps its records until the next start.
+            // It was fetched because the log is too large. After a conflict, the retention decides when the log is open again.
             self.log.update_high_watermark(stored.id.end_offset);
             self.log.delete_before(stored.id).await.map_err(|cause| failed(cause.kind(), cause))?;
         }
@@ -159,6 +178,25 @@ impl MetadataCopy {
     fn continue_transfer(&mut self, receiver: SnapshotReceiver) -> Event {
         let receiver = self.receiver.insert(receiver);
         Event::NeedsPart { id: receiver.id(), position: receiver.position() }
+    }
+}
+
+/// The length of the batches before one that is damaged, or that has a control record of a newer Kafka.
+fn good_bytes(error: &AppendError, bytes: &[u8]) -> Option<usize> {
+    match error {
+        AppendError::BadBatch { position, .. } => Some(*position),
+        AppendError::BadControl(
+            ControlError::Undecodable { offset, .. } | ControlError::UnsupportedKRaftVersion { offset, .. },
+        ) => {
+            let batches = Batches::new(bytes).map_while(|(_, batch)| batch.ok());
+            Some(
+                batches
+                    .take_while(|batch| batch.header().next_offset() <= offset.0)
+                    .map(|batch| batch.bytes().len())
+                    .sum(),
+            )
+        }
+        _ => None,
     }
 }
 
@@ -178,6 +216,11 @@ fn refused(cause: impl Into<FetchError>) -> Event {
         );
     if is_of_disk {
         failed(cause.kind(), cause)
+    } else if let FetchError::Append(AppendError::BadControl(
+        newer @ ControlError::UnsupportedKRaftVersion { .. },
+    )) = cause
+    {
+        Event::ControllerFailed(ControllerFault::Newer(Arc::new(newer)))
     } else {
         Event::ControllerFailed(ControllerFault::invalid(cause))
     }

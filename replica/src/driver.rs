@@ -14,8 +14,8 @@ use kraftlog::node::Node;
 use std::pin::pin;
 use std::time::Duration;
 
-/// How often a copy without snapshots of its own compares its size with the retention.
-const SIZE_CHECK_EVERY: Duration = Duration::from_secs(60);
+/// How often a copy without snapshots of its own asks whether it needs that of the leader.
+const SNAPSHOT_CHECK_EVERY: Duration = Duration::from_secs(10);
 
 pub(crate) struct Driver<N, F> {
     config: ObserverConfig,
@@ -24,7 +24,7 @@ pub(crate) struct Driver<N, F> {
     notify: F,
     open: Option<(MetadataCopy, Images)>,
     status: Status,
-    next_size_check: Duration,
+    next_snapshot_check: Duration,
 }
 
 impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
@@ -36,7 +36,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             notify,
             open: None,
             status: Status::default(),
-            next_size_check: Duration::ZERO,
+            next_snapshot_check: Duration::ZERO,
         }
     }
 
@@ -46,7 +46,11 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             Either::Left(_) => Ok(Ended::Stopped),
             Either::Right((followed, _)) => followed.map(|()| Ended::CaughtUp),
         };
-        let Some((copy, images)) = self.open else { return ended };
+        let Some((mut copy, mut images)) = self.open else { return ended };
+        // The close records what is committed, and the next run reports changes from there on.
+        if copy.log.flush().await.is_ok() {
+            images.report_rest(&mut self.notify).await;
+        }
         drop(images);
         let closed = copy.close().await;
         ended.and_then(|ended| closed.map(|()| ended))
@@ -65,8 +69,14 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         let mut protocol = Protocol::new(self.config.connection.controllers.clone(), wishes);
         let mut event = Event::Done;
         loop {
-            let state = self.open.as_ref().map(|(copy, images)| copy.state(images.newest()));
+            let (state, asked) =
+                (self.open.as_ref().map(|(copy, images)| copy.state(images.newest())), protocol.address());
             let action = protocol.next(event, state.as_ref());
+            if let Action::Pause(_, ObserveError::OtherHistory { .. })
+            | Action::Stop(ObserveError::OtherHistory { .. }) = action
+            {
+                (self.notify)(Notice::OtherQuorum(&asked));
+            }
             if let Some(session) = protocol.session().filter(|session| session.has_stored()) {
                 self.report_answer(session).await?;
                 if self.needs_leaders_snapshot().await? {
@@ -87,7 +97,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
                     self.open(node).await?;
                     Event::Done
                 }
-                Action::Copy(operation) => self.operate(operation).await,
+                Action::Copy(operation) => self.operate(operation).await?,
                 Action::Save => self.save().await.map_or_else(Event::StorageFailed, |()| Event::Done),
                 Action::Pause(time, error) => {
                     self.after_failure(&error);
@@ -116,8 +126,8 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         images.update(state.committed.0 > 0, &mut self.notify).await
     }
 
-    async fn operate(&mut self, operation: Operation) -> Event {
-        let (copy, _) = opened(&mut self.open);
+    async fn operate(&mut self, operation: Operation) -> Result<Event, ObserveError> {
+        let (copy, images) = opened(&mut self.open);
         let snapshot = if let Operation::Write(part) = &operation { Some((part.id, part.len)) } else { None };
         let event = copy.run(operation).await;
         self.status.transfer = None;
@@ -125,10 +135,16 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             (Some((_, len)), Event::NeedsPart { position, .. }) => {
                 self.status.transfer = Some(Transfer { bytes_received: *position, bytes: len })
             }
-            (Some((id, _)), Event::Done) => (self.notify)(Notice::Snapshot(id)),
+            (Some((id, _)), Event::Done) => {
+                (self.notify)(Notice::Snapshot(id));
+                if images.has_stopped() {
+                    copy.open_again().await?;
+                    images.start_again(&copy.node, &copy.log)?;
+                }
+            }
             _ => {}
         }
-        event
+        Ok(event)
     }
 
     async fn save(&mut self) -> Result<(), ObserveError> {
@@ -160,26 +176,27 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             high_watermark: session.high_watermark().max(state.committed),
             is_caught_up,
             fetches: self.status.fetches + 1,
+            lacks_own_snapshots: !images.writes_snapshots(),
+            is_image_stale: images.has_stopped(),
             ..self.status
         };
         (self.notify)(Notice::Status(&self.status));
         Ok(())
     }
 
-    /// True if the copy writes no snapshots, and its log is larger than the retention.
+    /// True if the loader has stopped, or if the copy writes no snapshots and its log is larger than the retention.
     async fn needs_leaders_snapshot(&mut self) -> Result<bool, ObserveError> {
         let ((_, images), now) = (opened(&mut self.open), self.directory.rt.monotonic());
-        if !self.status.is_caught_up || images.writes_snapshots() || now < self.next_size_check {
+        if !self.status.is_caught_up || images.writes_snapshots() || now < self.next_snapshot_check {
             return Ok(false);
         }
-        self.next_size_check = now + SIZE_CHECK_EVERY;
-        Ok(self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX))
+        self.next_snapshot_check = now + SNAPSHOT_CHECK_EVERY;
+        Ok(images.has_stopped()
+            || self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX))
     }
 
     fn after_failure(&mut self, error: &ObserveError) {
-        if let Some((copy, _)) = &mut self.open {
-            copy.end_transfer();
-        }
+        self.network.disconnect();
         let failures = self.status.failures + 1;
         self.status = Status { leader: None, is_caught_up: false, transfer: None, failures, ..self.status };
         (self.notify)(Notice::Retrying(error));

@@ -13,7 +13,8 @@ use kraftlog::restore::OBSERVER_MARKER;
 use kraftlog::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
 use std::path::{Path, PathBuf};
 
-const FOLDER: &str = "kraftlog.earlier";
+/// The folder of a copy that has its [saved states](crate::Notice::Saved).
+pub const EARLIER_STATES: &str = "kraftlog.earlier";
 const STATES_MAX: usize = 3;
 const CHUNK_BYTES: usize = 1 << 20;
 /// A new segment begins after this size.
@@ -29,8 +30,8 @@ pub(crate) struct Saved {
 /// Saves the copy in `dir`, durably, unless this state is saved already. Nothing may be appended meanwhile.
 pub(crate) async fn save(disk: &dyn Disk, dir: &Path, log: &MetadataLog) -> Result<Saved, ObserveError> {
     let EpochEnd { epoch, end_offset } = log.durable_position();
-    let path = dir.join(FOLDER).join(format!("{:020}-{:010}", end_offset.0, epoch.0));
-    let mut states = complete_states(disk, &dir.join(FOLDER)).await.map_err(io_failed)?;
+    let path = dir.join(EARLIER_STATES).join(format!("{:020}-{:010}", end_offset.0, epoch.0));
+    let mut states = complete_states(disk, &dir.join(EARLIER_STATES)).await.map_err(io_failed)?;
     if states.contains(&path) {
         // The process that saved it may have ended before this sync.
         disk.sync_dir(&path).await.map_err(io_failed)?;

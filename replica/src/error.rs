@@ -151,9 +151,7 @@ pub enum ControllerFault {
     #[error("its listener does not use SASL; set security.protocol to PLAINTEXT or SSL")]
     NoSasl,
     /// Its certificate is not trusted.
-    #[error(
-        "its certificate is not trusted; check that it is valid, and that ssl.truststore.location has its issuer"
-    )]
+    #[error("its certificate is not trusted; {0}")]
     Untrusted(#[source] Arc<dyn Error + Send + Sync>),
     /// Its certificate is for another host.
     #[error("its certificate is not for this host name; use one of its subject alternative names")]
@@ -167,7 +165,7 @@ pub enum ControllerFault {
     #[error("it has not enabled this SASL mechanism, only {}; change sasl.mechanism", Quoted(&.0.join(", ")))]
     Mechanism(Vec<String>),
     /// It refused the user name or the password.
-    #[error("it refused the user name or the password; check sasl.jaas.config")]
+    #[error("it refused the user name or the password; check sasl.jaas.config, or the JAAS file")]
     Password,
     /// The principal lacks the ACL for this operation on the cluster.
     #[error(
@@ -177,6 +175,34 @@ pub enum ControllerFault {
     /// A connection has ended on which the controller had answered, so the security settings are right.
     #[error("the connection has ended, as when a controller stops; looking for the leader")]
     Disconnected,
+    /// It ended the TLS handshake before it asked for a client certificate.
+    #[error(
+        "it refused the TLS handshake, because no version, cipher suite, or signature fits both sides; compare ssl.enabled.protocols and ssl.cipher.suites with its listener"
+    )]
+    TlsMismatch,
+    /// It refused the token of OAUTHBEARER.
+    #[error(
+        "it refused the token; check that the file of sasl.oauthbearer.token.endpoint.url has a current one"
+    )]
+    Token,
+    /// It refused the credentials, and their files could not be read again.
+    #[error("{refusal}. The observer has used what it read earlier")]
+    #[non_exhaustive]
+    NotRenewed {
+        /// What it refused.
+        refusal: Box<ControllerFault>,
+        /// Why the files could not be read.
+        #[source]
+        cause: Arc<dyn Error + Send + Sync>,
+    },
+    /// It has started, and has not loaded the metadata yet.
+    #[error("it has not loaded the metadata yet; trying again")]
+    Loading,
+    /// It has sent a control record of a newer Kafka. The copy has all batches before it.
+    #[error(
+        "the quorum uses a feature that this build does not know, so the copy ends here; upgrade kraftlog"
+    )]
+    Newer(#[source] Arc<dyn Error + Send + Sync>),
 }
 
 impl ObserveError {
@@ -205,9 +231,9 @@ impl ControllerFault {
     }
 
     /// True if it stays until somebody changes a setting.
-    fn needs_operator(&self) -> bool {
+    pub(crate) fn needs_operator(&self) -> bool {
         use ControllerFault::{
-            Closed, Code, Disconnected, Invalid, Io, NotLeader, Snapshot, Timeout, TooLarge,
+            Closed, Code, Disconnected, Invalid, Io, Loading, NotLeader, Snapshot, Timeout, TooLarge,
         };
         !matches!(
             self,
@@ -216,6 +242,7 @@ impl ControllerFault {
                 | Closed
                 | Disconnected
                 | NotLeader
+                | Loading
                 | Code { .. }
                 | Invalid(_)
                 | Snapshot(_)

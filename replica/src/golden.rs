@@ -116,7 +116,8 @@ fn responses_have_the_values_of_kafka() {
             Response::Error(_, code) => assert!(code != 0 && said["errorCode"] == code),
             Response::NotLeader(address) => assert_eq!(address, None),
             Response::ClusterId(id) => assert_eq!(said["clusterId"], id),
-            Response::ApiVersions { is_refused, ranges } => {
+            Response::ApiVersions { is_refused, is_loading, ranges } => {
+                assert_eq!(is_loading, !is_refused && said["finalizedFeaturesEpoch"].is_null());
                 assert_eq!(is_refused, said["errorCode"] == 35);
                 assert_eq!(
                     ranges,
@@ -159,6 +160,7 @@ fn quorum(said: &Value, partition: &Value) -> Quorum {
     let member = |member: &Value| Member {
         replica: replica(member, member),
         end: Offset(int(&member["logEndOffset"])),
+        last_fetch_ms: int(&member["lastFetchTimestamp"]),
     };
     Quorum {
         leader: leader(partition),

@@ -11,24 +11,52 @@ use kraftlog::node::Node;
 use kraftlog::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
 use std::error::Error;
 
+#[derive(Debug, thiserror::Error)]
+#[error("the log has no record of metadata.version, as in a cluster from before Kafka 3.3")]
+struct NoVersion;
+
 pub(crate) struct Images {
     log: MetadataLog,
     loader: Loader,
+    /// The last image of an earlier loader. A new one has none at first.
+    earlier: Image,
     node: NodeId,
     version: Option<MetadataVersion>,
     /// Changes are reported from this image on.
     reported: Option<Image>,
     writes_snapshots: bool,
+    /// The program was told that the loader has stopped.
+    is_stale: bool,
 }
 
 impl Images {
     pub(crate) fn start(node: &Node, log: &MetadataLog) -> Result<Images, ObserveError> {
         let (loader, node) = (Loader::start(node, log).map_err(failed)?, node.identity().node_id());
-        Ok(Images { log: log.clone(), loader, node, version: None, reported: None, writes_snapshots: true })
+        Ok(Images {
+            log: log.clone(),
+            loader,
+            earlier: Image::default(),
+            node,
+            version: None,
+            reported: None,
+            writes_snapshots: true,
+            is_stale: false,
+        })
+    }
+
+    /// Continues with a new loader, from the newest snapshot.
+    pub(crate) fn start_again(&mut self, node: &Node, log: &MetadataLog) -> Result<(), ObserveError> {
+        self.earlier = self.newest();
+        (self.loader, self.log) = (Loader::start(node, log).map_err(failed)?, log.clone());
+        Ok(())
     }
 
     pub(crate) fn newest(&self) -> Image {
-        self.loader.image()
+        std::cmp::max_by_key(self.earlier.clone(), self.loader.image(), |image| image.provenance().end_offset)
+    }
+
+    pub(crate) fn has_stopped(&self) -> bool {
+        self.loader.status().stopped.is_some()
     }
 
     pub(crate) fn writes_snapshots(&self) -> bool {
@@ -48,7 +76,7 @@ impl Images {
         {
             return Err(failed(error.clone()));
         }
-        let image = self.loader.image();
+        let image = self.newest();
         // The leader lists only the members that run.
         if image.brokers().get(&self.node.0).is_some() || image.controllers().get(&self.node.0).is_some() {
             return Err(ObserveError::NodeIdInUse(self.node));
@@ -58,9 +86,19 @@ impl Images {
         {
             notify(Notice::MetadataVersion(version));
         }
+        match (std::mem::replace(&mut self.is_stale, stopped.is_some()), self.is_stale) {
+            (true, false) => notify(Notice::Resumed),
+            // It has other consequences than the cause that was reported before.
+            (false, true) => self.writes_snapshots = true,
+            _ => {}
+        }
         match (stopped, image.incomplete(), self.loader.snapshot_failure()) {
-            (_, Some(incomplete), _) => self.without_snapshots(&incomplete, notify),
             (Some(error), _, _) => self.without_snapshots(&error, notify),
+            (_, Some(incomplete), _) => self.without_snapshots(&incomplete, notify),
+            // A new cluster has only control records at first.
+            _ if image.metadata_version().is_none() && image != Image::default() => {
+                self.without_snapshots(&NoVersion, notify)
+            }
             // A snapshot of the leader has overtaken it.
             (_, _, Some(LoadError::Snapshot(error))) if error.kind() == ErrorKind::Refused => {}
             (_, _, Some(error)) => self.without_snapshots(&error, notify),
@@ -70,11 +108,19 @@ impl Images {
             Some(before) if before.provenance() != image.provenance() => {
                 notify(Notice::Changed { before, after: &image })
             }
-            None if begins_changes => {}
+            None if begins_changes => notify(Notice::ChangesBegin(&image)),
             _ => return Ok(()),
         }
         self.reported = Some(image);
         Ok(())
+    }
+
+    /// Reports the changes of an answer that was stored when the run ended.
+    pub(crate) async fn report_rest(&mut self, notify: &mut impl FnMut(Notice<'_>)) {
+        if self.reported.is_some() {
+            // The run has its result already.
+            let _ = self.update(false, notify).await;
+        }
     }
 
     /// Does what would happen in the background of a longer run.

@@ -1,5 +1,5 @@
 #![doc = include_str!("../README.md")]
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 
 mod checksums;
 mod config;
@@ -23,8 +23,10 @@ mod status;
 mod wire;
 
 pub use config::ObserverConfig;
+pub use earlier::EARLIER_STATES;
 pub use error::{ControllerFault, Evidence, ObserveError};
+pub use net::lookup::use_only_hosts_file_and_dns;
 pub use observer::Observer;
-pub use security::{ConnectionConfig, SettingError};
+pub use security::{ConnectionConfig, JavaProperties, SettingError};
 pub use status::{Ended, Notice, Status, Transfer};
 pub use wire::{Address, AddressError};

@@ -26,6 +26,10 @@ impl Observer {
     /// Follows the quorum until `stop` completes, and calls `notify` with what happens. It waits for a quorum that cannot be reached, and
     /// for space on a full disk. On return, everything that was fetched is durable, and the log is closed.
     ///
+    /// `notify` must not block: nothing is fetched during the call, and `stop` is not seen. Images are cheap to clone for another thread.
+    /// Each committed change is reported before the return, but a crash can fall between the two. A program that must not miss one
+    /// stores where it is, and compares that with [`Notice::ChangesBegin`].
+    ///
     /// # Errors
     /// [`ObserveError`], if another attempt would not help.
     ///
@@ -40,7 +44,7 @@ impl Observer {
         notify: impl FnMut(Notice<'_>),
     ) -> Result<Ended, ObserveError> {
         let directory = Directory::create(&self.config.dir).await?;
-        let network = Tcp::new(self.config.connection.clone());
+        let network = Tcp::new(&self.config.connection);
         Driver::new(self.config, directory, network, notify).run(stop).await
     }
 }

@@ -72,7 +72,7 @@ fn the_messages_of_a_login_agree() {
     same_response(
         Api::Versions,
         theirs::ApiVersionsResponse::default().with_api_keys(vec![range; 2]),
-        Response::ApiVersions { is_refused: false, ranges: vec![(1, 4..=18); 2] },
+        Response::ApiVersions { is_refused: false, is_loading: false, ranges: vec![(1, 4..=18); 2] },
     );
     same_request(Request::SaslHandshake { mechanism: "PLAIN" }, |_| {
         theirs::SaslHandshakeRequest::default().with_mechanism("PLAIN".into())
@@ -85,8 +85,10 @@ fn the_messages_of_a_login_agree() {
     same_request(Request::SaslAuthenticate(BYTES.to_vec()), |_| {
         theirs::SaslAuthenticateRequest::default().with_auth_bytes(BYTES)
     });
-    let token = theirs::SaslAuthenticateResponse::default().with_auth_bytes(BYTES);
-    same_response(Api::SaslAuthenticate, token, Response::SaslToken(BYTES));
+    let token =
+        theirs::SaslAuthenticateResponse::default().with_auth_bytes(BYTES).with_session_lifetime_ms(5000);
+    let lifetime = Some(std::time::Duration::from_secs(5));
+    same_response(Api::SaslAuthenticate, token, Response::SaslToken { token: BYTES, lifetime });
 }
 
 #[test]
@@ -107,6 +109,7 @@ fn the_descriptions_of_cluster_and_quorum_agree() {
         .with_replica_id(77.into())
         .with_replica_directory_id(DIRECTORY.parse().unwrap())
         .with_log_end_offset(60)
+        .with_last_fetch_timestamp(7000)
         .with_unknown_tagged_field(9, BYTES);
     let partition = said::PartitionData::default()
         .with_leader_id(2.into())
@@ -119,7 +122,7 @@ fn the_descriptions_of_cluster_and_quorum_agree() {
     let listener =
         said::Listener::default().with_name("C".into()).with_host("c.invalid".into()).with_port(40_000);
     let node = said::Node::default().with_listeners(vec![listener; 2]);
-    let member = Member { replica: REPLICA, end: Offset(60) };
+    let member = Member { replica: REPLICA, end: Offset(60), last_fetch_ms: 7000 };
     same_response(
         Api::DescribeQuorum,
         said::DescribeQuorumResponse::default().with_topics(vec![topic]).with_nodes(vec![node; 3]),

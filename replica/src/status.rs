@@ -26,6 +26,10 @@ pub struct Status {
     pub fetches: u64,
     /// Failed attempts since the start.
     pub failures: u64,
+    /// Since [`Notice::NoSnapshots`], the copy has written no snapshot of its own.
+    pub lacks_own_snapshots: bool,
+    /// A record could not be applied. No changes are reported until a snapshot of the leader has it.
+    pub is_image_stale: bool,
 }
 
 /// The progress of the transfer of a snapshot.
@@ -85,6 +89,8 @@ pub enum Notice<'a> {
     Snapshot(SnapshotId),
     /// The first metadata.version of this run, or a new one.
     MetadataVersion(MetadataVersion),
+    /// Changes are reported from this image on. It is sent once, before any [`Changed`](Notice::Changed).
+    ChangesBegin(&'a Image),
     /// Records were committed. A new copy reports them only after it has caught up.
     #[non_exhaustive]
     Changed {
@@ -93,8 +99,12 @@ pub enum Notice<'a> {
         /// The image with them.
         after: &'a Image,
     },
-    /// A record cannot be applied, or a snapshot was not written. The copy stays complete, but takes snapshots from the leader instead of writing them.
+    /// A record cannot be applied, the log has no metadata.version, or a snapshot was not written. The copy stays complete, but takes snapshots from the leader instead of writing them.
     NoSnapshots(&'a (dyn Error + 'static)),
+    /// After a record that could not be applied, the observer continues with a snapshot of the leader.
+    Resumed,
+    /// The controller at this address leads another quorum. The [`ObserveError::OtherHistory`] follows, in a notice or as the result.
+    OtherQuorum(&'a Address),
     /// An attempt has failed, and the observer tries again.
     Retrying(&'a ObserveError),
 }

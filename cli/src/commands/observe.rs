@@ -1,27 +1,52 @@
 //! `observe`: keeps a live copy of the metadata of a cluster.
 
 use crate::exit::{Exit, Failure, io_cause, next_step};
-use crate::observe::{args::ObserveArgs, health::Health, listener, report::Report};
-use crate::output::{Output, say};
+use crate::observe::{
+    args::ObserveArgs, changes::Changes, health::Health, listener, printer::Printer, report::Report, stop,
+};
+use crate::output::{Output, add_time_to_messages, say};
 use crate::restore::shell::quote_path;
+use crate::secrets::Secrets;
+use futures_util::future::{Either, select};
 use kraftlog::ErrorKind;
+use kraftlog_io::Rt;
 use kraftlog_replica::{Ended, Notice, ObserveError, Observer};
-use signal_hook::consts::{SIGINT, SIGTERM};
-use signal_hook::iterator::Signals;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout, timeout_at};
+
+/// After a signal or an error, the rest of the output has this time.
+const OUTPUT_WAIT: Duration = Duration::from_secs(3);
+
+/// A signal, a closed output, or the timeout of `--once`.
+struct End {
+    stop: watch::Sender<bool>,
+    deadline: Option<Instant>,
+}
 
 pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let observer = Observer::new(args.observer_config()?);
+    if cfg!(target_feature = "crt-static") {
+        kraftlog_replica::use_only_hosts_file_and_dns();
+    }
+    if args.timestamps {
+        add_time_to_messages();
+    }
+    let (observer, clock) = (Observer::new(args.observer_config()?), super::machine()?);
     let failed = |error: io::Error| {
         Failure::new(Exit::IO, "IoError", format!("could not start the observer: {error}"))
     };
-    let stop = stop_at_signal().map_err(failed)?;
+    let stop = stop::at_signal().map_err(failed)?;
+    let changes = args.print_changes.then(|| {
+        Changes::new(args.dir.clone(), Secrets::shown_if(args.show_secrets), args.threads, Arc::clone(&clock))
+    });
+    let printer = Printer::start(out.is_json(), changes, &stop).map_err(failed)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
-    let ended = runtime.block_on(observe(observer, args, &stop, out));
+    let deadline = args.once.then(|| Instant::now() + Duration::from_secs(args.timeout.into()));
+    let ended = runtime.block_on(observe(observer, args, End { stop, deadline }, printer, clock));
     // The lookup of a host name may still run.
     runtime.shutdown_background();
     ended
@@ -30,11 +55,12 @@ pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure>
 async fn observe(
     observer: Observer,
     args: &ObserveArgs,
-    stop: &Notify,
-    out: &mut Output,
+    end: End,
+    printer: Printer,
+    clock: Arc<dyn Rt>,
 ) -> Result<Exit, Failure> {
-    let clock = super::machine()?;
-    let health = watch::Sender::new(Health::new(clock.monotonic()));
+    let (health, mut report) =
+        (watch::Sender::new(Health::new(clock.monotonic())), Report::new(args, &printer));
     if let Some(address) = &args.status_listener {
         let failed = |error| {
             Failure::new(
@@ -44,59 +70,84 @@ async fn observe(
             )
         };
         let socket = TcpListener::bind(address).await.map_err(failed)?;
-        say(format_args!("serving /metrics and /ready on {}", socket.local_addr().map_err(failed)?));
+        report.serving(socket.local_addr().map_err(failed)?);
         tokio::spawn(listener::serve(socket, health.subscribe(), Arc::clone(&clock)));
     }
-    let (mut report, mut printed, mut is_late) = (Report::new(args, out), Ok(()), false);
-    let stopped = async {
-        if args.once {
-            is_late = tokio::time::timeout(Duration::from_secs(args.timeout.into()), stop.notified())
-                .await
-                .is_err();
-        } else {
-            stop.notified().await;
-        }
-    };
-    let run = observer.run(stopped, |notice| {
+    let run = observer.run(end.wait(), |notice| {
         if let Notice::Status(status) = notice {
             health.send_modify(|health| health.update(*status, clock.monotonic()));
         }
-        if let Err(failure) = report.notice(notice) {
-            printed = Err(failure);
-            stop.notify_one();
-        }
+        report.notice(notice);
     });
     let ended = run.await;
-    let printed = printed.and_then(|()| report.print_held(ended.as_ref().err()));
-    if ended.map_err(|error| failure(&error, args))? == Ended::CaughtUp || !args.once {
-        return printed.map(|()| Exit::SOUND);
+    report.print_held(ended.as_ref().err());
+    let Report { failures, other_quorum, .. } = report;
+    let ended = ended.map_err(|error| {
+        let other = other_quorum.filter(|_| matches!(error, ObserveError::OtherHistory { .. }));
+        let mut failure = failure(&error, args);
+        failure.sentence.extend(other.map(|address| format!(". Its controller is at {address}")));
+        failure
+    });
+
+    let printed = end.finish(printer, ended.is_err()).await;
+    let is_stalled = printed.is_none();
+    let exit =
+        ended.and_then(|ended| verdict(ended, printed, &end, args).map_err(|failure| failure.with(failures)));
+    if is_stalled {
+        stop::exit_soon(exit.as_ref().map_or_else(|failure| failure.exit, |exit| *exit), clock);
+        let next = if args.print_changes { "; the next run prints the missing changes" } else { "" };
+        say(format_args!("warning: the output was not read to its end{next}"));
     }
-    let text = match printed {
-        Err(failure) if failure.exit != Exit::SOUND => return Err(failure),
+    exit
+}
+
+impl End {
+    async fn wait(&self) {
+        let mut stop = self.stop.subscribe();
+        let asked = async { drop(stop.wait_for(|is_asked| *is_asked).await) };
+        match self.deadline {
+            Some(deadline) => drop(timeout_at(deadline, asked).await),
+            None => asked.await,
+        }
+    }
+
+    /// Waits for the rest of the output. `None` if it was not read in time.
+    async fn finish(&self, printer: Printer, has_failed: bool) -> Option<Result<(), Failure>> {
+        let mut finished = pin!(printer.finish());
+        if !has_failed && let Either::Left((printed, _)) = select(&mut finished, pin!(self.wait())).await {
+            return Some(printed);
+        }
+        timeout(OUTPUT_WAIT, finished).await.ok()
+    }
+}
+
+fn verdict(
+    ended: Ended,
+    printed: Option<Result<(), Failure>>,
+    end: &End,
+    args: &ObserveArgs,
+) -> Result<Exit, Failure> {
+    let text = match (printed, ended) {
+        (Some(Err(failure)), _) if failure.exit != Exit::SOUND => return Err(failure),
+        (Some(Ok(())), Ended::CaughtUp) => return Ok(Exit::SOUND),
+        (Some(Err(_)), _) if !args.once => {
+            say("warning: standard output was closed, so the observer has stopped");
+            return Ok(Exit::SOUND);
+        }
+        _ if !args.once => return Ok(Exit::SOUND),
         // For other commands, a closed pipe is a success.
-        Err(_) => "standard output was closed before the copy has caught up; read all of it",
-        Ok(()) if is_late => &format!(
+        (Some(Err(_)), Ended::CaughtUp) => "standard output was closed before its end; read all of it",
+        (Some(Err(_)), _) => "standard output was closed before the copy has caught up; read all of it",
+        (None, Ended::CaughtUp) => {
+            "the copy has caught up, but the output was not read in time; read all of it"
+        }
+        _ if !*end.stop.borrow() => &format!(
             "the copy has not caught up in {} seconds; run the command again, or raise --timeout",
             args.timeout
         ),
-        Ok(()) => "stopped before the copy has caught up; run the command again",
+        _ => "stopped before the copy has caught up; run the command again",
     };
-    Err(Failure::new(Exit::FINDINGS, "NotCaughtUp", text).with(report.failures))
-}
-
-/// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
-fn stop_at_signal() -> io::Result<Arc<Notify>> {
-    let (mut signals, stop) = (Signals::new([SIGINT, SIGTERM])?, Arc::new(Notify::new()));
-    let asked = Arc::clone(&stop);
-    std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
-        for (earlier, signal) in signals.forever().enumerate() {
-            asked.notify_one();
-            if earlier > 0 {
-                let _ = signal_hook::low_level::emulate_default_handler(signal);
-            }
-        }
-    })?;
-    Ok(stop)
+    Err(Failure::new(Exit::FINDINGS, "NotCaughtUp", text))
 }
 
 fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {

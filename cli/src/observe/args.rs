@@ -7,7 +7,7 @@ use crate::state::threads::Threads;
 use clap::{Args, value_parser};
 use kraftlog::settings::Settings;
 use kraftlog::{LogConfig, NodeId};
-use kraftlog_replica::{Address, ConnectionConfig, ObserverConfig};
+use kraftlog_replica::{Address, ConnectionConfig, JavaProperties, ObserverConfig, SettingError};
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -24,6 +24,9 @@ pub(crate) struct ObserveArgs {
     /// Connect as the node with this server.properties does. Its id and its directories are not used.
     #[arg(long, short, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// The JAAS file, if the settings have no sasl.jaas.config. Default: -Djava.security.auth.login.config in KAFKA_OPTS.
+    #[arg(long, value_name = "FILE")]
+    jaas_config: Option<PathBuf>,
     /// Exit when the copy has everything that is committed. Only then is the status 0.
     #[arg(long)]
     pub(crate) once: bool,
@@ -45,8 +48,14 @@ pub(crate) struct ObserveArgs {
     /// Serve /metrics for Prometheus and /ready over HTTP, for example on 127.0.0.1:9404.
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) status_listener: Option<String>,
+    /// Begin each message with its time, in UTC.
+    #[arg(long)]
+    pub(crate) timestamps: bool,
+    /// Print only problems, and the changes of --print-changes.
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
     #[command(flatten)]
-    threads: Threads,
+    pub(crate) threads: Threads,
 }
 
 impl ObserveArgs {
@@ -60,14 +69,25 @@ impl ObserveArgs {
         }
         let file = self.config.as_ref().or(self.command_config.as_ref());
         let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
-        let read =
-            if self.config.is_some() { ConnectionConfig::of_node } else { ConnectionConfig::of_client };
-        let remarks = |key: &str| settings.remarks(key).into_iter().map(|remark| remark.to_string());
+        let read = if self.config.is_some() {
+            ConnectionConfig::of_node_with
+        } else {
+            ConnectionConfig::of_client_with
+        };
+        let mut java = JavaProperties::from_env();
+        self.jaas_config.iter().for_each(|path| java.set_jaas_file(path));
         if self.config.is_none() && settings.written().get("security.protocol").is_none() {
             self.refuse_plaintext_by_mistake(&settings)?;
         }
-        let mut connection = read(&settings).map_err(|error| usage(&error).with(remarks(error.key())))?;
-        remarks("security.protocol").for_each(|remark| say(format_args!("warning: {remark}")));
+        let connection = read(&settings, java);
+        let key = connection.as_ref().map_or_else(SettingError::key, |_| "security.protocol");
+        // A password that is still a placeholder is refused under another key, or by the controller.
+        let placeholders = settings.placeholders_left().into_iter().filter(|remark| remark.key != key);
+        let remarks = Vec::from_iter(
+            settings.remarks(key).into_iter().chain(placeholders).map(|remark| remark.to_string()),
+        );
+        let mut connection = connection.map_err(|error| usage(&error).with(remarks.clone()))?;
+        remarks.iter().for_each(|remark| say(format_args!("warning: {remark}")));
         if !self.bootstrap_controller.is_empty() {
             connection.controllers.clone_from(&self.bootstrap_controller);
         }
@@ -94,10 +114,17 @@ impl ObserveArgs {
         let Some(path) = self.command_config.as_ref().filter(|_| has_security || !remarks.is_empty()) else {
             return Ok(());
         };
-        let sentence = format!(
-            "{} does not set security.protocol; set it, to PLAINTEXT if you want neither TLS nor a login",
-            path.display()
-        );
+        let sentence = if settings.written().get("process.roles").is_some() {
+            format!(
+                "{} is the file of a node, not of a client; give it with -c in place of --command-config",
+                path.display()
+            )
+        } else {
+            format!(
+                "{} does not set security.protocol; set it, to PLAINTEXT if you want neither TLS nor a login",
+                path.display()
+            )
+        };
         Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(remarks))
     }
 }

@@ -43,6 +43,12 @@ impl Health {
             ("ready", "1 if the copy was complete in the last 10 seconds", self.is_ready(now).into()),
             ("lag_records", "Committed records that the copy is known to lack", status.lag()),
             ("committed_offset", "The end of the committed records in the copy", status.committed.0),
+            (
+                "lacks_own_snapshots",
+                "1 if the copy cannot write snapshots",
+                status.lacks_own_snapshots.into(),
+            ),
+            ("image_stale", "1 after a record that could not be applied", status.is_image_stale.into()),
             ("leader_id", "The leader that the observer follows, or -1", leader.into()),
             ("leader_epoch", "The epoch of that leader, or -1", epoch.into()),
         ] {

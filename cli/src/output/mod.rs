@@ -7,10 +7,14 @@ pub(crate) mod time;
 use crate::exit::{Exit, Failure};
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressStyle};
+use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 use std::fmt;
 use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+static HAS_TIMES: AtomicBool = AtomicBool::new(false);
 
 /// Format of the result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -62,9 +66,26 @@ impl Output {
     }
 }
 
+/// From now on, each message of this process begins with its time.
+#[cfg(feature = "observe")]
+pub(crate) fn add_time_to_messages() {
+    HAS_TIMES.store(true, Ordering::Relaxed);
+}
+
+/// The time for a message of now, if messages have one.
+pub(crate) fn message_time() -> Option<Timestamp> {
+    HAS_TIMES.load(Ordering::Relaxed).then(Timestamp::now)
+}
+
 /// Prints a message on standard error. An error here is ignored.
 pub(crate) fn say(text: impl fmt::Display) {
-    let _ = writeln!(anstream::stderr(), "{text}");
+    say_at(message_time(), text);
+}
+
+/// As [`say`], for something that has happened earlier.
+pub(crate) fn say_at(time: Option<Timestamp>, text: impl fmt::Display) {
+    let line = time.map_or_else(|| format!("{text}\n"), |time| format!("{time:.3} {text}\n"));
+    let _ = anstream::stderr().write_all(line.as_bytes());
 }
 
 /// Prints a failure on standard error: the text alone on the first line, so that it can be compared with
@@ -75,7 +96,11 @@ pub(crate) fn report(failure: &Failure, is_json: bool) {
     }
     if is_json {
         let error = json!({ "name": failure.name, "text": failure.sentence, "details": failure.details });
-        say(json!({ "error": error }));
+        let mut object = json!({ "error": error });
+        if let Some(time) = message_time() {
+            object["time"] = format!("{time:.3}").into();
+        }
+        say_at(None, object);
         return;
     }
     say(&failure.sentence);

@@ -2,9 +2,10 @@
 
 use super::frames::{Stream, exchange};
 use crate::error::ControllerFault;
-use crate::wire::{self, Api, FETCH_WAIT_MS, Header, Request, Response};
+use crate::wire::{self, Api, FETCH_WAIT_MS, Header, Request, Response, code};
 use std::ops::RangeInclusive;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Largest response with records. A batch of Kafka has at most 8 MiB.
 const RECORDS_BYTES_MAX: usize = 32 << 20;
@@ -18,6 +19,10 @@ pub(super) struct Connection {
     /// The versions of the controller, by key.
     ranges: Vec<(i16, RangeInclusive<i16>)>,
     correlation_id: i32,
+    /// The controller had not loaded its metadata yet when the connection was opened.
+    is_loading: bool,
+    /// Set if the SASL session ends.
+    pub(super) next_login: Option<Instant>,
 }
 
 impl Connection {
@@ -27,18 +32,20 @@ impl Connection {
         timeout: Duration,
     ) -> Result<Connection, ControllerFault> {
         let ranges = vec![(Api::Versions as i16, Api::Versions.versions())];
-        let mut connection = Connection { stream, ranges, correlation_id: 0 };
+        let mut connection =
+            Connection { stream, ranges, correlation_id: 0, is_loading: false, next_login: None };
         let request = Request::ApiVersions { software: "kraftlog", version: env!("CARGO_PKG_VERSION") };
         // An older controller refuses the first request, and says which version it has.
         for _ in 0..2 {
-            let Response::ApiVersions { is_refused, ranges } = connection.ask(&request, timeout).await?
+            let Response::ApiVersions { is_refused, ranges, is_loading } =
+                connection.ask(&request, timeout).await?
             else {
                 break;
             };
             if ranges.iter().any(|(key, _)| *key == PRODUCE) {
                 return Err(ControllerFault::Broker);
             }
-            connection.ranges = ranges;
+            (connection.ranges, connection.is_loading) = (ranges, is_loading);
             if !is_refused {
                 return Ok(connection);
             }
@@ -65,6 +72,12 @@ impl Connection {
             _ => (OTHER_BYTES_MAX, timeout),
         };
         let frame = exchange(&mut *self.stream, &request, bytes_max, timeout).await?;
-        wire::decode(api, header.correlation_id, &frame).map_err(ControllerFault::invalid)
+        match wire::decode(api, header.correlation_id, &frame).map_err(ControllerFault::invalid)? {
+            // Until then, it takes the oldest metadata.version as that of the cluster.
+            Response::Error(Api::DescribeCluster, code::UNSUPPORTED_VERSION) if self.is_loading => {
+                Err(ControllerFault::Loading)
+            }
+            response => Ok(response),
+        }
     }
 }

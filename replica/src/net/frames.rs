@@ -1,8 +1,8 @@
 //! Messages with their length before them, with limits for size and time.
 
+use super::tls_fault;
 use crate::error::ControllerFault;
 use bytes::Bytes;
-use rustls::CertificateError;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,15 +53,9 @@ pub(super) async fn within<T>(
 }
 
 pub(super) fn fault(error: io::Error) -> ControllerFault {
-    match (error.get_ref().and_then(|cause| cause.downcast_ref()), error.kind()) {
-        (
-            Some(rustls::Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )),
-            _,
-        ) => ControllerFault::HostName,
-        (Some(rustls::Error::InvalidCertificate(_)), _) => ControllerFault::Untrusted(Arc::new(error)),
-        (Some(rustls::Error::AlertReceived(_)), _) => ControllerFault::TlsRefused(Arc::new(error)),
+    let of_tls = error.get_ref().and_then(|cause| cause.downcast_ref::<openssl::ssl::Error>());
+    match (of_tls, error.kind()) {
+        (Some(cause), _) => tls_fault::of_protocol(cause).unwrap_or(ControllerFault::Closed),
         (_, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe) => {
             ControllerFault::Closed
         }

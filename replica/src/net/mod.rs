@@ -1,14 +1,23 @@
 //! The connection to a controller: TCP on tokio, TLS, and SASL.
 
 mod connection;
+mod dial;
 mod frames;
 mod login;
+pub(crate) mod lookup;
+mod renewal;
 mod scram;
+mod tls_fault;
 
 use crate::error::ControllerFault;
 use crate::security::ConnectionConfig;
 use crate::wire::{Address, Request, Response};
 use connection::Connection;
+use dial::Dialer;
+use frames::within;
+use renewal::Renewal;
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Sends requests, one at a time.
 pub(crate) trait Network {
@@ -18,17 +27,50 @@ pub(crate) trait Network {
         to: &Address,
         request: &Request,
     ) -> impl Future<Output = Result<Response, ControllerFault>>;
+
+    /// The next request may reach another process with the same host name.
+    fn disconnect(&mut self) {}
 }
 
 /// Keeps one connection.
 pub(crate) struct Tcp {
-    config: ConnectionConfig,
+    connect_timeout: Duration,
+    request_timeout: Duration,
+    dialer: Dialer,
+    renewal: Renewal,
     open: Option<(Address, Connection)>,
 }
 
 impl Tcp {
-    pub(crate) fn new(config: ConnectionConfig) -> Tcp {
-        Tcp { config, open: None }
+    pub(crate) fn new(config: &ConnectionConfig) -> Tcp {
+        Tcp {
+            connect_timeout: config.connect_timeout,
+            request_timeout: config.request_timeout,
+            dialer: Dialer::default(),
+            renewal: Renewal::new(config),
+            open: None,
+        }
+    }
+
+    async fn connect(&mut self, to: &Address) -> Result<Connection, ControllerFault> {
+        let (credentials, timeout) = (self.renewal.current().await, self.connect_timeout);
+        let connect =
+            async { login::open(self.dialer.connect(to).await?, &to.host, &credentials, timeout).await };
+        let login = within(timeout, connect).await?;
+        self.renewal.explain(login)
+    }
+
+    async fn ask_on(
+        &mut self,
+        connection: &mut Connection,
+        request: &Request,
+    ) -> Result<Response, ControllerFault> {
+        if connection.next_login.is_some_and(|due| due <= Instant::now()) {
+            let credentials = self.renewal.current().await;
+            self.renewal
+                .explain(login::authenticate(connection, &credentials, self.connect_timeout).await)?;
+        }
+        connection.ask(request, self.request_timeout).await
     }
 }
 
@@ -39,17 +81,19 @@ impl Network for Tcp {
         let has_answered = open.is_some();
         let (address, mut connection) = match open {
             Some(open) => open,
-            None => (
-                to.clone(),
-                frames::within(self.config.connect_timeout, login::connect(to, &self.config)).await??,
-            ),
+            None => (to.clone(), self.connect(to).await?),
         };
-        let response =
-            connection.ask(request, self.config.request_timeout).await.map_err(|fault| match fault {
-                ControllerFault::Closed if has_answered => ControllerFault::Disconnected,
-                fault => fault,
-            })?;
+        let response = self.ask_on(&mut connection, request).await.map_err(|fault| match fault {
+            ControllerFault::Closed | ControllerFault::TlsRefused(_) if has_answered => {
+                ControllerFault::Disconnected
+            }
+            fault => fault,
+        })?;
         self.open = Some((address, connection));
         Ok(response)
+    }
+
+    fn disconnect(&mut self) {
+        self.open = None;
     }
 }

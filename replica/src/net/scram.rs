@@ -2,12 +2,16 @@
 //!
 //! Kafka does not normalize passwords. The SASL crates do, and would not agree with it on some passwords outside of ASCII.
 
+use super::tls_fault;
 use crate::error::ControllerFault;
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use kraftlog::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
-use ring::rand::{SecureRandom, SystemRandom};
-use ring::{digest, hmac, pbkdf2};
-use std::num::NonZeroU32;
+use openssl::error::ErrorStack;
+use openssl::hash::{MessageDigest, hash};
+use openssl::pkcs5::pbkdf2_hmac;
+use openssl::pkey::PKey;
+use openssl::rand::rand_bytes;
+use openssl::sign::Signer;
 use std::sync::Arc;
 
 pub(super) struct Scram {
@@ -22,12 +26,13 @@ impl Scram {
         let mut bytes = [0; 24];
         let failed =
             |_| ControllerFault::Io(Arc::new(std::io::Error::other("this system gives no random numbers")));
-        SystemRandom::new().fill(&mut bytes).map_err(failed)?;
+        rand_bytes(&mut bytes).map_err(failed)?;
         Ok(BASE64.encode(bytes))
     }
 
-    pub(super) fn new(mechanism: ScramMechanism, user: &str, nonce: String) -> Scram {
-        let bare = format!("n={},r={nonce}", user.replace('=', "=3D").replace(',', "=2C"));
+    pub(super) fn new(mechanism: ScramMechanism, user: &str, nonce: String, is_token: bool) -> Scram {
+        let extension = if is_token { ",tokenauth=true" } else { "" };
+        let bare = format!("n={},r={nonce}{extension}", user.replace('=', "=3D").replace(',', "=2C"));
         Scram { mechanism, nonce, bare }
     }
 
@@ -45,33 +50,45 @@ impl Scram {
         let (nonce, salt, iterations) = self.parse(&challenge).ok_or_else(|| {
             ControllerFault::invalid("its SCRAM challenge has a wrong nonce, salt, or number of iterations")
         })?;
-        let (mac, derivation) = if self.mechanism == ScramMechanism::Sha256 {
-            (hmac::HMAC_SHA256, pbkdf2::PBKDF2_HMAC_SHA256)
-        } else {
-            (hmac::HMAC_SHA512, pbkdf2::PBKDF2_HMAC_SHA512)
-        };
-        let sign =
-            |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(mac, key), text.as_bytes()).as_ref().to_vec();
-        let mut salted = vec![0; mac.digest_algorithm().output_len()];
-        pbkdf2::derive(derivation, iterations, &salt, password.as_bytes(), &mut salted);
-
         let last = format!("c=biws,r={nonce}");
         let messages = format!("{},{challenge},{last}", self.bare);
-        let client_key = sign(&salted, "Client Key");
-        let signature = sign(digest::digest(mac.digest_algorithm(), &client_key).as_ref(), &messages);
-        let proof: Vec<u8> =
-            client_key.iter().zip(signature).map(|(key, signature)| key ^ signature).collect();
-        let expected = sign(&sign(&salted, "Server Key"), &messages);
+        let (proof, expected) = self
+            .sign(password, &salt, iterations, &messages)
+            .map_err(|error| tls_fault::of_library(&error))?;
         Ok((format!("{last},p={}", BASE64.encode(proof)), format!("v={}", BASE64.encode(expected))))
     }
 
-    fn parse<'a>(&self, challenge: &'a str) -> Option<(&'a str, Vec<u8>, NonZeroU32)> {
+    /// The proof of the client, and the signature of the server.
+    fn sign(
+        &self,
+        password: &str,
+        salt: &[u8],
+        iterations: u32,
+        messages: &str,
+    ) -> Result<(Vec<u8>, Vec<u8>), ErrorStack> {
+        let digest = if self.mechanism == ScramMechanism::Sha256 {
+            MessageDigest::sha256()
+        } else {
+            MessageDigest::sha512()
+        };
+        let hmac = |key: &[u8], text: &str| {
+            Signer::new(digest, &*PKey::hmac(key)?)?.sign_oneshot_to_vec(text.as_bytes())
+        };
+        let mut salted = vec![0; digest.size()];
+        pbkdf2_hmac(password.as_bytes(), salt, iterations as usize, digest, &mut salted)?;
+        let client_key = hmac(&salted, "Client Key")?;
+        let signature = hmac(&hash(digest, &client_key)?, messages)?;
+        let proof = client_key.iter().zip(signature).map(|(key, signature)| key ^ signature).collect();
+        Ok((proof, hmac(&hmac(&salted, "Server Key")?, messages)?))
+    }
+
+    fn parse<'a>(&self, challenge: &'a str) -> Option<(&'a str, Vec<u8>, u32)> {
         let mut fields = challenge.split(',');
         let mut field = |name: &str| fields.next()?.strip_prefix(name);
         let nonce = field("r=").filter(|nonce| nonce.starts_with(&self.nonce))?;
         let salt = BASE64.decode(field("s=")?).ok()?;
-        let iterations: NonZeroU32 = field("i=")?.parse().ok()?;
-        (ITERATIONS_MIN..=ITERATIONS_MAX).contains(&iterations.get()).then_some((nonce, salt, iterations))
+        let iterations: u32 = field("i=")?.parse().ok()?;
+        (ITERATIONS_MIN..=ITERATIONS_MAX).contains(&iterations).then_some((nonce, salt, iterations))
     }
 }
 
@@ -81,7 +98,7 @@ mod tests {
 
     #[test]
     fn the_messages_are_those_of_rfc_7677_and_a_bad_challenge_gets_no_proof() {
-        let scram = Scram::new(ScramMechanism::Sha256, "user", "rOprNGfwEbeRWgbNEkqO".to_owned());
+        let scram = Scram::new(ScramMechanism::Sha256, "user", "rOprNGfwEbeRWgbNEkqO".to_owned(), false);
         assert_eq!(scram.first(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
         let nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
         let challenge = format!("r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");

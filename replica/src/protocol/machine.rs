@@ -6,13 +6,15 @@ use super::search::{Search, Searched, Wishes};
 use super::session::Session;
 use super::steps::{Action, CopyState, Event};
 use crate::error::{ControllerFault, ObserveError};
-use crate::wire::Address;
+use crate::wire::{Address, Quorum};
 
 pub(crate) struct Protocol {
     wishes: Wishes,
     retry: Retry,
     old_leader: OldLeader,
     phase: Phase,
+    /// What the last search has found, until the copy follows it.
+    found: Option<(Quorum, Option<Address>)>,
 }
 
 enum Phase {
@@ -28,6 +30,7 @@ impl Protocol {
             phase: Phase::Search(Search::new(retry.address())),
             retry,
             old_leader: OldLeader::default(),
+            found: None,
         }
     }
 
@@ -41,6 +44,14 @@ impl Protocol {
                 None => Action::Stop(error),
             }
         })
+    }
+
+    /// The controller that is asked now.
+    pub(crate) fn address(&self) -> Address {
+        match &self.phase {
+            Phase::Search(search) => search.address.clone(),
+            Phase::Session(session) => session.leader().1.clone(),
+        }
     }
 
     pub(crate) fn session(&mut self) -> Option<&mut Session> {
@@ -57,6 +68,10 @@ impl Protocol {
             Phase::Session(session) => {
                 let action = session.next(event, existing())?;
                 if session.has_stored() {
+                    // Only now, because another quorum must not replace the addresses of ours.
+                    if let Some((quorum, named)) = self.found.take() {
+                        self.retry.learn(&quorum, named.as_ref());
+                    }
                     self.retry.stored();
                 }
                 return Ok(action);
@@ -69,7 +84,7 @@ impl Protocol {
             Searched::Next(action) => return Ok(action),
             Searched::Found(quorum) => quorum,
         };
-        self.retry.learn(&quorum, search.named.as_ref());
+        self.found = Some((quorum.clone(), search.named.clone()));
         let (address, leader) = (search.address.clone(), quorum.leader);
         match self.old_leader.may_follow(existing(), &quorum) {
             Ok(true) => self.phase = Phase::Session(Session::new(address, quorum)),

@@ -1,7 +1,7 @@
 //! After a failure: whom to ask next, how long to wait, and when to stop.
 //!
-//! One answer never stops an observer. After it has followed, wrong credentials do not stop it either: a controller that has just started
-//! does not know its users and ACLs yet.
+//! One answer never stops an observer, and one address does not while another one may be of its quorum. After it has followed, wrong
+//! credentials do not stop it either: a controller that has just started does not know its users and ACLs yet.
 
 use crate::error::{ControllerFault, ObserveError};
 use crate::wire::{Address, Quorum};
@@ -11,8 +11,10 @@ use std::time::Duration;
 /// The pause doubles between Kafka's limits for a reconnect.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// After a full disk or a damaged snapshot. The next attempt may fetch a complete snapshot again.
+/// After a full disk, a damaged snapshot, or a record that the log cannot take. The next attempt may fetch a complete snapshot again.
 const PAUSE_LONG: Duration = Duration::from_secs(5);
+/// After the id was in use. Two of these are longer than an observer that has just stopped keeps its id.
+const PAUSE_FOR_ID: Duration = Duration::from_secs(2);
 const REFUSALS_MAX: usize = 3;
 const LEARNED_ADDRESSES_MAX: usize = 32;
 
@@ -22,7 +24,7 @@ pub(super) struct Retry {
     configured: usize,
     turn: usize,
     pause: Duration,
-    /// Refusals since the copy has accepted an answer.
+    /// Refusals of a leader, since any controller was seen that may be of the right quorum.
     by_quorum: usize,
     /// Refusals since any controller has accepted the connection and the cluster id.
     by_controllers: usize,
@@ -48,15 +50,23 @@ impl Retry {
         self.addresses[self.turn % self.addresses.len()].clone()
     }
 
-    /// Remembers the voters, on the listener that has the address `leader`, or else on their first one.
+    /// Remembers the voters of a quorum that the copy follows. `leader` is the address that a controller has named for our listener.
+    ///
+    /// A static quorum lists only its first listener. If that is not ours, only the leader is learned.
     pub(super) fn learn(&mut self, quorum: &Quorum, leader: Option<&Address>) {
-        let used = quorum.listeners.iter().find(|(_, address)| Some(address) == leader);
-        let Some((used, _)) = used.or(quorum.listeners.first()) else { return };
-        self.addresses.truncate(self.configured);
-        for (_, address) in
-            quorum.listeners.iter().filter(|(name, _)| name == used).take(LEARNED_ADDRESSES_MAX)
-        {
-            if !self.addresses.contains(address) {
+        let used = quorum.listeners.iter().find(|(_, address)| leader.is_none_or(|leader| leader == address));
+        let found = match used {
+            Some((used, _)) => {
+                self.addresses.truncate(self.configured);
+                let of_listener = quorum.listeners.iter().filter(|(name, _)| name == used);
+                Vec::from_iter(of_listener.map(|(_, address)| address))
+            }
+            None => Vec::from_iter(leader),
+        };
+        for address in found {
+            if !self.addresses.contains(address)
+                && self.addresses.len() < self.configured + LEARNED_ADDRESSES_MAX
+            {
                 self.addresses.push(address.clone());
             }
         }
@@ -76,9 +86,16 @@ impl Retry {
             ObserveError::Storage { kind, .. } => {
                 return (*kind == ErrorKind::Retry).then_some(PAUSE_LONG);
             }
-            ObserveError::Controller { fault: ControllerFault::Snapshot(_), .. } => return Some(PAUSE_LONG),
-            // This one may be of our cluster and come back, also if another address now belongs to another cluster.
-            ObserveError::Controller { .. } if self.has_followed => self.by_controllers = 0,
+            ObserveError::Controller {
+                fault: ControllerFault::Snapshot(_) | ControllerFault::Newer(_),
+                ..
+            } => {
+                return Some(PAUSE_LONG);
+            }
+            // This one may be of our quorum and come back, also if another address now belongs to another quorum.
+            ObserveError::Controller { .. } if self.has_followed => {
+                (self.by_controllers, self.by_quorum) = (0, 0)
+            }
             ObserveError::Controller { .. } if error.kind() == ErrorKind::Retry => {}
             ObserveError::Controller {
                 fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
@@ -87,12 +104,12 @@ impl Retry {
             ObserveError::Controller { .. } | ObserveError::OtherCluster { .. } => self.by_controllers += 1,
             _ => self.by_quorum += 1,
         }
-        if self.by_quorum >= REFUSALS_MAX || self.by_controllers >= REFUSALS_MAX.max(self.addresses.len()) {
+        if self.by_quorum.max(self.by_controllers) >= REFUSALS_MAX.max(self.addresses.len()) {
             return None;
         }
         self.turn += 1;
         let pause = self.pause;
         self.pause = (pause * 2).min(PAUSE_MAX);
-        Some(pause)
+        Some(if matches!(error, ObserveError::NodeIdInUse(_)) { PAUSE_FOR_ID } else { pause })
     }
 }

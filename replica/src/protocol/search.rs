@@ -2,12 +2,15 @@
 
 use super::steps::{Action, CopyState, Event};
 use crate::error::ObserveError;
-use crate::wire::{Address, Quorum, Request, Response, Sender};
+use crate::wire::{Address, Api, Member, Quorum, Request, Response, Sender, code};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, NodeId, Offset};
 
 /// Chosen ids are between this and twice this, far from those that people give to their nodes.
 const CHOSEN_ID_MIN: i32 = 1_000_000_000;
+
+/// A leader lists an observer for five minutes after its last Fetch. One that runs fetches twice a second.
+const SILENCE_MAX_MS: i64 = 3000;
 
 pub(super) const EMPTY_LOG: EpochEnd = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
 
@@ -80,6 +83,12 @@ impl Search {
                 self.cluster_id = Some(id);
                 (WaitsFor::Quorum, Request::DescribeQuorum)
             }
+            // A controller without a leader has not loaded the metadata, so it does not know the metadata.version.
+            (_, Event::Answered(Response::Error(Api::DescribeCluster, code::UNSUPPORTED_VERSION)))
+                if self.named.is_none() =>
+            {
+                return Err(Event::Answered(Response::NotLeader(None)).into_error(&self.address, None));
+            }
             (WaitsFor::Quorum, event @ Event::Answered(Response::NotLeader(_))) => {
                 let other = self.named.clone().filter(|named| *named != self.address);
                 self.address = other.ok_or_else(|| event.into_error(&self.address, None))?;
@@ -122,7 +131,13 @@ impl Search {
 
 /// A Fetch with the id of a voter could commit records that the voter does not have.
 fn is_used(quorum: &Quorum, node: NodeId, own_directory: Option<Uuid>) -> bool {
-    let others = quorum.observers.iter().filter(|observer| Some(observer.replica.directory) != own_directory);
+    let now_ms = quorum.voters.iter().map(|voter| voter.last_fetch_ms).max().unwrap_or(-1);
+    let has_stopped =
+        |observer: &Member| (0..now_ms.saturating_sub(SILENCE_MAX_MS)).contains(&observer.last_fetch_ms);
+    let others = quorum
+        .observers
+        .iter()
+        .filter(|observer| Some(observer.replica.directory) != own_directory && !has_stopped(observer));
     quorum.leader.node == node || quorum.voters.iter().chain(others).any(|member| member.replica.node == node)
 }
 

@@ -1,8 +1,9 @@
 //! The settings of a connection, from the file of a client or of a node.
 
+use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
 use super::sasl::Sasl;
-use super::tls;
+use super::tls::Tls;
 use crate::wire::Address;
 use kraftlog::settings::Settings;
 use std::fmt;
@@ -14,19 +15,36 @@ use std::time::Duration;
 pub struct ConnectionConfig {
     /// Some controllers of the quorum. The observer learns the others.
     pub controllers: Vec<Address>,
-    pub(crate) tls: Option<Arc<rustls::ClientConfig>>,
-    pub(crate) sasl: Option<Sasl>,
+    pub(crate) credentials: Credentials,
+    /// `None` without TLS and SASL.
+    pub(crate) source: Option<Arc<Source>>,
     /// For TCP, TLS, and SASL together.
     pub(crate) connect_timeout: Duration,
     pub(crate) request_timeout: Duration,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Credentials {
+    pub(crate) tls: Option<Tls>,
+    pub(crate) sasl: Option<Sasl>,
+}
+
+/// Where the credentials come from.
+pub(crate) struct Source {
+    settings: Settings,
+    java: JavaProperties,
+    /// Of a node: the name of its listener, in lower case.
+    listener: Option<String>,
+    has_tls: bool,
+    has_sasl: bool,
 }
 
 impl Default for ConnectionConfig {
     fn default() -> ConnectionConfig {
         ConnectionConfig {
             controllers: Vec::new(),
-            tls: None,
-            sasl: None,
+            credentials: Credentials::default(),
+            source: None,
             connect_timeout: Duration::from_secs(10),
             request_timeout: Duration::from_secs(2),
         }
@@ -34,19 +52,28 @@ impl Default for ConnectionConfig {
 }
 
 impl ConnectionConfig {
-    /// Reads the keys of a Kafka client, and the certificates that they name.
+    /// Reads the keys of a Kafka client, and the certificates and tokens that they name. An observer reads these files, and asks the
+    /// config providers, again before each login.
     ///
     /// # Errors
     /// The first setting that cannot be used.
     pub fn of_client(settings: &Settings) -> Result<ConnectionConfig, SettingError> {
-        let keys = Keys { settings, prefix: String::new() };
+        ConnectionConfig::of_client_with(settings, JavaProperties::default())
+    }
+
+    /// As [`of_client`](ConnectionConfig::of_client). Without `sasl.jaas.config`, it reads the section `KafkaClient` of the JAAS file.
+    ///
+    /// # Errors
+    /// The first setting that cannot be used.
+    pub fn of_client_with(
+        settings: &Settings,
+        java: JavaProperties,
+    ) -> Result<ConnectionConfig, SettingError> {
+        let keys = Keys { settings, listener: None };
         let protocol = keys.get("security.protocol")?.unwrap_or("PLAINTEXT");
-        let (has_tls, has_sasl) = layers(protocol).map_err(|cause| keys.error("security.protocol", cause))?;
-        Ok(ConnectionConfig {
-            controllers: addresses(&keys, "bootstrap.controllers")?,
-            sasl: has_sasl.then(|| Sasl::read(&keys, "sasl.mechanism")).transpose()?,
-            ..ConnectionConfig::transport(&keys, has_tls, "request.timeout.ms")?
-        })
+        let layers = layers(protocol).map_err(|cause| keys.error("security.protocol", cause))?;
+        let controllers = addresses(&keys, "bootstrap.controllers")?;
+        ConnectionConfig::read(controllers, &keys, layers, java, "request.timeout.ms")
     }
 
     /// Reads a `server.properties`, to connect as that node does. Its id and its directories are not used.
@@ -54,13 +81,22 @@ impl ConnectionConfig {
     /// # Errors
     /// The first setting that cannot be used.
     pub fn of_node(settings: &Settings) -> Result<ConnectionConfig, SettingError> {
+        ConnectionConfig::of_node_with(settings, JavaProperties::default())
+    }
+
+    /// As [`of_node`](ConnectionConfig::of_node). If the listener has no `sasl.jaas.config` for the mechanism, it reads the section
+    /// `KafkaServer` of the JAAS file.
+    ///
+    /// # Errors
+    /// The first setting that cannot be used.
+    pub fn of_node_with(settings: &Settings, java: JavaProperties) -> Result<ConnectionConfig, SettingError> {
         const MAP: &str = "listener.security.protocol.map";
-        let mut keys = Keys { settings, prefix: String::new() };
+        let mut keys = Keys { settings, listener: None };
         let listener =
             keys.require("controller.listener.names")?.split(',').next().unwrap_or_default().trim();
         let map = keys.list(MAP)?;
         let mut entries = map.iter().filter_map(|entry| entry.split_once(':'));
-        let (has_tls, has_sasl) = match entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)) {
+        let layers = match entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)) {
             Some((_, protocol)) => layers(protocol.trim()).map_err(|cause| keys.error(MAP, cause))?,
             // Without a map, a listener has the protocol of its name, or else PLAINTEXT.
             None if map.is_empty() => layers(listener).unwrap_or_default(),
@@ -70,26 +106,48 @@ impl ConnectionConfig {
         if controllers.is_empty() {
             controllers = addresses(&keys, "controller.quorum.voters")?;
         }
-        keys.prefix = format!("listener.name.{}.", listener.to_lowercase());
-        Ok(ConnectionConfig {
-            controllers,
-            sasl: has_sasl.then(|| Sasl::read(&keys, "sasl.mechanism.controller.protocol")).transpose()?,
-            ..ConnectionConfig::transport(&keys, has_tls, "controller.quorum.request.timeout.ms")?
-        })
+        keys.listener = Some(listener.to_lowercase());
+        ConnectionConfig::read(controllers, &keys, layers, java, "controller.quorum.request.timeout.ms")
     }
 
-    fn transport(
+    fn read(
+        controllers: Vec<Address>,
         keys: &Keys<'_>,
-        has_tls: bool,
+        (has_tls, has_sasl): (bool, bool),
+        java: JavaProperties,
         timeout_key: &str,
     ) -> Result<ConnectionConfig, SettingError> {
         let default = ConnectionConfig::default();
+        let source = Source {
+            settings: keys.settings.clone(),
+            java,
+            listener: keys.listener.clone(),
+            has_tls,
+            has_sasl,
+        };
         Ok(ConnectionConfig {
-            tls: has_tls.then(|| tls::read(keys)).transpose()?,
+            controllers,
+            credentials: source.read(keys)?,
+            source: (has_tls || has_sasl).then(|| Arc::new(source)),
             connect_timeout: time(keys, "socket.connection.setup.timeout.ms")?
                 .unwrap_or(default.connect_timeout),
             request_timeout: time(keys, timeout_key)?.unwrap_or(default.request_timeout),
-            ..default
+        })
+    }
+}
+
+impl Source {
+    /// Reads the files and asks the config providers again. It blocks.
+    pub(crate) fn read_again(&self) -> Result<Credentials, SettingError> {
+        self.read(&Keys { settings: &self.settings.unresolved(), listener: self.listener.clone() })
+    }
+
+    fn read(&self, keys: &Keys<'_>) -> Result<Credentials, SettingError> {
+        let mechanism =
+            if keys.listener.is_some() { "sasl.mechanism.controller.protocol" } else { "sasl.mechanism" };
+        Ok(Credentials {
+            sasl: self.has_sasl.then(|| Sasl::read(keys, mechanism, &self.java)).transpose()?,
+            tls: self.has_tls.then(|| Tls::read(keys)).transpose()?,
         })
     }
 }

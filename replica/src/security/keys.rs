@@ -1,8 +1,12 @@
 //! Finds the value of a key. In a `server.properties`, the key of a listener comes before the general one.
 
 use crate::error::Cause;
-use kraftlog::settings::{Location, Settings};
+use kraftlog::settings::{Location, ProviderFault, Settings};
 use std::error::Error;
+
+const STRIMZI: &str = "io.strimzi.kafka.Kubernetes";
+const STRIMZI_ADVICE: &str = "Strimzi's provider needs the Kubernetes API, which kraftlog does not use. Mount the secrets as files, and give \
+    --command-config a file with security.protocol=SSL, ssl.truststore.location (ca.crt), and ssl.keystore.location (one file with the .key and the .crt)";
 
 /// A setting that cannot be used. Its source says why, without a secret.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -23,14 +27,19 @@ impl SettingError {
 
 pub(super) struct Keys<'a> {
     pub(super) settings: &'a Settings,
-    /// Empty, or `listener.name.NAME.`
-    pub(super) prefix: String,
+    /// In the file of a node: the name of the listener, in lower case.
+    pub(super) listener: Option<String>,
 }
 
 impl<'a> Keys<'a> {
     /// The trimmed value.
     pub(super) fn get(&self, key: &str) -> Result<Option<&'a str>, SettingError> {
-        let value = self.settings.get(&self.name(key)).map_err(|cause| self.error(key, cause))?;
+        let value = self.settings.get(&self.name(key)).map_err(|cause| match &*cause.fault {
+            ProviderFault::ForeignClass(class) if class.starts_with(STRIMZI) => {
+                self.error(key, STRIMZI_ADVICE)
+            }
+            _ => self.error(key, cause),
+        })?;
         Ok(value.map(str::trim_ascii))
     }
 
@@ -53,8 +62,15 @@ impl<'a> Keys<'a> {
         SettingError { location: self.settings.location(&key), key, cause: Cause::from(cause.into()) }
     }
 
+    /// The key with the prefix of the listener, if there is one.
+    pub(super) fn of_listener(&self, key: &str) -> String {
+        self.listener
+            .as_ref()
+            .map_or_else(|| key.to_owned(), |listener| format!("listener.name.{listener}.{key}"))
+    }
+
     fn name(&self, key: &str) -> String {
-        let of_listener = format!("{}{key}", self.prefix);
+        let of_listener = self.of_listener(key);
         if self.settings.written().get(&of_listener).is_some() { of_listener } else { key.to_owned() }
     }
 }

@@ -1,13 +1,23 @@
 //! How to connect to the controllers, from Kafka's configuration keys. Nothing here connects.
 
+mod client_certificate;
 mod config;
+mod hooks;
+mod jaas;
+mod java;
 mod keys;
+mod login_module;
 mod sasl;
+mod store;
 mod stores;
 #[cfg(test)]
 mod tests;
 mod tls;
 
+pub(crate) use client_certificate::{Choice, watch_choice};
 pub use config::ConnectionConfig;
+pub(crate) use config::{Credentials, Source};
+pub use java::JavaProperties;
 pub use keys::SettingError;
 pub(crate) use sasl::Sasl;
+pub(crate) use tls::{Tls, reason};

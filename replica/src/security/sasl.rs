@@ -1,87 +1,94 @@
-//! Mechanism, user, and password.
+//! The mechanism of a login, and its credentials.
 
+use super::java::{JavaProperties, file_of_url};
 use super::keys::{Keys, SettingError};
+use super::login_module::LoginModules;
 use kraftlog::scram::ScramMechanism;
+use kraftlog::settings::read_text;
 
-const JAAS: &str = "sasl.jaas.config";
+const PLAIN: &str = "PLAIN";
+const BEARER: &str = "OAUTHBEARER";
+const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
+const SUPPORTED: &str = "set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, or OAUTHBEARER";
 
-/// It has no `Debug`, because it contains a password.
+/// It has no `Debug`, because it contains a secret.
 #[derive(Clone)]
-pub(crate) struct Sasl {
-    /// `None` means PLAIN.
-    pub(crate) scram: Option<ScramMechanism>,
-    pub(crate) user: String,
-    pub(crate) password: String,
+pub(crate) enum Sasl {
+    Plain {
+        user: String,
+        password: String,
+    },
+    /// A delegation token has its id and its HMAC as user and password.
+    Scram {
+        hash: ScramMechanism,
+        user: String,
+        password: String,
+        is_token: bool,
+    },
+    Bearer {
+        token: String,
+        extensions: Vec<(String, String)>,
+    },
 }
 
 impl Sasl {
-    pub(super) fn read(keys: &Keys<'_>, mechanism_key: &str) -> Result<Sasl, SettingError> {
-        let mechanism = keys.get(mechanism_key)?.unwrap_or_default();
+    pub(super) fn read(
+        keys: &Keys<'_>,
+        mechanism_key: &str,
+        java: &JavaProperties,
+    ) -> Result<Sasl, SettingError> {
+        let mechanism = keys.get(mechanism_key)?;
         let scram = [ScramMechanism::Sha256, ScramMechanism::Sha512]
             .into_iter()
-            .find(|known| known.name() == mechanism);
-        if scram.is_none() && mechanism != "PLAIN" {
-            return Err(keys.error(
-                mechanism_key,
-                "set it to PLAIN, SCRAM-SHA-256, or SCRAM-SHA-512; other mechanisms are not supported",
-            ));
+            .find(|hash| Some(hash.name()) == mechanism);
+        let refuse = |why: &str| Err(keys.error(mechanism_key, format!("{SUPPORTED}; {why}")));
+        match (mechanism, scram) {
+            (_, Some(hash)) => {
+                let modules = LoginModules::find(keys, hash.name(), java)?;
+                let is_token =
+                    modules.option("tokenauth")?.is_some_and(|value| value.eq_ignore_ascii_case("true"));
+                modules.user_and_password().map(|(user, password)| Sasl::Scram {
+                    hash,
+                    user,
+                    password,
+                    is_token,
+                })
+            }
+            (Some(PLAIN), _) => {
+                let both = LoginModules::find(keys, PLAIN, java)?.user_and_password();
+                both.map(|(user, password)| Sasl::Plain { user, password })
+            }
+            (Some(BEARER), _) => bearer(keys, java),
+            (Some("GSSAPI"), _) => refuse("Kerberos (GSSAPI) is not supported"),
+            (None, _) => refuse("Kafka's default, Kerberos (GSSAPI), is not supported"),
+            (Some(_), _) => refuse("other mechanisms are not supported"),
         }
-        // A node has one value for each mechanism of a listener.
-        let keys =
-            Keys { settings: keys.settings, prefix: format!("{}{}.", keys.prefix, mechanism.to_lowercase()) };
-        let options = options(keys.require(JAAS)?).unwrap_or_default();
-        let option =
-            |name: &str| options.iter().rfind(|(key, _)| *key == name).map(|(_, value)| value.clone());
-        if option("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-            return Err(keys.error(JAAS, "delegation tokens are not supported; use the password of a user"));
-        }
-        let form = r#"write it as: LOGIN_MODULE required username="NAME" password="SECRET";"#;
-        let (user, password) =
-            option("username").zip(option("password")).ok_or_else(|| keys.error(JAAS, form))?;
-        Ok(Sasl { scram, user, password })
     }
 
     pub(crate) fn mechanism(&self) -> &'static str {
-        self.scram.map_or("PLAIN", ScramMechanism::name)
+        match self {
+            Sasl::Plain { .. } => PLAIN,
+            Sasl::Scram { hash, .. } => hash.name(),
+            Sasl::Bearer { .. } => BEARER,
+        }
     }
 }
 
-/// The options of `MODULE FLAG key=value key="value" ...;`
-fn options(mut text: &str) -> Option<Vec<(&str, String)>> {
-    let mut options = Vec::new();
-    while !text.trim_start().starts_with(';') {
-        let (before, after) = text.split_once('=')?;
-        let (value, rest) = value(after.trim_start())?;
-        options.push((before.split_whitespace().next_back()?, value));
-        text = rest;
+fn bearer(keys: &Keys<'_>, java: &JavaProperties) -> Result<Sasl, SettingError> {
+    let path = keys.get(TOKEN_URL)?.and_then(file_of_url).ok_or_else(|| {
+        keys.error(
+            TOKEN_URL,
+            "only a token in a file is supported, no token server and no unsecured login; let another program write the token, and set this to file:///PATH",
+        )
+    })?;
+    let token = read_text(&path).map_err(|cause| keys.error(TOKEN_URL, cause))?.trim().to_owned();
+    if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(
+            keys.error(TOKEN_URL, format!("{} must contain one token and nothing else", path.display()))
+        );
     }
-    Some(options)
-}
-
-/// A word, or a text in quotes with Java's escapes, and what follows it.
-fn value(text: &str) -> Option<(String, &str)> {
-    let mut chars = text.chars();
-    let Some(quote @ ('"' | '\'')) = chars.next() else {
-        let (word, rest) = text.split_at(text.find(|c: char| c.is_whitespace() || c == ';')?);
-        return Some((word.to_owned(), rest));
-    };
-    let mut value = String::new();
-    loop {
-        value.push(match chars.next()? {
-            '\\' => escaped(&mut chars)?,
-            c if c == quote => return Some((value, chars.as_str())),
-            c => c,
-        });
-    }
-}
-
-fn escaped(chars: &mut std::str::Chars<'_>) -> Option<char> {
-    let rest = chars.as_str();
-    let octal = |digits: usize| Some((digits, u8::from_str_radix(rest.get(..digits)?, 8).ok()?));
-    if let Some((digits, code)) = (1..=3).rev().find_map(octal).filter(|_| !rest.starts_with('+')) {
-        *chars = rest[digits..].chars();
-        return Some(code.into());
-    }
-    // These letters stand for the codes from 7 on.
-    chars.next().map(|c| "abtnvfr".find(c).map_or(c, |at| char::from(7 + at as u8)))
+    let modules = LoginModules::find(keys, BEARER, java)?;
+    let extensions =
+        modules.with_prefix("extension_")?.into_iter().map(|(name, value)| (name.to_owned(), value));
+    Ok(Sasl::Bearer { token, extensions: extensions.collect() })
 }

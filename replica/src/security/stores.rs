@@ -1,115 +1,98 @@
-//! Certificates and keys, in PEM or PKCS12. The content of a file decides its type: Java also reads PKCS12 where JKS is configured.
+//! Finds the truststore and the key store in the settings, and names the setting that is wrong.
 
 use super::keys::{Keys, SettingError};
-use base64::prelude::{BASE64_STANDARD, Engine};
+use super::store::{self, Budget, Identity, Store, StoreError, pem};
 use kraftlog::settings::read_file;
-use p12_keystore::{KeyStore, KeyStoreEntry};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use openssl::x509::X509;
 use std::path::Path;
 
-pub(super) const TRUSTSTORE: &str = "ssl.truststore.location";
-pub(super) const KEYSTORE: &str = "ssl.keystore.location";
-pub(super) const INLINE_TRUSTED: &str = "ssl.truststore.certificates";
-pub(super) const INLINE_KEY: &str = "ssl.keystore.key";
+const TRUSTSTORE: &str = "ssl.truststore.location";
+const KEYSTORE: &str = "ssl.keystore.location";
+const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
+const KEY_PASSWORD: &str = "ssl.key.password";
+const INLINE_TRUSTED: &str = "ssl.truststore.certificates";
+const INLINE_KEY: &str = "ssl.keystore.key";
 const INLINE_CHAIN: &str = "ssl.keystore.certificate.chain";
-const JKS_MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
+/// Java allows 5,000,000 each for the checksum, the certificates, and a key.
+const ITERATIONS_MAX: u64 = 15_000_000;
 
-type Certificates = Vec<CertificateDer<'static>>;
-
-enum Store {
-    Pem(String),
-    Pkcs12(KeyStore),
-}
-
-/// The trusted certificates, if they are configured.
-pub(super) fn trusted(keys: &Keys<'_>) -> Result<Option<Certificates>, SettingError> {
-    if let Some(text) = keys.get(INLINE_TRUSTED)? {
-        return Ok(Some(certificates(text)));
-    }
-    Ok(open(keys, TRUSTSTORE, "ssl.truststore.password")?.map(|store| match store {
-        Store::Pem(text) => certificates(&text),
-        Store::Pkcs12(store) => {
-            let found = store.entries().filter_map(|(_, entry)| match entry {
-                KeyStoreEntry::Certificate(certificate) => Some(certificate),
-                KeyStoreEntry::PrivateKeyChain(own) => own.chain().first(),
-                _ => None,
-            });
-            found.map(|certificate| certificate.as_der().to_vec().into()).collect()
+/// The configured certificates, or else those of the system. At least one.
+pub(super) fn trusted(keys: &Keys<'_>) -> Result<Vec<X509>, SettingError> {
+    let (source, store) = match keys.get(INLINE_TRUSTED)? {
+        Some(text) => (INLINE_TRUSTED, Some(inline(keys, INLINE_TRUSTED, text)?)),
+        None => {
+            (TRUSTSTORE, open(keys, TRUSTSTORE, "ssl.truststore.password", &mut Budget::new(ITERATIONS_MAX))?)
         }
-    }))
-}
-
-/// The client certificate with its chain and its key, if they are configured.
-pub(super) fn own(keys: &Keys<'_>) -> Result<Option<(Certificates, PrivateKeyDer<'static>)>, SettingError> {
-    let (source, store) = match keys.get(INLINE_KEY)? {
-        Some(key) => (INLINE_KEY, Some(Store::Pem([key, keys.require(INLINE_CHAIN)?].concat()))),
-        None => (KEYSTORE, open(keys, KEYSTORE, "ssl.keystore.password")?),
     };
-    let found = match store {
-        None => return Ok(None),
-        Some(Store::Pem(text)) => private_key(keys, &text)?.map(|key| (certificates(&text), key)),
-        Some(Store::Pkcs12(store)) => store.private_key_chain().map(|(_, own)| {
+    let (trusted, advice) = match store {
+        Some(store) if source == TRUSTSTORE => {
+            (store.trusted, "name a PEM file, or a store into which keytool has imported the certificate")
+        }
+        Some(store) => (store.trusted, "set it to certificates in PEM"),
+        None => {
+            let of_system = rustls_native_certs::load_native_certs().certs;
             (
-                own.chain().iter().map(|certificate| certificate.as_der().to_vec().into()).collect(),
-                own.key().to_vec(),
+                of_system.iter().filter_map(|der| X509::from_der(der).ok()).collect(),
+                "set it, because this system has none",
             )
-        }),
+        }
     };
-    let (chain, key) = found.ok_or_else(|| keys.error(source, "it contains no private key"))?;
-    if chain.is_empty() {
-        let source = if source == INLINE_KEY { INLINE_CHAIN } else { source };
-        return Err(keys.error(source, "it contains no certificate"));
+    if trusted.is_empty() {
+        return Err(keys.error(source, format!("no trusted certificate was found; {advice}")));
     }
-    Ok(Some((chain, PrivateKeyDer::try_from(key).map_err(|cause| keys.error(source, cause))?)))
+    Ok(trusted)
 }
 
-fn open(keys: &Keys<'_>, location: &str, password: &str) -> Result<Option<Store>, SettingError> {
+/// The client certificates. None if no key store is configured.
+pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
+    let budget = &mut Budget::new(ITERATIONS_MAX);
+    let (source, store) = match keys.get(INLINE_KEY)? {
+        Some(key) => {
+            (INLINE_KEY, Some(inline(keys, INLINE_KEY, &[key, keys.require(INLINE_CHAIN)?].concat())?))
+        }
+        None => (KEYSTORE, open(keys, KEYSTORE, KEYSTORE_PASSWORD, budget)?),
+    };
+    let Some(Store { keys: mut entries, .. }) = store else { return Ok(Vec::new()) };
+    if entries.is_empty() {
+        return Err(keys.error(source, "it contains no private key"));
+    }
+    entries.retain(|entry| !entry.chain.is_empty());
+    if entries.is_empty() {
+        return Err(keys
+            .error(if source == INLINE_KEY { INLINE_CHAIN } else { source }, "it contains no certificate"));
+    }
+    let of_key = keys.get(KEY_PASSWORD)?;
+    let password = of_key.or(keys.get(KEYSTORE_PASSWORD)?).unwrap_or_default();
+    let failed = |error| match error {
+        StoreError::Password if of_key.is_some() => keys.error(KEY_PASSWORD, "it is wrong"),
+        StoreError::Password => {
+            keys.error(KEY_PASSWORD, "it is not set, and the key has a password of its own")
+        }
+        error => keys.error(source, error),
+    };
+    entries.into_iter().map(|entry| entry.unlock(password, budget).map_err(failed)).collect()
+}
+
+fn inline(keys: &Keys<'_>, key: &str, text: &str) -> Result<Store, SettingError> {
+    pem::read(text).map_err(|cause| keys.error(key, cause))
+}
+
+fn open(
+    keys: &Keys<'_>,
+    location: &str,
+    password: &str,
+    budget: &mut Budget,
+) -> Result<Option<Store>, SettingError> {
     let Some(path) = keys.get(location)? else { return Ok(None) };
     let bytes = read_file(Path::new(path)).map_err(|cause| keys.error(location, cause))?;
-    if bytes.starts_with(&JKS_MAGIC) {
-        let path = path.replace('\'', r"'\''");
-        let command = format!(
-            "keytool -importkeystore -srckeystore '{path}' -destkeystore '{path}.p12' -deststoretype PKCS12"
-        );
-        return Err(keys.error(
-            location,
-            format!("JKS files are not supported; convert it, and use the new file: {command}"),
-        ));
+    // A PEM file needs no password, so a provider that fails for it does not matter.
+    let value = keys.get(password);
+    match store::read(&bytes, value.as_ref().ok().copied().flatten(), budget) {
+        Ok(store) => Ok(Some(store)),
+        Err(StoreError::Password) if value?.is_none() => {
+            Err(keys.error(location, format!("{password} is wrong: it is not set")))
+        }
+        Err(StoreError::Password) => Err(keys.error(location, format!("{password} is wrong"))),
+        Err(cause) => Err(keys.error(location, cause)),
     }
-    let text = String::from_utf8_lossy(&bytes);
-    if text.contains("-----BEGIN ") {
-        return Ok(Some(Store::Pem(text.into_owned())));
-    }
-    let store = KeyStore::from_pkcs12(&bytes, keys.get(password)?.unwrap_or_default());
-    let failed = |cause| {
-        keys.error(location, format!("{password} is wrong, or the file is neither PEM nor PKCS12 ({cause})"))
-    };
-    Ok(Some(Store::Pkcs12(store.map_err(failed)?)))
-}
-
-fn private_key(keys: &Keys<'_>, text: &str) -> Result<Option<Vec<u8>>, SettingError> {
-    const PASSWORD: &str = "ssl.key.password";
-    let Some((label, der)) = sections(text).find(|(label, _)| label.ends_with("PRIVATE KEY")) else {
-        return Ok(None);
-    };
-    if !label.starts_with("ENCRYPTED") {
-        return Ok(Some(der));
-    }
-    let password = keys.require(PASSWORD)?;
-    let key = pkcs8::EncryptedPrivateKeyInfo::try_from(&der[..]).and_then(|key| key.decrypt(password));
-    let advice = "it is wrong, or the key is not encrypted with AES; convert such a key with: openssl pkcs8 -topk8 -v2 aes256";
-    Ok(Some(key.map_err(|_| keys.error(PASSWORD, advice))?.as_bytes().to_vec()))
-}
-
-fn certificates(text: &str) -> Certificates {
-    sections(text).filter(|(label, _)| *label == "CERTIFICATE").map(|(_, der)| der.into()).collect()
-}
-
-/// Label and content of each section. In a properties file, PEM has lost its line ends, which the reader of rustls needs.
-fn sections(text: &str) -> impl Iterator<Item = (&str, Vec<u8>)> {
-    text.split("-----BEGIN ").skip(1).filter_map(|section| {
-        let (label, rest) = section.split_once("-----")?;
-        let content: String = rest.split_once("-----END ")?.0.split_whitespace().collect();
-        Some((label, BASE64_STANDARD.decode(content).ok()?))
-    })
 }

@@ -1,8 +1,10 @@
-//! Real certificates are tested with a real Kafka, in `tests/interop/observe`.
+//! Real certificates are in `tests/clients`.
 
-use super::ConnectionConfig;
+use super::{ConnectionConfig, Credentials, JavaProperties, Sasl};
 use kraftlog::codecs::properties::Properties;
 use kraftlog::settings::Settings;
+use std::error::Error;
+use std::io::Write;
 
 const SASL: &str =
     "security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.jaas.config=a.Module required";
@@ -11,19 +13,27 @@ fn settings(text: &str) -> Settings {
     Settings::from_properties(&Properties::parse(text.as_bytes()).unwrap())
 }
 
+fn login(config: &ConnectionConfig) -> (&str, &str) {
+    match &config.credentials.sasl {
+        Some(Sasl::Plain { user, password } | Sasl::Scram { user, password, .. }) => (user, password),
+        _ => panic!("it has no user"),
+    }
+}
+
 #[test]
 fn a_password_is_read_as_java_reads_it() {
     for (written, meant) in [
         (r#""a b;c=d""#, "a b;c=d"),
         (r#" 'it"s' "#, "it\"s"),
         ("plain-word", "plain-word"),
+        ("a//b/* rotated */", "a//b"),
+        (r#"old /* password=x; */ "password"="/* new */""#, "/* new */"),
         (r#""\\"\\\\\\t\\101\\477\\q""#, "\"\\\tA'7q"),
         (r#""x username=y""#, "x username=y"),
     ] {
         let config =
             ConnectionConfig::of_client(&settings(&format!("{SASL} username = me password={written};")));
-        let sasl = config.unwrap().sasl.unwrap();
-        assert_eq!((&*sasl.user, &*sasl.password), ("me", meant));
+        assert_eq!(login(&config.unwrap()), ("me", meant));
     }
 }
 
@@ -39,8 +49,51 @@ fn the_file_of_a_node_gives_the_settings_of_its_first_controller_listener() {
         ["a.example:9093", "[::1]:9094"]
     );
     assert!(!format!("{config:?}").contains("hidden"));
-    let sasl = config.sasl.unwrap();
-    assert_eq!((sasl.mechanism(), &*sasl.user, config.tls.is_none()), ("SCRAM-SHA-512", "node", true));
+    let Credentials { sasl, tls } = &config.credentials;
+    assert_eq!(
+        (sasl.as_ref().unwrap().mechanism(), login(&config).0, tls.is_none()),
+        ("SCRAM-SHA-512", "node", true)
+    );
+}
+
+/// The observer logged in as the user of a key that the node ignores.
+#[test]
+fn a_node_without_a_login_for_its_listener_uses_the_jaas_file_and_never_the_general_key() {
+    let node = settings(
+        "controller.listener.names=Q\nlistener.security.protocol.map=Q:SASL_PLAINTEXT\n\
+        sasl.mechanism.controller.protocol=PLAIN\nsasl.jaas.config=M required username=other password=other;",
+    );
+    let refused = ConnectionConfig::of_node(&node).unwrap_err();
+    assert_eq!(refused.key(), "listener.name.q.plain.sasl.jaas.config");
+
+    let section =
+        |name: &str, user: &str| format!("{name} {{ M required username={user} password=\"${{p}}\"; }};\n");
+    let (client, server) = (section("KafkaClient", "client"), section("KafkaServer", "node"));
+    for (more, user) in [(String::new(), "node"), (section("q.KafkaServer", "of-listener"), "of-listener")] {
+        let (mut file, mut java) = (tempfile::NamedTempFile::new().unwrap(), JavaProperties::default());
+        write!(file, "{client}{server}{more}").unwrap();
+        java.add_options(&format!(
+            "-Xmx1g -Dp=expanded -Djava.security.auth.login.config={}",
+            file.path().display()
+        ));
+        assert_eq!(login(&ConnectionConfig::of_node_with(&node, java).unwrap()), (user, "expanded"));
+    }
+}
+
+#[test]
+fn what_is_not_supported_is_named() {
+    let strimzi = "security.protocol=SSL\nconfig.providers=s\nssl.truststore.certificates=${s:kafka/ca:*.crt}\n\
+        config.providers.s.class=io.strimzi.kafka.KubernetesSecretConfigProvider";
+    let oauth = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=https://a.invalid";
+    for (text, words) in [
+        ("security.protocol=SASL_SSL", "Kerberos"),
+        ("security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI", "Kerberos"),
+        (oauth, "no token server"),
+        (strimzi, "ssl.truststore.location"),
+    ] {
+        let cause = ConnectionConfig::of_client(&settings(text)).unwrap_err().source().unwrap().to_string();
+        assert!(cause.contains(words), "{cause}");
+    }
 }
 
 #[test]
@@ -53,7 +106,7 @@ fn a_refusal_names_the_key_and_no_secret() {
         ("security.protocol=SSL\nssl.truststore.certificates=hidden", "ssl.truststore.certificates"),
         (&format!("{SASL} username=me password=\"hidden;"), "sasl.jaas.config"),
         (&format!("{SASL} password=hidden;"), "sasl.jaas.config"),
-        (&format!("{SASL} username=me password=hidden tokenauth=true;"), "sasl.jaas.config"),
+        (&format!("{SASL} username=me password=hidden"), "sasl.jaas.config"),
     ] {
         let error = ConnectionConfig::of_client(&settings(text)).unwrap_err();
         assert_eq!(error.key(), key);

@@ -1,90 +1,129 @@
-//! The configuration of rustls.
+//! The settings of OpenSSL, which checks chain, dates, and host name. They follow Java; `docs/differences.md` has the exceptions.
 
+use super::client_certificate;
+use super::hooks;
 use super::keys::{Keys, SettingError};
-use super::stores::{self, INLINE_KEY, INLINE_TRUSTED, KEYSTORE, TRUSTSTORE};
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::version::{TLS12, TLS13};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use std::sync::Arc;
+use super::stores;
+use openssl::error::ErrorStack;
+use openssl::ssl::{
+    Ssl, SslContext, SslContextBuilder, SslMethod, SslMode, SslOptions, SslVerifyMode, SslVersion,
+};
+use openssl::x509::store::X509StoreBuilder;
+use openssl::x509::verify::X509VerifyFlags;
+use openssl::x509::{X509, X509StoreContextRef, X509VerifyResult};
+use openssl_sys::{X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CERT_NOT_YET_VALID};
+use std::net::IpAddr;
 
-pub(super) fn read(keys: &Keys<'_>) -> Result<Arc<ClientConfig>, SettingError> {
-    const PROTOCOLS: &str = "ssl.enabled.protocols";
-    #[allow(deprecated, reason = "it lacks post-quantum key exchange, but aws-lc takes minutes to compile")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let trusted_from = if keys.get(INLINE_TRUSTED)?.is_some() { INLINE_TRUSTED } else { TRUSTSTORE };
-    let own_from = if keys.get(INLINE_KEY)?.is_some() { INLINE_KEY } else { KEYSTORE };
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(
-        stores::trusted(keys)?.unwrap_or_else(|| rustls_native_certs::load_native_certs().certs),
-    );
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider))
-        .build()
-        .map_err(|_| keys.error(trusted_from, "no trusted certificate was found"))?;
+const PROTOCOLS: &str = "ssl.enabled.protocols";
+const SUITES: &str = "ssl.cipher.suites";
+/// Keys of at least 1,024 bits, as in Java, and no signatures with SHA-1 or MD5.
+const SECURITY_LEVEL: u32 = 1;
+/// For TLS 1.2. The default of OpenSSL lacks the suites for DSA, which old versions of keytool choose.
+const DEFAULT_SUITES: &str = "HIGH:!aNULL:!eNULL:!PSK:!SRP";
 
-    let enabled = keys.list(PROTOCOLS)?;
-    let versions = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)].into_iter();
-    let versions: Vec<_> = versions
-        .filter(|(name, _)| enabled.is_empty() || enabled.contains(name))
-        .map(|(_, version)| version)
-        .collect();
-    let builder = ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(&versions)
-        .map_err(|_| keys.error(PROTOCOLS, "it must contain TLSv1.2 or TLSv1.3"))?;
-    let builder = if keys.get("ssl.endpoint.identification.algorithm")? == Some("") {
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyHostName(verifier)))
-    } else {
-        builder.with_webpki_verifier(verifier)
-    };
-    Ok(Arc::new(match stores::own(keys)? {
-        Some((chain, key)) => {
-            builder.with_client_auth_cert(chain, key).map_err(|cause| keys.error(own_from, cause))?
-        }
-        None => builder.with_no_client_auth(),
-    }))
+#[derive(Clone)]
+pub(crate) struct Tls {
+    context: SslContext,
+    checks_host: bool,
 }
 
-/// Checks everything but the host name, which rustls checks last.
-#[derive(Debug)]
-struct AnyHostName(Arc<WebPkiServerVerifier>);
-
-impl ServerCertVerifier for AnyHostName {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        match self.0.verify_server_cert(certificate, chain, name, ocsp, now) {
-            Err(Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) => Ok(ServerCertVerified::assertion()),
-            verified => verified,
+impl Tls {
+    pub(super) fn read(keys: &Keys<'_>) -> Result<Tls, SettingError> {
+        let failed = |error: ErrorStack| {
+            keys.error("security.protocol", format!("TLS is not available: {}", reason(&error)))
+        };
+        let mut builder = builder(stores::trusted(keys)?).map_err(failed)?;
+        let (enabled, suites) = (keys.list(PROTOCOLS)?, keys.list(SUITES)?);
+        let mut versions = vec![("TLSv1.2", SslVersion::TLS1_2), ("TLSv1.3", SslVersion::TLS1_3)];
+        versions.retain(|(name, _)| enabled.is_empty() || enabled.contains(name));
+        if versions.is_empty() {
+            return Err(keys.error(PROTOCOLS, "it must contain TLSv1.2 or TLSv1.3"));
         }
+        if !suites.is_empty() {
+            versions.retain(|(_, version)| restrict(&mut builder, *version, &suites));
+        }
+        let (Some((_, min)), Some((_, max))) = (versions.first(), versions.last()) else {
+            return Err(keys.error(
+                SUITES,
+                "it has no supported suite for the enabled protocols; remove it, or add one",
+            ));
+        };
+        builder
+            .set_min_proto_version(Some(*min))
+            .and(builder.set_max_proto_version(Some(*max)))
+            .map_err(failed)?;
+        client_certificate::install(&mut builder, stores::own(keys)?).map_err(failed)?;
+        let checks_host = keys.get("ssl.endpoint.identification.algorithm")? != Some("");
+        Ok(Tls { context: builder.build(), checks_host })
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls12_signature(message, certificate, signed)
+    /// The state of one connection.
+    pub(crate) fn session(&self, host: &str) -> Result<Ssl, ErrorStack> {
+        let mut ssl = Ssl::new(&self.context)?;
+        let name = host.split('%').next().unwrap_or(host).trim_end_matches('.');
+        let ip = name.parse::<IpAddr>().ok();
+        // Java ends a handshake whose server name has an underscore.
+        if ip.is_none() && !name.contains('_') {
+            ssl.set_hostname(name)?;
+        }
+        match ip {
+            _ if !self.checks_host => {}
+            Some(ip) => ssl.param_mut().set_ip(ip)?,
+            // For OpenSSL, an empty name switches the check off, and a dot at the start stands for all hosts of a domain.
+            None if name.is_empty() || name.starts_with('.') => {
+                ssl.param_mut().set_host("invalid.invalid")?
+            }
+            None => ssl.param_mut().set_host(name)?,
+        }
+        Ok(ssl)
     }
+}
 
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.verify_tls13_signature(message, certificate, signed)
+/// The cause in words, without the codes and source files of OpenSSL.
+pub(crate) fn reason(error: &ErrorStack) -> &str {
+    error.errors().iter().find_map(|error| error.reason()).unwrap_or("OpenSSL names no cause")
+}
+
+fn builder(trusted: Vec<X509>) -> Result<SslContextBuilder, ErrorStack> {
+    let mut store = X509StoreBuilder::new()?;
+    trusted.iter().try_for_each(|certificate| store.add_cert(certificate.clone()))?;
+    let mut builder = SslContext::builder(SslMethod::tls_client())?;
+    builder.set_verify_cert_store(store.build())?;
+    // Each certificate of a truststore is trusted, not only roots.
+    builder.verify_param_mut().set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
+    builder.set_verify_callback(SslVerifyMode::PEER, move |is_valid, check| {
+        is_valid || ignores_dates(check, &trusted)
+    });
+    hooks::use_common_name_without_dns_names(&mut builder);
+    builder.set_security_level(SECURITY_LEVEL);
+    builder.set_cipher_list(DEFAULT_SUITES)?;
+    builder.set_options(SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
+    // A write that had to wait is repeated with another buffer.
+    builder.set_mode(SslMode::ACCEPT_MOVING_WRITE_BUFFER | SslMode::ENABLE_PARTIAL_WRITE);
+    Ok(builder)
+}
+
+/// An issuer in the truststore has no dates (RFC 5280, 6.1.1), but OpenSSL would check them.
+fn ignores_dates(check: &mut X509StoreContextRef, trusted: &[X509]) -> bool {
+    let ignores =
+        matches!(check.error().as_raw(), X509_V_ERR_CERT_HAS_EXPIRED | X509_V_ERR_CERT_NOT_YET_VALID)
+            && check.error_depth() > 0
+            && check.current_cert().is_some_and(|current| trusted.iter().any(|other| other == current));
+    if ignores {
+        check.set_error(X509VerifyResult::OK);
     }
+    ignores
+}
 
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_verify_schemes()
+/// Allows only these suites, which have Java's names. False if this version has none of them.
+fn restrict(builder: &mut SslContextBuilder, version: SslVersion, suites: &[&str]) -> bool {
+    let is_of_1_3 = version == SslVersion::TLS1_3;
+    let is_name = |suite: &str| suite.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    let own = suites.iter().copied().filter(|suite| is_name(suite) && suite.contains("_WITH_") != is_of_1_3);
+    let list = Vec::from_iter(own).join(":");
+    match is_of_1_3 {
+        _ if list.is_empty() => false,
+        true => builder.set_ciphersuites(&list).is_ok(),
+        false => builder.set_cipher_list(&format!("{list}:!aNULL:!eNULL")).is_ok(),
     }
 }

@@ -3,6 +3,7 @@
 mod earlier_states;
 mod faulty_answers;
 mod histories;
+mod long_runs;
 mod other_quorum;
 mod quorum;
 mod snapshots;

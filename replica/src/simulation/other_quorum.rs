@@ -1,6 +1,6 @@
 //! Whom the observer refuses to follow. A refusal changes no file.
 
-use super::quorum::{Model, address};
+use super::quorum::{Model, NOW_MS, address};
 use super::world::{MINUTE, World, honest};
 use crate::wire::{Member, Replica, Request, Response};
 use crate::{ControllerFault, Evidence, ObserveError};
@@ -192,10 +192,11 @@ fn a_restored_quorum_is_followed_only_if_it_has_the_complete_copy() {
 fn the_id_of_another_member_is_refused() {
     for id in [1, 2, 9] {
         let mut world = World::new(1);
-        world
-            .quorum
-            .observers
-            .push(Member { replica: Replica { node: NodeId(9), directory: Uuid([9; 16]) }, end: Offset(0) });
+        world.quorum.observers.push(Member {
+            replica: Replica { node: NodeId(9), directory: Uuid([9; 16]) },
+            end: Offset(0),
+            last_fetch_ms: NOW_MS,
+        });
         world.config.node_id = Some(NodeId(id));
         assert!(matches!(refusal(&mut world), ObserveError::NodeIdInUse(node) if node.0 == id));
     }
@@ -215,7 +216,7 @@ fn a_free_id_is_chosen_and_kept() {
     };
     let (mut first, mut same_seed) = (World::new(1), World::new(1));
     let replica = fetches_as(&mut first);
-    first.quorum.observers.push(Member { replica, end: Offset(0) });
+    first.quorum.observers.push(Member { replica, end: Offset(0), last_fetch_ms: NOW_MS });
     assert_eq!(fetches_as(&mut first), replica);
     same_seed.quorum = first.quorum;
     assert_eq!(fetches_as(&mut same_seed).node.0, replica.node.0 + 1);

@@ -10,7 +10,7 @@ use kraftlog::snapshot::{Head, SnapshotBytes, SnapshotEncoder};
 use kraftlog::{Endpoint, Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
 
 /// The wall clock of a simulated machine.
-const NOW_MS: i64 = 1_700_000_000_000;
+pub(super) const NOW_MS: i64 = 1_700_000_000_000;
 /// Small, so that a short log needs several answers.
 const ANSWER_BYTES: usize = 600;
 
@@ -122,6 +122,19 @@ impl Model {
         });
     }
 
+    pub(super) fn append_kraft_version(&mut self, kraft_version: i16) {
+        let (mut bytes, base, epoch) = (Vec::new(), self.end(), self.leader.epoch.0);
+        let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(base, epoch, NOW_MS));
+        builder
+            .append_control(&ControlRecord::KRaftVersion(KRaftVersion {
+                kraft_version,
+                ..KRaftVersion::default()
+            }))
+            .unwrap();
+        builder.finish();
+        self.log.push(Entry { end: base + 1, bytes, records: Vec::new(), epoch });
+    }
+
     pub(super) fn append_topics(&mut self, count: u64) {
         let topic = |id| {
             encoded(TopicRecord {
@@ -209,6 +222,7 @@ impl Model {
         let member = |voter: &Voter| Member {
             replica: Replica { node: NodeId(voter.id), directory: voter.directory_id },
             end: Offset(self.end()),
+            last_fetch_ms: NOW_MS,
         };
         Quorum {
             leader: self.leader,

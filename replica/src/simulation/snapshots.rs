@@ -4,7 +4,7 @@ use super::quorum::{encoded, metadata_version};
 use super::world::{MINUTE, World, check, honest};
 use crate::ObserveError;
 use crate::wire::{Request, Response};
-use kraftlog::codecs::metadata::{RegisterBrokerRecord, RemoveTopicRecord};
+use kraftlog::codecs::metadata::RegisterBrokerRecord;
 use kraftlog::{ErrorKind, NodeId};
 
 fn small_retention() -> World {
@@ -26,10 +26,9 @@ fn single_runs_write_snapshots_and_remove_the_log_before_them() {
 }
 
 #[test]
-fn after_a_record_that_it_cannot_apply_the_copy_takes_the_snapshots_of_the_leader() {
-    let (unknown_type, unknown_topic) = (vec![1, 99, 0, 0], encoded(RemoveTopicRecord::default()));
-    // After a conflict, the log keeps its records.
-    for (record, start) in [(unknown_type, 104), (metadata_version(999), 104), (unknown_topic, 0)] {
+fn after_a_record_that_it_does_not_know_the_copy_takes_the_snapshots_of_the_leader() {
+    let unknown_type = vec![1, 99, 0, 0];
+    for record in [unknown_type, metadata_version(999)] {
         let mut world = small_retention();
         world.quorum.append(vec![record.clone()]);
         for (batches, is_too_large) in [(20, false), (30, true)] {
@@ -42,7 +41,7 @@ fn after_a_record_that_it_cannot_apply_the_copy_takes_the_snapshots_of_the_leade
             world.catch_up_with(|asked| Ok(cleaned.answer(asked.to, asked.request)));
             assert_eq!(check(&world.disk, &world.quorum).snapshot_end == cleaned.end(), is_too_large);
         }
-        assert_eq!(check(&world.disk, &world.quorum).start.0, start);
+        assert_eq!(check(&world.disk, &world.quorum).start.0, 104);
         assert_eq!(world.count("no snapshots"), 4, "once in each run");
     }
 }

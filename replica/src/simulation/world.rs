@@ -8,6 +8,7 @@ use crate::wire::{Address, Request, Response};
 use crate::{ConnectionConfig, ControllerFault, Ended, Notice, ObserveError, ObserverConfig};
 use futures_util::future::{Either, select};
 use kraftlog::codecs::batch::Batches;
+use kraftlog::io::BoxFuture;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
 use kraftlog::restore::{CopyError, LogCopy};
 use kraftlog::{FetchAnswer, Isolation, MetadataDir, MetadataLog, Offset, Preallocation};
@@ -27,6 +28,10 @@ pub(super) struct World {
     pub(super) disk: SimDisk,
     /// The notices that tests look for.
     pub(super) notices: Vec<&'static str>,
+    /// The end of the last image that a notice had.
+    pub(super) reported_end: i64,
+    /// When the program stops the observer.
+    pub(super) stop_after: Option<Duration>,
     rng: fastrand::Rng,
 }
 
@@ -79,6 +84,8 @@ impl World {
             config,
             disk,
             notices: Vec::new(),
+            reported_end: 0,
+            stop_after: None,
             rng: fastrand::Rng::with_seed(seed),
         }
     }
@@ -101,8 +108,16 @@ impl World {
         let machine = Machine::with_disk(self.disk.fork(seed), Latency::Between(10, 1000), seed);
         let directory = Directory { path: DIR.into(), rt: machine.rt(), backend: machine.backend() };
         let wire = Wire { machine: &machine, quorum: &mut self.quorum, answer };
-        let notify = |notice: Notice<'_>| self.notices.extend(name(notice));
-        let run = pin!(Driver::new(self.config.clone(), directory, wire, notify).run(pending()));
+        let notify = |notice: Notice<'_>| {
+            self.notices.extend(name(notice));
+            if let Notice::ChangesBegin(image) | Notice::Changed { after: image, .. } = notice {
+                self.reported_end = image.provenance().end_offset;
+            }
+        };
+        let stop = self
+            .stop_after
+            .map_or_else(|| Box::pin(pending()) as BoxFuture<'_, ()>, |time| machine.rt().sleep(time));
+        let run = pin!(Driver::new(self.config.clone(), directory, wire, notify).run(stop));
         let ended = machine.block_on(select(run, machine.rt().sleep(time)));
         self.disk = machine.disk().crash(seed);
         self.disk.set_capacity(None);
@@ -132,6 +147,9 @@ fn name(notice: Notice<'_>) -> Option<&'static str> {
         Notice::Saved { .. } => Some("saved"),
         Notice::Removing { .. } => Some("removing"),
         Notice::NoSnapshots(_) => Some("no snapshots"),
+        Notice::Resumed => Some("resumed"),
+        Notice::OtherQuorum(_) => Some("other quorum"),
+        Notice::Retrying(ObserveError::Controller { fault: ControllerFault::Newer(_), .. }) => Some("newer"),
         Notice::MetadataVersion(_) => Some("metadata.version"),
         Notice::Retrying(ObserveError::Storage { .. }) => Some("full disk"),
         _ => None,
@@ -147,6 +165,7 @@ pub(super) fn read_for_restore(disk: &SimDisk, dir: &Path) -> Result<LogCopy, Co
 pub(super) struct Found {
     pub(super) start: Offset,
     pub(super) end: Offset,
+    pub(super) committed: Offset,
     pub(super) snapshot_end: i64,
 }
 
@@ -183,6 +202,7 @@ pub(super) fn check(disk: &SimDisk, quorum: &Model) -> Found {
         Found {
             start,
             end: log.end_offset(),
+            committed,
             snapshot_end: log.latest_snapshot().map_or(0, |id| id.end_offset.0),
         }
     })

@@ -9,6 +9,7 @@ use kraftlog::codecs::tagged::{self, read_unknown as skip_tags};
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::snapshot::SnapshotBytes;
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use std::time::Duration;
 
 /// Most elements of an array. The longest real one has the observers of a quorum.
 const ELEMENTS_MAX: usize = 20_000;
@@ -26,20 +27,19 @@ pub(crate) fn decode(api: Api, correlation_id: i32, frame: &Bytes) -> Decoded<Re
         let _throttle_ms = r.i32()?;
     }
     match (api, r.i16()?) {
-        (Api::Versions, 0) => {
-            let ranges = structs(r, |r| Ok((r.i16()?, r.i16()?..=r.i16()?)))?;
-            Ok(Response::ApiVersions { is_refused: false, ranges })
-        }
+        (Api::Versions, 0) => versions(r),
         (Api::Versions, code::UNSUPPORTED_VERSION) => {
             let ranges = old_array(r, |r| Ok((r.i16()?, r.i16()?..=r.i16()?)))?;
-            Ok(Response::ApiVersions { is_refused: true, ranges })
+            Ok(Response::ApiVersions { is_refused: true, is_loading: false, ranges })
         }
         (Api::SaslHandshake, 0 | code::UNSUPPORTED_SASL_MECHANISM) => {
             old_array(r, old_string).map(Response::Mechanisms)
         }
         (Api::SaslAuthenticate, 0) => {
             let _message = r.nullable_string()?;
-            Ok(Response::SaslToken(frame.slice_ref(r.bytes()?)))
+            let (token, lifetime_ms) = (frame.slice_ref(r.bytes()?), r.i64()?);
+            let lifetime = (lifetime_ms > 0).then(|| Duration::from_millis(lifetime_ms.unsigned_abs()));
+            Ok(Response::SaslToken { token, lifetime })
         }
         (Api::DescribeCluster, 0) => {
             let (_message, _endpoint_type) = (r.nullable_string()?, r.i8()?);
@@ -50,6 +50,20 @@ pub(crate) fn decode(api: Api, correlation_id: i32, frame: &Bytes) -> Decoded<Re
         (Api::FetchSnapshot, 0) => snapshot_part(r, frame),
         (_, error) => Ok(Response::Error(api, error)),
     }
+}
+
+fn versions(r: &mut Reader<'_>) -> Decoded<Response> {
+    const SUPPORTED_FEATURES: u32 = 0;
+    const FINALIZED_FEATURES_EPOCH: u32 = 1;
+    let ranges = structs(r, |r| Ok((r.i16()?, r.i16()?..=r.i16()?)))?;
+    let (_throttle_ms, tags) = (r.i32()?, skip_tags(r)?);
+    // Kafka leaves out the epoch while it is -1.
+    let has = |wanted| tags.iter().any(|(tag, _)| tag == wanted);
+    Ok(Response::ApiVersions {
+        is_refused: false,
+        is_loading: has(SUPPORTED_FEATURES) && !has(FINALIZED_FEATURES_EPOCH),
+        ranges,
+    })
 }
 
 fn fetch(r: &mut Reader<'_>, frame: &Bytes) -> Decoded<Response> {
@@ -131,8 +145,8 @@ fn quorum(r: &mut Reader<'_>) -> Decoded<Response> {
 
 fn member(r: &mut Reader<'_>) -> Decoded<Member> {
     let replica = Replica { node: NodeId(r.i32()?), directory: r.uuid()? };
-    let (end, _last_fetch_ms, _caught_up_ms) = (Offset(r.i64()?), r.i64()?, r.i64()?);
-    Ok(Member { replica, end })
+    let (end, last_fetch_ms, _caught_up_ms) = (Offset(r.i64()?), r.i64()?, r.i64()?);
+    Ok(Member { replica, end, last_fetch_ms })
 }
 
 fn known_leader(r: &mut Reader<'_>) -> Decoded<Option<Leader>> {
@@ -149,9 +163,10 @@ fn partition_error(r: &mut Reader<'_>, is_topic: fn(&mut Reader<'_>) -> Decoded<
 
 fn failed(api: Api, error: i16, leader: Option<Address>) -> Response {
     match error {
-        code::NOT_LEADER | code::FENCED_LEADER_EPOCH | code::UNKNOWN_LEADER_EPOCH => {
-            Response::NotLeader(leader)
-        }
+        code::NOT_LEADER
+        | code::BROKER_NOT_AVAILABLE
+        | code::FENCED_LEADER_EPOCH
+        | code::UNKNOWN_LEADER_EPOCH => Response::NotLeader(leader),
         _ => Response::Error(api, error),
     }
 }

@@ -6,6 +6,7 @@ use kraftlog::codecs::uuid::Uuid;
 use kraftlog::snapshot::SnapshotBytes;
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 pub(crate) const TOPIC: &str = "__cluster_metadata";
 /// A leader without news answers a Fetch after this time.
@@ -16,6 +17,8 @@ pub(crate) const FETCH_BYTES: i32 = 1 << 20;
 /// Kafka's error codes.
 pub(crate) mod code {
     pub(crate) const NOT_LEADER: i16 = 6;
+    /// From a leader that is shutting down.
+    pub(crate) const BROKER_NOT_AVAILABLE: i16 = 8;
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
     pub(crate) const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
     pub(crate) const UNSUPPORTED_VERSION: i16 = 35;
@@ -109,11 +112,17 @@ pub(crate) enum Response {
     /// The versions of each key. If the version of the request was refused, only those of ApiVersions.
     ApiVersions {
         is_refused: bool,
+        /// It knows features, and has no finalized ones yet.
+        is_loading: bool,
         ranges: Vec<(i16, RangeInclusive<i16>)>,
     },
     /// The mechanisms that the listener has enabled.
     Mechanisms(Vec<String>),
-    SaslToken(Bytes),
+    SaslToken {
+        token: Bytes,
+        /// The time after which the session ends, unless the client logs in again.
+        lifetime: Option<Duration>,
+    },
     ClusterId(String),
     Quorum(Quorum),
     /// The receiver does not lead, or not the epoch of the request. It may know the address of the leader.
@@ -137,6 +146,8 @@ pub(crate) struct Quorum {
 pub(crate) struct Member {
     pub(crate) replica: Replica,
     pub(crate) end: Offset,
+    /// By the clock of the leader, which gives the present time for itself. -1 if it is not known.
+    pub(crate) last_fetch_ms: i64,
 }
 
 impl Quorum {

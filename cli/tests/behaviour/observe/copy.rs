@@ -1,93 +1,11 @@
-//! `observe`, with a leader on the engine. Real Kafkas are in `tests/interop/observe`.
+//! The copy, its identity, and what is refused.
 
+use super::quorum::{Observing, get, listen, once, quorum, quorum_with};
 use crate::support::{ID, Place, Ran};
-use kraftlog::node::NodeConfig;
 use kraftlog_codecs::metadata::{ConfigRecord, ZkMigrationStateRecord};
 use kraftlog_codecs::properties::Properties;
-use kraftlog_tests::leader::OnlyVoter;
-use rustix::process::{Pid, Signal, kill_process};
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
-use std::process::{Child, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::time::Duration;
-
-/// Only a test that fails waits this long.
-const SILENCE_MAX: Duration = Duration::from_secs(120);
-
-fn listen() -> (TcpListener, String) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap().to_string();
-    (listener, address)
-}
-
-/// Formats and starts a quorum in `dir`. The file `F` is its configuration.
-fn quorum(place: &Place, dir: &str) -> OnlyVoter {
-    quorum_with(place, dir, &[], ID)
-}
-
-/// `more` has arguments for the format. The cluster id is written as in a properties file.
-fn quorum_with(place: &Place, dir: &str, more: &[&str], cluster_id: &str) -> OnlyVoter {
-    let (listener, address) = listen();
-    let config = format!(
-        "process.roles=controller\nnode.id=1\nlisteners=C://{address}\ncontroller.listener.names=C\n\
-        controller.quorum.bootstrap.servers={address}\nlog.dirs={}\n",
-        place.path(dir).display()
-    );
-    place.write("F", &config);
-    assert_eq!(place.format(&[&["--standalone"], more].concat()).code, 0);
-    let meta = format!("{dir}/meta.properties");
-    place.write(&meta, String::from_utf8(place.read(&meta)).unwrap().replace(ID, cluster_id));
-    let config = NodeConfig::from_properties(&Properties::parse(config.as_bytes()).unwrap()).unwrap();
-    let leader = OnlyVoter::start(config).unwrap();
-    leader.create_topic(dir).unwrap();
-    leader.serve(listener);
-    leader
-}
-
-fn once(place: &Place, more: &[&str]) -> Ran {
-    place.run(&[&["observe", "-c", "F", "--dir", "copy", "--once"], more].concat())
-}
-
-struct Observing(Child, Receiver<String>);
-
-impl Observing {
-    /// Also returns the address of its status listener.
-    fn start(place: &Place, more: &[&str]) -> (Observing, String) {
-        let mut command = place.command(&["observe", "--dir", "copy", "--status-listener", "127.0.0.1:0"]);
-        let mut child = command.args(more).stderr(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        let (sender, receiver) = channel();
-        std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
-        let mut observing = Observing(child, receiver);
-        let address = observing.wait_for("serving /metrics and /ready on ");
-        (observing, address)
-    }
-
-    /// Returns the rest of the line.
-    fn wait_for(&mut self, start: &str) -> String {
-        let mut lines = std::iter::from_fn(|| self.1.recv_timeout(SILENCE_MAX).ok());
-        lines.find_map(|line| line.strip_prefix(start).map(str::to_owned)).expect(start)
-    }
-
-    fn terminate(mut self) -> Option<i32> {
-        kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
-        self.0.wait().unwrap().code()
-    }
-}
-
-impl Drop for Observing {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
-fn get(address: &str, path: &str) -> String {
-    let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
-    stream.read_to_string(&mut response).unwrap();
-    response
-}
+use rustix::process::Signal;
+use std::net::{Shutdown, TcpStream};
 
 #[test]
 fn once_makes_a_private_copy_and_the_next_run_prints_what_diff_prints() {
@@ -117,7 +35,7 @@ fn a_running_observer_has_a_status_and_a_lock_and_closes_its_log_at_sigterm() {
     assert!(get(&status, "/ready").starts_with("HTTP/1.1 200"));
     assert!(get(&status, "/metrics").contains(&format!("\nkraftlog_observer_committed_offset {offset}\n")));
     assert_eq!(once(&place, &[]).code, 4);
-    assert_eq!(observer.terminate(), Some(0));
+    assert_eq!(observer.signal(Signal::TERM), Some(0));
     let state = String::from_utf8(place.read("copy/__cluster_metadata-0/kraftlog.state")).unwrap();
     assert!(state.contains("clean true"), "{state}");
 }
@@ -136,9 +54,9 @@ fn once_fails_at_its_timeout_and_at_a_signal() {
         "1",
     ]);
     assert!(ran.code == 1 && ran.err.contains("has not caught up"), "{}", ran.err);
-    let (observer, status) = Observing::start(&place, &["--bootstrap-controller", &address, "--once"]);
+    let (mut observer, status) = Observing::start(&place, &["--bootstrap-controller", &address, "--once"]);
     assert!(get(&status, "/ready").starts_with("HTTP/1.1 503"));
-    assert_eq!(observer.terminate(), Some(1));
+    assert_eq!(observer.signal(Signal::TERM), Some(1));
 }
 
 #[test]
@@ -151,6 +69,7 @@ fn another_history_another_identity_and_the_directory_of_a_node_are_refused() {
     let before = segment();
     for (more, text) in [
         (&[][..], "formatted again"),
+        (&[], "Its controller is at 127.0.0.1:"),
         (&["--dir", "old"], "belongs to a broker or a controller"),
         (&["--node-id", "77"], "previous node id 77 in"),
         (&["--cluster-id", "elsewhere"], "elsewhere"),
@@ -159,19 +78,6 @@ fn another_history_another_identity_and_the_directory_of_a_node_are_refused() {
         assert!(ran.code == 5 && ran.err.matches(text).count() == 1, "{}: {}", ran.code, ran.err);
     }
     assert_eq!(segment(), before);
-}
-
-#[test]
-fn a_jks_file_is_refused_with_the_command_that_converts_it() {
-    let place = Place::new("security.protocol=SSL\nssl.truststore.location=it's.jks\n");
-    place.write("it's.jks", [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]);
-    let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]);
-    assert!(
-        ran.code == 2 && ran.err.contains(r"keytool -importkeystore -srckeystore 'it'\''s.jks'"),
-        "{}",
-        ran.err
-    );
-    assert!(ran.err.contains("F, line 2") && !place.path("copy").exists());
 }
 
 #[test]

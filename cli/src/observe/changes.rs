@@ -1,0 +1,106 @@
+//! Prints the changes of `--print-changes`, from where the last run has ended. What it cannot print, it names in a warning.
+
+use super::event::Event;
+use super::printed::Printed;
+use crate::exit::Failure;
+use crate::output::Output;
+use crate::secrets::Secrets;
+use crate::state::change::print_changes;
+use crate::state::threads::Threads;
+use kraftlog::Offset;
+use kraftlog::offline::{Point, state_at_with_threads};
+use kraftlog_image::Image;
+use kraftlog_io::{PortableDisk, Rt, rt};
+use kraftlog_replica::EARLIER_STATES;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// After a crash, the changes of about this time are printed again.
+const STORE_LINES_AFTER: Duration = Duration::from_secs(1);
+/// Most records change nothing, but the copy must still have the stored offset after a crash.
+const STORE_AFTER: Duration = Duration::from_secs(60);
+
+/// The changes up to an image.
+pub(super) struct Span {
+    pub(super) from: Start,
+    pub(super) to: Image,
+    /// It stands for several answers of the leader.
+    pub(super) is_merged: bool,
+}
+
+pub(super) enum Start {
+    Image(Image),
+    /// Where an earlier run has ended.
+    Stored(Printed),
+}
+
+pub(crate) struct Changes {
+    dir: PathBuf,
+    secrets: Secrets,
+    threads: Threads,
+    clock: Arc<dyn Rt>,
+    /// What is printed and not stored yet, and whether that had any line.
+    unstored: Option<(Printed, bool)>,
+    stored_at: Duration,
+}
+
+impl Span {
+    pub(super) fn extend(&mut self, next: Span) {
+        (self.to, self.is_merged) = (next.to, true);
+    }
+}
+
+impl Changes {
+    pub(crate) fn new(dir: PathBuf, secrets: Secrets, threads: Threads, clock: Arc<dyn Rt>) -> Changes {
+        Changes { dir, secrets, threads, stored_at: clock.monotonic(), clock, unstored: None }
+    }
+
+    pub(super) fn print(&mut self, span: &Span, out: &mut Output) -> Result<(), Failure> {
+        let (first, before) = match &span.from {
+            Start::Image(image) => (image.provenance().end_offset, Some(image.clone())),
+            Start::Stored(printed) => (printed.end_offset, self.image_at(*printed)),
+        };
+        let last = span.to.provenance().end_offset - 1;
+        let gap = match before {
+            None => Some("were not printed, and the copy no longer has the state before them"),
+            Some(_) if span.is_merged => Some(
+                "follow as one difference, because the output was not read. It lacks those that were undone in between",
+            ),
+            Some(_) => None,
+        };
+        if let Some(gap) = gap {
+            let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
+            (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
+            warning.print(out)?;
+        }
+        let has_lines =
+            before.map_or(Ok(true), |before| print_changes(&before, &span.to, self.secrets, out))?;
+        out.flush()?;
+        let has_lines = has_lines || self.unstored.is_some_and(|(_, had_lines)| had_lines);
+        self.unstored = Some((Printed::up_to(&span.to), has_lines));
+        if self.clock.monotonic() >= self.stored_at + if has_lines { STORE_LINES_AFTER } else { STORE_AFTER }
+        {
+            self.store();
+        }
+        Ok(())
+    }
+
+    pub(super) fn store(&mut self) {
+        // After a failure, the file has an older offset, which only repeats changes.
+        self.unstored.take_if(|(printed, _)| printed.write(&self.dir).is_ok());
+        self.stored_at = self.clock.monotonic();
+    }
+
+    /// A snapshot of the leader may have replaced the log. The observer has then saved the state before it.
+    fn image_at(&self, printed: Printed) -> Option<Image> {
+        let saved = self.dir.join(EARLIER_STATES).read_dir().into_iter().flatten().flatten();
+        let mut places = std::iter::once(self.dir.clone()).chain(saved.map(|entry| entry.path()));
+        places.find_map(|place| {
+            let (disk, point) = (PortableDisk::new(), Point::Offset(Offset(printed.end_offset - 1)));
+            let state =
+                rt::block_on(state_at_with_threads(&*disk, &place, point, self.threads.count(), &|_| {}));
+            state.ok().map(|state| state.image).filter(|image| Printed::up_to(image) == printed)
+        })
+    }
+}

@@ -1,0 +1,78 @@
+//! Each file of `tests/clients` has the stored verdict of Kafka's client, or says why it has another one.
+
+use super::listener::{Listener, clients, table};
+use super::quorum::{Observing, listen, quorum_behind};
+use crate::support::{Place, Ran};
+use std::collections::BTreeMap;
+
+/// The observer tries again after this, until its timeout.
+const RETRIED: &str = "closed the connection";
+
+fn header<'a>(text: &'a str, key: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(&format!("# {key}: ")))
+}
+
+fn file(name: &str) -> Vec<u8> {
+    std::fs::read(clients().join(format!("files/{name}.properties"))).unwrap()
+}
+
+/// What is wrong with the result of this file.
+fn try_file(place: &Place, ports: &BTreeMap<String, u16>, name: &str, kafka: &str) -> Option<String> {
+    // Some files are not UTF-8.
+    let text = String::from_iter(file(name).into_iter().map(char::from))
+        .replace("@DIR@", clients().to_str().unwrap());
+    let path = place.write(name, Vec::from_iter(text.chars().map(|c| c as u8)));
+    let host = header(&text, "host").unwrap_or("127.0.0.1");
+    let address = format!("{host}:{}", ports[header(&text, "listener").unwrap()]);
+    let mut command =
+        place.command(&["observe", "--once", "--timeout", "100", "--bootstrap-controller", &address]);
+    command.arg("--command-config").arg(path).arg("--dir").arg(place.path(&format!("{name}.copy")));
+    command.current_dir(clients()).env("KAFKA_OPTS", header(&text, "kafka-opts").unwrap_or_default());
+
+    let (connects, says) =
+        ((kafka == "connects") != header(&text, "differs").is_some(), header(&text, "says"));
+    if says == Some(RETRIED) {
+        let warning = Observing::spawn(command).wait_for("warning: ");
+        return (connects || !warning.contains(RETRIED)).then_some(warning);
+    }
+    let Ran { code, err, .. } = command.output().unwrap().into();
+    let is_right = if connects { code == 0 } else { code == 2 && err.contains(says.expect(name)) };
+    // OpenSSL would show its source files, and a `Debug` form the name of a type.
+    let shows_too_much = ["-secret", ".c:", "Error"].iter().any(|text| err.contains(text));
+    (!is_right || shows_too_much).then(|| format!("exit {code}: {err}"))
+}
+
+#[test]
+fn each_client_file_has_the_verdict_of_kafka() {
+    let (place, mut ports) = (Place::empty(), BTreeMap::new());
+    // No connection goes to the advertised address, which is that of no listener.
+    let (_leader, plain) = quorum_behind(&place, &listen().1);
+    for row in table("listeners.tsv") {
+        let socket = listen().0;
+        ports.insert(row[0].clone(), socket.local_addr().unwrap().port());
+        Listener::start(&row[0], socket, &plain, None);
+    }
+    let verdicts = table("verdicts.tsv");
+    assert_eq!(verdicts.len(), clients().join("files").read_dir().unwrap().count());
+    let wrong: Vec<String> = std::thread::scope(|scope| {
+        let try_rows = |rows: &[Vec<String>]| {
+            Vec::from_iter(rows.iter().filter_map(|row| {
+                Some(format!("{}: {}", row[0], try_file(&place, &ports, &row[0], &row[1])?))
+            }))
+        };
+        let workers = Vec::from_iter(
+            verdicts.chunks(verdicts.len().div_ceil(4)).map(|rows| scope.spawn(move || try_rows(rows))),
+        );
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    });
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn the_manual_names_each_file_with_another_verdict() {
+    let manual = std::fs::read_to_string(clients().join("../../docs/differences.md")).unwrap();
+    for row in table("verdicts.tsv") {
+        let differs = header(&String::from_utf8_lossy(&file(&row[0])), "differs").is_some();
+        assert_eq!(manual.contains(&format!("`{}`", row[0])), differs, "{}", row[0]);
+    }
+}

@@ -1,0 +1,8 @@
+//! `observe`, with a leader on the engine. Real Kafkas are in `tests/interop/observe`.
+
+mod client_files;
+mod copy;
+mod listener;
+mod logins;
+mod output;
+mod quorum;

@@ -1,0 +1,67 @@
+//! Keeps certificates, passwords, and tokens current: their files are read again before a login.
+//!
+//! If they cannot be read, for example in the middle of a renewal, the last good ones stay in use.
+
+use crate::error::ControllerFault;
+use crate::security::{ConnectionConfig, Credentials, SettingError, Source};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::time::{Instant, timeout};
+
+/// The passwords of a key store take time, and a quorum without a leader is asked twice a second.
+const READ_EVERY: Duration = Duration::from_secs(1);
+/// A pipe or a network file system may never answer.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+
+pub(super) struct Renewal {
+    source: Option<Arc<Source>>,
+    credentials: Credentials,
+    read_at: Instant,
+    reading: Option<JoinHandle<Result<Credentials, SettingError>>>,
+    /// Why the last reading has failed.
+    failure: Option<SettingError>,
+    /// The credentials have worked. Before that, a file that could be read only once does not explain a refusal.
+    has_worked: bool,
+}
+
+impl Renewal {
+    pub(super) fn new(config: &ConnectionConfig) -> Renewal {
+        let (source, credentials) = (config.source.clone(), config.credentials.clone());
+        Renewal {
+            source,
+            credentials,
+            read_at: Instant::now(),
+            reading: None,
+            failure: None,
+            has_worked: false,
+        }
+    }
+
+    pub(super) async fn current(&mut self) -> Credentials {
+        if let Some(source) = self.source.clone().filter(|_| self.read_at.elapsed() >= READ_EVERY) {
+            let wait = if self.reading.is_some() { Duration::ZERO } else { WAIT_MAX };
+            let reading = self.reading.get_or_insert_with(|| spawn_blocking(move || source.read_again()));
+            if let Ok(read) = timeout(wait, reading).await {
+                (self.reading, self.read_at) = (None, Instant::now());
+                match read {
+                    Ok(Ok(credentials)) => (self.credentials, self.failure) = (credentials, None),
+                    Ok(Err(failure)) => self.failure = Some(failure),
+                    Err(_) => {}
+                }
+            }
+        }
+        self.credentials.clone()
+    }
+
+    /// Takes the result of a login. A refusal of old credentials also says why they are old.
+    pub(super) fn explain<T>(&mut self, login: Result<T, ControllerFault>) -> Result<T, ControllerFault> {
+        self.has_worked |= login.is_ok();
+        login.map_err(|fault| match &self.failure {
+            Some(cause) if self.has_worked && fault.needs_operator() => {
+                ControllerFault::NotRenewed { refusal: Box::new(fault), cause: Arc::new(cause.clone()) }
+            }
+            _ => fault,
+        })
+    }
+}

@@ -1,0 +1,71 @@
+//! Two callbacks of OpenSSL for which the crate `openssl` has no safe form.
+#![expect(unsafe_code, reason = "the crate `openssl` lacks these functions")]
+
+use foreign_types::ForeignTypeRef;
+use openssl::ssl::{SslContextBuilder, SslRef};
+use openssl::stack::StackRef;
+use openssl::x509::verify::X509CheckFlags;
+use openssl::x509::{X509Name, X509NameRef, X509Ref};
+use openssl_sys::{
+    SSL, SSL_CTX, X509, X509_STORE_CTX, X509_VERIFY_PARAM, X509_VERIFY_PARAM_set_hostflags, X509_verify_cert,
+    stack_st_X509_NAME,
+};
+use std::ffi::{c_int, c_void};
+use std::ptr::null_mut;
+
+type Callback<T> = unsafe extern "C" fn(*mut T, *mut c_void) -> c_int;
+
+unsafe extern "C" {
+    fn SSL_CTX_set_cert_cb(context: *mut SSL_CTX, callback: Callback<SSL>, argument: *mut c_void);
+    fn SSL_CTX_set_cert_verify_callback(
+        context: *mut SSL_CTX,
+        callback: Callback<X509_STORE_CTX>,
+        argument: *mut c_void,
+    );
+    fn SSL_get0_peer_CA_list(ssl: *const SSL) -> *const stack_st_X509_NAME;
+    fn X509_STORE_CTX_get0_cert(check: *const X509_STORE_CTX) -> *mut X509;
+    fn X509_STORE_CTX_get0_param(check: *const X509_STORE_CTX) -> *mut X509_VERIFY_PARAM;
+}
+
+/// Answers a server that asks for a client certificate.
+pub(super) trait CertificateRequest {
+    /// `named` are the issuers that the server accepts. False ends the handshake.
+    fn answer(ssl: &mut SslRef, named: &[&X509NameRef]) -> bool;
+}
+
+pub(super) fn on_certificate_request<R: CertificateRequest>(builder: &mut SslContextBuilder) {
+    // SAFETY: the builder owns a valid context, and the callback does not use its argument.
+    unsafe { SSL_CTX_set_cert_cb(builder.as_ptr(), answer::<R>, null_mut()) };
+}
+
+/// As in Java, the common name of a server counts as its host only if it has no DNS names. OpenSSL 4.1 uses it always or never.
+pub(super) fn use_common_name_without_dns_names(builder: &mut SslContextBuilder) {
+    // SAFETY: the builder owns a valid context, and the callback does not use its argument.
+    unsafe { SSL_CTX_set_cert_verify_callback(builder.as_ptr(), verify, null_mut()) };
+}
+
+unsafe extern "C" fn answer<R: CertificateRequest>(ssl: *mut SSL, _: *mut c_void) -> c_int {
+    // SAFETY: OpenSSL calls this within a handshake, with its valid connection. The list is null, or belongs to that connection.
+    // Only a later message of the server changes it, and no reference outlives the call.
+    let (ssl, named) = unsafe {
+        let named = SSL_get0_peer_CA_list(ssl).cast_mut();
+        (SslRef::from_ptr_mut(ssl), (!named.is_null()).then(|| StackRef::<X509Name>::from_ptr(named)))
+    };
+    R::answer(ssl, &Vec::from_iter(named.into_iter().flatten())).into()
+}
+
+unsafe extern "C" fn verify(check: *mut X509_STORE_CTX, _: *mut c_void) -> c_int {
+    // SAFETY: OpenSSL calls this in place of `X509_verify_cert`, with a valid check that owns its parameters and has the first
+    // certificate of the server. It refuses an empty chain before.
+    unsafe {
+        let names = X509Ref::from_ptr(X509_STORE_CTX_get0_cert(check)).subject_alt_names();
+        let has_dns_names = names.iter().flatten().any(|name| name.dnsname().is_some());
+        let flags = if has_dns_names {
+            X509CheckFlags::NEVER_CHECK_SUBJECT
+        } else {
+            X509CheckFlags::ALWAYS_CHECK_SUBJECT
+        };
+        X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(check), flags.bits());
+        (X509_verify_cert(check) > 0).into()
+    }
+}
