@@ -97,11 +97,21 @@ fn main() {
     names(&mut seeds);
     our_own(&mut seeds);
     responses(&mut seeds);
+    credentials(&mut seeds);
     broker_examples::directories().iter().for_each(|bytes| seeds.add("survey_dir", bytes));
     broker_examples::reports().iter().for_each(|bytes| seeds.add("survey", bytes));
     for program in program::examples() {
         seeds.add("operations", &program);
     }
+}
+
+fn credentials(seeds: &mut Seeds) {
+    each_file(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/clients/keys"), &mut |path, bytes| {
+        seeds.add(
+            if path.extension().is_some_and(|end| end == "jaas") { "jaas" } else { "key_store" },
+            &bytes,
+        );
+    });
 }
 
 fn each_file(dir: &Path, visit: &mut impl FnMut(&Path, Vec<u8>)) {
