@@ -16,6 +16,7 @@ mod output;
 mod restore;
 mod secrets;
 mod shell;
+mod signals;
 mod state;
 mod survey_section;
 mod temporary_dir;

@@ -4,6 +4,7 @@
 //! left is removed by the next one that creates a directory at the same place. A lock on the directory tells whether its
 //! process still runs.
 
+use crate::signals::is_ignored;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag::register_conditional_default;
 use signal_hook::iterator::Signals;
@@ -78,14 +79,6 @@ fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
     };
     std::thread::Builder::new().name("signals".to_owned()).spawn(wait)?;
     Ok(())
-}
-
-/// True if this process was started to ignore the signal, such as SIGHUP with `nohup`. Only Linux reports that.
-pub(crate) fn is_ignored(signal: i32) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
-        .is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }
 
 /// Creates a directory and locks it. Another process may remove it before it is locked; then this creates the next one.

@@ -16,6 +16,8 @@ use std::time::Duration;
 
 /// How often a copy without snapshots of its own asks whether it needs that of the leader.
 const SNAPSHOT_CHECK_EVERY: Duration = Duration::from_secs(10);
+/// At a stop, the loader may be in a long load, or wait for a file handle.
+const LAST_REPORT_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Driver<N, F> {
     config: ObserverConfig,
@@ -49,7 +51,8 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
         let Some((mut copy, mut images)) = self.open else { return ended };
         // The close records what is committed, and the next run reports changes from there on.
         if copy.log.flush().await.is_ok() {
-            images.report_rest(&mut self.notify).await;
+            select(pin!(images.report_rest(&mut self.notify)), self.directory.rt.sleep(LAST_REPORT_WAIT))
+                .await;
         }
         drop(images);
         let closed = copy.close().await;
@@ -66,9 +69,13 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             Restarted::Copy(node) => self.open(*node).await?,
             Restarted::New(node) => wishes.node = node,
         }
-        let mut protocol = Protocol::new(self.config.connection.controllers.clone(), wishes);
+        let mut protocol =
+            Protocol::new(self.config.connection.controllers.clone(), wishes, self.config.once);
         let mut event = Event::Done;
         loop {
+            if let Some(failure) = self.network.renewal_failure() {
+                (self.notify)(Notice::NotRenewed(&failure));
+            }
             let (state, asked) =
                 (self.open.as_ref().map(|(copy, images)| copy.state(images.newest())), protocol.address());
             let action = protocol.next(event, state.as_ref());
@@ -137,7 +144,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             }
             (Some((id, _)), Event::Done) => {
                 (self.notify)(Notice::Snapshot(id));
-                if images.has_stopped() {
+                if images.is_stale() {
                     copy.open_again().await?;
                     images.start_again(&copy.node, &copy.log)?;
                 }
@@ -177,7 +184,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             is_caught_up,
             fetches: self.status.fetches + 1,
             lacks_own_snapshots: !images.writes_snapshots(),
-            is_image_stale: images.has_stopped(),
+            is_image_stale: images.is_stale(),
             ..self.status
         };
         (self.notify)(Notice::Status(&self.status));
@@ -191,7 +198,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             return Ok(false);
         }
         self.next_snapshot_check = now + SNAPSHOT_CHECK_EVERY;
-        Ok(images.has_stopped()
+        Ok(images.is_stale()
             || self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX))
     }
 

@@ -151,7 +151,7 @@ pub enum ControllerFault {
     #[error("its listener does not use SASL; set security.protocol to PLAINTEXT or SSL")]
     NoSasl,
     /// Its certificate is not trusted.
-    #[error("its certificate is not trusted; {0}")]
+    #[error("its certificate is not trusted")]
     Untrusted(#[source] Arc<dyn Error + Send + Sync>),
     /// Its certificate is for another host.
     #[error("its certificate is not for this host name; use one of its subject alternative names")]
@@ -169,7 +169,9 @@ pub enum ControllerFault {
     Password,
     /// The principal lacks the ACL for this operation on the cluster.
     #[error(
-        "an ACL is missing; allow it with: kafka-acls.sh --bootstrap-server BROKER --add --cluster --operation {0} --allow-principal User:NAME"
+        "an ACL is missing; {}allow it with: kafka-acls.sh --bootstrap-server BROKER --add --cluster --operation {} --allow-principal User:NAME",
+        if *.0 == "Alter" { "give the observer the cluster id, so that it does not need this wide right, or " } else { "" },
+        .0
     )]
     Acl(&'static str),
     /// A connection has ended on which the controller had answered, so the security settings are right.
@@ -185,16 +187,6 @@ pub enum ControllerFault {
         "it refused the token; check that the file of sasl.oauthbearer.token.endpoint.url has a current one"
     )]
     Token,
-    /// It refused the credentials, and their files could not be read again.
-    #[error("{refusal}. The observer has used what it read earlier")]
-    #[non_exhaustive]
-    NotRenewed {
-        /// What it refused.
-        refusal: Box<ControllerFault>,
-        /// Why the files could not be read.
-        #[source]
-        cause: Arc<dyn Error + Send + Sync>,
-    },
     /// It has started, and has not loaded the metadata yet.
     #[error("it has not loaded the metadata yet; trying again")]
     Loading,

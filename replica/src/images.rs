@@ -19,13 +19,12 @@ pub(crate) struct Images {
     log: MetadataLog,
     loader: Loader,
     /// The last image of an earlier loader. A new one has none at first.
-    earlier: Image,
+    before_restart: Image,
     node: NodeId,
     version: Option<MetadataVersion>,
     /// Changes are reported from this image on.
     reported: Option<Image>,
     writes_snapshots: bool,
-    /// The program was told that the loader has stopped.
     is_stale: bool,
 }
 
@@ -35,7 +34,7 @@ impl Images {
         Ok(Images {
             log: log.clone(),
             loader,
-            earlier: Image::default(),
+            before_restart: Image::default(),
             node,
             version: None,
             reported: None,
@@ -46,17 +45,20 @@ impl Images {
 
     /// Continues with a new loader, from the newest snapshot.
     pub(crate) fn start_again(&mut self, node: &Node, log: &MetadataLog) -> Result<(), ObserveError> {
-        self.earlier = self.newest();
+        self.before_restart = self.newest();
         (self.loader, self.log) = (Loader::start(node, log).map_err(failed)?, log.clone());
         Ok(())
     }
 
     pub(crate) fn newest(&self) -> Image {
-        std::cmp::max_by_key(self.earlier.clone(), self.loader.image(), |image| image.provenance().end_offset)
+        std::cmp::max_by_key(self.before_restart.clone(), self.loader.image(), |image| {
+            image.provenance().end_offset
+        })
     }
 
-    pub(crate) fn has_stopped(&self) -> bool {
-        self.loader.status().stopped.is_some()
+    /// True if the loader had stopped at the last update.
+    pub(crate) fn is_stale(&self) -> bool {
+        self.is_stale
     }
 
     pub(crate) fn writes_snapshots(&self) -> bool {
@@ -86,14 +88,17 @@ impl Images {
         {
             notify(Notice::MetadataVersion(version));
         }
-        match (std::mem::replace(&mut self.is_stale, stopped.is_some()), self.is_stale) {
-            (true, false) => notify(Notice::Resumed),
-            // It has other consequences than the cause that was reported before.
-            (false, true) => self.writes_snapshots = true,
-            _ => {}
+        let was_stale = std::mem::replace(&mut self.is_stale, stopped.is_some());
+        if was_stale && !self.is_stale {
+            notify(Notice::Resumed);
         }
         match (stopped, image.incomplete(), self.loader.snapshot_failure()) {
-            (Some(error), _, _) => self.without_snapshots(&error, notify),
+            (Some(_), _, _) if was_stale => {}
+            // Also after another cause, because changes are no longer reported.
+            (Some(error), _, _) => {
+                self.writes_snapshots = false;
+                notify(Notice::NoSnapshots(&error));
+            }
             (_, Some(incomplete), _) => self.without_snapshots(&incomplete, notify),
             // A new cluster has only control records at first.
             _ if image.metadata_version().is_none() && image != Image::default() => {

@@ -26,7 +26,8 @@ impl Observer {
     /// Follows the quorum until `stop` completes, and calls `notify` with what happens. It waits for a quorum that cannot be reached, and
     /// for space on a full disk. On return, everything that was fetched is durable, and the log is closed.
     ///
-    /// `notify` must not block: nothing is fetched during the call, and `stop` is not seen. Images are cheap to clone for another thread.
+    /// `notify` must not wait for another program, such as the reader of a pipe: nothing is fetched during the call, and `stop` is not seen.
+    /// Images are cheap to clone for another thread.
     /// Each committed change is reported before the return, but a crash can fall between the two. A program that must not miss one
     /// stores where it is, and compares that with [`Notice::ChangesBegin`].
     ///

@@ -1,6 +1,7 @@
 //! What an observer tells the program around it.
 
 use crate::error::ObserveError;
+use crate::security::SettingError;
 use crate::wire::Address;
 use kraftlog::codecs::features::MetadataVersion;
 use kraftlog::image::Image;
@@ -105,6 +106,8 @@ pub enum Notice<'a> {
     Resumed,
     /// The controller at this address leads another quorum. The [`ObserveError::OtherHistory`] follows, in a notice or as the result.
     OtherQuorum(&'a Address),
+    /// Certificates, passwords, or a token could not be read again. The observer uses those that it has.
+    NotRenewed(&'a SettingError),
     /// An attempt has failed, and the observer tries again.
     Retrying(&'a ObserveError),
 }

@@ -34,6 +34,6 @@ pub(crate) struct DiffArgs {
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
     let before = load(&args.a, args.from, args.threads)?;
     let after = load(args.b.as_ref().unwrap_or(&args.a), args.to, args.threads)?;
-    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), out)?;
+    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), &[], out)?;
     Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

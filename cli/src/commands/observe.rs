@@ -2,7 +2,13 @@
 
 use crate::exit::{Exit, Failure, io_cause, next_step};
 use crate::observe::{
-    args::ObserveArgs, changes::Changes, health::Health, listener, printer::Printer, report::Report, stop,
+    args::ObserveArgs,
+    changes::Changes,
+    health::Health,
+    listener,
+    printer::{OutputEnd, Printer},
+    report::Report,
+    stop,
 };
 use crate::output::{Output, add_time_to_messages, say};
 use crate::restore::shell::quote_path;
@@ -10,7 +16,7 @@ use crate::secrets::Secrets;
 use futures_util::future::{Either, select};
 use kraftlog::ErrorKind;
 use kraftlog_io::Rt;
-use kraftlog_replica::{Ended, Notice, ObserveError, Observer};
+use kraftlog_replica::{ControllerFault, Ended, Notice, ObserveError, Observer};
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
@@ -85,19 +91,23 @@ async fn observe(
     let ended = ended.map_err(|error| {
         let other = other_quorum.filter(|_| matches!(error, ObserveError::OtherHistory { .. }));
         let mut failure = failure(&error, args);
-        failure.sentence.extend(other.map(|address| format!(". Its controller is at {address}")));
+        failure.sentence.extend(other.map(|address| format!(". Its leader is at {address}; check first that this one controller was not formatted by mistake")));
         failure
     });
 
-    let printed = end.finish(printer, ended.is_err()).await;
-    let is_stalled = printed.is_none();
+    let output = end.finish(printer, ended.is_err()).await;
+    let warning = match output {
+        OutputEnd::NotRead if args.print_changes => {
+            Some("the output was not read to its end; the next run continues there")
+        }
+        OutputEnd::NotRead => Some("the output was not read to its end"),
+        OutputEnd::Closed if !args.once => Some("standard output was closed, so the observer has stopped"),
+        _ => None,
+    };
     let exit =
-        ended.and_then(|ended| verdict(ended, printed, &end, args).map_err(|failure| failure.with(failures)));
-    if is_stalled {
-        stop::exit_soon(exit.as_ref().map_or_else(|failure| failure.exit, |exit| *exit), clock);
-        let next = if args.print_changes { "; the next run prints the missing changes" } else { "" };
-        say(format_args!("warning: the output was not read to its end{next}"));
-    }
+        ended.and_then(|ended| verdict(ended, output, &end, args).map_err(|failure| failure.with(failures)));
+    stop::exit_soon(exit.as_ref().map_or_else(|failure| failure.exit, |exit| *exit), clock);
+    warning.into_iter().for_each(|text| say(format_args!("warning: {text}")));
     exit
 }
 
@@ -111,43 +121,33 @@ impl End {
         }
     }
 
-    /// Waits for the rest of the output. `None` if it was not read in time.
-    async fn finish(&self, printer: Printer, has_failed: bool) -> Option<Result<(), Failure>> {
+    /// Waits for the rest of the output.
+    async fn finish(&self, printer: Printer, has_failed: bool) -> OutputEnd {
         let mut finished = pin!(printer.finish());
-        if !has_failed && let Either::Left((printed, _)) = select(&mut finished, pin!(self.wait())).await {
-            return Some(printed);
+        if !has_failed && let Either::Left((output, _)) = select(&mut finished, pin!(self.wait())).await {
+            return output;
         }
-        timeout(OUTPUT_WAIT, finished).await.ok()
+        timeout(OUTPUT_WAIT, finished).await.unwrap_or(OutputEnd::NotRead)
     }
 }
 
-fn verdict(
-    ended: Ended,
-    printed: Option<Result<(), Failure>>,
-    end: &End,
-    args: &ObserveArgs,
-) -> Result<Exit, Failure> {
-    let text = match (printed, ended) {
-        (Some(Err(failure)), _) if failure.exit != Exit::SOUND => return Err(failure),
-        (Some(Ok(())), Ended::CaughtUp) => return Ok(Exit::SOUND),
-        (Some(Err(_)), _) if !args.once => {
-            say("warning: standard output was closed, so the observer has stopped");
-            return Ok(Exit::SOUND);
-        }
+fn verdict(ended: Ended, output: OutputEnd, end: &End, args: &ObserveArgs) -> Result<Exit, Failure> {
+    let text = match (output, ended) {
+        (OutputEnd::Failed(failure), _) => return Err(failure),
+        (OutputEnd::Complete, Ended::CaughtUp) => return Ok(Exit::SOUND),
         _ if !args.once => return Ok(Exit::SOUND),
         // For other commands, a closed pipe is a success.
-        (Some(Err(_)), Ended::CaughtUp) => "standard output was closed before its end; read all of it",
-        (Some(Err(_)), _) => "standard output was closed before the copy has caught up; read all of it",
-        (None, Ended::CaughtUp) => {
-            "the copy has caught up, but the output was not read in time; read all of it"
-        }
+        (OutputEnd::Closed, Ended::CaughtUp) => "standard output was closed before its end; read all of it",
+        (OutputEnd::Closed, _) => "standard output was closed before the copy has caught up; read all of it",
+        (_, Ended::CaughtUp) => "the copy has caught up, but the output was not read in time; read all of it",
         _ if !*end.stop.borrow() => &format!(
             "the copy has not caught up in {} seconds; run the command again, or raise --timeout",
             args.timeout
         ),
         _ => "stopped before the copy has caught up; run the command again",
     };
-    Err(Failure::new(Exit::FINDINGS, "NotCaughtUp", text))
+    let name = if ended == Ended::CaughtUp { "OutputNotRead" } else { "NotCaughtUp" };
+    Err(Failure::new(Exit::FINDINGS, name, text))
 }
 
 fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
@@ -165,5 +165,15 @@ fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
             "if the quorum runs, make a new copy in another directory; otherwise run: kraftlog verify {dir}"
         )
     });
-    Failure::of(exit, name, error).with(next_step(error).or(damaged))
+    let option = match error {
+        ObserveError::Controller { fault: ControllerFault::NoSasl | ControllerFault::NeedsTls, .. }
+            if args.config.is_some() =>
+        {
+            Some(
+                "-c takes the protocol of the first of controller.listener.names; for another listener, use --command-config",
+            )
+        }
+        _ => None,
+    };
+    Failure::of(exit, name, error).with(next_step(error).or(damaged)).with(option.map(str::to_owned))
 }

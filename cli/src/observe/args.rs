@@ -23,7 +23,7 @@ pub(crate) struct ObserveArgs {
     command_config: Option<PathBuf>,
     /// Connect as the node with this server.properties does. Its id and its directories are not used.
     #[arg(long, short, value_name = "FILE")]
-    config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
     /// The JAAS file, if the settings have no sasl.jaas.config. Default: -Djava.security.auth.login.config in KAFKA_OPTS.
     #[arg(long, value_name = "FILE")]
     jaas_config: Option<PathBuf>,
@@ -86,7 +86,9 @@ impl ObserveArgs {
         let remarks = Vec::from_iter(
             settings.remarks(key).into_iter().chain(placeholders).map(|remark| remark.to_string()),
         );
-        let mut connection = connection.map_err(|error| usage(&error).with(remarks.clone()))?;
+        let mut connection = connection.map_err(|error| {
+            usage(&error).with(remarks.clone()).with(option_for(error.key(), &settings).map(str::to_owned))
+        })?;
         remarks.iter().for_each(|remark| say(format_args!("warning: {remark}")));
         if !self.bootstrap_controller.is_empty() {
             connection.controllers.clone_from(&self.bootstrap_controller);
@@ -126,6 +128,19 @@ impl ObserveArgs {
             )
         };
         Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(remarks))
+    }
+}
+
+/// The option that may be meant if this key is missing.
+fn option_for(key: &str, settings: &Settings) -> Option<&'static str> {
+    match key {
+        _ if settings.written().get(key).is_some() => None,
+        "controller.listener.names" => {
+            Some("if this is the file of a client, give it with --command-config in place of -c")
+        }
+        _ => key.ends_with("sasl.jaas.config").then_some(
+            "--jaas-config names the JAAS file, or -Djava.security.auth.login.config in KAFKA_OPTS",
+        ),
     }
 }
 

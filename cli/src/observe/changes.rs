@@ -2,11 +2,13 @@
 
 use super::event::Event;
 use super::printed::Printed;
+use super::reader;
 use crate::exit::Failure;
-use crate::output::Output;
+use crate::output::{Output, message_time};
 use crate::secrets::Secrets;
 use crate::state::change::print_changes;
 use crate::state::threads::Threads;
+use jiff::Timestamp;
 use kraftlog::Offset;
 use kraftlog::offline::{Point, state_at_with_threads};
 use kraftlog_image::Image;
@@ -19,14 +21,16 @@ use std::time::Duration;
 /// After a crash, the changes of about this time are printed again.
 const STORE_LINES_AFTER: Duration = Duration::from_secs(1);
 /// Most records change nothing, but the copy must still have the stored offset after a crash.
-const STORE_AFTER: Duration = Duration::from_secs(60);
+const STORE_WITHOUT_LINES_AFTER: Duration = Duration::from_secs(60);
 
 /// The changes up to an image.
 pub(super) struct Span {
     pub(super) from: Start,
     pub(super) to: Image,
-    /// It stands for several answers of the leader.
+    /// Later spans were added to it, because the queue was full.
     pub(super) is_merged: bool,
+    /// When it has arrived, with `--timestamps`.
+    time: Option<Timestamp>,
 }
 
 pub(super) enum Start {
@@ -46,8 +50,12 @@ pub(crate) struct Changes {
 }
 
 impl Span {
-    pub(super) fn extend(&mut self, next: Span) {
-        (self.to, self.is_merged) = (next.to, true);
+    pub(super) fn new(from: Start, to: Image) -> Span {
+        Span { from, to, is_merged: false, time: message_time() }
+    }
+
+    pub(super) fn extend(&mut self, next: &Span) {
+        (self.to, self.is_merged) = (next.to.clone(), true);
     }
 }
 
@@ -62,31 +70,48 @@ impl Changes {
             Start::Stored(printed) => (printed.end_offset, self.image_at(*printed)),
         };
         let last = span.to.provenance().end_offset - 1;
+        let is_merged = span.is_merged || matches!(span.from, Start::Stored(_));
         let gap = match before {
             None => Some("were not printed, and the copy no longer has the state before them"),
-            Some(_) if span.is_merged => Some(
-                "follow as one difference, because the output was not read. It lacks those that were undone in between",
+            Some(_) => is_merged.then_some(
+                "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between",
             ),
-            Some(_) => None,
         };
+        // The reader of a pipe has had time for the last lines.
+        self.store_if_due();
         if let Some(gap) = gap {
             let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
             (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
             warning.print(out)?;
         }
+        let more = span
+            .time
+            .map(|time| vec![("time", format!("{time:.3}").into()), ("endOffset", (last + 1).into())]);
+        let more = more.unwrap_or_default();
         let has_lines =
-            before.map_or(Ok(true), |before| print_changes(&before, &span.to, self.secrets, out))?;
+            before.map_or(Ok(true), |before| print_changes(&before, &span.to, self.secrets, &more, out))?;
         out.flush()?;
         let has_lines = has_lines || self.unstored.is_some_and(|(_, had_lines)| had_lines);
         self.unstored = Some((Printed::up_to(&span.to), has_lines));
-        if self.clock.monotonic() >= self.stored_at + if has_lines { STORE_LINES_AFTER } else { STORE_AFTER }
-        {
-            self.store();
-        }
+        self.store_if_due();
         Ok(())
     }
 
-    pub(super) fn store(&mut self) {
+    pub(super) fn finish(mut self) {
+        if reader::will_arrive() {
+            self.store();
+        }
+    }
+
+    fn store_if_due(&mut self) {
+        let Some((_, has_lines)) = self.unstored else { return };
+        let pause = if has_lines { STORE_LINES_AFTER } else { STORE_WITHOUT_LINES_AFTER };
+        if self.clock.monotonic() >= self.stored_at + pause && reader::has_arrived() {
+            self.store();
+        }
+    }
+
+    fn store(&mut self) {
         // After a failure, the file has an older offset, which only repeats changes.
         self.unstored.take_if(|(printed, _)| printed.write(&self.dir).is_ok());
         self.stored_at = self.clock.monotonic();

@@ -7,5 +7,7 @@ pub(crate) mod health;
 pub(crate) mod listener;
 mod printed;
 pub(crate) mod printer;
+mod queue;
+mod reader;
 pub(crate) mod report;
 pub(crate) mod stop;

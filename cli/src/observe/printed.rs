@@ -1,6 +1,7 @@
 //! The file `kraftlog.printed` of a copy: up to where `--print-changes` has printed.
 //!
-//! It is durable before the first change is fetched, and is replaced only after the output was written. So it is never ahead of the output.
+//! It is durable before the first change is fetched, or a warning says that it is not; `report.rs` does that. `changes.rs` replaces it after
+//! the output has arrived, so it is never ahead of the output.
 
 use kraftlog_codecs::properties::Properties;
 use kraftlog_image::Image;

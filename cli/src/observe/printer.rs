@@ -1,22 +1,19 @@
 //! Prints for an observer on two threads, one for each stream, so that a reader that stalls holds up nothing else.
 //!
-//! The two keep the order of the calls while both streams are read. The queues are bounded: events above the limit are dropped, changes are
-//! merged into one difference, and a warning says so.
+//! The two keep the order of the calls while both streams are read.
 
 use super::changes::{Changes, Span};
 use super::event::Event;
-use crate::exit::Failure;
+use super::queue::{Job, Progress, Queue};
+use crate::exit::{Exit, Failure};
 use crate::output::{Output, OutputFormat, say_at};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
-/// For each stream. An idle quorum has two answers a second, and images share most of their memory.
-const JOBS_MAX: usize = 4096;
-/// After this time, a stream does not wait for the other one until that has printed everything.
+/// If the other stream is blocked for this long, the order is ignored until its queue is empty.
 const ORDER_WAIT: Duration = Duration::from_secs(1);
 const MESSAGES: usize = 0;
 const DATA: usize = 1;
@@ -27,24 +24,18 @@ pub(crate) struct Printer {
     ends: [oneshot::Receiver<Result<(), Failure>>; 2],
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Progress {
-    pub(super) done: u64,
-    pub(super) all: u64,
-    pub(super) unit: &'static str,
+/// How the output has ended.
+pub(crate) enum OutputEnd {
+    Complete,
+    /// Its reader has closed the pipe.
+    Closed,
+    Failed(Failure),
+    /// Its reader has not taken the rest in time.
+    NotRead,
 }
 
-enum Job {
-    /// As text or as JSON.
-    Event(Event),
-    /// As text in each format.
-    Message(Event),
-    /// `None` removes the bar.
-    Progress(Option<Progress>),
-    Changes(Span),
-    /// So many events did not fit.
-    Dropped(u64),
-}
+/// An observer must not continue without its output.
+struct StopAtPanic(watch::Sender<bool>);
 
 #[derive(Default)]
 struct Shared {
@@ -59,14 +50,6 @@ struct State {
     is_closed: bool,
 }
 
-#[derive(Default)]
-struct Queue {
-    jobs: VecDeque<(u64, Job)>,
-    /// The number of the job that is being printed.
-    printing: Option<u64>,
-    is_stalled: bool,
-}
-
 impl Printer {
     /// If standard output fails, `stop` is set.
     pub(crate) fn start(
@@ -76,11 +59,13 @@ impl Printer {
     ) -> io::Result<Printer> {
         let shared = Arc::new(Shared::default());
         let spawn = |stream, name: &str, changes| {
-            let (shared, stop, (answer, end)) = (Arc::clone(&shared), stop.clone(), oneshot::channel());
+            let (shared, stop, (answer, end)) =
+                (Arc::clone(&shared), StopAtPanic(stop.clone()), oneshot::channel());
             let print = move || {
+                let stop = stop;
                 let out = Output::new(if is_json { OutputFormat::Json } else { OutputFormat::Human });
                 let _ = answer.send(
-                    print_all(&shared, stream, out, changes).inspect_err(|_| _ = stop.send_replace(true)),
+                    print_all(&shared, stream, out, changes).inspect_err(|_| _ = stop.0.send_replace(true)),
                 );
             };
             std::thread::Builder::new().name(name.to_owned()).spawn(print).map(|_| end)
@@ -106,12 +91,16 @@ impl Printer {
     }
 
     /// Waits until everything is printed. Nothing can be added afterwards.
-    pub(crate) async fn finish(self) -> Result<(), Failure> {
+    pub(crate) async fn finish(self) -> OutputEnd {
         self.shared.lock().is_closed = true;
         self.shared.changed.notify_all();
         let [messages, data] = self.ends;
         let _ = messages.await;
-        data.await.unwrap_or_else(|_| Err(io::Error::other("its thread has ended").into()))
+        match data.await.unwrap_or_else(|_| Err(io::Error::other("its thread has ended").into())) {
+            Ok(()) => OutputEnd::Complete,
+            Err(failure) if failure.exit == Exit::SOUND => OutputEnd::Closed,
+            Err(failure) => OutputEnd::Failed(failure),
+        }
     }
 
     fn push(&self, stream: usize, job: Job) {
@@ -123,36 +112,11 @@ impl Printer {
     }
 }
 
-impl Queue {
-    fn add(&mut self, number: u64, job: Job) {
-        // Above the limit, the queue grows by at most one job of each kind.
-        let is_full = self.jobs.len() >= JOBS_MAX;
-        let mut above = self.jobs.iter_mut().skip(JOBS_MAX).map(|(_, job)| job);
-        let job = match job {
-            Job::Changes(span) => {
-                match above.find_map(|job| if let Job::Changes(last) = job { Some(last) } else { None }) {
-                    Some(last) => return last.extend(span),
-                    None => Job::Changes(span),
-                }
-            }
-            Job::Progress(_) => {
-                self.jobs.retain(|(_, older)| !matches!(older, Job::Progress(_)));
-                job
-            }
-            _ if is_full => {
-                match above.find_map(|job| if let Job::Dropped(count) = job { Some(count) } else { None }) {
-                    Some(count) => return *count += 1,
-                    None => Job::Dropped(1),
-                }
-            }
-            _ => job,
-        };
-        self.jobs.push_back((number, job));
-    }
-
-    fn is_before(&self, number: u64) -> bool {
-        let oldest = self.printing.or(self.jobs.front().map(|(oldest, _)| *oldest));
-        !self.is_stalled && oldest.is_some_and(|oldest| oldest < number)
+impl Drop for StopAtPanic {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.send_replace(true);
+        }
     }
 }
 
@@ -164,13 +128,11 @@ impl Shared {
     /// Ends the last job, and waits for the next one. `None` after the close.
     fn next(&self, stream: usize) -> Option<Job> {
         let mut state = self.lock();
-        let queue = &mut state.queues[stream];
-        (queue.printing, queue.is_stalled) = (None, queue.is_stalled && !queue.jobs.is_empty());
+        state.queues[stream].end_job();
         self.changed.notify_all();
-        let is_idle = |state: &mut State| state.queues[stream].jobs.is_empty() && !state.is_closed;
+        let is_idle = |state: &mut State| state.queues[stream].is_empty() && !state.is_closed;
         let mut state = self.changed.wait_while(state, is_idle).unwrap_or_else(PoisonError::into_inner);
-        let (number, job) = state.queues[stream].jobs.pop_front()?;
-        state.queues[stream].printing = Some(number);
+        let (number, job) = state.queues[stream].begin_job()?;
         let waited = self
             .changed
             .wait_timeout_while(state, ORDER_WAIT, |state| state.queues[1 - stream].is_before(number));
@@ -205,7 +167,7 @@ fn print_all(
             Job::Progress(progress) => progress.into_iter().for_each(|progress| draw(&mut bar, progress)),
         }
     }
-    changes.iter_mut().for_each(Changes::store);
+    changes.into_iter().for_each(Changes::finish);
     Ok(())
 }
 

@@ -4,7 +4,8 @@ use super::args::ObserveArgs;
 use super::changes::{Span, Start};
 use super::event::Event;
 use super::printed::{self, Printed, Unreadable};
-use super::printer::{Printer, Progress};
+use super::printer::Printer;
+use super::queue::Progress;
 use crate::exit::chain;
 use crate::restore::shell::quote_path;
 use kraftlog::{ErrorKind, NodeId, OpenReport};
@@ -84,6 +85,10 @@ impl<'a> Report<'a> {
             Notice::Resumed => {
                 self.inform("the snapshot of the leader could be loaded; continuing from it".to_owned(), json!({ "kind": "resumed" }))
             }
+            Notice::NotRenewed(error) => self.warn(&format!(
+                "{}. The observer uses what it has read before, but its next start would fail",
+                chain(error)
+            )),
             Notice::OtherQuorum(address) => self.other_quorum = Some(address.clone()),
             Notice::Retrying(error) => self.failure(error),
             Notice::Saved { path, .. } => self.saved(path),
@@ -143,7 +148,7 @@ impl<'a> Report<'a> {
 
     fn changes(&mut self, from: Start, to: &Image) {
         self.progress(None);
-        self.printer.changes(Span { from, to: to.clone(), is_merged: false });
+        self.printer.changes(Span::new(from, to.clone()));
     }
 
     fn saved(&mut self, path: &Path) {
@@ -191,7 +196,9 @@ impl<'a> Report<'a> {
         self.has_caught_up = false;
         self.failures.push(text.clone());
         let is_of_one_controller = !matches!(error, ObserveError::Storage { .. });
-        let may_last = error.kind() == ErrorKind::Retry || (self.has_followed && is_of_one_controller);
+        let is_awaited = !self.args.once && matches!(error, ObserveError::OtherHistory { .. });
+        let may_last =
+            error.kind() == ErrorKind::Retry || (self.has_followed && is_of_one_controller) || is_awaited;
         if may_last || self.held.len() == FAILURES_MAX {
             return self.warn(&text);
         }

@@ -1,7 +1,7 @@
 //! Ends an observer at a signal, also if nobody reads its output.
 
 use crate::exit::Exit;
-use crate::temporary_dir::is_ignored;
+use crate::signals::is_ignored;
 use kraftlog_io::{Rt, rt};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-const LAST_MESSAGE_WAIT: Duration = Duration::from_secs(1);
+const LAST_MESSAGE_WAIT: Duration = Duration::from_secs(2);
 
 /// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
 pub(crate) fn at_signal() -> io::Result<watch::Sender<bool>> {

@@ -16,11 +16,12 @@ const REMOVED_CONFIGS: [&str; 3] =
 const DROPS_CONFIGS: MetadataVersion = MetadataVersion(30);
 const TOPIC: i8 = 2;
 
-/// Prints all differences. True if there is one.
+/// Prints all differences, in JSON with the fields `more`. True if there is one.
 pub(crate) fn print_changes(
     before: &Image,
     after: &Image,
     secrets: Secrets,
+    more: &[(&str, Value)],
     out: &mut Output,
 ) -> Result<bool, Failure> {
     let mut differs = false;
@@ -31,7 +32,8 @@ pub(crate) fn print_changes(
             dropped += 1;
             continue;
         }
-        let (line, object) = describe(&difference, secrets);
+        let (line, mut object) = describe(&difference, secrets);
+        more.iter().for_each(|(name, value)| object[name] = value.clone());
         out.line(line)?;
         out.object(&object)?;
         differs = true;

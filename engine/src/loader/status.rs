@@ -15,8 +15,8 @@ pub struct LoaderStatus {
     pub voters: Option<VoterSet>,
     /// The leader that this node follows or is, from `quorum-state`. `None` during an election. Its epoch may be newer than the image.
     pub leader: Option<Leader>,
-    /// True since [`Loader::caught_up`](super::Loader::caught_up) would return an image. Before, the image may be as old as the newest snapshot.
+    /// True once [`Loader::caught_up`](super::Loader::caught_up) would return an image. Before, the image may be as old as the newest snapshot.
     pub is_caught_up: bool,
-    /// Why no more images follow.
+    /// Why no more images follow: [`LoadError::Closed`] after the close of the log.
     pub stopped: Option<LoadError>,
 }

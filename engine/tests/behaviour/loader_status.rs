@@ -52,6 +52,21 @@ on_every_backend! {
         assert_eq!(place.run(loader.caught_up()).unwrap().topics().len(), 2);
         let status = loader.status();
         assert!(status.is_caught_up && status.leader == Some(leader) && status.stopped.is_none(), "{status:?}");
+        let later = FetchAnswer::Records { bytes: data_batch(3, &[topic(3)]).into(), high_watermark: Offset(100) };
+        drop(log.apply_fetch_blocking(leader, log.durable_position(), later).unwrap());
+        place.run(loader.wait_for(Offset(4))).unwrap();
+        assert!(loader.status().is_caught_up);
+    }
+
+    fn a_node_is_its_own_leader_only_while_it_leads(place: &Place) {
+        let mut config = LogConfig::default();
+        (config.node_id, config.static_voters) = (Some(NodeId(1)), Some(voters(&[1])));
+        let log = place.open_with(config).0;
+        let loader = Loader::start_without_node(&log).unwrap();
+        log.become_leader_blocking(Epoch(3), &voters(&[1]).voters[0], &[NodeId(1)]).unwrap().durable_blocking().unwrap();
+        assert_eq!(loader.status().leader, Some(Leader { node: NodeId(1), epoch: Epoch(3) }));
+        log.resign();
+        assert_eq!(loader.status().leader, None);
     }
 
     fn after_a_restart_the_snapshot_is_not_caught_up_and_is_not_written_again(place: &Place) {

@@ -55,7 +55,7 @@ impl Dialer {
                     return Ok(stream);
                 }
                 Either::Left((Some((_, Err(error))), _)) => {
-                    // Of several, the usual one says the most: another may be of an IP version that this machine lacks.
+                    // Prefer "connection refused". Another address may be of an IP version that this machine lacks.
                     if failure.is_none() || error.kind() == io::ErrorKind::ConnectionRefused {
                         failure = Some(error);
                     }

@@ -10,7 +10,7 @@ mod scram;
 mod tls_fault;
 
 use crate::error::ControllerFault;
-use crate::security::ConnectionConfig;
+use crate::security::{ConnectionConfig, SettingError};
 use crate::wire::{Address, Request, Response};
 use connection::Connection;
 use dial::Dialer;
@@ -30,6 +30,11 @@ pub(crate) trait Network {
 
     /// The next request may reach another process with the same host name.
     fn disconnect(&mut self) {}
+
+    /// Why the credentials could not be read again. Each failure is returned once.
+    fn renewal_failure(&mut self) -> Option<SettingError> {
+        None
+    }
 }
 
 /// Keeps one connection.
@@ -56,8 +61,7 @@ impl Tcp {
         let (credentials, timeout) = (self.renewal.current().await, self.connect_timeout);
         let connect =
             async { login::open(self.dialer.connect(to).await?, &to.host, &credentials, timeout).await };
-        let login = within(timeout, connect).await?;
-        self.renewal.explain(login)
+        within(timeout, connect).await?
     }
 
     async fn ask_on(
@@ -67,8 +71,7 @@ impl Tcp {
     ) -> Result<Response, ControllerFault> {
         if connection.next_login.is_some_and(|due| due <= Instant::now()) {
             let credentials = self.renewal.current().await;
-            self.renewal
-                .explain(login::authenticate(connection, &credentials, self.connect_timeout).await)?;
+            login::authenticate(connection, &credentials, self.connect_timeout).await?;
         }
         connection.ask(request, self.request_timeout).await
     }
@@ -95,5 +98,9 @@ impl Network for Tcp {
 
     fn disconnect(&mut self) {
         self.open = None;
+    }
+
+    fn renewal_failure(&mut self) -> Option<SettingError> {
+        self.renewal.failure.take()
     }
 }

@@ -2,7 +2,6 @@
 //!
 //! If they cannot be read, for example in the middle of a renewal, the last good ones stay in use.
 
-use crate::error::ControllerFault;
 use crate::security::{ConnectionConfig, Credentials, SettingError, Source};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,10 +18,9 @@ pub(super) struct Renewal {
     credentials: Credentials,
     read_at: Instant,
     reading: Option<JoinHandle<Result<Credentials, SettingError>>>,
-    /// Why the last reading has failed.
-    failure: Option<SettingError>,
-    /// The credentials have worked. Before that, a file that could be read only once does not explain a refusal.
-    has_worked: bool,
+    has_failed: bool,
+    /// The first failure since the last good reading, until it is reported.
+    pub(super) failure: Option<SettingError>,
 }
 
 impl Renewal {
@@ -34,7 +32,7 @@ impl Renewal {
             read_at: Instant::now(),
             reading: None,
             failure: None,
-            has_worked: false,
+            has_failed: false,
         }
     }
 
@@ -45,23 +43,14 @@ impl Renewal {
             if let Ok(read) = timeout(wait, reading).await {
                 (self.reading, self.read_at) = (None, Instant::now());
                 match read {
-                    Ok(Ok(credentials)) => (self.credentials, self.failure) = (credentials, None),
-                    Ok(Err(failure)) => self.failure = Some(failure),
-                    Err(_) => {}
+                    Ok(Ok(credentials)) => (self.credentials, self.has_failed) = (credentials, false),
+                    Ok(Err(failure)) if !self.has_failed => {
+                        (self.failure, self.has_failed) = (Some(failure), true)
+                    }
+                    _ => {}
                 }
             }
         }
         self.credentials.clone()
-    }
-
-    /// Takes the result of a login. A refusal of old credentials also says why they are old.
-    pub(super) fn explain<T>(&mut self, login: Result<T, ControllerFault>) -> Result<T, ControllerFault> {
-        self.has_worked |= login.is_ok();
-        login.map_err(|fault| match &self.failure {
-            Some(cause) if self.has_worked && fault.needs_operator() => {
-                ControllerFault::NotRenewed { refusal: Box::new(fault), cause: Arc::new(cause.clone()) }
-            }
-            _ => fault,
-        })
     }
 }

@@ -38,11 +38,14 @@ pub(super) fn of_certificate(result: X509VerifyResult) -> ControllerFault {
         codes::X509_V_ERR_EE_KEY_TOO_SMALL | codes::X509_V_ERR_CA_KEY_TOO_SMALL => {
             "its chain has a key of less than 1,024 bits, which is not supported; renew it"
         }
+        codes::X509_V_ERR_APPLICATION_VERIFICATION => {
+            "its chain has an RSA key of less than 1,024 bits or a curve of less than 224, or its key usage lacks digitalSignature; renew it"
+        }
         codes::X509_V_ERR_INVALID_CA | codes::X509_V_ERR_KEYUSAGE_NO_CERTSIGN => {
             "its issuer is not a CA; let a CA sign it"
         }
         codes::X509_V_ERR_INVALID_PURPOSE => {
-            "its key usage, or that of an issuer, does not allow a TLS server; renew it with serverAuth"
+            "its key usage does not allow a TLS server; renew it with serverAuth"
         }
         _ => &format!("its chain breaks a rule of X.509 ({}); renew it", result.error_string()),
     };

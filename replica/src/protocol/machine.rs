@@ -23,8 +23,8 @@ enum Phase {
 }
 
 impl Protocol {
-    pub(crate) fn new(controllers: Vec<Address>, wishes: Wishes) -> Protocol {
-        let retry = Retry::new(controllers);
+    pub(crate) fn new(controllers: Vec<Address>, wishes: Wishes, once: bool) -> Protocol {
+        let retry = Retry::new(controllers, !once);
         Protocol {
             wishes,
             phase: Phase::Search(Search::new(retry.address())),

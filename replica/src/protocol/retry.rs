@@ -24,15 +24,19 @@ pub(super) struct Retry {
     configured: usize,
     turn: usize,
     pause: Duration,
-    /// Refusals of a leader, since any controller was seen that may be of the right quorum.
+    /// Refusals since the copy has accepted an answer.
     by_quorum: usize,
+    /// Leaders with another history, since an address has failed that may be of the right quorum.
+    by_history: usize,
+    /// Also before it has followed, such an address keeps the observer from stopping.
+    waits_for_all: bool,
     /// Refusals since any controller has accepted the connection and the cluster id.
     by_controllers: usize,
     has_followed: bool,
 }
 
 impl Retry {
-    pub(super) fn new(addresses: Vec<Address>) -> Retry {
+    pub(super) fn new(addresses: Vec<Address>, waits_for_all: bool) -> Retry {
         assert!(!addresses.is_empty(), "an observer needs the address of a controller");
         let configured = addresses.len();
         Retry {
@@ -41,6 +45,8 @@ impl Retry {
             turn: 0,
             pause: PAUSE_MIN,
             by_quorum: 0,
+            by_history: 0,
+            waits_for_all,
             by_controllers: 0,
             has_followed: false,
         }
@@ -77,7 +83,7 @@ impl Retry {
     }
 
     pub(super) fn stored(&mut self) {
-        (self.pause, self.by_quorum, self.has_followed) = (PAUSE_MIN, 0, true);
+        (self.pause, self.by_quorum, self.by_history, self.has_followed) = (PAUSE_MIN, 0, 0, true);
     }
 
     /// The pause before the next attempt, or `None` to stop.
@@ -92,19 +98,26 @@ impl Retry {
             } => {
                 return Some(PAUSE_LONG);
             }
-            // This one may be of our quorum and come back, also if another address now belongs to another quorum.
+            // This one may be of our cluster and come back, also if another address now belongs to another cluster.
             ObserveError::Controller { .. } if self.has_followed => {
-                (self.by_controllers, self.by_quorum) = (0, 0)
+                (self.by_controllers, self.by_history) = (0, 0)
             }
-            ObserveError::Controller { .. } if error.kind() == ErrorKind::Retry => {}
+            ObserveError::Controller { .. } if error.kind() == ErrorKind::Retry => {
+                if self.waits_for_all {
+                    self.by_history = 0;
+                }
+            }
             ObserveError::Controller {
                 fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
                 ..
             } => self.by_quorum += 1,
             ObserveError::Controller { .. } | ObserveError::OtherCluster { .. } => self.by_controllers += 1,
+            ObserveError::OtherHistory { .. } => self.by_history += 1,
             _ => self.by_quorum += 1,
         }
-        if self.by_quorum.max(self.by_controllers) >= REFUSALS_MAX.max(self.addresses.len()) {
+        if self.by_quorum >= REFUSALS_MAX
+            || self.by_history.max(self.by_controllers) >= REFUSALS_MAX.max(self.addresses.len())
+        {
             return None;
         }
         self.turn += 1;

@@ -16,10 +16,10 @@ type Places = (Index<SslContext, Vec<Identity>>, Index<Ssl, Arc<OnceLock<Choice>
 static PLACES: LazyLock<Result<Places, ErrorStack>> =
     LazyLock::new(|| Ok((SslContext::new_ex_index()?, Ssl::new_ex_index()?)));
 
-/// What a server got that has asked for a certificate.
+/// What was sent to a server that asked for a certificate.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Choice {
-    #[error("it asks for one, and none is configured")]
+    #[error("it asks for one, and none is configured, or the store has no private key")]
     NoKeystore,
     #[error("none of the {0} certificate(s) there is from an issuer that it names, so none was sent")]
     NoneFits(usize),

@@ -147,7 +147,7 @@ impl Source {
             if keys.listener.is_some() { "sasl.mechanism.controller.protocol" } else { "sasl.mechanism" };
         Ok(Credentials {
             sasl: self.has_sasl.then(|| Sasl::read(keys, mechanism, &self.java)).transpose()?,
-            tls: self.has_tls.then(|| Tls::read(keys)).transpose()?,
+            tls: self.has_tls.then(|| Tls::read(keys, &self.java)).transpose()?,
         })
     }
 }

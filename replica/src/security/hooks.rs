@@ -1,14 +1,16 @@
-//! Two callbacks of OpenSSL for which the crate `openssl` has no safe form.
+//! The calls of OpenSSL for which the crate `openssl` has no safe form.
 #![expect(unsafe_code, reason = "the crate `openssl` lacks these functions")]
 
 use foreign_types::ForeignTypeRef;
+use openssl::nid::Nid;
 use openssl::ssl::{SslContextBuilder, SslRef};
 use openssl::stack::StackRef;
 use openssl::x509::verify::X509CheckFlags;
 use openssl::x509::{X509Name, X509NameRef, X509Ref};
 use openssl_sys::{
-    SSL, SSL_CTX, X509, X509_STORE_CTX, X509_VERIFY_PARAM, X509_VERIFY_PARAM_set_hostflags, X509_verify_cert,
-    stack_st_X509_NAME,
+    GEN_DNS, SSL, SSL_CTX, X509, X509_STORE_CTX, X509_VERIFY_PARAM, X509_VERIFY_PARAM_set_hostflags,
+    X509_get_extended_key_usage, X509_get_key_usage, X509_verify_cert, X509v3_KU_DIGITAL_SIGNATURE,
+    XKU_ANYEKU, stack_st_X509_NAME,
 };
 use std::ffi::{c_int, c_void};
 use std::ptr::null_mut;
@@ -39,9 +41,24 @@ pub(super) fn on_certificate_request<R: CertificateRequest>(builder: &mut SslCon
 }
 
 /// As in Java, the common name of a server counts as its host only if it has no DNS names. OpenSSL 4.1 uses it always or never.
+/// Of several common names, Java takes the most specific one and OpenSSL any, so none of them counts.
 pub(super) fn use_common_name_without_dns_names(builder: &mut SslContextBuilder) {
     // SAFETY: the builder owns a valid context, and the callback does not use its argument.
     unsafe { SSL_CTX_set_cert_verify_callback(builder.as_ptr(), verify, null_mut()) };
+}
+
+/// True unless the certificate has a key usage without digital signatures.
+pub(super) fn may_sign(certificate: &X509Ref) -> bool {
+    // SAFETY: the certificate is valid. The call fills its cache of extensions, under the lock of OpenSSL.
+    unsafe { X509_get_key_usage(certificate.as_ptr()) & X509v3_KU_DIGITAL_SIGNATURE != 0 }
+}
+
+/// True if the certificate has `anyExtendedKeyUsage`.
+pub(super) fn has_any_usage(certificate: &X509Ref) -> bool {
+    // SAFETY: as in `may_sign`.
+    let usages = unsafe { X509_get_extended_key_usage(certificate.as_ptr()) };
+    // Without the extension, all bits are set.
+    usages != u32::MAX && usages & XKU_ANYEKU != 0
 }
 
 unsafe extern "C" fn answer<R: CertificateRequest>(ssl: *mut SSL, _: *mut c_void) -> c_int {
@@ -58,9 +75,12 @@ unsafe extern "C" fn verify(check: *mut X509_STORE_CTX, _: *mut c_void) -> c_int
     // SAFETY: OpenSSL calls this in place of `X509_verify_cert`, with a valid check that owns its parameters and has the first
     // certificate of the server. It refuses an empty chain before.
     unsafe {
-        let names = X509Ref::from_ptr(X509_STORE_CTX_get0_cert(check)).subject_alt_names();
-        let has_dns_names = names.iter().flatten().any(|name| name.dnsname().is_some());
-        let flags = if has_dns_names {
+        let certificate = X509Ref::from_ptr(X509_STORE_CTX_get0_cert(check));
+        // By the type, because `dnsname` leaves out a name that is not UTF-8.
+        let has_dns_names =
+            certificate.subject_alt_names().iter().flatten().any(|name| (*name.as_ptr()).type_ == GEN_DNS);
+        let flags = if has_dns_names || certificate.subject_name().entries_by_nid(Nid::COMMONNAME).count() > 1
+        {
             X509CheckFlags::NEVER_CHECK_SUBJECT
         } else {
             X509CheckFlags::ALWAYS_CHECK_SUBJECT

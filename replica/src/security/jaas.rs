@@ -32,7 +32,7 @@ struct Parser<'a> {
 pub(super) fn modules(text: &str) -> Result<Vec<Options>, SyntaxError> {
     let mut parser = Parser::new(text)?;
     let mut modules = vec![parser.module()?];
-    // Only the first one is needed, so what follows may have any form.
+    // Kafka takes only one module here. Files with any text after it have worked with earlier releases.
     while let Ok(next) = parser.module() {
         modules.push(next);
     }

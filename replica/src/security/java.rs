@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 const JAAS_FILE: &str = "java.security.auth.login.config";
 
-/// Java's system properties. They name the JAAS file, and fill the `${name}` in it. The default has none.
+/// Java's system properties. They name the JAAS file, fill the `${name}` in it, and may name the truststore. The default has none.
 #[derive(Clone, Default)]
 pub struct JavaProperties {
     values: BTreeMap<String, String>,
@@ -31,6 +31,7 @@ impl JavaProperties {
         for (name, value) in
             options.split_whitespace().filter_map(|word| word.strip_prefix("-D")?.split_once('='))
         {
+            let value = value.trim_matches(['"', '\'']);
             if name == JAAS_FILE {
                 // A second = tells Java to read no other file.
                 let path = value.strip_prefix('=').unwrap_or(value);
@@ -43,6 +44,10 @@ impl JavaProperties {
     /// Names the JAAS file, as `-Djava.security.auth.login.config` does.
     pub fn set_jaas_file(&mut self, path: impl Into<PathBuf>) {
         self.jaas_file = Some(path.into());
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(String::as_str)
     }
 
     pub(super) fn jaas_file(&self) -> Option<&PathBuf> {

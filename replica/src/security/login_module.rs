@@ -40,8 +40,12 @@ impl<'a> LoginModules<'a> {
         let Some(path) = java.jaas_file() else {
             let is_ignored = keys.settings.written().get(JAAS).is_some();
             return Err(found.error(format!(
-                "it is not set{}; set it, or name a JAAS file with --jaas-config, or with -Djava.security.auth.login.config in KAFKA_OPTS",
-                if is_ignored { ", and a node ignores sasl.jaas.config without listener and mechanism" } else { "" }
+                "it is not set{}; set it, or name a JAAS file",
+                if is_ignored {
+                    ", and a node ignores sasl.jaas.config without listener and mechanism"
+                } else {
+                    ""
+                }
             )));
         };
         found.file = Some((path, java));

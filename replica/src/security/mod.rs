@@ -8,6 +8,7 @@ mod java;
 mod keys;
 mod login_module;
 mod sasl;
+mod server_certificate;
 mod store;
 mod stores;
 #[cfg(test)]

@@ -1,12 +1,15 @@
 //! Finds the truststore and the key store in the settings, and names the setting that is wrong.
 
+use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
 use super::store::{self, Budget, Identity, Store, StoreError, pem};
 use kraftlog::settings::read_file;
 use openssl::x509::X509;
+use std::fmt::Display;
 use std::path::Path;
 
 const TRUSTSTORE: &str = "ssl.truststore.location";
+const JAVA_TRUSTSTORE: &str = "javax.net.ssl.trustStore";
 const KEYSTORE: &str = "ssl.keystore.location";
 const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
 const KEY_PASSWORD: &str = "ssl.key.password";
@@ -16,26 +19,35 @@ const INLINE_CHAIN: &str = "ssl.keystore.certificate.chain";
 /// Java allows 5,000,000 each for the checksum, the certificates, and a key.
 const ITERATIONS_MAX: u64 = 15_000_000;
 
-/// The configured certificates, or else those of the system. At least one.
-pub(super) fn trusted(keys: &Keys<'_>) -> Result<Vec<X509>, SettingError> {
-    let (source, store) = match keys.get(INLINE_TRUSTED)? {
-        Some(text) => (INLINE_TRUSTED, Some(inline(keys, INLINE_TRUSTED, text)?)),
-        None => {
-            (TRUSTSTORE, open(keys, TRUSTSTORE, "ssl.truststore.password", &mut Budget::new(ITERATIONS_MAX))?)
-        }
-    };
-    let (trusted, advice) = match store {
-        Some(store) if source == TRUSTSTORE => {
-            (store.trusted, "name a PEM file, or a store into which keytool has imported the certificate")
-        }
-        Some(store) => (store.trusted, "set it to certificates in PEM"),
-        None => {
-            let of_system = rustls_native_certs::load_native_certs().certs;
-            (
-                of_system.iter().filter_map(|der| X509::from_der(der).ok()).collect(),
-                "set it, because this system has none",
+/// The configured certificates, or else those of Java's property, or else those of the system. At least one.
+pub(super) fn trusted(keys: &Keys<'_>, java: &JavaProperties) -> Result<Vec<X509>, SettingError> {
+    let budget = &mut Budget::new(ITERATIONS_MAX);
+    let (source, trusted, advice) = if let Some(text) = keys.get(INLINE_TRUSTED)? {
+        (INLINE_TRUSTED, inline(keys, INLINE_TRUSTED, text)?.trusted, "set it to certificates in PEM")
+    } else if let Some(store) = open(keys, TRUSTSTORE, "ssl.truststore.password", budget)? {
+        (
+            TRUSTSTORE,
+            store.trusted,
+            "name a PEM file, or a store into which keytool has imported the certificate",
+        )
+    } else if let Some(path) = java.get(JAVA_TRUSTSTORE) {
+        let failed = |cause: &dyn Display| {
+            keys.error(
+                TRUSTSTORE,
+                format!("it is not set, and for the store of -D{JAVA_TRUSTSTORE}: {cause}"),
             )
-        }
+        };
+        let bytes = read_file(Path::new(path)).map_err(|cause| failed(&cause))?;
+        let store = store::read(&bytes, java.get("javax.net.ssl.trustStorePassword"), budget);
+        (
+            TRUSTSTORE,
+            store.map_err(|cause| failed(&cause))?.trusted,
+            "set it, because the store of Java's property has none",
+        )
+    } else {
+        let of_system = rustls_native_certs::load_native_certs().certs;
+        let of_system = of_system.iter().filter_map(|der| X509::from_der(der).ok()).collect();
+        (TRUSTSTORE, of_system, "set it, because this system has none")
     };
     if trusted.is_empty() {
         return Err(keys.error(source, format!("no trusted certificate was found; {advice}")));
@@ -43,7 +55,7 @@ pub(super) fn trusted(keys: &Keys<'_>) -> Result<Vec<X509>, SettingError> {
     Ok(trusted)
 }
 
-/// The client certificates. None if no key store is configured.
+/// The client certificates. None if no key store is configured, or if it has no key.
 pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
     let budget = &mut Budget::new(ITERATIONS_MAX);
     let (source, store) = match keys.get(INLINE_KEY)? {
@@ -54,7 +66,11 @@ pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
     };
     let Some(Store { keys: mut entries, .. }) = store else { return Ok(Vec::new()) };
     if entries.is_empty() {
-        return Err(keys.error(source, "it contains no private key"));
+        return if source == KEYSTORE {
+            Ok(Vec::new())
+        } else {
+            Err(keys.error(source, "it contains no private key"))
+        };
     }
     entries.retain(|entry| !entry.chain.is_empty());
     if entries.is_empty() {
@@ -84,13 +100,16 @@ fn open(
     budget: &mut Budget,
 ) -> Result<Option<Store>, SettingError> {
     let Some(path) = keys.get(location)? else { return Ok(None) };
+    if path.is_empty() {
+        return Err(keys.error(location, "it is empty; name a file, or remove the line"));
+    }
     let bytes = read_file(Path::new(path)).map_err(|cause| keys.error(location, cause))?;
     // A PEM file needs no password, so a provider that fails for it does not matter.
     let value = keys.get(password);
     match store::read(&bytes, value.as_ref().ok().copied().flatten(), budget) {
         Ok(store) => Ok(Some(store)),
         Err(StoreError::Password) if value?.is_none() => {
-            Err(keys.error(location, format!("{password} is wrong: it is not set")))
+            Err(keys.error(location, format!("the file needs a password; set {password}")))
         }
         Err(StoreError::Password) => Err(keys.error(location, format!("{password} is wrong"))),
         Err(cause) => Err(keys.error(location, cause)),

@@ -1,23 +1,17 @@
 //! The settings of OpenSSL, which checks chain, dates, and host name. They follow Java; `docs/differences.md` has the exceptions.
 
 use super::client_certificate;
-use super::hooks;
+use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
+use super::server_certificate;
 use super::stores;
 use openssl::error::ErrorStack;
-use openssl::ssl::{
-    Ssl, SslContext, SslContextBuilder, SslMethod, SslMode, SslOptions, SslVerifyMode, SslVersion,
-};
-use openssl::x509::store::X509StoreBuilder;
-use openssl::x509::verify::X509VerifyFlags;
-use openssl::x509::{X509, X509StoreContextRef, X509VerifyResult};
-use openssl_sys::{X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CERT_NOT_YET_VALID};
+use openssl::ssl::{Ssl, SslContext, SslContextBuilder, SslMethod, SslMode, SslOptions, SslVersion};
+use openssl::x509::X509;
 use std::net::IpAddr;
 
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const SUITES: &str = "ssl.cipher.suites";
-/// Keys of at least 1,024 bits, as in Java, and no signatures with SHA-1 or MD5.
-const SECURITY_LEVEL: u32 = 1;
 /// For TLS 1.2. The default of OpenSSL lacks the suites for DSA, which old versions of keytool choose.
 const DEFAULT_SUITES: &str = "HIGH:!aNULL:!eNULL:!PSK:!SRP";
 
@@ -28,11 +22,11 @@ pub(crate) struct Tls {
 }
 
 impl Tls {
-    pub(super) fn read(keys: &Keys<'_>) -> Result<Tls, SettingError> {
+    pub(super) fn read(keys: &Keys<'_>, java: &JavaProperties) -> Result<Tls, SettingError> {
         let failed = |error: ErrorStack| {
             keys.error("security.protocol", format!("TLS is not available: {}", reason(&error)))
         };
-        let mut builder = builder(stores::trusted(keys)?).map_err(failed)?;
+        let mut builder = builder(stores::trusted(keys, java)?).map_err(failed)?;
         let (enabled, suites) = (keys.list(PROTOCOLS)?, keys.list(SUITES)?);
         let mut versions = vec![("TLSv1.2", SslVersion::TLS1_2), ("TLSv1.3", SslVersion::TLS1_3)];
         versions.retain(|(name, _)| enabled.is_empty() || enabled.contains(name));
@@ -85,34 +79,13 @@ pub(crate) fn reason(error: &ErrorStack) -> &str {
 }
 
 fn builder(trusted: Vec<X509>) -> Result<SslContextBuilder, ErrorStack> {
-    let mut store = X509StoreBuilder::new()?;
-    trusted.iter().try_for_each(|certificate| store.add_cert(certificate.clone()))?;
     let mut builder = SslContext::builder(SslMethod::tls_client())?;
-    builder.set_verify_cert_store(store.build())?;
-    // Each certificate of a truststore is trusted, not only roots.
-    builder.verify_param_mut().set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
-    builder.set_verify_callback(SslVerifyMode::PEER, move |is_valid, check| {
-        is_valid || ignores_dates(check, &trusted)
-    });
-    hooks::use_common_name_without_dns_names(&mut builder);
-    builder.set_security_level(SECURITY_LEVEL);
+    server_certificate::install(&mut builder, trusted)?;
     builder.set_cipher_list(DEFAULT_SUITES)?;
     builder.set_options(SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
     // A write that had to wait is repeated with another buffer.
     builder.set_mode(SslMode::ACCEPT_MOVING_WRITE_BUFFER | SslMode::ENABLE_PARTIAL_WRITE);
     Ok(builder)
-}
-
-/// An issuer in the truststore has no dates (RFC 5280, 6.1.1), but OpenSSL would check them.
-fn ignores_dates(check: &mut X509StoreContextRef, trusted: &[X509]) -> bool {
-    let ignores =
-        matches!(check.error().as_raw(), X509_V_ERR_CERT_HAS_EXPIRED | X509_V_ERR_CERT_NOT_YET_VALID)
-            && check.error_depth() > 0
-            && check.current_cert().is_some_and(|current| trusted.iter().any(|other| other == current));
-    if ignores {
-        check.set_error(X509VerifyResult::OK);
-    }
-    ignores
 }
 
 /// Allows only these suites, which have Java's names. False if this version has none of them.

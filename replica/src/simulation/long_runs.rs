@@ -15,12 +15,13 @@ fn conflict() -> Vec<u8> {
 
 /// One listed controller was formatted as standalone by mistake, and the quorum was silent for three seconds.
 #[test]
-fn another_history_stops_a_running_observer_only_if_it_has_all_addresses() {
-    for (strays, stops) in [(1, false), (3, true)] {
+fn another_history_stops_a_service_only_if_it_has_all_addresses() {
+    for (strays, stops, good_answers) in [(1, false, 20), (3, true, 20), (1, false, 0), (3, true, 0)] {
         let (mut world, stray, mut answers) = (World::with_copy(), Model::new(2), 0..);
+        world.config.connection.controllers = [1, 2, 3].map(address).to_vec();
         world.config.once = false;
         let ended = world.run(MINUTE, |asked| match answers.next() {
-            Some(..20) => honest(asked),
+            Some(number) if number < good_answers => honest(asked),
             _ if asked.to.port <= strays => Ok(stray.answer(&address(2), asked.request)),
             _ => Err(ControllerFault::Closed),
         });

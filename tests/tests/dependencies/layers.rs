@@ -22,7 +22,7 @@ fn each_layer_imports_only_from_those_below_it() {
             .unwrap_or_else(|| panic!("give `{name}` a place in ORDER"))
     };
     let mut upwards = Vec::new();
-    for (from, imported) in imports() {
+    for (from, imported) in imports("engine") {
         let above = imported.iter().filter(|to| layer(to) > layer(&from));
         upwards.extend(above.map(|to| format!("{} imports crate::{}", from.join("::"), to.join("::"))));
     }
@@ -32,7 +32,8 @@ fn each_layer_imports_only_from_those_below_it() {
 /// `restore` is in every build, and the others are not.
 #[test]
 fn no_tool_imports_another_one() {
-    for (from, imported) in imports().iter().filter(|(from, _)| from.len() > 1 && from[0] == "tools") {
+    for (from, imported) in imports("engine").iter().filter(|(from, _)| from.len() > 1 && from[0] == "tools")
+    {
         let other = imported.iter().find(|to| to.len() > 1 && to[0] == "tools" && to[1] != from[1]);
         assert_eq!(other, None, "{from:?}");
     }
@@ -40,7 +41,11 @@ fn no_tool_imports_another_one() {
 
 #[test]
 fn no_files_import_each_other_in_a_circle() {
-    let (imports, mut visited, mut circles) = (imports(), BTreeSet::new(), Vec::new());
+    ["engine", "replica"].into_iter().for_each(has_no_circle);
+}
+
+fn has_no_circle(folder: &str) {
+    let (imports, mut visited, mut circles) = (imports(folder), BTreeSet::new(), Vec::new());
     // Each entry is a chain of imports. The stack makes the search depth-first.
     let mut chains: Vec<Vec<&Module>> = imports.keys().map(|module| vec![module]).collect();
     while let Some(chain) = chains.pop() {
@@ -132,8 +137,8 @@ fn sources_of(folder: &str) -> BTreeMap<Module, String> {
 }
 
 /// For each file, the other files that its code names.
-fn imports() -> BTreeMap<Module, BTreeSet<Module>> {
-    let sources = sources();
+fn imports(folder: &str) -> BTreeMap<Module, BTreeSet<Module>> {
+    let sources = sources_of(folder);
     let file_of = |mut path: Module| {
         while !sources.contains_key(&path) {
             path.pop();

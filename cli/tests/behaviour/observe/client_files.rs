@@ -1,6 +1,6 @@
 //! Each file of `tests/clients` has the stored verdict of Kafka's client, or says why it has another one.
 
-use super::listener::{Listener, clients, table};
+use super::listener::{Listener, clients, key_file, table};
 use super::quorum::{Observing, listen, quorum_behind};
 use crate::support::{Place, Ran};
 use std::collections::BTreeMap;
@@ -74,5 +74,29 @@ fn the_manual_names_each_file_with_another_verdict() {
     for row in table("verdicts.tsv") {
         let differs = header(&String::from_utf8_lossy(&file(&row[0])), "differs").is_some();
         assert_eq!(manual.contains(&format!("`{}`", row[0])), differs, "{}", row[0]);
+    }
+}
+
+#[test]
+fn a_store_above_a_limit_is_refused() {
+    let place = Place::new(
+        "security.protocol=SSL\nssl.truststore.location=store\nssl.truststore.password=store-secret",
+    );
+    // Between its header and its checksum, this file has one key.
+    let jks = key_file("client.jks");
+    let keys = [&jks[..8], &65_u32.to_be_bytes(), &jks[12..jks.len() - 20].repeat(65)].concat();
+    // This file ends with the salt of its checksum and 10,000 iterations. A larger number takes two bytes of the salt.
+    let mut iterations = key_file("client.p12");
+    let tail = iterations.len() - 26;
+    assert_eq!([&iterations[tail..tail + 2], &iterations[tail + 22..]].concat(), [4, 20, 2, 2, 0x27, 0x10]);
+    iterations[tail + 1] = 18;
+    iterations[tail + 20..].copy_from_slice(&[2, 4, 0x7f, 0, 0, 0]);
+    let certificates = key_file("ca.pem").repeat(10_001);
+    for (store, limit) in
+        [(keys, "64 keys"), (iterations, "15000000 iterations"), (certificates, "10000 certificates")]
+    {
+        place.write("store", store);
+        let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]);
+        assert!(ran.code == 2 && ran.err.contains(limit), "{}", ran.err);
     }
 }

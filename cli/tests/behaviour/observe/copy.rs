@@ -69,7 +69,7 @@ fn another_history_another_identity_and_the_directory_of_a_node_are_refused() {
     let before = segment();
     for (more, text) in [
         (&[][..], "formatted again"),
-        (&[], "Its controller is at 127.0.0.1:"),
+        (&[], "Its leader is at 127.0.0.1:"),
         (&["--dir", "old"], "belongs to a broker or a controller"),
         (&["--node-id", "77"], "previous node id 77 in"),
         (&["--cluster-id", "elsewhere"], "elsewhere"),

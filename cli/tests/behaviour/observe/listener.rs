@@ -51,6 +51,8 @@ pub(super) struct Listener {
 pub(super) struct Seen {
     pub(super) connections: Vec<TcpStream>,
     pub(super) logins: usize,
+    /// What the clients have sent for them.
+    pub(super) messages: Vec<String>,
     /// The accepted token.
     pub(super) token: String,
 }
@@ -153,6 +155,7 @@ impl Listener {
         r.take(1)?;
         let message = std::str::from_utf8(r.bytes()?)?;
         let mut seen = self.seen.lock().unwrap();
+        seen.messages.push(message.to_owned());
         let answer = match &*login.mechanism {
             "PLAIN" => table("users.tsv")
                 .iter()
@@ -187,6 +190,7 @@ impl Login {
         let Some((password, earlier)) = self.scram.take() else {
             let bare = message.strip_prefix("n,,")?;
             let (user, nonce) = bare.strip_prefix("n=")?.split_once(",r=")?;
+            let nonce = nonce.trim_end_matches(",tokenauth=true");
             let challenge = format!("r={nonce}server,s={},i=4096", encode_block(SALT));
             let password = table("users.tsv").into_iter().find(|row| row[0] == user)?.pop()?;
             self.scram = Some((password, format!("{bare},{challenge}")));

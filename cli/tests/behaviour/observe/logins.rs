@@ -42,7 +42,7 @@ fn the_next_login_takes_the_new_token() {
     let place = Place::empty();
     let url = format!("file://{}", place.write("token", key_file("token.jwt")).display());
     let settings = format!(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config=M required;\nsasl.oauthbearer.token.endpoint.url={url}"
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config=M required extension_pool=7;\nsasl.oauthbearer.token.endpoint.url={url}"
     );
     let (_leader, listener) = secured(&place, "oauth", 2000, &settings);
     let _observer = follow(&place);
@@ -53,6 +53,28 @@ fn the_next_login_takes_the_new_token() {
         seen.logins
     };
     until(|| listener.seen.lock().unwrap().logins > logins);
+    assert_eq!(
+        listener.seen.lock().unwrap().messages.last().unwrap(),
+        "n,,\x01auth=Bearer renewed\x01pool=7\x01\x01"
+    );
+}
+
+#[test]
+fn the_next_login_asks_the_config_provider_again() {
+    let place = Place::empty();
+    let secrets = place.write("secrets", "user=backup\n");
+    let settings = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nconfig.providers=f\n\
+        config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+        sasl.jaas.config=M required username=${{f:{0}:user}} password=${{f:{0}:user}}-secret tokenauth=true;",
+        secrets.display()
+    );
+    let (_leader, listener) = secured(&place, "sasl", 2000, &settings);
+    let _observer = follow(&place);
+    place.write("secrets", "user=admin\n");
+    let is_renewed =
+        |message: &String| message.starts_with("n,,n=admin,") && message.ends_with(",tokenauth=true");
+    until(|| listener.seen.lock().unwrap().messages.iter().any(is_renewed));
 }
 
 #[test]
@@ -67,17 +89,17 @@ fn a_certificate_is_read_again_and_a_file_that_cannot_be_read_keeps_the_old_one(
         "security.protocol=SSL\nssl.truststore.location=ca\nssl.keystore.location=own",
     );
     let mut observer = follow(&place);
-    let mut renew = |content: &[u8], expected: &str| {
+    let renew = |observer: &mut Observing, content: &[u8], expected: &str| {
         place.write("own", content);
         // The files are read at most once a second.
         std::thread::sleep(Duration::from_millis(1100));
         listener.disconnect();
         observer.wait_for_text(expected);
     };
-    renew(b"half of a file", "following");
-    renew(&key_file("client-expired.pem"), "has expired");
-    renew(b"half of a file", "what it read earlier: C, line 5: cannot use ssl.keystore.location");
-    renew(&key_file("client.pem"), "following");
+    renew(&mut observer, b"half of a file", "warning: C, line 5: cannot use ssl.keystore.location");
+    observer.wait_for("following");
+    renew(&mut observer, &key_file("client-expired.pem"), "has expired");
+    renew(&mut observer, &key_file("client.pem"), "following");
 }
 
 #[test]
@@ -89,10 +111,18 @@ fn a_jaas_file_can_be_named_by_an_option() {
     assert!(ran.code == 2 && ran.err.contains("--jaas-config"), "{}", ran.err);
     place.write("my login", format!("KafkaClient {{ {LOGIN} }};"));
     assert_eq!(place.run(&[&observe[..], &["--jaas-config", "my login"]].concat()).code, 0);
+    place.write("login", place.read("my login"));
+    for variable in ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"] {
+        let ran =
+            place.command(&observe).env(variable, "-Djava.security.auth.login.config=\"login\"").output();
+        assert!(ran.unwrap().status.success(), "{variable}");
+    }
 }
 
 #[test]
-fn the_file_of_a_node_is_named_as_such() {
+fn the_file_of_a_node_and_that_of_a_client_are_named_as_such() {
+    let ran = Place::new("security.protocol=SSL\n").run(&["observe", "--dir", "copy", "-c", "F"]);
+    assert!(ran.code == 2 && ran.err.contains("--command-config"), "{}", ran.err);
     let place = Place::new("process.roles=controller\nssl.truststore.location=ca\n");
     let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]);
     assert!(

@@ -1,12 +1,14 @@
 //! A reader that stalls holds up nothing, and no change is skipped without a notice.
 
 use super::quorum::{Observing, get, once, quorum, until};
-use crate::support::Place;
+use crate::support::{Place, Ran};
 use kraftlog_codecs::metadata::{RemoveTopicRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::Signal;
-use std::io::Read;
+use std::io::{Read, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 
 /// Each has a line of 300 bytes, and a pipe takes 64 KiB.
 const TOPICS: usize = 600;
@@ -50,7 +52,7 @@ fn a_full_pipe_holds_up_neither_the_copy_nor_a_signal_and_the_next_run_prints_th
         assert!(!printed.contains("later"));
 
         let next = once(&place, &["--print-changes"]);
-        assert!(next.out.contains("later") && !next.err.contains("warning"), "{}", next.err);
+        assert!(next.out.contains("later") && next.err.contains("follow as one difference"), "{}", next.err);
         assert_has_all_topics(&(printed + &next.out));
         assert_eq!(once(&place, &["--print-changes"]).out, "");
     }
@@ -139,6 +141,9 @@ fn timestamps_are_in_each_message_and_quiet_prints_only_problems() {
     let quiet = once(&place, &["--quiet", "--print-changes", "--status-listener", "127.0.0.1:0"]);
     assert!(quiet.code == 0 && quiet.out.contains("orders") && quiet.err.is_empty(), "{}", quiet.err);
     assert_eq!(once(&place, &["--quiet", "--output", "json"]).out, "");
+    leader.create_topic("audited").unwrap();
+    let change = &once(&place, &["--print-changes", "--timestamps", "--output", "json"]).lines("added")[0];
+    assert!(is_time(change["time"].as_str().unwrap()) && change["endOffset"] == leader.log().end_offset().0);
     leader.create_topic("later").unwrap();
     leader.clean().unwrap();
     let warned = once(&place, &["--quiet"]).err;
@@ -159,4 +164,50 @@ fn a_record_that_does_not_fit_is_shown_by_a_metric_and_the_pause_of_the_changes_
         metrics.contains("_image_stale 1\n") && metrics.contains("_lacks_own_snapshots 1\n"),
         "{metrics}"
     );
+}
+
+/// The reader had ended with changes in its pipe, and no run printed them.
+#[cfg(target_os = "linux")]
+#[test]
+fn changes_that_a_reader_has_left_in_its_pipe_are_printed_again() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    let (mut observer, status) = Observing::start(&place, &["-c", "F", "--print-changes"]);
+    observer.wait_for("caught up");
+    for name in ["first", "second"] {
+        // The offset is stored once a second.
+        std::thread::sleep(std::time::Duration::from_millis(1100));
+        leader.create_topic(name).unwrap();
+        has_fetched(&leader, &status);
+    }
+    drop(observer.output());
+    assert_eq!(observer.signal(Signal::TERM), Some(0));
+    assert!(once(&place, &["--print-changes"]).out.contains("first"));
+}
+
+#[test]
+fn messages_that_nobody_reads_hold_up_neither_the_changes_nor_the_end() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    assert_eq!(once(&place, &[]).code, 0);
+    leader.create_topic("orders").unwrap();
+    for (more, code, has_topic) in [(&[][..], 1, true), (&["--cluster-id", "other"], 5, false)] {
+        let (mut full, _other_end) = UnixStream::pair().unwrap();
+        full.set_nonblocking(true).unwrap();
+        while full.write(&[0; 512]).is_ok() {}
+        full.set_nonblocking(false).unwrap();
+        let mut command = place.command(&[
+            "observe",
+            "-c",
+            "F",
+            "--dir",
+            "copy",
+            "--print-changes",
+            "--once",
+            "--timeout",
+            "5",
+        ]);
+        let ran = Ran::from(command.args(more).stderr(OwnedFd::from(full)).output().unwrap());
+        assert_eq!((ran.code, ran.out.contains("orders")), (code, has_topic));
+    }
 }

@@ -138,7 +138,7 @@ fn shared(
 }
 
 fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found: &FoundDir) -> LogLane {
-    shared.log_queue.with(|order, _| order.recorded(found.quorum.as_ref()));
+    shared.log_queue.with(|order, _| order.set_recorded(found.quorum.as_ref()));
     LogLane {
         disk: Arc::clone(disk),
         active,

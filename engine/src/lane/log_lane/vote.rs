@@ -20,7 +20,7 @@ impl LogLane {
             let oldest = order.recording.pop_front();
             assert!(oldest == Some(epoch), "epoch {epoch} was written, but {oldest:?} was queued first");
             match &written {
-                Ok(_) => order.recorded(self.vote.state()),
+                Ok(_) => order.set_recorded(self.vote.state()),
                 Err(_) => order.give_back(op.led, op.turn),
             }
         });

@@ -30,7 +30,7 @@ pub(crate) struct Order {
 
 impl Order {
     /// Notes the durable content of `quorum-state`.
-    pub(crate) fn recorded(&mut self, state: Option<&QuorumState>) {
+    pub(crate) fn set_recorded(&mut self, state: Option<&QuorumState>) {
         self.recorded_epoch = state.map(|state| Epoch(state.leader_epoch));
         self.recorded_leader = state.and_then(|state| state.leader_id).map(NodeId);
     }

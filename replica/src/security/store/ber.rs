@@ -1,7 +1,7 @@
 //! One value of ASN.1 that is not decoded yet. Stores of BouncyCastle are BER, so DER is not enough.
 
-use super::entries::{CERTIFICATES_MAX, KEYS_MAX, check_count};
 use super::error::StoreError;
+use super::limits::{CERTIFICATES_MAX, KEYS_MAX, check_count};
 use asn1_rs::{Any, FromBer, Oid};
 
 const ITEMS_MAX: usize = CERTIFICATES_MAX + KEYS_MAX;

@@ -2,12 +2,10 @@
 
 use super::ber::Ber;
 use super::error::StoreError;
+use super::limits::{KEYS_MAX, check_count};
 use super::pbe::{self, Budget};
 use openssl::pkey::{PKey, Private};
 use openssl::x509::X509;
-
-pub(super) const KEYS_MAX: usize = 64;
-pub(super) const CERTIFICATES_MAX: usize = 10_000;
 
 #[derive(Default)]
 pub(crate) struct Store {
@@ -64,8 +62,4 @@ impl KeyEntry {
             Err(StoreError::OtherKey)
         }
     }
-}
-
-pub(super) fn check_count(count: usize, max: usize, what: &'static str) -> Result<(), StoreError> {
-    if count > max { Err(StoreError::TooMany(max as u64, what)) } else { Ok(()) }
 }

@@ -1,7 +1,8 @@
 //! JKS and JCEKS, the stores of Java: a list of entries, and then a SHA-1 of the password and that list.
 
-use super::entries::{CERTIFICATES_MAX, Store, StoredKey, check_count};
+use super::entries::{Store, StoredKey};
 use super::error::StoreError;
+use super::limits::{CERTIFICATES_MAX, check_count};
 use super::pbe::utf16;
 use kraftlog::codecs::cursor::Reader;
 use kraftlog::codecs::error::DecodeError;

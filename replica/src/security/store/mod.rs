@@ -7,6 +7,7 @@ mod ber;
 mod entries;
 mod error;
 mod jks;
+mod limits;
 mod pbe;
 pub(super) mod pem;
 mod pkcs12;

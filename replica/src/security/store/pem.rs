@@ -1,7 +1,8 @@
 //! PEM. In a properties file it has lost its line ends, which the reader of OpenSSL needs.
 
-use super::entries::{CERTIFICATES_MAX, Store, StoredKey, check_count};
+use super::entries::{Store, StoredKey};
 use super::error::StoreError;
+use super::limits::{CERTIFICATES_MAX, check_count};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use openssl::x509::X509;
 

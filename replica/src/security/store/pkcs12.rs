@@ -1,8 +1,9 @@
 //! PKCS12 (RFC 7292): parts, which may be encrypted, with bags that have one key or one certificate each. Entries are made of them as in Java.
 
 use super::ber::Ber;
-use super::entries::{CERTIFICATES_MAX, KEYS_MAX, Store, StoredKey, check_count};
+use super::entries::{Store, StoredKey};
 use super::error::StoreError;
+use super::limits::{CERTIFICATES_MAX, KEYS_MAX, check_count};
 use super::pbe::{self, Budget};
 use openssl::x509::{X509, X509VerifyResult};
 
