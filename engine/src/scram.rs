@@ -58,6 +58,16 @@ impl ScramMechanism {
         }
     }
 
+    /// Returns `ClientProof` and `ServerSignature` of a login whose `AuthMessage` is `messages` (RFC 5802). As in Kafka, the password
+    /// is not normalized.
+    pub fn sign(self, password: &str, salt: &[u8], iterations: u32, messages: &str) -> (Vec<u8>, Vec<u8>) {
+        let salted = self.salted_password(password.as_bytes(), salt, iterations);
+        let (stored_key, server_key) = keys(self, &salted);
+        let (client_key, signature) = (self.client_key(&salted), self.hmac(&stored_key, messages.as_bytes()));
+        let proof = client_key.0.iter().zip(signature).map(|(key, signature)| key ^ signature).collect();
+        (proof, self.hmac(&server_key, messages.as_bytes()))
+    }
+
     /// Returns the name of Kafka's enum constant, for its messages.
     const fn constant(self) -> &'static str {
         match self {
@@ -80,6 +90,10 @@ impl ScramMechanism {
             ScramMechanism::Sha512 => pbkdf2::pbkdf2_hmac::<Sha512>(password, salt, iterations, &mut out),
         }
         Secret(out)
+    }
+
+    fn client_key(self, salted: &Secret) -> Secret {
+        Secret(self.hmac(&salted.0, b"Client Key"))
     }
 
     fn hmac(self, key: &[u8], text: &[u8]) -> Vec<u8> {
@@ -161,8 +175,7 @@ impl ScramCredential {
 }
 
 fn keys(mechanism: ScramMechanism, salted: &Secret) -> (Vec<u8>, Vec<u8>) {
-    let client = Secret(mechanism.hmac(&salted.0, b"Client Key"));
-    (mechanism.hash(&client.0), mechanism.hmac(&salted.0, b"Server Key"))
+    (mechanism.hash(&mechanism.client_key(salted).0), mechanism.hmac(&salted.0, b"Server Key"))
 }
 
 /// An invalid `--add-scram` argument. `Display` is Kafka's message, without anything that may be part of a

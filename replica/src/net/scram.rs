@@ -2,16 +2,10 @@
 //!
 //! Kafka does not normalize passwords. The SASL crates do, and would not agree with it on some passwords outside of ASCII.
 
-use super::tls_fault;
 use crate::error::ControllerFault;
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use kraftlog::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
-use openssl::error::ErrorStack;
-use openssl::hash::{MessageDigest, hash};
-use openssl::pkcs5::pbkdf2_hmac;
-use openssl::pkey::PKey;
 use openssl::rand::rand_bytes;
-use openssl::sign::Signer;
 use std::sync::Arc;
 
 pub(super) struct Scram {
@@ -52,34 +46,8 @@ impl Scram {
         })?;
         let last = format!("c=biws,r={nonce}");
         let messages = format!("{},{challenge},{last}", self.bare);
-        let (proof, expected) = self
-            .sign(password, &salt, iterations, &messages)
-            .map_err(|error| tls_fault::of_library(&error))?;
+        let (proof, expected) = self.mechanism.sign(password, &salt, iterations, &messages);
         Ok((format!("{last},p={}", BASE64.encode(proof)), format!("v={}", BASE64.encode(expected))))
-    }
-
-    /// The proof of the client, and the signature of the server.
-    fn sign(
-        &self,
-        password: &str,
-        salt: &[u8],
-        iterations: u32,
-        messages: &str,
-    ) -> Result<(Vec<u8>, Vec<u8>), ErrorStack> {
-        let digest = if self.mechanism == ScramMechanism::Sha256 {
-            MessageDigest::sha256()
-        } else {
-            MessageDigest::sha512()
-        };
-        let hmac = |key: &[u8], text: &str| {
-            Signer::new(digest, &*PKey::hmac(key)?)?.sign_oneshot_to_vec(text.as_bytes())
-        };
-        let mut salted = vec![0; digest.size()];
-        pbkdf2_hmac(password.as_bytes(), salt, iterations as usize, digest, &mut salted)?;
-        let client_key = hmac(&salted, "Client Key")?;
-        let signature = hmac(&hash(digest, &client_key)?, messages)?;
-        let proof = client_key.iter().zip(signature).map(|(key, signature)| key ^ signature).collect();
-        Ok((proof, hmac(&hmac(&salted, "Server Key")?, messages)?))
     }
 
     fn parse<'a>(&self, challenge: &'a str) -> Option<(&'a str, Vec<u8>, u32)> {
