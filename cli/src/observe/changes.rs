@@ -4,11 +4,10 @@ use super::event::Event;
 use super::printed::Printed;
 use super::reader;
 use crate::exit::Failure;
-use crate::output::{Output, message_time};
+use crate::output::{MessageTime, Output, message_time};
 use crate::secrets::Secrets;
 use crate::state::change::print_changes;
 use crate::state::threads::Threads;
-use jiff::Timestamp;
 use kraftlog::Offset;
 use kraftlog::offline::{Point, state_at_with_threads};
 use kraftlog_image::Image;
@@ -30,7 +29,7 @@ pub(super) struct Span {
     /// Later spans were added to it, because the queue was full.
     pub(super) is_merged: bool,
     /// When it has arrived, with `--timestamps`.
-    time: Option<Timestamp>,
+    time: Option<MessageTime>,
 }
 
 pub(super) enum Start {
@@ -84,9 +83,8 @@ impl Changes {
             (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
             warning.print(out)?;
         }
-        let more = span
-            .time
-            .map(|time| vec![("time", format!("{time:.3}").into()), ("endOffset", (last + 1).into())]);
+        let more =
+            span.time.map(|time| vec![("time", time.to_string().into()), ("endOffset", (last + 1).into())]);
         let more = more.unwrap_or_default();
         let has_lines =
             before.map_or(Ok(true), |before| print_changes(&before, &span.to, self.secrets, &more, out))?;

@@ -1,15 +1,14 @@
 //! One thing that has happened to an observer. As text it is a message, and as JSON a line on standard output.
 
 use crate::exit::Failure;
-use crate::output::{Output, message_time, say_at};
-use jiff::Timestamp;
+use crate::output::{MessageTime, Output, message_time, say_at};
 use serde_json::{Value, json};
 
 pub(super) struct Event {
     pub(super) text: String,
     pub(super) object: Value,
     /// When it has happened, with `--timestamps`.
-    pub(super) time: Option<Timestamp>,
+    pub(super) time: Option<MessageTime>,
 }
 
 impl Event {
@@ -27,7 +26,7 @@ impl Event {
             return Ok(());
         }
         if let Some(time) = self.time {
-            self.object["time"] = format!("{time:.3}").into();
+            self.object["time"] = time.to_string().into();
         }
         out.object(&self.object)?;
         out.flush()

@@ -72,9 +72,19 @@ pub(crate) fn add_time_to_messages() {
     HAS_TIMES.store(true, Ordering::Relaxed);
 }
 
+/// When something has happened. It is printed in UTC, with milliseconds.
+#[derive(Clone, Copy)]
+pub(crate) struct MessageTime(Timestamp);
+
+impl fmt::Display for MessageTime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.3}", self.0)
+    }
+}
+
 /// The time for a message of now, if messages have one.
-pub(crate) fn message_time() -> Option<Timestamp> {
-    HAS_TIMES.load(Ordering::Relaxed).then(Timestamp::now)
+pub(crate) fn message_time() -> Option<MessageTime> {
+    HAS_TIMES.load(Ordering::Relaxed).then(|| MessageTime(Timestamp::now()))
 }
 
 /// Prints a message on standard error. An error here is ignored.
@@ -83,8 +93,8 @@ pub(crate) fn say(text: impl fmt::Display) {
 }
 
 /// As [`say`], for something that has happened earlier.
-pub(crate) fn say_at(time: Option<Timestamp>, text: impl fmt::Display) {
-    let line = time.map_or_else(|| format!("{text}\n"), |time| format!("{time:.3} {text}\n"));
+pub(crate) fn say_at(time: Option<MessageTime>, text: impl fmt::Display) {
+    let line = time.map_or_else(|| format!("{text}\n"), |time| format!("{time} {text}\n"));
     let _ = anstream::stderr().write_all(line.as_bytes());
 }
 
@@ -98,7 +108,7 @@ pub(crate) fn report(failure: &Failure, is_json: bool) {
         let error = json!({ "name": failure.name, "text": failure.sentence, "details": failure.details });
         let mut object = json!({ "error": error });
         if let Some(time) = message_time() {
-            object["time"] = format!("{time:.3}").into();
+            object["time"] = time.to_string().into();
         }
         say_at(None, object);
         return;
