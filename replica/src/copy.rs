@@ -124,12 +124,15 @@ impl MetadataCopy {
             self.followed = Some(leader);
         }
         // Snapshots with one id have other bytes on each node, so a transfer continues only with its leader.
-        let begun = self
-            .receiver
-            .take()
-            .filter(|begun| begun.leader() == leader && answer == FetchAnswer::Snapshot(begun.id()));
-        if let Some(receiver) = begun {
-            return Ok(self.continue_transfer(receiver));
+        match (self.receiver.take().filter(|begun| begun.leader() == leader), &answer) {
+            (Some(begun), FetchAnswer::Snapshot(id)) if begun.id() == *id => {
+                return Ok(self.continue_transfer(begun));
+            }
+            // A copy that wants a snapshot of its own records catches up before it asks again.
+            (Some(begun), FetchAnswer::Records { .. }) if Some(begun.id()) > self.log.latest_snapshot() => {
+                self.receiver = Some(begun);
+            }
+            _ => {}
         }
         let outcome = match (self.log.apply_fetch(leader, asked, answer.clone()).await, answer) {
             (Err(FetchError::Append(error)), FetchAnswer::Records { bytes, high_watermark }) => {

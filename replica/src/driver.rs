@@ -76,6 +76,9 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
             if let Some(failure) = self.network.renewal_failure() {
                 (self.notify)(Notice::NotRenewed(&failure));
             }
+            if self.network.has_passed_address() {
+                protocol.passed_address();
+            }
             let (state, asked) =
                 (self.open.as_ref().map(|(copy, images)| copy.state(images.newest())), protocol.address());
             let action = protocol.next(event, state.as_ref());

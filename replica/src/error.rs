@@ -174,7 +174,7 @@ pub enum ControllerFault {
         .0
     )]
     Acl(&'static str),
-    /// A connection has ended on which the controller had answered, so the security settings are right.
+    /// A connection has ended on which the controller had answered, or soon after an answer of a leader. So the security settings are right.
     #[error("the connection has ended, as when a controller stops; looking for the leader")]
     Disconnected,
     /// It ended the TLS handshake before it asked for a client certificate.

@@ -20,7 +20,7 @@ pub(super) struct Connection {
     ranges: Vec<(i16, RangeInclusive<i16>)>,
     correlation_id: i32,
     /// The controller had not loaded its metadata yet when the connection was opened.
-    is_loading: bool,
+    pub(super) is_loading: bool,
     /// Set if the SASL session ends.
     pub(super) next_login: Option<Instant>,
 }

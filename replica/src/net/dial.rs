@@ -21,6 +21,8 @@ const NAMES_MAX: usize = 256;
 #[derive(Default)]
 pub(super) struct Dialer {
     last: HashMap<String, SocketAddr>,
+    /// An address has not accepted, and a later one has. Only those of one IP version count: a host often listens on just one.
+    pub(super) has_passed_address: bool,
 }
 
 impl Dialer {
@@ -39,7 +41,7 @@ impl Dialer {
         addresses.sort();
         let next = addresses.partition_point(|address| Some(address) <= self.last.get(&name));
         addresses.rotate_left(next);
-        let (mut waiting, mut running) = (addresses.into_iter(), FuturesUnordered::new());
+        let (mut waiting, mut running) = (addresses.iter().copied(), FuturesUnordered::new());
         let mut failure = None;
         loop {
             running.extend(waiting.next().map(|address| {
@@ -48,6 +50,8 @@ impl Dialer {
             }));
             match select(running.next(), pin!(tokio::time::sleep(HEAD_START))).await {
                 Either::Left((Some((address, Ok(stream))), _)) => {
+                    let mut passed = addresses.iter().take_while(|other| **other != address);
+                    self.has_passed_address |= passed.any(|other| other.is_ipv4() == address.is_ipv4());
                     if self.last.len() == NAMES_MAX {
                         self.last.clear();
                     }
@@ -90,9 +94,15 @@ mod tests {
                 Vec::from_iter(ports.iter().map(|port| SocketAddr::from(([127, 0, 0, 1], *port))))
             };
             for ports in [[1, 2, 3, 4], [1, 2, 3, 4], [4, 3, 2, 1]] {
-                reached.push(dialer.connect_to_one("all".into(), addresses(&ports), connect).await.unwrap());
+                let port = dialer.connect_to_one("all".into(), addresses(&ports), connect).await.unwrap();
+                reached.push((port, std::mem::take(&mut dialer.has_passed_address)));
             }
-            assert_eq!(reached, [3, 4, 3]);
+            assert_eq!(reached, [(3, true), (4, false), (3, true)]);
+            for _ in 0..2 {
+                let both = ["127.0.0.1:3", "[::1]:2"].map(|text| text.parse().unwrap()).to_vec();
+                assert_eq!(dialer.connect_to_one("localhost".into(), both, connect).await.unwrap(), 3);
+            }
+            assert!(!dialer.has_passed_address);
             let refused = dialer.connect_to_one("one".into(), addresses(&[2]), connect).await;
             assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
         });

@@ -55,7 +55,11 @@ pub(super) async fn authenticate(
         Sasl::Plain { user, password } => send(connection, format!("\0{user}\0{password}"), timeout).await?.1,
         Sasl::Scram { hash, user, password, is_token } => {
             let scram = Scram::new(*hash, user, Scram::nonce()?, *is_token);
-            let (challenge, _) = send(connection, scram.first(), timeout).await?;
+            // The users of SCRAM are in the metadata. A controller refuses the first message if it does not know the user.
+            let (challenge, _) = match send(connection, scram.first(), timeout).await {
+                Err(ControllerFault::Password) if connection.is_loading => Err(ControllerFault::Loading),
+                answer => answer,
+            }?;
             let (proof, expected) = scram.prove(password, &challenge)?;
             let (signature, lifetime) = send(connection, proof, timeout).await?;
             if signature != expected {

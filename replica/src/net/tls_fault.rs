@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 /// The reason of an error of OpenSSL is this plus the number of the alert that the peer has sent.
 const ALERTS: i32 = 1000;
+/// `close_notify`, `internal_error`, and `user_canceled` say nothing about the client.
+const ALERTS_OF_AN_END: [i32; 3] = [0, 80, 90];
 const UNEXPECTED_EOF: i32 = 294;
 
 /// The fault of a certificate that OpenSSL has refused.
@@ -57,6 +59,7 @@ pub(super) fn of_protocol(error: &ssl::Error) -> Option<ControllerFault> {
     let stack = error.ssl_error()?;
     Some(match stack.errors().first()?.reason_code() {
         UNEXPECTED_EOF => ControllerFault::Closed,
+        code if ALERTS_OF_AN_END.contains(&(code - ALERTS)) => ControllerFault::Closed,
         code if (ALERTS..ALERTS + 256).contains(&code) => ControllerFault::TlsRefused(words(reason(stack))),
         _ => of_library(stack),
     })

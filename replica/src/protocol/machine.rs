@@ -46,6 +46,11 @@ impl Protocol {
         })
     }
 
+    /// The host name of the last request has an address that does not accept connections.
+    pub(crate) fn passed_address(&mut self) {
+        self.retry.missed_one();
+    }
+
     /// The controller that is asked now.
     pub(crate) fn address(&self) -> Address {
         match &self.phase {

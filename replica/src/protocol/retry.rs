@@ -86,6 +86,16 @@ impl Retry {
         (self.pause, self.by_quorum, self.by_history, self.has_followed) = (PAUSE_MIN, 0, 0, true);
     }
 
+    /// A controller was of no use that may be of our cluster and come back, also if another address now belongs to another cluster.
+    pub(super) fn missed_one(&mut self) {
+        if self.has_followed {
+            self.by_controllers = 0;
+        }
+        if self.has_followed || self.waits_for_all {
+            self.by_history = 0;
+        }
+    }
+
     /// The pause before the next attempt, or `None` to stop.
     pub(super) fn failed(&mut self, error: &ObserveError) -> Option<Duration> {
         match error {
@@ -98,14 +108,8 @@ impl Retry {
             } => {
                 return Some(PAUSE_LONG);
             }
-            // This one may be of our cluster and come back, also if another address now belongs to another cluster.
-            ObserveError::Controller { .. } if self.has_followed => {
-                (self.by_controllers, self.by_history) = (0, 0)
-            }
-            ObserveError::Controller { .. } if error.kind() == ErrorKind::Retry => {
-                if self.waits_for_all {
-                    self.by_history = 0;
-                }
+            ObserveError::Controller { .. } if self.has_followed || error.kind() == ErrorKind::Retry => {
+                self.missed_one()
             }
             ObserveError::Controller {
                 fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,

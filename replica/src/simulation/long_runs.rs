@@ -31,6 +31,39 @@ fn another_history_stops_a_service_only_if_it_has_all_addresses() {
 }
 
 #[test]
+fn a_stray_controller_does_not_stop_a_service_while_other_addresses_of_its_name_are_down() {
+    for (has_dead_addresses, once, stops) in [(true, false, false), (false, false, true), (true, true, true)]
+    {
+        let (mut world, stray) = (World::with_copy(), Model::new(2));
+        (world.has_dead_addresses, world.config.once) = (has_dead_addresses, once);
+        let ended = world.run(MINUTE, |asked| Ok(stray.answer(&address(2), asked.request)));
+        assert_eq!(matches!(ended, Some(Err(ObserveError::OtherHistory { .. }))), stops, "{ended:?}");
+    }
+}
+
+#[test]
+fn a_transfer_for_the_retention_continues_after_a_broken_connection_and_new_records() {
+    let (mut world, mut positions) = (World::new(1), Vec::new());
+    world.config.log.retention_bytes = Some(1000);
+    world.quorum.log.pop();
+    world.quorum.grow(50);
+    world.catch_up();
+    world.quorum.clean();
+    world.config.once = false;
+    world.run(MINUTE, |asked| {
+        let Request::FetchSnapshot { position, .. } = asked.request else { return honest(asked) };
+        positions.push(*position);
+        if positions.len() % 3 != 0 {
+            return honest(asked);
+        }
+        asked.quorum.grow(1);
+        Err(ControllerFault::Disconnected)
+    });
+    assert_eq!(positions[..4], [0, 600, 1200, 1200]);
+    assert_eq!(check(&world.disk, &world.quorum).start, world.quorum.snapshot.unwrap().0.end_offset);
+}
+
+#[test]
 fn a_transfer_continues_after_a_broken_connection_but_not_with_another_leader() {
     for has_election in [false, true] {
         let (mut world, mut positions) = (World::new(1), Vec::new());

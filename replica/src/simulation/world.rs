@@ -32,6 +32,8 @@ pub(super) struct World {
     pub(super) reported_end: i64,
     /// When the program stops the observer.
     pub(super) stop_after: Option<Duration>,
+    /// Each host name has a second address, which accepts no connection.
+    pub(super) has_dead_addresses: bool,
     rng: fastrand::Rng,
 }
 
@@ -51,6 +53,7 @@ struct Wire<'a, F> {
     machine: &'a Machine,
     quorum: &'a mut Model,
     answer: F,
+    has_dead_addresses: bool,
 }
 
 impl<F: FnMut(Asked<'_>) -> Answer> Network for Wire<'_, F> {
@@ -64,6 +67,10 @@ impl<F: FnMut(Asked<'_>) -> Answer> Network for Wire<'_, F> {
         let rt = self.machine.rt();
         rt.sleep(Duration::from_millis(1 + rt.random() % delay_ms_max)).await;
         answer
+    }
+
+    fn has_passed_address(&mut self) -> bool {
+        self.has_dead_addresses
     }
 }
 
@@ -86,6 +93,7 @@ impl World {
             notices: Vec::new(),
             reported_end: 0,
             stop_after: None,
+            has_dead_addresses: false,
             rng: fastrand::Rng::with_seed(seed),
         }
     }
@@ -107,7 +115,8 @@ impl World {
         let seed = self.rng.u64(..);
         let machine = Machine::with_disk(self.disk.fork(seed), Latency::Between(10, 1000), seed);
         let directory = Directory { path: DIR.into(), rt: machine.rt(), backend: machine.backend() };
-        let wire = Wire { machine: &machine, quorum: &mut self.quorum, answer };
+        let has_dead_addresses = self.has_dead_addresses;
+        let wire = Wire { machine: &machine, quorum: &mut self.quorum, answer, has_dead_addresses };
         let notify = |notice: Notice<'_>| {
             self.notices.extend(name(notice));
             if let Notice::ChangesBegin(image) | Notice::Changed { after: image, .. } = notice {

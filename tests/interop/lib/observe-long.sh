@@ -74,7 +74,7 @@ configure_two_listeners() { # NAME dynamic|static PROTOCOL [LINE]...: formats th
             controller.listener.names=CONTROLLER,SECURE "listener.security.protocol.map=CONTROLLER:PLAINTEXT,SECURE:$3" sasl.enabled.mechanisms=PLAIN \
             "listener.name.secure.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=$secret;" \
             "${@:4}" | tee "$cluster/c$id.properties" >"$cluster/$id.properties"
-        format_node "$id" "${arguments[@]}" || return 1
+        format_node "$id" "${arguments[@]}" "--add-scram=SCRAM-SHA-256=[name=admin,password=$secret]" || return 1
     done
     printf '%s\n' "bootstrap.controllers=$(IFS=,; echo "${secure[*]}")" "security.protocol=$3" sasl.mechanism=PLAIN \
         "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"admin\" password=\"$secret\";" \

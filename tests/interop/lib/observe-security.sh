@@ -99,12 +99,13 @@ bad_settings() {
 }
 
 missing_acls() { # with the cluster id, two ACLs are enough
-    local operation
+    local operation advice
     printf '%s\n' "${sasl[@]}" "$(login backup "$secret")" >"$cluster/backup.properties"
     for operation in ClusterAction Describe; do
         observe_once 2 "ACL is missing.*--operation $operation " backup --command-config "$cluster/backup.properties" -t "$cluster_id" || return 1
-        kafka_tool org.apache.kafka.tools.AclCommand --bootstrap-server "127.0.0.1:$broker_port" --add --cluster --operation $operation \
-            --allow-principal User:backup >"$cluster/acl.log" 2>&1 || { why="cannot add an ACL" where=$cluster/acl.log; return 1; }
+        read -ra advice < <(sed -n "\$s/.*kafka-acls.sh //; \$s/BROKER/127.0.0.1:$broker_port/; \$s/NAME/backup/p" "${node_log[backup]}")
+        kafka_tool org.apache.kafka.tools.AclCommand "${advice[@]}" >"$cluster/acl.log" 2>&1 ||
+            { why="the printed command does not add an ACL" where=$cluster/acl.log; return 1; }
     done
     observe_once 2 'ACL is missing.*--operation Alter ' backup --command-config "$cluster/backup.properties" &&
         observe_once 0 '^caught up' backup --command-config "$cluster/backup.properties" -t "$cluster_id"

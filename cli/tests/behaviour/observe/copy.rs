@@ -1,9 +1,8 @@
 //! The copy, its identity, and what is refused.
 
-use super::quorum::{Observing, get, listen, once, quorum, quorum_with};
+use super::quorum::{Observing, get, listen, once, quorum, quorum_behind, quorum_with};
 use crate::support::{ID, Place, Ran};
 use kraftlog_codecs::metadata::{ConfigRecord, ZkMigrationStateRecord};
-use kraftlog_codecs::properties::Properties;
 use rustix::process::Signal;
 use std::net::{Shutdown, TcpStream};
 
@@ -209,18 +208,17 @@ fn a_url_is_no_directory() {
 }
 
 #[test]
-fn only_a_connection_that_never_had_an_answer_points_to_the_security_settings() {
+fn a_closed_connection_points_to_the_security_settings_only_before_a_leader_has_answered() {
     let place = Place::empty();
-    let _leader = quorum(&place, "leader");
-    let config = Properties::parse(&place.read("F")).unwrap();
     let (proxy, address) = listen();
+    let (_leader, behind) = quorum_behind(&place, &address);
     let (mut observer, _) = Observing::start(&place, &["--bootstrap-controller", &address]);
     proxy.accept().unwrap().0.shutdown(Shutdown::Both).unwrap();
     let warning = format!("warning: cannot fetch from {address}: ");
     assert!(observer.wait_for(&warning).contains("security.protocol"));
 
     let near = proxy.accept().unwrap().0;
-    let far = TcpStream::connect(config.get("controller.quorum.bootstrap.servers").unwrap()).unwrap();
+    let far = TcpStream::connect(behind).unwrap();
     for (from, to) in [(&near, &far), (&far, &near)] {
         let (mut from, mut to) = (from.try_clone().unwrap(), to.try_clone().unwrap());
         std::thread::spawn(move || std::io::copy(&mut from, &mut to));
@@ -228,4 +226,11 @@ fn only_a_connection_that_never_had_an_answer_points_to_the_security_settings() 
     observer.wait_for("caught up at offset ");
     near.shutdown(Shutdown::Both).unwrap();
     assert!(observer.wait_for(&warning).contains("as when a controller stops"));
+
+    // A controller that stops still accepts connections. The next attempt shows that the observer has seen the end of this one.
+    proxy.accept().unwrap().0.shutdown(Shutdown::Both).unwrap();
+    let _next = proxy.accept().unwrap();
+    observer.signal(Signal::TERM);
+    let messages = observer.other_messages();
+    assert!(!messages.iter().any(|line| line.contains("security.protocol")), "{messages:?}");
 }
