@@ -2,7 +2,7 @@
 
 use super::frames::{Stream, exchange};
 use crate::error::ControllerFault;
-use crate::wire::{self, Api, FETCH_WAIT_MS, Header, Request, Response, code};
+use crate::wire::{self, Api, FETCH_WAIT_MS, Header, Request, Response};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -72,12 +72,6 @@ impl Connection {
             _ => (OTHER_BYTES_MAX, timeout),
         };
         let frame = exchange(&mut *self.stream, &request, bytes_max, timeout).await?;
-        match wire::decode(api, header.correlation_id, &frame).map_err(ControllerFault::invalid)? {
-            // Until then, it takes the oldest metadata.version as that of the cluster.
-            Response::Error(Api::DescribeCluster, code::UNSUPPORTED_VERSION) if self.is_loading => {
-                Err(ControllerFault::Loading)
-            }
-            response => Ok(response),
-        }
+        wire::decode(api, header.correlation_id, &frame).map_err(ControllerFault::invalid)
     }
 }

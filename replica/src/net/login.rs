@@ -19,6 +19,7 @@ use tokio_openssl::SslStream;
 const LOGIN_PAUSE_MIN: Duration = Duration::from_millis(1100);
 const SESSION_MAX: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
+/// The connection has no login yet.
 pub(super) async fn open(
     tcp: TcpStream,
     host: &str,
@@ -26,12 +27,10 @@ pub(super) async fn open(
     timeout: Duration,
 ) -> Result<Connection, ControllerFault> {
     tcp.set_nodelay(true).map_err(fault)?;
-    let mut connection = match &credentials.tls {
-        Some(tls) => open_with_tls(tcp, host, tls, timeout).await?,
-        None => Connection::open(Box::new(tcp), timeout).await?,
-    };
-    authenticate(&mut connection, credentials, timeout).await?;
-    Ok(connection)
+    match &credentials.tls {
+        Some(tls) => open_with_tls(tcp, host, tls, timeout).await,
+        None => Connection::open(Box::new(tcp), timeout).await,
+    }
 }
 
 /// Logs in, for the first time or again. The connection then knows when the next login is due.
@@ -55,11 +54,7 @@ pub(super) async fn authenticate(
         Sasl::Plain { user, password } => send(connection, format!("\0{user}\0{password}"), timeout).await?.1,
         Sasl::Scram { hash, user, password, is_token } => {
             let scram = Scram::new(*hash, user, Scram::nonce()?, *is_token);
-            // The users of SCRAM are in the metadata. A controller refuses the first message if it does not know the user.
-            let (challenge, _) = match send(connection, scram.first(), timeout).await {
-                Err(ControllerFault::Password) if connection.is_loading => Err(ControllerFault::Loading),
-                answer => answer,
-            }?;
+            let (challenge, _) = send(connection, scram.first(), timeout).await?;
             let (proof, expected) = scram.prove(password, &challenge)?;
             let (signature, lifetime) = send(connection, proof, timeout).await?;
             if signature != expected {

@@ -5,23 +5,21 @@ mod dial;
 mod frames;
 mod login;
 pub(crate) mod lookup;
+mod recent;
 mod renewal;
 mod scram;
 mod tls_fault;
 
 use crate::error::ControllerFault;
-use crate::security::{ConnectionConfig, SettingError};
-use crate::wire::{Address, Request, Response};
+use crate::security::{ConnectionConfig, Sasl, SettingError};
+use crate::wire::{Address, Api, Request, Response, code};
 use connection::Connection;
 use dial::Dialer;
 use frames::within;
+use recent::Recent;
 use renewal::Renewal;
 use std::time::Duration;
 use tokio::time::Instant;
-
-/// For this time after the last answer of a leader, a closed connection is taken as that of a controller that stops. One that stops
-/// still accepts connections, and so does a proxy in front of it.
-const CHANGE_OF_LEADER: Duration = Duration::from_secs(60);
 
 /// Sends requests, one at a time.
 pub(crate) trait Network {
@@ -53,8 +51,7 @@ pub(crate) struct Tcp {
     dialer: Dialer,
     renewal: Renewal,
     open: Option<(Address, Connection)>,
-    /// When a leader has last answered a Fetch.
-    served_at: Option<Instant>,
+    recent: Recent,
 }
 
 impl Tcp {
@@ -65,27 +62,55 @@ impl Tcp {
             dialer: Dialer::default(),
             renewal: Renewal::new(config),
             open: None,
-            served_at: None,
+            recent: Recent::default(),
         }
     }
 
     async fn connect(&mut self, to: &Address) -> Result<Connection, ControllerFault> {
         let (credentials, timeout) = (self.renewal.current().await, self.connect_timeout);
-        let connect =
-            async { login::open(self.dialer.connect(to).await?, &to.host, &credentials, timeout).await };
+        let connect = async {
+            let tcp =
+                self.dialer.connect(to).await.inspect_err(|_| self.recent.loading(to, Instant::now()))?;
+            let mut connection = login::open(tcp, &to.host, &credentials, timeout).await?;
+            if connection.is_loading {
+                self.recent.loading(to, Instant::now());
+            }
+            let has_user_in_metadata = matches!(credentials.sasl, Some(Sasl::Scram { .. }));
+            match login::authenticate(&mut connection, &credentials, timeout).await {
+                Err(ControllerFault::Password)
+                    if has_user_in_metadata && self.recent.may_be_loading(to, Instant::now()) =>
+                {
+                    Err(ControllerFault::Loading)
+                }
+                result => result.map(|()| connection),
+            }
+        };
         within(timeout, connect).await?
     }
 
     async fn ask_on(
         &mut self,
         connection: &mut Connection,
+        to: &Address,
         request: &Request,
     ) -> Result<Response, ControllerFault> {
         if connection.next_login.is_some_and(|due| due <= Instant::now()) {
             let credentials = self.renewal.current().await;
             login::authenticate(connection, &credentials, self.connect_timeout).await?;
         }
-        connection.ask(request, self.request_timeout).await
+        let response = connection.ask(request, self.request_timeout).await?;
+        match response {
+            Response::Fetched(..) => self.recent.served(Instant::now()),
+            // Until it has loaded, a controller takes the oldest metadata.version as that of the cluster, and its authorizer fails.
+            Response::Error(Api::DescribeCluster, code::UNSUPPORTED_VERSION)
+            | Response::Error(_, code::UNKNOWN_SERVER_ERROR)
+                if self.recent.may_be_loading(to, Instant::now()) =>
+            {
+                return Err(ControllerFault::Loading);
+            }
+            _ => {}
+        }
+        Ok(response)
     }
 }
 
@@ -93,23 +118,18 @@ impl Network for Tcp {
     async fn ask(&mut self, to: &Address, request: &Request) -> Result<Response, ControllerFault> {
         // After an error or a dropped future, the connection is not put back: it may be in the middle of a response.
         let open = self.open.take().filter(|(address, _)| address == to);
-        let has_answered = open.is_some();
-        let was_served = self.served_at.is_some_and(|at| at.elapsed() < CHANGE_OF_LEADER);
+        let (has_answered, have_settings_worked) =
+            (open.is_some(), self.recent.have_settings_worked(Instant::now()));
         let explain = |fault| match fault {
-            ControllerFault::Closed | ControllerFault::TlsRefused(_) if has_answered => {
-                ControllerFault::Disconnected
-            }
-            ControllerFault::Closed if was_served => ControllerFault::Disconnected,
+            ControllerFault::Closed if has_answered || have_settings_worked => ControllerFault::Disconnected,
+            ControllerFault::TlsRefused(_) if has_answered => ControllerFault::Disconnected,
             fault => fault,
         };
         let (address, mut connection) = match open {
             Some(open) => open,
             None => (to.clone(), self.connect(to).await.map_err(explain)?),
         };
-        let response = self.ask_on(&mut connection, request).await.map_err(explain)?;
-        if let Response::Fetched(..) = response {
-            self.served_at = Some(Instant::now());
-        }
+        let response = self.ask_on(&mut connection, to, request).await.map_err(explain)?;
         self.open = Some((address, connection));
         Ok(response)
     }
@@ -124,25 +144,5 @@ impl Network for Tcp {
 
     fn renewal_failure(&mut self) -> Option<SettingError> {
         self.renewal.failure.take()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn closed_connections_point_to_the_settings_again_when_no_leader_answers_for_long() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let to: Address = listener.local_addr().unwrap().to_string().parse().unwrap();
-        std::thread::spawn(move || listener.incoming().for_each(drop));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let fault_after = |silence| {
-            let served_at = Some(Instant::now() - silence);
-            let mut tcp = Tcp { served_at, ..Tcp::new(&ConnectionConfig::default()) };
-            runtime.block_on(tcp.ask(&to, &Request::DescribeQuorum)).err()
-        };
-        assert!(matches!(fault_after(Duration::ZERO), Some(ControllerFault::Disconnected)));
-        assert!(matches!(fault_after(CHANGE_OF_LEADER), Some(ControllerFault::Closed)));
     }
 }

@@ -16,6 +16,7 @@ pub(crate) const FETCH_BYTES: i32 = 1 << 20;
 
 /// Kafka's error codes.
 pub(crate) mod code {
+    pub(crate) const UNKNOWN_SERVER_ERROR: i16 = -1;
     pub(crate) const NOT_LEADER: i16 = 6;
     /// From a leader that is shutting down.
     pub(crate) const BROKER_NOT_AVAILABLE: i16 = 8;
