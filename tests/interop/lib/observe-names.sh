@@ -46,6 +46,22 @@ follow_with_private_names() {
     said+="; follows a name whose first address refuses, with myhostname in nsswitch.conf"
     # Only this module knows the names below localhost.
     (become_with_private_etc getent hosts module.localhost) >/dev/null || said+=" (that module is not installed)"
+    wait_for_dead_address
+}
+
+wait_for_dead_address() { # the only controller that answers was formatted again; the other address of its name may be of the right quorum
+    kill_node named
+    lose 1
+    format_node 1 --standalone || return 1
+    start_node named "$cluster/1.properties"
+    wait_active named || return 1
+    start_program waiting become_with_private_etc "$kraftlog" observe --dir "$cluster/private-several.test" "${tls[@]}" "several.test:$tls_port"
+    start_program refusing become_with_private_etc "$kraftlog" observe --dir "$cluster/private-localhost" "${tls[@]}" "localhost:$tls_port"
+    wait_end refusing || return 1
+    [ "$node_status" -eq 5 ] || { why="a name with one address: status $node_status" where=${node_log[refusing]}; return 1; }
+    # No event shows that the observer will not give up. This is the time of many attempts.
+    wait_log waiting 'does not continue this copy' && sleep 5 && still_runs waiting && stop_node waiting || return 1
+    said+="; a stray controller does not stop it while another address of the name is down"
 }
 
 become_with_private_etc() { # COMMAND...: replaces the shell

@@ -88,7 +88,7 @@ bad_settings() {
             "bootstrap.controllers=localhost:$sasl_port" ssl.endpoint.identification.algorithm= &&
         try_settings 2 'not for this host name' "${sasl[@]}" "bootstrap.controllers=localhost:$sasl_port" &&
         try_settings 2 'client certificate' "${tls[@]}" &&
-        try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${own[0]}" &&
+        try_settings 2 'needs a password; set ssl.keystore.password' "${tls[@]}" "${own[0]}" &&
         try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${own[0]}" "ssl.keystore.password=not-$secret" &&
         try_settings 2 'ssl.keystore.password is wrong' "${tls[@]}" "${jks[0]}" "ssl.keystore.password=not-$secret" &&
         try_settings 2 'listener uses TLS' "${tls[0]}" &&
