@@ -5,6 +5,7 @@ use super::quorum::{Observing, listen, quorum_behind, until};
 use crate::support::Place;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::Signal;
+use std::io::{Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -116,6 +117,59 @@ fn a_jaas_file_can_be_named_by_an_option() {
         let ran =
             place.command(&observe).env(variable, "-Djava.security.auth.login.config=\"login\"").output();
         assert!(ran.unwrap().status.success(), "{variable}");
+    }
+}
+
+#[test]
+fn the_advice_for_a_file_of_strimzi_connects() {
+    let place = Place::empty();
+    let strimzi = "security.protocol=SSL\nconfig.providers=s\nssl.truststore.certificates=${s:kafka/ca:*.crt}\n\
+        config.providers.s.class=io.strimzi.kafka.KubernetesSecretConfigProvider\n";
+    let _both = secured(&place, "mutual", 60_000, strimzi);
+    let observe = ["observe", "--once", "--dir", "copy", "--command-config", "C"];
+    let refused = place.run(&observe);
+    assert_eq!(refused.code, 2, "{}", refused.err);
+
+    let mut file = String::from_utf8_lossy(place.read("C").as_ref()).replace(strimzi, "");
+    for (advice, value) in [
+        ("security.protocol=SSL", ""),
+        ("ssl.truststore.location", "=ca.crt"),
+        ("ssl.keystore.location", "=key-and-crt"),
+    ] {
+        assert!(refused.err.contains(advice), "{}", refused.err);
+        file += &format!("{advice}{value}\n");
+    }
+    place.write("ca.crt", key_file("ca.pem"));
+    place.write("key-and-crt", key_file("client.pem"));
+    place.write("C", file);
+    let ran = place.run(&observe);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn a_tls_alert_that_says_nothing_about_the_client_blames_no_cipher() {
+    // RFC 8446, section 6: close_notify, internal_error, user_canceled, and handshake_failure.
+    for (alert, says) in [
+        (0, "closed the connection"),
+        (80, "closed the connection"),
+        (90, "closed the connection"),
+        (40, "ssl.cipher.suites"),
+    ] {
+        let (place, (socket, address)) = (Place::empty(), listen());
+        std::thread::spawn(move || {
+            for mut tcp in socket.incoming().flatten() {
+                let _ = tcp.write_all(&[21, 3, 3, 0, 2, 2, alert]);
+                let _ = tcp.read_to_end(&mut Vec::new());
+            }
+        });
+        place.write("ca", key_file("ca.pem"));
+        place.write(
+            "C",
+            format!("bootstrap.controllers={address}\nsecurity.protocol=SSL\nssl.truststore.location=ca"),
+        );
+        let mut observer =
+            Observing::spawn(place.command(&["observe", "--dir", "copy", "--command-config", "C"]));
+        observer.wait_for_text(says);
     }
 }
 
