@@ -10,6 +10,7 @@ mod files;
 mod kafka_usage;
 mod restore_usage;
 
+use crate::backup::sources::PickArgs;
 use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
@@ -89,7 +90,10 @@ pub(crate) enum Command {
     Restore(Box<RestoreArgs>),
     /// Keep a live copy of a cluster's metadata, as an observer of its quorum.
     #[cfg(feature = "observe")]
-    Observe(crate::observe::args::ObserveArgs),
+    Observe(Box<crate::observe::args::ObserveArgs>),
+    /// Write a checked backup of a metadata directory to a folder, a file, or S3. Also beside a running node.
+    #[cfg(feature = "backup")]
+    Backup(crate::commands::backup::BackupArgs),
     /// Measure whether a disk is good enough for a controller.
     #[command(after_long_help = crate::bench::help())]
     Bench(BenchArgs),
@@ -106,7 +110,7 @@ pub(crate) enum Command {
 
 #[derive(Args)]
 pub(crate) struct InfoArgs {
-    /// A log directory, or a copy of its __cluster_metadata-0, if there is no configuration.
+    /// A log directory, a copy of its __cluster_metadata-0, a backup, or a store, if there is no configuration.
     #[arg(value_name = "DIR", value_parser = ValueParser::path_buf(), conflicts_with = "config")]
     pub(crate) dir: Option<PathBuf>,
     /// The server.properties file of the node.
@@ -119,6 +123,8 @@ pub(crate) struct InfoArgs {
     /// after an earlier restore without surveys.
     #[arg(long, value_name = "FILE", num_args = 1.., requires = "partitions", value_parser = ValueParser::path_buf())]
     pub(crate) compare_with: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) pick: PickArgs,
 }
 
 #[derive(Args)]

@@ -2,6 +2,8 @@
 #![forbid(unsafe_code)]
 
 mod args;
+#[cfg_attr(not(feature = "backup"), path = "no_backup.rs")]
+mod backup;
 mod bench;
 mod commands;
 mod demo;
@@ -67,6 +69,8 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Restore(args) => commands::restore::run(args, out),
         #[cfg(feature = "observe")]
         Command::Observe(args) => commands::observe::run(args, out),
+        #[cfg(feature = "backup")]
+        Command::Backup(args) => commands::backup::run(args, out),
         Command::Bench(args) => commands::bench::run(args, out),
         Command::Demo(args) => commands::demo::run(args, out),
         Command::Completions(args) => commands::manual::completions(args, &Cli::command(), out),

@@ -9,8 +9,9 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag::register_conditional_default;
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
-use std::fs::{File, TryLockError};
+use std::fs::{File, Permissions, TryLockError};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,24 +21,32 @@ pub(crate) const PREFIX: &str = "kraftlog.tmp-";
 /// Another thread or process may create a file while the directory is being removed.
 const REMOVE_ATTEMPTS: usize = 100;
 
+/// The directories that must be removed. The thread that waits for signals shares them.
+static EXISTING: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
+/// Only its owner can read it.
 pub(crate) struct TemporaryDir {
     path: PathBuf,
-    /// The directory that must be removed, if it exists. The thread that waits for signals shares it.
-    existing: Arc<Mutex<Option<PathBuf>>>,
     _lock: File,
 }
 
 impl TemporaryDir {
     /// Removes what killed processes have left in `parent`, and creates a new directory there.
     pub(crate) fn create_in(parent: &Path) -> io::Result<TemporaryDir> {
+        static HANDLES_SIGNALS: AtomicBool = AtomicBool::new(false);
+        if !HANDLES_SIGNALS.swap(true, Ordering::SeqCst) {
+            remove_on_signal()?;
+        }
+        TemporaryDir::without_signals(parent)
+    }
+
+    /// The same for a command that handles signals itself.
+    pub(crate) fn without_signals(parent: &Path) -> io::Result<TemporaryDir> {
         remove_left_overs(parent);
-        let existing = Arc::new(Mutex::new(None));
-        let mut created = lock(&existing);
-        remove_on_signal(Arc::clone(&existing))?;
+        let mut existing = existing();
         let (path, lock) = create_locked(parent)?;
-        *created = Some(path.clone());
-        drop(created);
-        Ok(TemporaryDir { path, existing, _lock: lock })
+        existing.push(path.clone());
+        Ok(TemporaryDir { path, _lock: lock })
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -47,17 +56,17 @@ impl TemporaryDir {
 
 impl Drop for TemporaryDir {
     fn drop(&mut self) {
-        if let Some(path) = lock(&self.existing).take() {
-            remove(&path);
-        }
+        let mut existing = existing();
+        existing.retain(|path| *path != self.path);
+        remove(&self.path);
     }
 }
 
-fn lock(existing: &Mutex<Option<PathBuf>>) -> MutexGuard<'_, Option<PathBuf>> {
-    existing.lock().unwrap_or_else(PoisonError::into_inner)
+fn existing() -> MutexGuard<'static, Vec<PathBuf>> {
+    EXISTING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
+fn remove_on_signal() -> io::Result<()> {
     let wanted = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| !is_ignored(*signal));
     // The disk may hang, so the second signal ends the process at once.
     let is_second = Arc::new(AtomicBool::new(false));
@@ -70,10 +79,8 @@ fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
         is_second.store(true, Ordering::SeqCst);
         // This lock is kept until the process ends. The command waits for it in `drop`, so it does not report the files that
         // are missing now.
-        let mut existing = lock(&existing);
-        if let Some(path) = existing.take() {
-            remove(&path);
-        }
+        let existing = existing();
+        existing.iter().for_each(|path| remove(path));
         // The process ends here, by the signal, so that a shell script ends, too.
         let _ = emulate_default_handler(signal);
     };
@@ -84,7 +91,10 @@ fn remove_on_signal(existing: Arc<Mutex<Option<PathBuf>>>) -> io::Result<()> {
 /// Creates a directory and locks it. Another process may remove it before it is locked; then this creates the next one.
 fn create_locked(parent: &Path) -> io::Result<(PathBuf, File)> {
     loop {
-        let dir = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
+        let dir = tempfile::Builder::new()
+            .prefix(PREFIX)
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(parent)?;
         let lock = match File::open(dir.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             opened => opened?,

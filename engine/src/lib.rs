@@ -180,6 +180,7 @@ pub use tools::{check, repair, verify};
 pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
 pub use values::conflict::ReplayConflict;
 pub use values::error::{ErrorKind, Fenced};
+pub use values::hold::RetentionHold;
 pub use values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
 pub use values::outcome::append::{AppendError, Appended};
 pub use values::outcome::close::{CloseError, CloseReport, WaitError};

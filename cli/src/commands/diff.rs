@@ -1,5 +1,6 @@
 //! `diff`: prints what differs between two states of a cluster.
 
+use crate::backup::sources::{ReadArgs, Sources};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::secrets::Secrets;
@@ -13,7 +14,7 @@ use std::path::PathBuf;
 #[derive(Args)]
 #[command(after_help = point::HELP)]
 pub(crate) struct DiffArgs {
-    /// The state before: a log directory, its __cluster_metadata-0, or a snapshot.
+    /// The state before: a log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
     a: PathBuf,
     /// The state after. With --from, the default is A.
     #[arg(required_unless_present = "from")]
@@ -29,11 +30,14 @@ pub(crate) struct DiffArgs {
     show_secrets: bool,
     #[command(flatten)]
     threads: Threads,
+    #[command(flatten)]
+    read: ReadArgs,
 }
 
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let before = load(&args.a, args.from, args.threads)?;
-    let after = load(args.b.as_ref().unwrap_or(&args.a), args.to, args.threads)?;
+    let mut sources = Sources::to_show(&args.read);
+    let before = load(&sources.dir(&args.a, args.from)?, args.from, args.threads)?;
+    let after = load(&sources.dir(args.b.as_ref().unwrap_or(&args.a), args.to)?, args.to, args.threads)?;
     let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), &[], out)?;
     Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

@@ -1,5 +1,6 @@
 //! `dump`: prints the files of a metadata directory. It takes the options of kafka-dump-log, too.
 
+use crate::backup::sources::{PickArgs, is_backup};
 use crate::dump::{Dump, IndexWork, Options, Records};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -14,7 +15,7 @@ const TEXT_DECODERS: [&str; 2] =
 #[derive(Args)]
 #[command(version)]
 pub(crate) struct DumpArgs {
-    /// Files or directories (a log directory or its __cluster_metadata-0). `-` is a segment or snapshot on standard input.
+    /// Files, directories (a log directory or its __cluster_metadata-0), backups, or stores. `-` is a segment or snapshot on standard input.
     #[arg(required_unless_present = "files", value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Show only records at or after this offset.
@@ -29,6 +30,8 @@ pub(crate) struct DumpArgs {
     /// Leave out passwords, keys, and all values that are not decoded.
     #[arg(long)]
     hide_secrets: bool,
+    #[command(flatten)]
+    pick: PickArgs,
     #[command(flatten, next_help_heading = "Options of kafka-dump-log")]
     kafka: KafkaArgs,
 }
@@ -86,7 +89,13 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
     }
     // Scripts that join names leave a comma at the end.
     let files = kafka.files.iter().filter(|file| !file.is_empty()).map(java_path);
-    let paths: Vec<PathBuf> = files.chain(args.paths.iter().cloned()).collect();
+    // Here `-` is a segment, and not an archive.
+    let backups = Vec::from_iter(args.paths.iter().filter(|path| is_backup(path)).cloned());
+    let (_sources, dirs) = args.pick.to_show(&backups)?;
+    let dir_of = |path: &PathBuf| {
+        backups.iter().position(|backup| backup == path).map_or(path, |at| &dirs[at]).clone()
+    };
+    let paths: Vec<PathBuf> = files.chain(args.paths.iter().map(dir_of)).collect();
     if paths.is_empty() {
         return Err(usage("--files names no file"));
     }

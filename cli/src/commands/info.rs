@@ -48,7 +48,8 @@ struct Report {
 
 pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     let disk = PortableDisk::new();
-    let target = target(&*disk, args)?;
+    let (_sources, dirs) = args.pick.to_show(args.dir.as_slice()).map_err(Failure::with_kafka_status)?;
+    let target = target(&*disk, args, dirs.into_iter().next())?;
     let ensemble = rt::block_on(Ensemble::load(&*disk, &target.dirs, &target.metadata_dir));
     let log = LogSection::read(&*disk, &target.metadata_dir, &target.log);
     let mut problems = Vec::new();
@@ -162,7 +163,7 @@ fn survey(disk: &dyn Disk, config: &NodeConfig, files: &[PathBuf], is_json: bool
     Ok(survey)
 }
 
-fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
+fn target(disk: &dyn Disk, args: &InfoArgs, dir: Option<PathBuf>) -> Result<Target, Failure> {
     if let Some(path) = &args.config {
         let config = read_config(path).map_err(Failure::with_kafka_status)?;
         return Ok(Target {
@@ -180,7 +181,7 @@ fn target(disk: &dyn Disk, args: &InfoArgs) -> Result<Target, Failure> {
             "--partitions reads all log directories of a broker; name its configuration with -c FILE",
         ));
     }
-    let path = args.dir.clone().unwrap_or_default();
+    let path = dir.unwrap_or_default();
     let log = offline::Target::dir(&path);
     // What is wrong with the path is reported with the identity.
     let dir = rt::block_on(Place::of(disk, &log)).map_or(path, |place| place.home);

@@ -1,5 +1,7 @@
 //! The commands, one file each.
 
+#[cfg(feature = "backup")]
+pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod check_start;
 pub(crate) mod demo;
@@ -48,7 +50,7 @@ fn machine_for(config: &NodeConfig, exit: Exit) -> Result<(Arc<ThreadRt>, Backen
 }
 
 /// Milliseconds since 1970.
-fn now_ms() -> Result<i64, Failure> {
+pub(crate) fn now_ms() -> Result<i64, Failure> {
     Ok(i64::try_from(machine()?.now().as_millis()).unwrap_or(i64::MAX))
 }
 

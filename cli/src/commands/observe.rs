@@ -3,6 +3,7 @@
 use crate::exit::{Exit, Failure, io_cause, next_step};
 use crate::observe::{
     args::ObserveArgs,
+    backups::Backups,
     changes::Changes,
     health::Health,
     listener,
@@ -23,10 +24,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// After a signal or an error, the rest of the output has this time.
 const OUTPUT_WAIT: Duration = Duration::from_secs(3);
+/// The last backup has this time. Kubernetes waits 30 seconds for a process.
+const BACKUP_WAIT: Duration = Duration::from_secs(20);
 
 /// A signal, a closed output, or the timeout of `--once`.
 struct End {
@@ -41,7 +44,7 @@ pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure>
     if args.timestamps {
         add_time_to_messages();
     }
-    let (observer, clock) = (Observer::new(args.observer_config()?), super::machine()?);
+    let (mut config, clock) = (args.observer_config()?, super::machine()?);
     let failed = |error: io::Error| {
         Failure::new(Exit::IO, "IoError", format!("could not start the observer: {error}"))
     };
@@ -50,9 +53,19 @@ pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure>
         Changes::new(args.dir.clone(), Secrets::shown_if(args.show_secrets), args.threads, Arc::clone(&clock))
     });
     let printer = Printer::start(out.is_json(), changes, &stop).map_err(failed)?;
+    let health = watch::Sender::new(Health::new(clock.monotonic()));
+    let backups = Backups::start(args, &mut config.log, printer.events(), &health, &clock)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let deadline = args.once.then(|| Instant::now() + Duration::from_secs(args.timeout.into()));
-    let ended = runtime.block_on(observe(observer, args, End { stop, deadline }, printer, clock));
+    let ended = runtime.block_on(observe(
+        Observer::new(config),
+        args,
+        End { stop, deadline },
+        printer,
+        health,
+        backups,
+        clock,
+    ));
     // The lookup of a host name may still run.
     runtime.shutdown_background();
     ended
@@ -63,10 +76,11 @@ async fn observe(
     args: &ObserveArgs,
     end: End,
     printer: Printer,
+    health: watch::Sender<Health>,
+    mut backups: Option<Backups>,
     clock: Arc<dyn Rt>,
 ) -> Result<Exit, Failure> {
-    let (health, mut report) =
-        (watch::Sender::new(Health::new(clock.monotonic())), Report::new(args, &printer));
+    let mut report = Report::new(args, &printer);
     if let Some(address) = &args.status_listener {
         let failed = |error| {
             Failure::new(
@@ -83,10 +97,16 @@ async fn observe(
         if let Notice::Status(status) = notice {
             health.send_modify(|health| health.update(*status, clock.monotonic()));
         }
+        backups.iter_mut().for_each(|backups| backups.notice(notice));
         report.notice(notice);
     });
     let ended = run.await;
     report.print_held(ended.as_ref().err());
+    let must_back_up = matches!(ended, Ok(Ended::CaughtUp));
+    let backed_up = end.last_backup(backups, must_back_up).await;
+    if let (Err(failure), false) = (&backed_up, must_back_up) {
+        report.warn(&format!("the last changes are only in the copy: {}", failure.sentence));
+    }
     let Report { failures, other_quorum, .. } = report;
     let ended = ended.map_err(|error| {
         let other = other_quorum.filter(|_| matches!(error, ObserveError::OtherHistory { .. }));
@@ -94,6 +114,7 @@ async fn observe(
         failure.sentence.extend(other.map(|address| format!(". Its leader is at {address}; check first that this one controller was not formatted by mistake")));
         failure
     });
+    let ended = ended.and_then(|ended| if must_back_up { backed_up.map(|()| ended) } else { Ok(ended) });
 
     let output = end.finish(printer, ended.is_err()).await;
     let warning = match output {
@@ -118,6 +139,20 @@ impl End {
         match self.deadline {
             Some(deadline) => drop(timeout_at(deadline, asked).await),
             None => asked.await,
+        }
+    }
+
+    /// Waits for it. If it is the purpose of the run, it has the rest of the time of `--once`.
+    async fn last_backup(&self, backups: Option<Backups>, is_purpose: bool) -> Result<(), Failure> {
+        let Some(backups) = backups else { return Ok(()) };
+        let wait = async { if is_purpose { self.wait().await } else { sleep(BACKUP_WAIT).await } };
+        match select(pin!(backups.finish()), pin!(wait)).await {
+            Either::Left((backed_up, _)) => backed_up,
+            Either::Right(_) => Err(Failure::new(
+                Exit::FINDINGS,
+                "NotBackedUp",
+                "the backup did not end in time; run the command again",
+            )),
         }
     }
 
@@ -175,5 +210,11 @@ fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
         }
         _ => None,
     };
-    Failure::of(exit, name, error).with(next_step(error).or(damaged)).with(option.map(str::to_owned))
+    let protects_copy =
+        matches!(error, ObserveError::OtherHistory { .. } | ObserveError::OtherCluster { .. });
+    let new_line = if protects_copy { args.backup.new_line_steps(&args.dir) } else { Vec::new() };
+    Failure::of(exit, name, error)
+        .with(next_step(error).or(damaged))
+        .with(option.map(str::to_owned))
+        .with(new_line)
 }

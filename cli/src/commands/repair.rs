@@ -1,6 +1,7 @@
 //! `repair`: prints the plan of `kraftlog::repair`, and applies it with `--yes`. Also `--undo` and `--discard`.
 
 use super::{machine, read_config};
+use crate::backup::sources::{PickArgs, is_backup};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::restore::shell::{program, quote, quote_absolute};
@@ -18,7 +19,7 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub(crate) struct RepairArgs {
     /// A log directory, its __cluster_metadata-0, or a copy.
     #[arg(value_name = "DIR", required_unless_present = "config", conflicts_with = "config")]
@@ -26,7 +27,7 @@ pub(crate) struct RepairArgs {
     /// The server.properties file of the node.
     #[arg(long, short, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Take damaged batches and snapshots from another node's directory, or from the copy of `observe`. Can be repeated.
+    /// Take damaged batches and snapshots from another node's directory, the copy of `observe`, a backup, or a store. Can be repeated.
     #[arg(long, value_name = "COPY")]
     from: Vec<PathBuf>,
     /// If the log is damaged only before the end of its newest snapshot, set that part of the log aside.
@@ -54,6 +55,8 @@ pub(crate) struct RepairArgs {
     /// Do it. Without this, only the plan is printed.
     #[arg(long)]
     yes: bool,
+    #[command(flatten)]
+    pick: PickArgs,
 }
 
 impl RepairArgs {
@@ -78,7 +81,9 @@ impl RepairArgs {
         ];
         let cluster_id = self.cluster_id.iter().map(|id| format!(" --cluster-id={}", quote(id)));
         self.command()
-            + &String::from_iter(copies.chain(cluster_id))
+            + &String::from_iter(
+                copies.chain(cluster_id).chain(self.pick.words().iter().map(|word| format!(" {word}"))),
+            )
             + &String::from_iter(flags.iter().filter(|flag| flag.0).map(|flag| flag.1))
     }
 
@@ -107,6 +112,15 @@ impl RepairArgs {
 }
 
 pub(crate) fn run(args: &RepairArgs, out: &mut Output) -> Result<Exit, Failure> {
+    if let Some(backup) = args.dir.as_ref().filter(|dir| is_backup(dir)) {
+        let sentence = format!(
+            "{} is not a directory; unpack a backup with `tar`, and repair the result",
+            backup.display()
+        );
+        return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
+    }
+    let (_sources, from) = args.pick.to_write_from(&args.from)?;
+    let args = &RepairArgs { from, ..args.clone() };
     let target = match &args.config {
         Some(path) => Target::node(read_config(path)?),
         None => Target::dir(args.dir.clone().unwrap_or_default()),

@@ -59,6 +59,8 @@ pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure>
     if interrupted.map_err(|error| failure(&error.into()))? {
         return finish(&machine, &config, args, out);
     }
+    let (_sources, args) = &args.unpacked()?;
+    let broker = Broker { args, ..broker };
     if broker.joins_as_broker()? { broker.join(out) } else { restore(&machine, config, args, out) }
 }
 
@@ -237,16 +239,17 @@ fn finish(
     watch.finish();
     finished.map_err(|error| failure(&error))?;
     // The restore is complete, also if a copy is gone by now.
-    let copies = match find(&*machine.disk, config.clone(), args) {
-        Ok((_, copies)) => copies,
-        Err(failure) => {
-            say(format_args!(
-                "warning: {}; steps for the node of that copy may be missing",
-                failure.sentence
-            ));
-            Copies::default()
-        }
-    };
+    let copies =
+        match args.unpacked().and_then(|(_sources, args)| find(&*machine.disk, config.clone(), &args)) {
+            Ok((_, copies)) => copies,
+            Err(failure) => {
+                say(format_args!(
+                    "warning: {}; steps for the node of that copy may be missing",
+                    failure.sentence
+                ));
+                Copies::default()
+            }
+        };
     let sentence = format!("The interrupted restore of {} is finished.", dir.display());
     steps_left(machine, config, args, &copies, &sentence, out)
 }

@@ -1,5 +1,6 @@
 //! `shell`: shows the state of a cluster as the tree of kafka-metadata-shell.
 
+use crate::backup::sources::{ReadArgs, Sources};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::restore::shell::quote_path;
@@ -16,7 +17,7 @@ use std::path::Path;
 #[derive(Args)]
 #[command(after_help = point::HELP)]
 pub(crate) struct ShellArgs {
-    /// A log directory, its __cluster_metadata-0, or a snapshot.
+    /// A log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
     #[arg(value_name = "DIR|FILE", required_unless_present = "snapshot")]
     path: Option<OsString>,
     /// One command with its arguments: cat, find, help, ls, man, tree. Without it, commands are read from standard input.
@@ -32,6 +33,8 @@ pub(crate) struct ShellArgs {
     show_secrets: bool,
     #[command(flatten)]
     threads: Threads,
+    #[command(flatten)]
+    read: ReadArgs,
 }
 
 pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -41,7 +44,8 @@ pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
     let words = Vec::from_iter(words.map(|word| word.to_string_lossy().into_owned()));
     refuse_second_path(Path::new(path), &words)?;
     let line = Line::of(words)?;
-    let image = load(Path::new(path), args.at, args.threads)?;
+    // The unpacked files of a backup are removed before the prompt.
+    let image = load(&Sources::to_show(&args.read).dir(Path::new(path), args.at)?, args.at, args.threads)?;
     let mut session = Session::new(Node::root(&image, Secrets::shown_if(args.show_secrets)), out);
     match line {
         Some(line) => session.run(line).map(|()| session.exit),

@@ -4,7 +4,7 @@ use super::kind::Kind;
 use super::options::Options;
 use super::{json, text};
 use crate::exit::{Exit, Failure};
-use crate::output::say;
+use crate::output::{alias, say};
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Write};
@@ -116,7 +116,7 @@ impl<'o> Printer<'o> {
     /// A line of the text; nothing in JSON.
     pub(super) fn text_line(&mut self, line: impl fmt::Display) -> Result<(), Failure> {
         if !self.options.json {
-            writeln!(self.out, "{line}")?;
+            writeln!(self.out, "{}", alias::in_text(&line.to_string()))?;
         }
         self.flush_if_full()
     }

@@ -56,13 +56,15 @@ pub(crate) struct ObserveArgs {
     pub(crate) quiet: bool,
     #[command(flatten)]
     pub(crate) threads: Threads,
+    #[command(flatten)]
+    pub(crate) backup: super::backups::ObserveBackupArgs,
 }
 
 impl ObserveArgs {
     pub(crate) fn observer_config(&self) -> Result<ObserverConfig, Failure> {
         if self.dir.to_string_lossy().contains("://") {
             let sentence = format!(
-                "--dir {} is a URL, but the copy needs a directory of this machine; name one, and upload it after a run with --once",
+                "--dir {} is a URL, but the copy needs a directory of this machine; name one, and give the URL to --backup-to",
                 self.dir.display()
             );
             return Err(Failure::new(Exit::USAGE, "UsageError", sentence));

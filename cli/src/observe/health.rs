@@ -14,11 +14,23 @@ pub(crate) struct Health {
     /// Before the first Fetch, the time of the start.
     fetched_at: Duration,
     caught_up_at: Option<Duration>,
+    /// `None` without `--backup-to`.
+    pub(super) backups: Option<BackupHealth>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct BackupHealth {
+    /// When the last checked backup began.
+    pub(super) checked_at: Option<Duration>,
+    pub(super) end_offset: i64,
+    pub(super) bytes: u64,
+    pub(super) is_unsound: bool,
+    pub(super) failures_in_a_row: i64,
 }
 
 impl Health {
     pub(crate) fn new(now: Duration) -> Health {
-        Health { status: Status::default(), fetched_at: now, caught_up_at: None }
+        Health { status: Status::default(), fetched_at: now, caught_up_at: None, backups: None }
     }
 
     pub(crate) fn update(&mut self, status: Status, now: Duration) {
@@ -62,10 +74,31 @@ impl Health {
         );
         registry.register("fetches", "Accepted answers", ConstCounter::new(status.fetches));
         registry.register("failures", "Failed attempts", ConstCounter::new(status.failures));
+        self.backups.iter().for_each(|backups| backups.register(&mut registry, now));
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = prometheus_client::encoding::text::encode(&mut text, &registry);
         text
+    }
+}
+
+impl BackupHealth {
+    fn register(&self, registry: &mut Registry, now: Duration) {
+        // The time since the start would hide an observer that starts again and again.
+        let age = self.checked_at.map_or(f64::INFINITY, |then| now.saturating_sub(then).as_secs_f64());
+        registry.register(
+            "last_backup_age_seconds",
+            "Time since the last checked backup began",
+            ConstGauge::new(age),
+        );
+        for (name, help, value) in [
+            ("last_backup_end_offset", "The offset after its last record", self.end_offset),
+            ("last_backup_bytes", "Its size", i64::try_from(self.bytes).unwrap_or(i64::MAX)),
+            ("last_backup_unsound", "1 if its replay had findings", self.is_unsound.into()),
+            ("backup_failures_in_a_row", "Failed attempts since then", self.failures_in_a_row),
+        ] {
+            registry.register(name, help, ConstGauge::<i64>::new(value));
+        }
     }
 }
 

@@ -1,6 +1,10 @@
 //! The parts of `kraftlog observe`. The node itself is the crate `kraftlog-replica`.
 
 pub(crate) mod args;
+#[cfg(feature = "backup")]
+mod backup_args;
+#[cfg_attr(not(feature = "backup"), path = "no_backups.rs")]
+pub(crate) mod backups;
 pub(crate) mod changes;
 mod event;
 pub(crate) mod health;

@@ -24,6 +24,12 @@ pub(crate) struct Printer {
     ends: [oneshot::Receiver<Result<(), Failure>>; 2],
 }
 
+/// Prints events from another thread. After the end of the printer, they are dropped.
+pub(crate) struct Events {
+    shared: Arc<Shared>,
+    stream: usize,
+}
+
 /// How the output has ended.
 pub(crate) enum OutputEnd {
     Complete,
@@ -75,19 +81,23 @@ impl Printer {
     }
 
     pub(super) fn event(&self, event: Event) {
-        self.push(if self.is_json { DATA } else { MESSAGES }, Job::Event(event));
+        self.events().send(event);
+    }
+
+    pub(crate) fn events(&self) -> Events {
+        Events { shared: Arc::clone(&self.shared), stream: if self.is_json { DATA } else { MESSAGES } }
     }
 
     pub(super) fn message(&self, event: Event) {
-        self.push(MESSAGES, Job::Message(event));
+        self.shared.push(MESSAGES, Job::Message(event));
     }
 
     pub(super) fn progress(&self, progress: Option<Progress>) {
-        self.push(MESSAGES, Job::Progress(progress));
+        self.shared.push(MESSAGES, Job::Progress(progress));
     }
 
     pub(super) fn changes(&self, span: Span) {
-        self.push(DATA, Job::Changes(span));
+        self.shared.push(DATA, Job::Changes(span));
     }
 
     /// Waits until everything is printed. Nothing can be added afterwards.
@@ -102,13 +112,11 @@ impl Printer {
             Err(failure) => OutputEnd::Failed(failure),
         }
     }
+}
 
-    fn push(&self, stream: usize, job: Job) {
-        let mut state = self.shared.lock();
-        state.next_number += 1;
-        let number = state.next_number;
-        state.queues[stream].add(number, job);
-        self.shared.changed.notify_all();
+impl Events {
+    pub(super) fn send(&self, event: Event) {
+        self.shared.push(self.stream, Job::Event(event));
     }
 }
 
@@ -123,6 +131,14 @@ impl Drop for StopAtPanic {
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn push(&self, stream: usize, job: Job) {
+        let mut state = self.lock();
+        state.next_number += 1;
+        let number = state.next_number;
+        state.queues[stream].add(number, job);
+        self.changed.notify_all();
     }
 
     /// Ends the last job, and waits for the next one. `None` after the close.

@@ -222,7 +222,7 @@ impl<'a> Report<'a> {
         }
     }
 
-    fn warn(&mut self, text: &str) {
+    pub(crate) fn warn(&mut self, text: &str) {
         self.print(Event::warning(text));
     }
 

@@ -1,5 +1,6 @@
 //! Prints data to standard output and messages to standard error.
 
+pub(crate) mod alias;
 pub(crate) mod kafka_text;
 pub(crate) mod table;
 pub(crate) mod time;
@@ -46,7 +47,7 @@ impl Output {
     /// Prints a line of text. Does nothing if the format is JSON.
     pub(crate) fn line(&mut self, text: impl fmt::Display) -> Result<(), Failure> {
         if !self.is_json() {
-            writeln!(self.out, "{text}")?;
+            writeln!(self.out, "{}", alias::in_text(&text.to_string()))?;
         }
         Ok(())
     }
@@ -54,7 +55,13 @@ impl Output {
     /// Prints a JSON object. Does nothing if the format is text.
     pub(crate) fn object(&mut self, object: &impl Serialize) -> Result<(), Failure> {
         if self.is_json() {
-            serde_json::to_writer(&mut self.out, object).map_err(io::Error::from)?;
+            // A survey can have a gigabyte, so it is not copied without need.
+            if alias::is_unused() {
+                serde_json::to_writer(&mut self.out, object).map_err(io::Error::from)?;
+            } else {
+                let json = serde_json::to_string(object).map_err(io::Error::from)?;
+                self.out.write_all(alias::in_json(&json).as_bytes())?;
+            }
             self.out.write_all(b"\n")?;
         }
         Ok(())
@@ -95,7 +102,7 @@ pub(crate) fn say(text: impl fmt::Display) {
 /// As [`say`], for something that has happened earlier.
 pub(crate) fn say_at(time: Option<MessageTime>, text: impl fmt::Display) {
     let line = time.map_or_else(|| format!("{text}\n"), |time| format!("{time} {text}\n"));
-    let _ = anstream::stderr().write_all(line.as_bytes());
+    let _ = anstream::stderr().write_all(alias::in_text(&line).as_bytes());
 }
 
 /// Prints a failure on standard error: the text alone on the first line, so that it can be compared with
@@ -110,7 +117,7 @@ pub(crate) fn report(failure: &Failure, is_json: bool) {
         if let Some(time) = message_time() {
             object["time"] = time.to_string().into();
         }
-        say_at(None, object);
+        say_at(None, alias::in_json(&object.to_string()));
         return;
     }
     say(&failure.sentence);

@@ -1,6 +1,8 @@
 //! The options of `restore`, and the command that repeats them.
 
 use super::shell::{program, quote, quote_absolute};
+use crate::backup::sources::{ReadArgs, Sources};
+use crate::exit::Failure;
 use crate::state::point::{self, Point};
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use clap::{ArgGroup, Args};
@@ -11,7 +13,7 @@ use std::path::PathBuf;
 const WITH_SURVEYS: &str = "With the surveys of the brokers";
 const AFTERWARDS: &str = "After a restore";
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(after_help = point::HELP)]
 #[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
 #[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired"])
@@ -21,7 +23,7 @@ pub(crate) struct RestoreArgs {
     /// that joins.
     #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf())]
     pub(crate) config: PathBuf,
-    /// A copy: the log directory of a broker or controller, or a saved __cluster_metadata-0. Or the output of `kraftlog
+    /// A copy: the log directory of a broker or controller, a saved __cluster_metadata-0, a backup, or a store. Or the output of `kraftlog
     /// info DIR --output json` from another machine, which is only compared. Or a survey: the output of `kraftlog info -c FILE
     /// --partitions --output json` on a stopped broker. Can be repeated.
     #[arg(long, value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
@@ -91,9 +93,20 @@ pub(crate) struct RestoreArgs {
     /// Delete the old files that a restore has kept. The node may be running.
     #[arg(long, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes"], help_heading = AFTERWARDS)]
     pub(crate) discard_old: bool,
+    #[command(flatten)]
+    read: ReadArgs,
 }
 
 impl RestoreArgs {
+    /// The same with a directory in the place of each backup and store. Printed commands then name the backup that was picked.
+    pub(crate) fn unpacked(&self) -> Result<(Sources, RestoreArgs), Failure> {
+        let (mut sources, mut args) = (Sources::to_write_from(&self.read), self.clone());
+        for path in args.from.iter_mut().chain(&mut args.older_copy) {
+            *path = sources.dir(path, self.at)?;
+        }
+        Ok((sources, args))
+    }
+
     pub(crate) fn choices(&self) -> FitChoices {
         let mut choices = FitChoices::default();
         choices.lost_brokers.extend(&self.lost_broker);
@@ -151,6 +164,7 @@ impl RestoreArgs {
                 .map(|one| quote(&replica_text(one.broker, one.name.as_deref())))
                 .collect(),
         );
+        words.extend(self.read.words());
         let flags = [
             (self.accept_uncompared, "--accept-uncompared"),
             (self.drop_expired, "--drop-expired"),

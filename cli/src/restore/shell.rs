@@ -1,9 +1,11 @@
 //! Commands that can be copied into a shell.
 
+use crate::output::alias;
 use std::path::{Path, PathBuf};
 
 /// Quotes a word, if a shell would change it.
 pub(crate) fn quote(word: &str) -> String {
+    let word = &*alias::in_text(word);
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-+=:,@%".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_owned();
@@ -21,8 +23,11 @@ pub(crate) fn quote_absolute(path: &Path) -> String {
     quote_path(&absolute(path))
 }
 
-/// A path from the root. It stays as it is if the current directory is not known.
+/// A path from the root. It stays as it is if the current directory is not known, and if it is the URL of a store.
 pub(crate) fn absolute(path: &Path) -> PathBuf {
+    if path.as_os_str().as_encoded_bytes().starts_with(b"s3://") {
+        return path.to_path_buf();
+    }
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }
 

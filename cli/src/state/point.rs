@@ -1,10 +1,11 @@
 //! A point of the log, as the user names it.
 
 use crate::output::say;
-use jiff::{Span, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
+use jiff::{Span, SpanRelativeTo, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
 use kraftlog::{Offset, offline};
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 /// Explains the values in `--help`.
 pub(crate) const HELP: &str = "OFFSET|TIME is the last record to include: an offset, a time (2026-11-30T22:00Z; without a zone \
@@ -67,9 +68,18 @@ impl Point {
 }
 
 /// A time in a form that is a valid point.
-pub(super) fn utc(time_ms: i64) -> String {
+pub(crate) fn utc(time_ms: i64) -> String {
     let time = Timestamp::from_millisecond(time_ms).ok().filter(|_| time_ms >= 0);
     time.map_or_else(|| "unknown".to_owned(), |time| format!("{time:.3}[UTC]"))
+}
+
+/// A length of time, written as an age is.
+pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
+    let span = text.parse::<Span>().ok().filter(|span| span.is_positive() && !text.contains(':'));
+    let exact = span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
+    exact
+        .map(|exact| exact.unsigned_abs())
+        .ok_or("write a number above zero and its unit, such as 90s, 15m, 12h, or 30d")
 }
 
 fn time(text: &str, pieces: &Pieces<'_>) -> Result<Timestamp, String> {

@@ -7,7 +7,7 @@ use kraftlog::verify::{Progress, Task};
 pub(crate) fn with_bar<T>(work: impl FnOnce(&(dyn Fn(Progress) + Sync)) -> T) -> T {
     let bar = ProgressBar::no_length();
     if let Ok(style) =
-        ProgressStyle::with_template("{msg:9} {bar:30} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
+        ProgressStyle::with_template("{msg:11} {bar:30} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
     {
         bar.set_style(style);
     }
@@ -19,6 +19,8 @@ pub(crate) fn with_bar<T>(work: impl FnOnce(&(dyn Fn(Progress) + Sync)) -> T) ->
                 Task::Replay => "replaying",
                 Task::Compare => "comparing",
                 Task::Write => "writing",
+                Task::Upload => "uploading",
+                Task::Download => "downloading",
                 _ => "reading",
             });
         }

@@ -179,7 +179,16 @@ impl CleaningLane {
             if next.end_offset > committed || shared.snapshots.is_fetched(*oldest, now) {
                 break;
             }
-            let is_too_large = shared.config.retention_bytes.is_some_and(|max| bytes > max);
+            let extra_bytes = bytes.saturating_sub(shared.config.retention_bytes.unwrap_or(u64::MAX));
+            if shared
+                .config
+                .retention_hold
+                .as_ref()
+                .is_some_and(|hold| hold.forbids(next.end_offset, extra_bytes))
+            {
+                break;
+            }
+            let is_too_large = extra_bytes > 0;
             if !is_too_large && !self.is_too_old(*oldest, *len).await? {
                 break;
             }

@@ -21,7 +21,7 @@ pub(crate) struct Chain {
     pub(crate) snapshot: Option<(SnapshotId, PathBuf)>,
     /// The first one may begin before the end of the snapshot.
     pub(crate) runs: Vec<Run>,
-    /// Where the last run ends, with the epoch of its last batch. Only [`Chain::newest`] knows it.
+    /// Where the last run ends, with the epoch of its last batch. [`Chain::new`] does not know it.
     pub(crate) log_end: Option<EpochEnd>,
 }
 
@@ -53,7 +53,16 @@ impl Chain {
 
     /// The newest sound snapshot of a directory, and the sound batches that continue it without a gap.
     pub(crate) async fn newest(disk: &dyn Disk, report: &NodeReport) -> Result<Chain, IoError> {
-        let snapshot = report.map.snapshots.last().map(|id| (*id, checkpoint_path(&report.part_dir, *id)));
+        Chain::after(disk, report, report.map.snapshots.last().copied()).await
+    }
+
+    /// The same for another snapshot, or for the log from offset zero on.
+    pub(super) async fn after(
+        disk: &dyn Disk,
+        report: &NodeReport,
+        snapshot: Option<SnapshotId>,
+    ) -> Result<Chain, IoError> {
+        let snapshot = snapshot.map(|id| (id, checkpoint_path(&report.part_dir, id)));
         let runs = if report.is_replaced { Vec::new() } else { report.map.runs() };
         // Then the name of a segment does not say which offsets it has, and a later one may continue the log.
         let overlaps = report.findings.iter().any(|finding| finding.kind == Kind::SegmentOverlap);

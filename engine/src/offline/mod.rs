@@ -5,6 +5,7 @@
 //! | Where are its parts, and who holds the lock? | [`Place`] |
 //! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
 //! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
+//! | Which bytes does a copy of a part of it need? | [`Directory::excerpt`] |
 //! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
 //! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
@@ -33,6 +34,7 @@ pub(crate) mod compare;
 #[cfg(feature = "image")]
 pub(crate) mod content;
 mod directory;
+mod excerpt;
 pub(crate) mod finding;
 pub(crate) mod history;
 pub(crate) mod judge;
@@ -58,8 +60,9 @@ pub(crate) mod walk;
 
 pub use compare::relation;
 pub use directory::Directory;
+pub use excerpt::{Excerpt, ExcerptFile};
 pub use finding::Finding;
-pub use history::{EpochStart, History, LastRestore, Relation};
+pub use history::{EPOCH_DISTANCE, EpochStart, History, LastRestore, Relation};
 pub use kind::{Kind, Remedy, Verdict};
 pub use place::{Place, Target};
 pub use progress::{Progress, Task};

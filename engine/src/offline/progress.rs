@@ -22,6 +22,10 @@ pub enum Task {
     Compare,
     /// Writes files.
     Write,
+    /// Sends a file to a store.
+    Upload,
+    /// Gets a file from a store.
+    Download,
 }
 
 pub(crate) type OnProgress<'a> = &'a (dyn Fn(Progress) + Sync);

@@ -1,5 +1,6 @@
 //! The options of the log, with default values and limits.
 
+use crate::values::hold::RetentionHold;
 use crate::values::ids::{NodeId, VoterSet};
 use kraftlog_codecs::batch::HEADER_BYTES;
 use std::num::NonZeroUsize;
@@ -103,6 +104,8 @@ pub struct LogConfig {
     /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
     /// [processor](kraftlog_io::Rt::parallelism).
     pub load_threads: Option<NonZeroUsize>,
+    /// Delays the retention until another part of the program has copied the records.
+    pub retention_hold: Option<RetentionHold>,
 }
 
 impl Default for LogConfig {
@@ -129,6 +132,7 @@ impl Default for LogConfig {
             queue_bytes_max: 64 << 20,
             check_records: true,
             load_threads: None,
+            retention_hold: None,
         }
     }
 }

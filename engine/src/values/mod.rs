@@ -6,6 +6,7 @@ pub(crate) mod config;
 pub(crate) mod conflict;
 pub(crate) mod decompress;
 pub(crate) mod error;
+pub(crate) mod hold;
 pub(crate) mod ids;
 pub(crate) mod outcome;
 pub(crate) mod position;

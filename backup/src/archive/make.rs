@@ -1,0 +1,160 @@
+//! Makes a checked archive in a temporary directory.
+//!
+//! Order: pack; unpack with the reader of all commands; replay the result as `verify --deep` does; encrypt. So the check sees the bytes that
+//! are stored, also if the node has changed its files meanwhile.
+
+use super::CHUNK_BYTES;
+use super::pack::pack;
+use super::unpack::unpack;
+use crate::OnProgress;
+use crate::error::{BackupError, at};
+use crate::hash::{Hashing, Sum};
+use crate::keys::{Identities, RECIPIENTS_MAX, encrypt};
+use crate::name::BackupName;
+use crate::source::{Source, refuse_if_unusable};
+use crate::writer::BackupOptions;
+use kraftlog::Offset;
+use kraftlog::io::{Op, PortableDisk, rt::block_on};
+use kraftlog::offline::{Directory, Excerpt, Finding, Target, Verdict, VerifyOptions};
+use std::fs::{File, Permissions};
+use std::io::{BufReader, BufWriter};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use tempfile::TempDir;
+
+/// A checked backup in a temporary file, which is removed with this value.
+#[derive(Debug)]
+pub struct Archive {
+    _dir: TempDir,
+    path: PathBuf,
+    name: BackupName,
+    findings: Vec<Finding>,
+    pub(crate) sum: Sum,
+    pub(crate) content: Excerpt,
+}
+
+impl Archive {
+    /// Backs up a log directory, also beside its node. The backup reaches as far back as the directory does.
+    ///
+    /// # Errors
+    /// [`BackupError`], also for a directory that `restore` would not take.
+    pub fn make(
+        dir: &Path,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Archive, BackupError> {
+        Source::with_retries(dir, progress, |source| Archive::of(source, Offset::ZERO, options, progress))
+    }
+
+    /// Its file.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// The name that it would have in a store.
+    pub fn name(&self) -> &BackupName {
+        &self.name
+    }
+
+    /// The size of its file.
+    pub fn bytes(&self) -> u64 {
+        self.sum.bytes
+    }
+
+    /// What the replay has found, such as a record of a newer Kafka. The archive has all records anyway.
+    pub fn findings(&self) -> &[Finding] {
+        &self.findings
+    }
+
+    pub(crate) fn of(
+        source: &Source,
+        reach: Offset,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Archive, BackupError> {
+        if options.recipients.len() > RECIPIENTS_MAX {
+            return Err(BackupError::TooManyRecipients { max: RECIPIENTS_MAX });
+        }
+        let mut archive = Archive::checked(source, source.excerpt(reach, false)?, options, progress);
+        let is_older = source.newest.start > reach;
+        // A node does not replay what is before its newest snapshot, so only with that snapshot may it start.
+        let needs_more = match &archive {
+            Ok(archive) => archive.findings.iter().any(|finding| finding.verdict != Verdict::Newer),
+            Err(error) => matches!(error, BackupError::FailedCheck { .. }),
+        };
+        if is_older && needs_more {
+            archive = Archive::checked(source, source.excerpt(reach, true)?, options, progress);
+        }
+        let archive = archive?;
+        if options.recipients.is_empty() { Ok(archive) } else { archive.encrypted(source, options) }
+    }
+
+    fn checked(
+        source: &Source,
+        content: Excerpt,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Archive, BackupError> {
+        let dir = private_dir(&options.scratch)?;
+        let path = dir.path().join("backup.tar.gz");
+        let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
+        pack(&content, &mut file, &path, progress)?;
+        let (sum, findings) = (file.finish(), check(source, &content, &path, dir.path(), progress)?);
+        let name = BackupName::new(&source.cluster_id, &content, &sum, false);
+        Ok(Archive { _dir: dir, path, name, findings, sum, content })
+    }
+
+    fn encrypted(self, source: &Source, options: &BackupOptions) -> Result<Archive, BackupError> {
+        let path = self.path.with_extension("gz.age");
+        let mut plain =
+            BufReader::with_capacity(CHUNK_BYTES, File::open(&self.path).map_err(at(Op::Open, &self.path))?);
+        let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
+        encrypt(&options.recipients, &mut plain, BufWriter::with_capacity(CHUNK_BYTES, &mut file))
+            .map_err(at(Op::Write, &path))?;
+        let sum = file.finish();
+        Ok(Archive {
+            name: BackupName::new(&source.cluster_id, &self.content, &sum, true),
+            path,
+            sum,
+            ..self
+        })
+    }
+}
+
+fn private_dir(parent: &Path) -> Result<TempDir, BackupError> {
+    let made = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir_in(parent);
+    made.map_err(at(Op::CreateDir, parent))
+}
+
+/// Returns the findings of an archive that `restore` takes, and that ends where the directory does.
+fn check(
+    source: &Source,
+    content: &Excerpt,
+    archive: &Path,
+    scratch: &Path,
+    progress: OnProgress<'_>,
+) -> Result<Vec<Finding>, BackupError> {
+    let failed = |why: String| BackupError::FailedCheck { dir: source.path.clone(), why };
+    let (into, file) = (private_dir(scratch)?, File::open(archive).map_err(at(Op::Open, archive))?);
+    let dir =
+        unpack(file, "the archive", &Identities::default(), into.path()).map_err(|error| match error {
+            BackupError::Archive { source, .. } => failed(source.to_string()),
+            other => other,
+        })?;
+    let (disk, mut options) = (PortableDisk::new(), VerifyOptions::default());
+    (options.deep, options.two_threads) = (true, true);
+    let read = block_on(Directory::read(&*disk, &Target::dir(&dir), options, progress))?;
+    let mut findings = read.report.findings.clone();
+    for finding in &mut findings {
+        finding.path = finding.path.strip_prefix(&dir).unwrap_or(&finding.path).to_path_buf();
+    }
+    if refuse_if_unusable(&*disk, &dir, &read).is_err() {
+        return Err(failed(findings.first().map(Finding::to_string).unwrap_or_default()));
+    } else if read.report.position() != Some((content.last_epoch, content.end)) {
+        return Err(failed(format!(
+            "it does not end at offset {} in epoch {}",
+            content.end, content.last_epoch
+        )));
+    }
+    Ok(findings)
+}

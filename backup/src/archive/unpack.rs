@@ -1,0 +1,212 @@
+//! Unpacks an archive that anybody may have made.
+//!
+//! It creates only regular files and directories, with its own modes, under relative paths without `..`. So nothing can lead out of the
+//! directory. The files of topics are skipped. Memory does not depend on what the archive claims.
+
+use super::layers::{self, unreadable};
+use super::{CHUNK_BYTES, VERSION_FILE};
+use crate::error::{ArchiveFault, BackupError, at};
+use crate::keys::Identities;
+use crate::manifest::FORMAT;
+use kraftlog::codecs::names::{
+    BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, Name, PartitionDir,
+};
+use kraftlog::io::Op;
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Component, Path, PathBuf};
+
+/// The size of all entries, also of those that are skipped.
+const BYTES_MAX: u64 = 256 << 30;
+const UNPACKED_BYTES_MAX: u64 = 32 << 30;
+const ENTRIES_MAX: u64 = 10_000_000;
+/// The number of files that are unpacked.
+const FILES_MAX: u64 = 20_000;
+const DEPTH_MAX: u64 = 32;
+/// The library keeps long names and other extensions of a header in memory. What follows the last entry has this limit, too.
+const HEADER_BYTES_MAX: u64 = 1 << 20;
+/// Other programs use the same disk.
+const FREE_BYTES_MIN: u64 = 16 << 20;
+
+/// Fails at the end of its input, which a complete archive does not reach before its last block, and when its bytes are used up.
+struct Limited<'a, R> {
+    input: R,
+    left: &'a Cell<u64>,
+}
+
+struct Unpacker<'a> {
+    name: &'a str,
+    into: &'a Path,
+    buffer: Vec<u8>,
+    bytes: u64,
+    unpacked_bytes: u64,
+    files: u64,
+    /// The directories that have a log, each after its depth and whether that log has another name than Kafka's.
+    logs: BTreeSet<(bool, usize, PathBuf)>,
+}
+
+/// Unpacks a backup, or any tar archive of a log directory, into the empty directory `into`. Returns the log directory in it. `name` is
+/// for messages. If the name of the file is that of a backup, use [`Store::unpack`](crate::Store::unpack), which also compares its hash.
+///
+/// The archive is read to its end, with every checksum. Its records are not checked, and nothing is synced.
+///
+/// # Errors
+/// [`BackupError::Archive`], [`BackupError::Newer`], and those of the disk. The caller removes what was unpacked.
+pub fn unpack(input: impl Read, name: &str, keys: &Identities, into: &Path) -> Result<PathBuf, BackupError> {
+    let mut unpacker = Unpacker {
+        name,
+        into,
+        buffer: vec![0; CHUNK_BYTES],
+        bytes: 0,
+        unpacked_bytes: 0,
+        files: 0,
+        logs: BTreeSet::new(),
+    };
+    let left = Cell::new(HEADER_BYTES_MAX);
+    let input = layers::open(input, keys).map_err(|fault| unpacker.refused(fault))?;
+    let mut tar = tar::Archive::new(Limited { input, left: &left });
+    for (entry, count) in tar.entries().map_err(|error| unpacker.unreadable(error))?.zip(1..) {
+        let mut entry = entry.map_err(|error| unpacker.unreadable(error))?;
+        unpacker.limit(count, ENTRIES_MAX, "entries")?;
+        left.set(u64::MAX);
+        unpacker.add(&mut entry)?;
+        left.set(HEADER_BYTES_MAX);
+    }
+    let mut rest = tar.into_inner().input.take(HEADER_BYTES_MAX + 1);
+    let mut after = Vec::new();
+    rest.read_to_end(&mut after).map_err(|error| unpacker.unreadable(error))?;
+    // A header that has become zeros looks like the end.
+    if rest.limit() == 0 || after.iter().any(|byte| *byte != 0) {
+        return Err(unpacker.unreadable(io::Error::other("there are bytes after its end")));
+    }
+    unpacker.log_dir()
+}
+
+impl Unpacker<'_> {
+    fn add(&mut self, entry: &mut tar::Entry<'_, impl Read>) -> Result<(), BackupError> {
+        self.bytes = self.bytes.saturating_add(entry.size());
+        self.limit(self.bytes, BYTES_MAX, "bytes")?;
+        let path = self.relative(&entry.path().map_err(|error| self.unreadable(error))?)?;
+        let (file, folder) = (last_name(&path), path.parent().map_or("", last_name));
+        let is_log_file = matches!(Name::parse(file), Name::Segment(_) | Name::Checkpoint { .. });
+        // A log directory can have a name such as `kafka-1`, too.
+        let is_of_node = [META_PROPERTIES, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION_DIR].contains(&file)
+            || file.starts_with("kraftlog.");
+        let is_of_topic =
+            folder != METADATA_PARTITION_DIR && PartitionDir::parse(folder).is_some() && !is_of_node;
+        let kind = entry.header().entry_type();
+        if (kind.is_symlink() || kind.is_hard_link()) && !is_of_topic && (is_log_file || is_of_node) {
+            return Err(self.refused(ArchiveFault::Link(path)));
+        } else if is_of_topic
+            || file.is_empty()
+            || !(kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse())
+        {
+            return self.copy(entry, |_| Ok(()));
+        }
+        if is_log_file {
+            let part_dir = path.parent().unwrap_or(Path::new(""));
+            let is_renamed = folder != METADATA_PARTITION_DIR;
+            let dir = part_dir.parent().filter(|_| !is_renamed).unwrap_or(part_dir);
+            self.logs.insert((is_renamed, dir.components().count(), dir.to_path_buf()));
+        }
+        let path = self.into.join(path);
+        let mut created = self.create(&path, entry.size())?;
+        self.copy(entry, |bytes| created.write_all(bytes).map_err(at(Op::Write, &path)))
+    }
+
+    /// As `tar` does, it takes an absolute path for a relative one.
+    fn relative(&self, path: &Path) -> Result<PathBuf, BackupError> {
+        if path.components().any(|part| part == Component::ParentDir) {
+            return Err(self.refused(ArchiveFault::Path(path.to_path_buf())));
+        }
+        self.limit(path.components().count() as u64, DEPTH_MAX, "folders in one path")?;
+        Ok(path.components().filter(|part| matches!(part, Component::Normal(_))).collect())
+    }
+
+    fn create(&mut self, path: &Path, bytes: u64) -> Result<File, BackupError> {
+        (self.files, self.unpacked_bytes) = (self.files + 1, self.unpacked_bytes + bytes);
+        self.limit(self.files, FILES_MAX, "files outside of topics")?;
+        self.limit(self.unpacked_bytes, UNPACKED_BYTES_MAX, "bytes outside of topics")?;
+        let space = rustix::fs::statvfs(self.into).map_err(|error| at(Op::Open, self.into)(error.into()))?;
+        // Some file systems do not tell their size.
+        if space.f_blocks > 0 && space.f_bavail.saturating_mul(space.f_frsize) < bytes + FREE_BYTES_MIN {
+            return Err(at(Op::Write, path)(rustix::io::Errno::NOSPC.into()));
+        }
+        let dir = path.parent().unwrap_or(self.into);
+        DirBuilder::new().recursive(true).mode(0o700).create(dir).map_err(at(Op::CreateDir, dir))?;
+        OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(path)
+            .map_err(at(Op::Open, path))
+    }
+
+    fn copy(
+        &mut self,
+        entry: &mut impl Read,
+        mut write: impl FnMut(&[u8]) -> Result<(), BackupError>,
+    ) -> Result<(), BackupError> {
+        loop {
+            match entry.read(&mut self.buffer) {
+                Ok(0) => return Ok(()),
+                Ok(read) => write(&self.buffer[..read])?,
+                Err(error) => return Err(self.unreadable(error)),
+            }
+        }
+    }
+
+    /// The one nearest to the top. Old files of a restore and earlier states of an observer are further down.
+    fn log_dir(&self) -> Result<PathBuf, BackupError> {
+        let mut logs = self.logs.iter();
+        let (is_renamed, depth, dir) = logs.next().ok_or_else(|| self.refused(ArchiveFault::NoLog))?;
+        if let Some((.., other)) = logs.find(|other| {
+            (other.0, other.1) == (*is_renamed, *depth) || !other.2.starts_with(dir) && !other.0
+        }) {
+            return Err(self.refused(ArchiveFault::SeveralLogs(dir.clone(), other.clone())));
+        }
+        let dir = PathBuf::from_iter(self.into.components().chain(dir.components()));
+        let mut version = String::new();
+        if let Ok(file) = File::open(dir.join(VERSION_FILE)) {
+            // Other bytes are no version, and the records decide.
+            let _ = file.take(64).read_to_string(&mut version);
+        }
+        match version.split_whitespace().nth(1).and_then(|number| number.parse().ok()) {
+            Some(found) if found > FORMAT => Err(BackupError::Newer { name: self.name.to_owned(), found }),
+            _ => Ok(dir),
+        }
+    }
+
+    fn limit(&self, count: u64, max: u64, what: &'static str) -> Result<(), BackupError> {
+        if count > max { Err(self.refused(ArchiveFault::Limit { what, max })) } else { Ok(()) }
+    }
+
+    fn unreadable(&self, error: io::Error) -> BackupError {
+        self.refused(unreadable(error))
+    }
+
+    fn refused(&self, source: ArchiveFault) -> BackupError {
+        BackupError::Archive { name: self.name.to_owned(), source }
+    }
+}
+
+/// A name that is not UTF-8 is none of Kafka's.
+fn last_name(path: &Path) -> &str {
+    path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+}
+
+impl<R: Read> Read for Limited<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.input.read(buffer)?;
+        if read == 0 && !buffer.is_empty() {
+            return Err(io::Error::other("it ends too early"));
+        }
+        let left = self.left.get().checked_sub(read as u64);
+        self.left.set(left.ok_or_else(|| io::Error::other("a header is larger than 1 MiB"))?);
+        Ok(read)
+    }
+}

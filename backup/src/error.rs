@@ -1,0 +1,107 @@
+//! Why a backup was not written or read.
+
+use kraftlog::ErrorKind;
+use kraftlog::io::{IoError, IoErrorKind, Op};
+use kraftlog::offline::Finding;
+use kraftlog::restore::CopyError;
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// Why an operation failed. `name` is a path or a URL. No text contains a secret.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum BackupError {
+    #[error("{name} cannot be used: {why}")]
+    Location { name: String, why: &'static str },
+    #[error("there are no credentials for {name}; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")]
+    NoCredentials { name: String },
+    #[error("the settings for {name} are not valid: {why}; correct the AWS_ variables")]
+    Settings { name: String, why: String },
+    /// The same request may work later, unless `is_denied`.
+    #[error("could not {action} {name}: {why}")]
+    Request { action: &'static str, name: String, why: String, is_denied: bool },
+    #[error("{name} does not exist")]
+    Missing { name: String },
+    #[error("{name} exists; name a new file, or a folder")]
+    Exists { name: String },
+    #[error("{name} has more than {max} objects; use a prefix or a folder that has only backups")]
+    TooManyObjects { name: String, max: usize },
+    #[error("{name} cannot be used")]
+    Archive { name: String, source: ArchiveFault },
+    #[error("{name} is damaged: {why}")]
+    Damaged { name: String, why: String },
+    #[error("{name} has format {found}, which a newer kraftlog has written; upgrade kraftlog")]
+    Newer { name: String, found: u64 },
+    #[error(
+        "a recipient must be a public key that begins with age1, as `age-keygen -y FILE` prints it; keys of SSH, of plugins, and age1pq keys are not supported"
+    )]
+    NoRecipient,
+    #[error("this is a secret key; give its public key, which `age-keygen -y FILE` prints")]
+    SecretAsRecipient,
+    #[error("a backup can have at most {max} recipients")]
+    TooManyRecipients { max: usize },
+    #[error("{}{} is no key that begins with AGE-SECRET-KEY-1; name the file that `age-keygen` has written", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
+    NoIdentity { path: PathBuf, line: Option<usize> },
+    #[error(transparent)]
+    KeyFile(#[from] kraftlog::settings::FileError),
+    #[error("{} has no {what}, so there is nothing to back up; name the metadata directory of a node that has run", dir.display())]
+    NothingToBackUp { dir: PathBuf, what: &'static str },
+    #[error("{} cannot be backed up", dir.display())]
+    Unusable { dir: PathBuf, source: Box<CopyError> },
+    #[error("{} cannot be backed up, because it has lost records: {finding}", dir.display())]
+    Incomplete { dir: PathBuf, finding: Box<Finding> },
+    #[error("the new backup of {} has failed its check, and was not kept: {why}", dir.display())]
+    FailedCheck { dir: PathBuf, why: String },
+    #[error(transparent)]
+    Io(#[from] IoError),
+}
+
+/// Why an archive cannot be unpacked. Names from the archive are escaped.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum ArchiveFault {
+    #[error("it is encrypted, and no key was given")]
+    NeedsKey,
+    #[error("it is encrypted for another key")]
+    WrongKey,
+    #[error("it is no tar archive, plain or with gzip; unpack it with the program that made it")]
+    OtherFormat,
+    #[error("it is damaged or incomplete: {0}")]
+    Unreadable(String),
+    #[error("the path {0:?} leaves the archive")]
+    Path(PathBuf),
+    #[error("{0:?} is a link; make the archive with `tar --dereference --hard-dereference`")]
+    Link(PathBuf),
+    #[error("it has more than {max} {what}; unpack it with `tar`")]
+    Limit { what: &'static str, max: u64 },
+    #[error("it has no metadata log")]
+    NoLog,
+    #[error("it has several logs, in {0:?} and {1:?}; unpack it with `tar`, and name one")]
+    SeveralLogs(PathBuf, PathBuf),
+}
+
+impl BackupError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        use BackupError::*;
+        match self {
+            Request { is_denied: false, .. } | FailedCheck { .. } => ErrorKind::Retry,
+            Io(cause) if cause.kind() == IoErrorKind::NoSpace => ErrorKind::Retry,
+            Archive { source: ArchiveFault::Unreadable(_), .. } | Damaged { .. } | Missing { .. } => {
+                ErrorKind::Corrupt
+            }
+            Exists { .. } | NothingToBackUp { .. } | Unusable { .. } | Incomplete { .. } => {
+                ErrorKind::Refused
+            }
+            Newer { .. } => ErrorKind::Unsupported,
+            _ => ErrorKind::Invalid,
+        }
+    }
+}
+
+/// For `map_err`.
+pub(crate) fn at(op: Op, path: &Path) -> impl Fn(io::Error) -> BackupError {
+    move |cause| IoError::new(op, path, cause).into()
+}

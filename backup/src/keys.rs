@@ -1,0 +1,97 @@
+//! The keys of `age`, and the streams that use them.
+
+use crate::error::{ArchiveFault, BackupError};
+use age::{DecryptError, Decryptor, Encryptor, x25519};
+use std::fmt;
+use std::io::{self, BufRead, Read, Write};
+use std::path::Path;
+use std::str::FromStr;
+
+pub(crate) const AGE_MAGIC: &[u8] = b"age-encryption.org/";
+pub(crate) const RECIPIENTS_MAX: usize = 100;
+/// The time to parse a header grows with the square of its size.
+const HEADER_BYTES_MAX: u64 = 16 << 10;
+
+/// The public key of somebody who may read backups: `age1...`.
+#[derive(Debug, Clone)]
+pub struct Recipient(x25519::Recipient);
+
+/// Secret keys. The default has none.
+#[derive(Default)]
+pub struct Identities(Vec<x25519::Identity>);
+
+impl FromStr for Recipient {
+    type Err = BackupError;
+
+    /// The error does not repeat the text, which may be a secret.
+    fn from_str(text: &str) -> Result<Recipient, BackupError> {
+        if text.to_ascii_uppercase().contains("AGE-SECRET-KEY-") {
+            return Err(BackupError::SecretAsRecipient);
+        }
+        text.trim().parse().map(Recipient).map_err(|_| BackupError::NoRecipient)
+    }
+}
+
+impl fmt::Display for Recipient {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl fmt::Debug for Identities {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Identities({})", self.0.len())
+    }
+}
+
+impl Identities {
+    /// Adds the keys of a file of `age-keygen`: one in each line. Empty lines and comments with `#` are skipped.
+    ///
+    /// # Errors
+    /// The file cannot be read, has no key, or has a line that is none.
+    pub fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
+        let text = kraftlog::settings::read_text(path)?;
+        let refused = |line| BackupError::NoIdentity { path: path.to_path_buf(), line };
+        let lines =
+            text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim);
+        let keys = lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+        let keys = keys.map(|(line, number)| line.parse().map_err(|_| refused(Some(number))));
+        let keys = keys.collect::<Result<Vec<_>, _>>()?;
+        if keys.is_empty() {
+            return Err(refused(None));
+        }
+        self.0.extend(keys);
+        Ok(())
+    }
+
+    /// True without a key.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn decrypt<R: BufRead>(&self, mut input: R) -> Result<impl Read + use<R>, ArchiveFault> {
+        if self.is_empty() {
+            return Err(ArchiveFault::NeedsKey);
+        }
+        let mut head = Vec::new();
+        let read = input.by_ref().take(HEADER_BYTES_MAX).read_to_end(&mut head);
+        read.map_err(|error| ArchiveFault::Unreadable(error.to_string()))?;
+        let last_line = head.split_inclusive(|byte| *byte == b'\n').find(|line| line.starts_with(b"--- "));
+        if !last_line.is_some_and(|line| line.ends_with(b"\n")) {
+            return Err(ArchiveFault::Unreadable("the header of its encryption has no end".to_owned()));
+        }
+        Decryptor::new_buffered(io::Cursor::new(head).chain(input))
+            .and_then(|decryptor| decryptor.decrypt(self.0.iter().map(|key| key as _)))
+            .map_err(|error| match error {
+                DecryptError::NoMatchingKeys => ArchiveFault::WrongKey,
+                _ => ArchiveFault::Unreadable("the header of its encryption is not valid".to_owned()),
+            })
+    }
+}
+
+pub(crate) fn encrypt(recipients: &[Recipient], from: &mut impl Read, to: impl Write) -> io::Result<()> {
+    let encryptor = Encryptor::with_recipients(recipients.iter().map(|one| &one.0 as _));
+    let mut encrypted = encryptor.map_err(io::Error::other)?.wrap_output(to)?;
+    io::copy(from, &mut encrypted)?;
+    encrypted.finish()?.flush()
+}

@@ -1,0 +1,96 @@
+//! The backups of one history, as a listing shows them. No I/O.
+
+use crate::name::{BackupName, MANIFEST_SUFFIX, is_line_name, owner};
+use kraftlog::Offset;
+use kraftlog::offline::Point;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// The backups of one history of one cluster. A restore or a new format begins another line.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Line {
+    /// Its folder in the store. Empty if the store is that folder.
+    pub name: String,
+    /// Those that have a manifest, oldest first.
+    pub backups: Vec<BackupName>,
+    /// Those of them whose archive is missing.
+    pub missing: BTreeSet<BackupName>,
+    /// Archives without a manifest, and temporary files: their writer still runs, or was interrupted.
+    pub unfinished: Vec<String>,
+}
+
+impl Line {
+    /// The lines in a listing, by the time of their newest backup, the latest first. Other names are ignored.
+    pub(crate) fn all(keys: &[String]) -> Vec<Line> {
+        let mut folders = BTreeMap::<&str, BTreeSet<&str>>::new();
+        for (folder, file) in keys.iter().map(|key| key.split_once('/').unwrap_or(("", key))) {
+            if (folder.is_empty() || is_line_name(folder)) && owner(file).is_some() {
+                folders.entry(folder).or_default().insert(file);
+            }
+        }
+        let mut lines = Vec::from_iter(folders.into_iter().map(|(name, files)| Line::of(name, files)));
+        lines
+            .sort_by_key(|line| std::cmp::Reverse(line.backups.last().map(|name| (name.time_s, name.epoch))));
+        lines
+    }
+
+    fn of(name: &str, mut files: BTreeSet<&str>) -> Line {
+        let mut line = Line { name: name.to_owned(), ..Line::default() };
+        for manifest in files.clone() {
+            let Some(archive) = manifest.strip_suffix(MANIFEST_SUFFIX) else { continue };
+            let Some(backup) = BackupName::parse(archive) else { continue };
+            files.remove(manifest);
+            if !files.remove(archive) {
+                line.missing.insert(backup.clone());
+            }
+            line.backups.push(backup);
+        }
+        line.backups.sort();
+        line.unfinished = files.into_iter().map(str::to_owned).collect();
+        line
+    }
+
+    /// The name of one of its files in the store.
+    pub fn key(&self, file: impl std::fmt::Display) -> String {
+        if self.name.is_empty() { file.to_string() } else { format!("{}/{file}", self.name) }
+    }
+
+    /// Those whose archive exists, oldest first.
+    pub fn present(&self) -> impl DoubleEndedIterator<Item = &BackupName> {
+        self.backups.iter().filter(|backup| !self.missing.contains(backup))
+    }
+
+    /// The offsets between its backups that none of them has, without those for which `is_usable` is false.
+    pub fn gaps(&self, is_usable: impl Fn(&BackupName) -> bool) -> Vec<Range<Offset>> {
+        let mut spans =
+            Vec::from_iter(self.present().filter(|one| is_usable(one)).map(|one| (one.start, one.end)));
+        spans.sort();
+        let (mut gaps, mut reached) = (Vec::new(), None);
+        for (start, end) in spans {
+            gaps.extend(reached.filter(|reached| *reached < start).map(|reached| reached..start));
+            reached = reached.max(Some(end));
+        }
+        gaps
+    }
+
+    /// The backups that may have the state at a point, the best first. For a time, only the manifest says whether one reaches back to it.
+    ///
+    /// The newer one is better: an election may have replaced the last records of the older one.
+    pub(crate) fn candidates(&self, point: Point) -> Vec<&BackupName> {
+        let Some(newest) = self.backups.last() else { return Vec::new() };
+        let newest_first = self.backups.iter().rev();
+        match point {
+            Point::Offset(offset) if offset < newest.end => {
+                newest_first.filter(|one| one.start - 1 <= offset && offset < one.end).collect()
+            }
+            // A name has only the second of its time.
+            Point::TimeMs(time) if time.div_euclid(1000) <= newest.time_s => {
+                let second = time.div_euclid(1000);
+                let after = self.backups.iter().find(|one| one.time_s > second).unwrap_or(newest);
+                newest_first.filter(|one| one.time_s >= second && one.start <= after.end).collect()
+            }
+            _ => newest_first.take_while(|one| (one.epoch, one.end) == (newest.epoch, newest.end)).collect(),
+        }
+    }
+}

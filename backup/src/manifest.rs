@@ -1,0 +1,103 @@
+//! The small file beside each backup in a store. It is written last: a backup without one does not count. It is never encrypted, so it has
+//! no secret and no name of a topic or a user.
+
+use crate::error::BackupError;
+use crate::hash::{Sum, is_hex};
+use crate::name::{BackupName, cluster_word};
+use kraftlog::offline::{EpochStart, History};
+use kraftlog::{Epoch, Offset, SnapshotId};
+use serde::{Deserialize, Serialize};
+
+/// The version of archives and manifests.
+pub(crate) const FORMAT: u64 = 1;
+pub(crate) const MANIFEST_BYTES_MAX: u64 = 64 << 10;
+
+/// What is known about a backup without its key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Manifest {
+    pub(crate) format: u64,
+    /// The name of the archive.
+    pub archive: String,
+    /// Its size.
+    pub bytes: u64,
+    /// Its hash, after the encryption.
+    pub sha256: String,
+    /// The public keys for which it is encrypted.
+    pub recipients: Vec<String>,
+    /// Its cluster.
+    pub cluster_id: String,
+    /// The time of its oldest state, in milliseconds since 1970. `None` if it begins at offset zero.
+    pub start_time_ms: Option<i64>,
+    /// The time of its last record.
+    pub end_time_ms: i64,
+    /// False if the replay of the writer had findings, such as a record of a newer Kafka.
+    pub is_sound: bool,
+    /// The number of topics at its end.
+    pub topics: u64,
+    pub(crate) traces: Traces,
+}
+
+/// By these, a later writer sees whether its log continues this backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Traces {
+    /// The last ones: epoch, base offset, and CRC of the first known batch, and whether the epoch begins with it.
+    pub(crate) epochs: Vec<(i32, i64, u32, bool)>,
+    /// End offset and epoch of the newest snapshot.
+    pub(crate) snapshot: Option<(i64, i32)>,
+    pub(crate) committed_end: i64,
+    pub(crate) last_batch_crc: Option<u32>,
+    /// The smallest ones.
+    pub(crate) topic_ids: Vec<String>,
+}
+
+#[derive(Deserialize)]
+struct Version {
+    format: u64,
+}
+
+impl Manifest {
+    /// `shown` is the name of the file in messages.
+    pub(crate) fn parse(bytes: &[u8], of: &BackupName, shown: &str) -> Result<Manifest, BackupError> {
+        let damaged = |why: &str| BackupError::Damaged { name: shown.to_owned(), why: why.to_owned() };
+        if let Ok(Version { format }) = serde_json::from_slice(bytes)
+            && format > FORMAT
+        {
+            return Err(BackupError::Newer { name: shown.to_owned(), found: format });
+        }
+        let manifest: Manifest = serde_json::from_slice(bytes).map_err(|_| damaged("it is no manifest"))?;
+        let Traces { epochs, snapshot, .. } = &manifest.traces;
+        let is_possible =
+            |epoch: i32, offset: i64| (0..=of.epoch.0).contains(&epoch) && (0..=of.end.0).contains(&offset);
+        let fits = manifest.archive == of.to_string()
+            && is_hex(&manifest.sha256, 64)
+            && of.has_hash(&manifest.sha256)
+            && cluster_word(&manifest.cluster_id) == of.cluster
+            && epochs.iter().all(|start| is_possible(start.0, start.1))
+            && snapshot.is_none_or(|(end, epoch)| is_possible(epoch, end));
+        fits.then_some(manifest).ok_or_else(|| damaged("it does not describe the backup of this name"))
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut bytes = serde_json::to_vec(self).expect("a manifest has only numbers and texts");
+        bytes.push(b'\n');
+        assert!(bytes.len() as u64 <= MANIFEST_BYTES_MAX, "a manifest has {} bytes", bytes.len());
+        bytes
+    }
+
+    pub(crate) fn sum(&self) -> Sum {
+        Sum { bytes: self.bytes, sha256: self.sha256.clone() }
+    }
+}
+
+impl Traces {
+    pub(crate) fn history(&self, end: Offset) -> History {
+        let start =
+            |&(epoch, offset, crc, is_first)| EpochStart::new(Epoch(epoch), Offset(offset), crc, is_first);
+        let snapshot =
+            self.snapshot.map(|(end, epoch)| SnapshotId { end_offset: Offset(end), epoch: Epoch(epoch) });
+        History::new(self.epochs.iter().map(start).collect(), end, snapshot)
+    }
+}

@@ -1,0 +1,123 @@
+//! Where a store or a file is.
+
+use crate::error::BackupError;
+use crate::name::{is_line_name, owner};
+use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+const FILE_ENDINGS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".age"];
+
+/// A path of this machine, or a key in a bucket.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Location {
+    /// A folder, or a file.
+    Local(PathBuf),
+    /// `s3://bucket/prefix`
+    S3 {
+        /// The name of the bucket.
+        bucket: String,
+        /// Without a slash at its ends. It can be empty.
+        prefix: String,
+    },
+}
+
+impl Location {
+    /// Takes `s3://bucket/prefix`, or a path.
+    ///
+    /// # Errors
+    /// [`BackupError::Location`] for another kind of URL.
+    pub fn parse(text: &Path) -> Result<Location, BackupError> {
+        let url =
+            text.to_str().and_then(|text| text.split_once("://")).filter(|(scheme, _)| !scheme.contains('/'));
+        let Some((scheme, rest)) = url else { return Ok(Location::Local(text.to_path_buf())) };
+        let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+        let is_bucket = !bucket.is_empty()
+            && bucket.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
+        if !scheme.eq_ignore_ascii_case("s3") || !is_bucket {
+            // The rest may have a password.
+            let why =
+                "a store is a folder or s3://BUCKET/PREFIX; name another server of S3 in AWS_ENDPOINT_URL";
+            return Err(BackupError::Location { name: format!("{scheme}://..."), why });
+        }
+        Ok(Location::S3 { bucket: bucket.to_owned(), prefix: prefix.trim_matches('/').to_owned() })
+    }
+
+    /// True for a bucket, and for a folder that has backups or lines and is no log directory.
+    pub fn is_store(&self) -> bool {
+        let Location::Local(path) = self else { return self.split_file().is_none() };
+        let names = std::fs::read_dir(path).into_iter().flatten().flatten();
+        let is_ours = |name: &str| is_line_name(name) || owner(name).is_some();
+        !is_log_dir(path)
+            && names.filter_map(|entry| entry.file_name().into_string().ok()).any(|name| is_ours(&name))
+    }
+
+    /// For what is or would be one file: the place that has it, and its name there.
+    pub fn split_file(&self) -> Option<(Location, String)> {
+        let has_ending = |name: &str| FILE_ENDINGS.iter().any(|ending| name.ends_with(ending));
+        match self {
+            Location::Local(path) => {
+                let name = path
+                    .file_name()?
+                    .to_str()
+                    .filter(|name| path.is_file() || (has_ending(name) && !path.is_dir()))?;
+                Some((Location::Local(kraftlog::io::disk::parent(path)), name.to_owned()))
+            }
+            Location::S3 { bucket, prefix } => {
+                let (prefix, name) = prefix.rsplit_once('/').unwrap_or(("", prefix));
+                has_ending(name).then(|| {
+                    (Location::S3 { bucket: bucket.clone(), prefix: prefix.to_owned() }, name.to_owned())
+                })
+            }
+        }
+    }
+
+    /// The path or URL of something in it.
+    pub fn name_of(&self, key: &str) -> String {
+        match self {
+            _ if key.is_empty() => self.to_string(),
+            Location::Local(path) => path.join(key).display().to_string(),
+            Location::S3 { .. } => format!("{self}/{key}"),
+        }
+    }
+
+    /// Refuses a place to which the backups of `dir` must not go.
+    ///
+    /// # Errors
+    /// [`BackupError::Location`].
+    pub fn refuse_as_target(&self, dir: &Path) -> Result<(), BackupError> {
+        let refused = |why| Err(BackupError::Location { name: self.to_string(), why });
+        if self.to_string().trim_end_matches('/').rsplit('/').next().is_some_and(is_line_name) {
+            return refused("it is one line of a store; name the store, which chooses the line");
+        }
+        let Location::Local(path) = self else { return Ok(()) };
+        let (path, dir) = (real_path(path), real_path(dir));
+        // Kafka does not start with a foreign folder in a log directory.
+        if path.starts_with(dir) || path.ancestors().any(is_log_dir) {
+            return refused("it is in a log directory; name a place outside of it, best on another disk");
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Location::Local(path) => path.display().fmt(f),
+            Location::S3 { bucket, prefix } if prefix.is_empty() => write!(f, "s3://{bucket}"),
+            Location::S3 { bucket, prefix } => write!(f, "s3://{bucket}/{prefix}"),
+        }
+    }
+}
+
+fn is_log_dir(path: &Path) -> bool {
+    [META_PROPERTIES, METADATA_PARTITION_DIR].iter().any(|name| path.join(name).exists())
+}
+
+/// Without links, as far as it exists.
+fn real_path(path: &Path) -> PathBuf {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
+    let real = |above: &Path| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?));
+    path.ancestors().find_map(real).unwrap_or_else(|| path.clone())
+}

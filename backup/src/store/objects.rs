@@ -1,0 +1,25 @@
+//! What a store needs from its medium. A key is a file name, or a folder and a file name with a slash between them.
+
+use crate::error::BackupError;
+use std::io::Read;
+
+/// More objects would need too much memory.
+pub(super) const OBJECTS_MAX: usize = 2_000_000;
+
+/// Gets the bytes of an object, in their order.
+pub(super) type Sink<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), BackupError>;
+
+/// Each call makes one attempt, apart from the repetitions of single requests.
+pub(super) trait Objects: Send + Sync {
+    /// A place that does not exist yet has no objects.
+    fn list(&self) -> Result<Vec<String>, BackupError>;
+
+    /// Calls `begin` with the size first.
+    fn get(&self, key: &str, begin: &dyn Fn(u64), sink: Sink<'_>) -> Result<(), BackupError>;
+
+    /// The object appears complete or not at all, and is durable on return. `sent` gets the number of further bytes.
+    fn put(&self, key: &str, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError>;
+
+    /// An object that does not exist is no error.
+    fn remove(&self, key: &str) -> Result<(), BackupError>;
+}

@@ -1,0 +1,146 @@
+//! A store in S3. The calls block; each runs its requests on the runtime of the bucket.
+
+mod crypto;
+mod failure;
+mod settings;
+
+use super::objects::{OBJECTS_MAX, Objects, Sink};
+use super::{Location, StoreOptions};
+use crate::error::{BackupError, at};
+use futures_util::TryStreamExt;
+use kraftlog::io::Op;
+use object_store::aws::AmazonS3;
+use object_store::path::Path;
+use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
+use std::io::Read;
+use tokio::runtime::Runtime;
+
+/// One part is in memory at a time. S3 takes 10,000 of them.
+const PART_BYTES: usize = 8 << 20;
+
+pub(super) struct Bucket {
+    location: Location,
+    prefix: Path,
+    client: AmazonS3,
+    /// `None` only during the drop.
+    runtime: Option<Runtime>,
+}
+
+impl Bucket {
+    pub(super) fn open(
+        location: &Location,
+        bucket: &str,
+        prefix: &str,
+        options: &StoreOptions,
+    ) -> Result<Bucket, BackupError> {
+        let why = "a part of its prefix is empty, is a dot, or has a control character";
+        let prefix =
+            Path::parse(prefix).map_err(|_| BackupError::Location { name: location.to_string(), why })?;
+        let client = settings::client(location, bucket, options, &settings::variables())?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(at(Op::Open, location.to_string().as_ref()))?;
+        Ok(Bucket { location: location.clone(), prefix, client, runtime: Some(runtime) })
+    }
+
+    fn run<T>(&self, work: impl Future<Output = T>) -> T {
+        self.runtime.as_ref().expect("the bucket has its runtime").block_on(work)
+    }
+
+    fn path(&self, key: &str) -> Result<Path, BackupError> {
+        let why = "its name has a control character";
+        Path::parse(format!("{}/{key}", self.prefix))
+            .map_err(|_| BackupError::Location { name: self.location.name_of(key), why })
+    }
+
+    fn failed(&self, action: &'static str, key: &str) -> impl Fn(object_store::Error) -> BackupError {
+        move |error| failure::of(action, self.location.name_of(key), &error)
+    }
+
+    async fn put_parts(
+        &self,
+        key: &str,
+        upload: &mut dyn MultipartUpload,
+        mut part: Vec<u8>,
+        content: &mut dyn Read,
+        sent: &dyn Fn(u64),
+    ) -> Result<(), BackupError> {
+        while !part.is_empty() {
+            let bytes = part.len() as u64;
+            upload.put_part(part.into()).await.map_err(self.failed("upload", key))?;
+            sent(bytes);
+            part = next_part(key, content)?;
+        }
+        upload.complete().await.map(drop).map_err(self.failed("upload", key))
+    }
+}
+
+impl Objects for Bucket {
+    fn list(&self) -> Result<Vec<String>, BackupError> {
+        self.run(async {
+            let (mut objects, mut keys) = (self.client.list(Some(&self.prefix)), Vec::new());
+            while let Some(object) = objects.try_next().await.map_err(self.failed("list", ""))? {
+                if keys.len() == OBJECTS_MAX {
+                    return Err(BackupError::TooManyObjects {
+                        name: self.location.to_string(),
+                        max: OBJECTS_MAX,
+                    });
+                }
+                let key = object.location.as_ref().strip_prefix(self.prefix.as_ref()).unwrap_or_default();
+                keys.push(key.trim_start_matches('/').to_owned());
+            }
+            Ok(keys)
+        })
+    }
+
+    fn get(&self, key: &str, begin: &dyn Fn(u64), sink: Sink<'_>) -> Result<(), BackupError> {
+        self.run(async {
+            let object =
+                self.client.get(&self.path(key)?).await.map_err(self.failed(failure::DOWNLOAD, key))?;
+            begin(object.meta.size);
+            let mut chunks = object.into_stream();
+            while let Some(chunk) = chunks.try_next().await.map_err(self.failed(failure::DOWNLOAD, key))? {
+                sink(&chunk)?;
+            }
+            Ok(())
+        })
+    }
+
+    fn put(&self, key: &str, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError> {
+        let (path, first) = (self.path(key)?, next_part(key, content)?);
+        self.run(async {
+            if first.len() < PART_BYTES {
+                let bytes = first.len() as u64;
+                self.client.put(&path, first.into()).await.map_err(self.failed("upload", key))?;
+                sent(bytes);
+                return Ok(());
+            }
+            let mut upload = self.client.put_multipart(&path).await.map_err(self.failed("upload", key))?;
+            let uploaded = self.put_parts(key, &mut *upload, first, content, sent).await;
+            if uploaded.is_err() {
+                // The parts are invisible. If they stay, a rule of the bucket removes them.
+                let _ = upload.abort().await;
+            }
+            uploaded
+        })
+    }
+
+    fn remove(&self, key: &str) -> Result<(), BackupError> {
+        match self.run(self.client.delete(&self.path(key)?)) {
+            Err(object_store::Error::NotFound { .. }) => Ok(()),
+            removed => removed.map_err(self.failed("remove", key)),
+        }
+    }
+}
+
+impl Drop for Bucket {
+    /// The lookup of a host name may still run, and the caller may be a task of another runtime.
+    fn drop(&mut self) {
+        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+fn next_part(key: &str, content: &mut dyn Read) -> Result<Vec<u8>, BackupError> {
+    let mut part = Vec::new();
+    content.take(PART_BYTES as u64).read_to_end(&mut part).map_err(at(Op::Read, key.as_ref()))?;
+    Ok(part)
+}

@@ -1,0 +1,8 @@
+//! What the commands share about backups. The work is that of the crate `kraftlog-backup`.
+
+pub(crate) mod failure;
+pub(crate) mod lines;
+mod pick;
+pub(crate) mod sources;
+pub(crate) mod target;
+pub(crate) mod verify;

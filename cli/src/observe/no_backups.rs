@@ -1,0 +1,42 @@
+//! Stands for `backups` in a build without the feature `backup`.
+
+use super::args::ObserveArgs;
+use super::health::Health;
+use super::printer::Events;
+use crate::exit::Failure;
+use clap::Args;
+use kraftlog::LogConfig;
+use kraftlog_io::Rt;
+use kraftlog_replica::Notice;
+use std::path::Path;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+#[derive(Args)]
+pub(crate) struct ObserveBackupArgs {}
+
+pub(crate) enum Backups {}
+
+impl ObserveBackupArgs {
+    pub(crate) fn new_line_steps(&self, _: &Path) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl Backups {
+    pub(crate) fn start(
+        _: &ObserveArgs,
+        _: &mut LogConfig,
+        _: Events,
+        _: &watch::Sender<Health>,
+        _: &Arc<dyn Rt>,
+    ) -> Result<Option<Backups>, Failure> {
+        Ok(None)
+    }
+
+    pub(crate) fn notice(&mut self, _: Notice<'_>) {}
+
+    pub(crate) async fn finish(self) -> Result<(), Failure> {
+        Ok(())
+    }
+}
