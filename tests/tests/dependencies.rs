@@ -8,13 +8,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 8] = [
+const ALLOWED: [(&str, &[&str]); 9] = [
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
     ("kraftlog-io", &[]),
     ("kraftlog", &["kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
     ("kraftlog-replica", &["kraftlog"]),
-    ("kraftlog-cli", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io", "kraftlog-replica"]),
+    ("kraftlog-backup", &["kraftlog"]),
+    (
+        "kraftlog-cli",
+        &[
+            "kraftlog",
+            "kraftlog-backup",
+            "kraftlog-codecs",
+            "kraftlog-image",
+            "kraftlog-io",
+            "kraftlog-replica",
+        ],
+    ),
     ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];
@@ -91,7 +102,9 @@ fn the_documents_name_only_files_that_exist() {
     let mut missing = Vec::new();
     for document in documents {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
-        let folders = ["cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/"];
+        let folders = [
+            "backup/", "cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/",
+        ];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])
             .filter(|name| folders.iter().any(|f| name.starts_with(f)))
