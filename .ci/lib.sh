@@ -25,6 +25,14 @@ need_program() {
         not_run "$0 ($1 is missing; install ${*:2})"
 }
 
+# Sets WEED to the S3 server SeaweedFS. If it is missing, micromamba installs it from conda-forge.
+need_weed() {
+    local prefix=${CARGO_TARGET_DIR:-$PWD/target}/seaweedfs
+    WEED=${WEED:-$(command -v weed || echo "$prefix/bin/weed")}
+    export WEED
+    [ -x "$WEED" ] || ! command -v micromamba >/dev/null || micromamba create -q -y -p "$prefix" -c conda-forge seaweedfs
+}
+
 # Fetches the released commits if this checkout does not have them.
 need_released() {
     local commit

@@ -18,9 +18,9 @@ pub enum BackupError {
     NoCredentials { name: String },
     #[error("the settings for {name} are not valid: {why}; correct the AWS_ variables")]
     Settings { name: String, why: String },
-    /// The same request may work later, unless `is_denied`.
+    /// The same request may work later, unless `is_permanent`.
     #[error("could not {action} {name}: {why}")]
-    Request { action: &'static str, name: String, why: String, is_denied: bool },
+    Request { action: &'static str, name: String, why: String, is_permanent: bool },
     #[error("{name} does not exist")]
     Missing { name: String },
     #[error("{name} exists; name a new file, or a folder")]
@@ -36,13 +36,13 @@ pub enum BackupError {
     #[error(
         "a recipient must be a public key that begins with age1, as `age-keygen -y FILE` prints it; keys of SSH, of plugins, and age1pq keys are not supported"
     )]
-    NoRecipient,
+    InvalidRecipient,
     #[error("this is a secret key; give its public key, which `age-keygen -y FILE` prints")]
     SecretAsRecipient,
     #[error("a backup can have at most {max} recipients")]
     TooManyRecipients { max: usize },
     #[error("{}{} is no key that begins with AGE-SECRET-KEY-1; name the file that `age-keygen` has written", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
-    NoIdentity { path: PathBuf, line: Option<usize> },
+    InvalidIdentity { path: PathBuf, line: Option<usize> },
     #[error(transparent)]
     KeyFile(#[from] kraftlog::settings::FileError),
     #[error("{} has no {what}, so there is nothing to back up; name the metadata directory of a node that has run", dir.display())]
@@ -87,7 +87,7 @@ impl BackupError {
     pub fn kind(&self) -> ErrorKind {
         use BackupError::*;
         match self {
-            Request { is_denied: false, .. } | FailedCheck { .. } => ErrorKind::Retry,
+            Request { is_permanent: false, .. } | FailedCheck { .. } => ErrorKind::Retry,
             Io(cause) if cause.kind() == IoErrorKind::NoSpace => ErrorKind::Retry,
             Archive { source: ArchiveFault::Unreadable(_), .. } | Damaged { .. } | Missing { .. } => {
                 ErrorKind::Corrupt

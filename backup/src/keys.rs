@@ -28,7 +28,7 @@ impl FromStr for Recipient {
         if text.to_ascii_uppercase().contains("AGE-SECRET-KEY-") {
             return Err(BackupError::SecretAsRecipient);
         }
-        text.trim().parse().map(Recipient).map_err(|_| BackupError::NoRecipient)
+        text.trim().parse().map(Recipient).map_err(|_| BackupError::InvalidRecipient)
     }
 }
 
@@ -51,7 +51,8 @@ impl Identities {
     /// The file cannot be read, has no key, or has a line that is none.
     pub fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
         let text = kraftlog::settings::read_text(path)?;
-        let refused = |line| BackupError::NoIdentity { path: path.to_path_buf(), line };
+        // The reader of the crate age takes no byte-order mark and no spaces, which editors add.
+        let refused = |line| BackupError::InvalidIdentity { path: path.to_path_buf(), line };
         let lines =
             text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim);
         let keys = lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));

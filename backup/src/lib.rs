@@ -2,17 +2,18 @@
 #![forbid(unsafe_code)]
 
 mod archive;
+mod continuation;
 mod error;
 mod hash;
 mod keys;
 mod line;
 mod manifest;
 mod name;
+mod options;
 mod retention;
 mod schedule;
 mod source;
 mod store;
-mod tie;
 mod writer;
 
 pub use archive::{Archive, is_archive, unpack};
@@ -21,9 +22,10 @@ pub use keys::{Identities, Recipient};
 pub use line::Line;
 pub use manifest::Manifest;
 pub use name::BackupName;
+pub use options::BackupOptions;
 pub use schedule::Schedule;
-pub use store::{Location, Store, StoreOptions};
-pub use writer::{Backup, BackupOptions};
+pub use store::{Location, Store, StoreOptions, has_archive_ending};
+pub use writer::Backup;
 
 /// Gets the progress of long work.
 pub type OnProgress<'a> = &'a (dyn Fn(kraftlog::offline::Progress) + Sync);

@@ -90,7 +90,7 @@ impl Line {
                 let after = self.backups.iter().find(|one| one.time_s > second).unwrap_or(newest);
                 newest_first.filter(|one| one.time_s >= second && one.start <= after.end).collect()
             }
-            _ => newest_first.take_while(|one| (one.epoch, one.end) == (newest.epoch, newest.end)).collect(),
+            _ => newest_first.take_while(|one| one.position() == newest.position()).collect(),
         }
     }
 }

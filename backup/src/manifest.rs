@@ -28,7 +28,7 @@ pub struct Manifest {
     pub recipients: Vec<String>,
     /// Its cluster.
     pub cluster_id: String,
-    /// The time of its oldest state, in milliseconds since 1970. `None` if it begins at offset zero.
+    /// The time of its oldest state, in milliseconds since 1970.
     pub start_time_ms: Option<i64>,
     /// The time of its last record.
     pub end_time_ms: i64,
@@ -49,7 +49,7 @@ pub(crate) struct Traces {
     pub(crate) snapshot: Option<(i64, i32)>,
     pub(crate) committed_end: i64,
     pub(crate) last_batch_crc: Option<u32>,
-    /// The smallest ones.
+    /// The smallest ones, so that all writers choose the same.
     pub(crate) topic_ids: Vec<String>,
 }
 

@@ -67,6 +67,11 @@ impl BackupName {
         (is_possible && is_hex(hash, HASH_DIGITS) && name.to_string() == text).then_some(name)
     }
 
+    /// The epoch and the end offset. Two backups of one line with the same position have the same last state.
+    pub fn position(&self) -> (Epoch, Offset) {
+        (self.epoch, self.end)
+    }
+
     pub(crate) fn has_hash(&self, sha256: &str) -> bool {
         sha256.starts_with(&self.hash)
     }

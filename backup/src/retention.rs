@@ -37,6 +37,7 @@ impl Store {
                 continue;
             }
             let Some(kept) = self.newest_sound(&line, newest, progress)? else { continue };
+            self.sync(&line)?;
             let can_go = |one: &BackupName| is_old(one) && one < kept;
             for backup in line.backups.iter().take_while(|one| can_go(one)) {
                 // Without its manifest, a backup does not count. So an interruption leaves none whose archive is missing.

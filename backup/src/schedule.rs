@@ -19,6 +19,9 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// The longest time between two backups.
+    pub const INTERVAL_MAX: Duration = HOUR;
+
     /// The interval is `every`, or longer if backups of the last size would upload more than `bytes_per_day`.
     pub fn new(every: Duration, bytes_per_day: u64) -> Schedule {
         Schedule { every, bytes_per_day, earliest: Duration::ZERO, latest: Duration::ZERO, retry: RETRY_MIN }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 const ATTEMPTS_MAX: usize = 3;
 const EPOCHS_KEPT: usize = 32;
-const TOPIC_IDS_KEPT: usize = 32;
+const TOPIC_IDS_KEPT: usize = 200;
 const CLUSTER_ID_BYTES_MAX: usize = 1 << 10;
 
 pub(crate) struct Source {

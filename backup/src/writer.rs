@@ -6,28 +6,18 @@
 
 use crate::OnProgress;
 use crate::archive::Archive;
+use crate::continuation::{Continuation, continuation, is_overtaken};
 use crate::error::BackupError;
-use crate::keys::Recipient;
 use crate::line::Line;
 use crate::manifest::{FORMAT, Manifest};
 use crate::name::{BackupName, MANIFEST_SUFFIX, cluster_word, line_name};
+use crate::options::BackupOptions;
 use crate::source::Source;
-use crate::store::Store;
-use crate::tie::{Tie, tie};
+use crate::store::{Existing, Store};
 use kraftlog::offline::Finding;
 use kraftlog::{ErrorKind, Offset};
 use std::ops::Range;
-use std::path::{Path, PathBuf};
-
-/// How a backup is made.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct BackupOptions {
-    /// Who can read it. Without one, it is not encrypted.
-    pub recipients: Vec<Recipient>,
-    /// An existing directory for temporary files, which have the content without encryption. Only this user can read them.
-    pub scratch: PathBuf,
-}
+use std::path::Path;
 
 /// A backup that counts.
 #[derive(Debug, Clone)]
@@ -54,18 +44,7 @@ struct Previous<'a> {
     line: &'a Line,
     name: &'a BackupName,
     manifest: Manifest,
-    tie: Tie,
-}
-
-impl BackupOptions {
-    /// Without encryption.
-    pub fn new(scratch: impl Into<PathBuf>) -> BackupOptions {
-        BackupOptions { recipients: Vec::new(), scratch: scratch.into() }
-    }
-
-    fn recipient_texts(&self) -> Vec<String> {
-        self.recipients.iter().map(Recipient::to_string).collect()
-    }
+    continuation: Continuation,
 }
 
 impl Store {
@@ -93,8 +72,15 @@ impl Store {
         progress: OnProgress<'_>,
     ) -> Result<Backup, BackupError> {
         let lines = self.lines()?;
+        if lines.iter().any(|line| line.name.is_empty() && !line.backups.is_empty()) {
+            let why = "it has the files of one line; name a store, or another folder";
+            return Err(BackupError::Location { name: self.location().to_string(), why });
+        }
         let previous = self.previous(source, &lines)?;
-        let mut reach = previous.as_ref().map_or(Offset::ZERO, |previous| previous.tie.common_end);
+        let stored_end = previous.as_ref().and_then(|previous| Some(previous.line.present().last()?.end));
+        let mut reach = previous.as_ref().map_or(Offset::ZERO, |previous| {
+            previous.continuation.common_end.min(stored_end.unwrap_or_default())
+        });
         if let Some(previous) = &previous {
             if let Some(gap) = gap_to_fill(source, previous.line)? {
                 reach = reach.min(gap.start);
@@ -122,7 +108,7 @@ impl Store {
             topics: source.topic_count(),
             traces,
         };
-        self.put_archive(&key, &archive, progress)?;
+        self.put_archive(&key, &archive, Existing::Replace, progress)?;
         self.put_bytes(&format!("{key}{MANIFEST_SUFFIX}"), &manifest.encode())?;
         // Another writer may have stored the same archive, with the traces of its own directory.
         let manifest = self.manifest(&line, &name)?;
@@ -132,10 +118,7 @@ impl Store {
             manifest,
             is_new: true,
             other_lines: others.map(|other| other.name.clone()).collect(),
-            gap: previous
-                .as_ref()
-                .map(|previous| previous.name.end..name.start)
-                .filter(|gap| !gap.is_empty()),
+            gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             name,
         })
@@ -144,19 +127,23 @@ impl Store {
     /// Of several lines, the one with the best evidence, and then the latest.
     fn previous<'a>(&self, source: &Source, lines: &'a [Line]) -> Result<Option<Previous<'a>>, BackupError> {
         let (cluster, mut best) = (cluster_word(&source.cluster_id), None::<Previous<'_>>);
-        for line in lines.iter().filter(|line| !line.name.is_empty()) {
-            for name in line.present().rev().filter(|name| name.cluster == cluster) {
+        for line in lines
+            .iter()
+            .filter(|line| !line.backups.last().is_some_and(|newest| is_overtaken(source, newest)))
+        {
+            // The manifest of a missing archive still shows the history.
+            for name in line.backups.iter().rev().filter(|name| name.cluster == cluster) {
                 let manifest = match self.manifest(line, name) {
                     Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Unsupported) => {
                         continue;
                     }
                     read => read?,
                 };
-                let tie = tie(source, name, &manifest)?;
-                if let Some(tie) =
-                    tie.filter(|tie| best.as_ref().is_none_or(|best| tie.evidence > best.tie.evidence))
-                {
-                    best = Some(Previous { line, name, manifest, tie });
+                let continuation = continuation(source, name, &manifest)?;
+                if let Some(continuation) = continuation.filter(|continuation| {
+                    best.as_ref().is_none_or(|best| continuation.evidence > best.continuation.evidence)
+                }) {
+                    best = Some(Previous { line, name, manifest, continuation });
                 }
                 break;
             }
@@ -172,12 +159,13 @@ impl Store {
         options: &BackupOptions,
         progress: OnProgress<'_>,
     ) -> Result<Option<Backup>, BackupError> {
-        if (name.epoch, name.end) != (source.newest.last_epoch, source.newest.end)
+        if name.position() != (source.newest.last_epoch, source.newest.end)
             || manifest.recipients != options.recipient_texts()
             || !manifest.is_sound
         {
             return Ok(None);
         }
+        self.sync(line)?;
         match self.compare_hash(line, manifest, progress) {
             Err(error) if error.kind() == ErrorKind::Corrupt => Ok(None),
             compared => compared.map(|()| {

@@ -4,11 +4,12 @@ use crate::place::must;
 use std::path::Path;
 
 /// The sections with their titles. `ratios` writes the page again, and keeps them.
-pub const KEPT: [(&str, &[&str]); 5] = [
+pub const KEPT: [(&str, &[&str]); 6] = [
     ("When the log grows", &["growth logs", "growth checkpoints", "growth listings", "growth repairs"]),
     ("Other logs", &["compare"]),
     ("The metadata image", &["image"]),
     ("Verify", &["verify"]),
+    ("Backups", &["backup"]),
     ("File systems", &["file systems"]),
 ];
 

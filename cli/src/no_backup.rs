@@ -29,7 +29,10 @@ pub(crate) mod sources {
             Ok((Sources, paths.to_vec()))
         }
 
-        pub(crate) fn to_write_from(&self, paths: &[PathBuf]) -> Result<(Sources, Vec<PathBuf>), Failure> {
+        pub(crate) fn with_explicit_line(
+            &self,
+            paths: &[PathBuf],
+        ) -> Result<(Sources, Vec<PathBuf>), Failure> {
             self.to_show(paths)
         }
     }
@@ -39,7 +42,7 @@ pub(crate) mod sources {
             Sources
         }
 
-        pub(crate) fn to_write_from(_: &ReadArgs) -> Sources {
+        pub(crate) fn with_explicit_line(_: &ReadArgs) -> Sources {
             Sources
         }
 

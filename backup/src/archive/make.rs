@@ -11,8 +11,8 @@ use crate::error::{BackupError, at};
 use crate::hash::{Hashing, Sum};
 use crate::keys::{Identities, RECIPIENTS_MAX, encrypt};
 use crate::name::BackupName;
+use crate::options::BackupOptions;
 use crate::source::{Source, refuse_if_unusable};
-use crate::writer::BackupOptions;
 use kraftlog::Offset;
 use kraftlog::io::{Op, PortableDisk, rt::block_on};
 use kraftlog::offline::{Directory, Excerpt, Finding, Target, Verdict, VerifyOptions};
@@ -76,13 +76,13 @@ impl Archive {
             return Err(BackupError::TooManyRecipients { max: RECIPIENTS_MAX });
         }
         let mut archive = Archive::checked(source, source.excerpt(reach, false)?, options, progress);
-        let is_older = source.newest.start > reach;
+        let begins_earlier = source.newest.start > reach;
         // A node does not replay what is before its newest snapshot, so only with that snapshot may it start.
         let needs_more = match &archive {
             Ok(archive) => archive.findings.iter().any(|finding| finding.verdict != Verdict::Newer),
             Err(error) => matches!(error, BackupError::FailedCheck { .. }),
         };
-        if is_older && needs_more {
+        if begins_earlier && needs_more {
             archive = Archive::checked(source, source.excerpt(reach, true)?, options, progress);
         }
         let archive = archive?;
@@ -148,6 +148,12 @@ fn check(
     for finding in &mut findings {
         finding.path = finding.path.strip_prefix(&dir).unwrap_or(&finding.path).to_path_buf();
     }
+    // A record on which a controller dies is kept: `restore` takes the log without a replay, and can go back to an earlier point.
+    let read = if findings.is_empty() {
+        read
+    } else {
+        block_on(Directory::read(&*disk, &Target::dir(&dir), VerifyOptions::default(), progress))?
+    };
     if refuse_if_unusable(&*disk, &dir, &read).is_err() {
         return Err(failed(findings.first().map(Finding::to_string).unwrap_or_default()));
     } else if read.report.position() != Some((content.last_epoch, content.end)) {

@@ -7,6 +7,7 @@ mod unpack;
 
 pub use layers::is_archive;
 pub use make::Archive;
+pub(crate) use unpack::UNPACKED_BYTES_MAX;
 pub use unpack::unpack;
 
 /// The first file in each of our archives. Its first line is this name and the format.

@@ -21,7 +21,7 @@ use std::path::{Component, Path, PathBuf};
 
 /// The size of all entries, also of those that are skipped.
 const BYTES_MAX: u64 = 256 << 30;
-const UNPACKED_BYTES_MAX: u64 = 32 << 30;
+pub(crate) const UNPACKED_BYTES_MAX: u64 = 32 << 30;
 const ENTRIES_MAX: u64 = 10_000_000;
 /// The number of files that are unpacked.
 const FILES_MAX: u64 = 20_000;
@@ -44,7 +44,7 @@ struct Unpacker<'a> {
     bytes: u64,
     unpacked_bytes: u64,
     files: u64,
-    /// The directories that have a log, each after its depth and whether that log has another name than Kafka's.
+    /// The directories that have a log, each after whether that log has another name than Kafka's, and its depth.
     logs: BTreeSet<(bool, usize, PathBuf)>,
 }
 
@@ -170,6 +170,10 @@ impl Unpacker<'_> {
             return Err(self.refused(ArchiveFault::SeveralLogs(dir.clone(), other.clone())));
         }
         let dir = PathBuf::from_iter(self.into.components().chain(dir.components()));
+        self.check_format(&dir).map(|()| dir)
+    }
+
+    fn check_format(&self, dir: &Path) -> Result<(), BackupError> {
         let mut version = String::new();
         if let Ok(file) = File::open(dir.join(VERSION_FILE)) {
             // Other bytes are no version, and the records decide.
@@ -177,7 +181,7 @@ impl Unpacker<'_> {
         }
         match version.split_whitespace().nth(1).and_then(|number| number.parse().ok()) {
             Some(found) if found > FORMAT => Err(BackupError::Newer { name: self.name.to_owned(), found }),
-            _ => Ok(dir),
+            _ => Ok(()),
         }
     }
 

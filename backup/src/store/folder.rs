@@ -2,7 +2,7 @@
 //!
 //! A file is written under a temporary name of its own, synced, and renamed; then the folder is synced. A crash can leave the temporary file.
 
-use super::objects::{OBJECTS_MAX, Objects, Sink};
+use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
 use crate::error::{BackupError, at};
 use crate::name::is_line_name;
 use kraftlog::bytes::BytesMut;
@@ -26,6 +26,18 @@ impl Folder {
             Err(error) if error.kind() == IoErrorKind::NotFound => Ok(Vec::new()),
             listed => Ok(listed?.into_iter().map(|entry| entry.name).collect()),
         }
+    }
+
+    fn publish(&self, temporary: &Path, path: &Path, existing: Existing) -> Result<(), BackupError> {
+        if existing == Existing::Replace {
+            return Ok(block_on(atomic::publish(&*self.disk, temporary, path))?);
+        }
+        let temporary = tempfile::TempPath::try_from_path(temporary).map_err(at(Op::Rename, temporary))?;
+        temporary.persist_noclobber(path).map_err(|refused| match refused.error.kind() {
+            std::io::ErrorKind::AlreadyExists => BackupError::Exists { name: path.display().to_string() },
+            _ => at(Op::Rename, path)(refused.error),
+        })?;
+        Ok(block_on(self.disk.sync_dir(&disk::parent(path)))?)
     }
 
     fn write(&self, path: &Path, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError> {
@@ -75,20 +87,34 @@ impl Objects for Folder {
             .try_for_each(|position| sink(&block_on(file.read_at(position, CHUNK_BYTES, BytesMut::new()))?))
     }
 
-    fn put(&self, key: &str, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError> {
+    fn put(
+        &self,
+        key: &str,
+        existing: Existing,
+        content: &mut dyn Read,
+        sent: &dyn Fn(u64),
+    ) -> Result<(), BackupError> {
         let path = self.path.join(key);
         // The writer that has created one of them may have ended before its sync.
         for dir in [&self.path, &disk::parent(&path)] {
             block_on(atomic::create_dir_all_durably(&*self.disk, dir))?;
         }
+        for above in self.path.ancestors().skip(2) {
+            // These are usually old, and may be on a file system without syncs.
+            let _ = block_on(self.disk.sync_dir(above));
+        }
         let temporary = self.path.join(format!("{key}.{:016x}.tmp", RandomState::new().hash_one(key)));
         let written = self.write(&temporary, content, sent);
-        let published = written.and_then(|()| Ok(block_on(atomic::publish(&*self.disk, &temporary, &path))?));
+        let published = written.and_then(|()| self.publish(&temporary, &path, existing));
         if published.is_err() {
             // If this fails, too, the retention removes it.
             let _ = block_on(self.disk.remove(&temporary));
         }
         published
+    }
+
+    fn sync(&self, folder: &str) -> Result<(), BackupError> {
+        Ok(block_on(self.disk.sync_dir(&self.path.join(folder)))?)
     }
 
     fn remove(&self, key: &str) -> Result<(), BackupError> {

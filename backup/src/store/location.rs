@@ -6,7 +6,8 @@ use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-const FILE_ENDINGS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".age"];
+const FILE_ENDINGS: [&str; 9] =
+    [".tar.gz", ".tgz", ".tar", ".age", ".tar.zst", ".tar.xz", ".tar.bz2", ".tbz", ".zip"];
 
 /// A path of this machine, or a key in a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,6 +32,9 @@ impl Location {
     pub fn parse(text: &Path) -> Result<Location, BackupError> {
         let url =
             text.to_str().and_then(|text| text.split_once("://")).filter(|(scheme, _)| !scheme.contains('/'));
+        // With one slash, the backups would stay on this machine, in a folder `s3:`.
+        let url =
+            url.or(text.to_string_lossy().to_ascii_lowercase().starts_with("s3:").then_some(("s3", "")));
         let Some((scheme, rest)) = url else { return Ok(Location::Local(text.to_path_buf())) };
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let is_bucket = !bucket.is_empty()
@@ -55,18 +59,17 @@ impl Location {
 
     /// For what is or would be one file: the place that has it, and its name there.
     pub fn split_file(&self) -> Option<(Location, String)> {
-        let has_ending = |name: &str| FILE_ENDINGS.iter().any(|ending| name.ends_with(ending));
         match self {
             Location::Local(path) => {
                 let name = path
                     .file_name()?
                     .to_str()
-                    .filter(|name| path.is_file() || (has_ending(name) && !path.is_dir()))?;
+                    .filter(|name| path.is_file() || (has_archive_ending(name) && !path.is_dir()))?;
                 Some((Location::Local(kraftlog::io::disk::parent(path)), name.to_owned()))
             }
             Location::S3 { bucket, prefix } => {
                 let (prefix, name) = prefix.rsplit_once('/').unwrap_or(("", prefix));
-                has_ending(name).then(|| {
+                has_archive_ending(name).then(|| {
                     (Location::S3 { bucket: bucket.clone(), prefix: prefix.to_owned() }, name.to_owned())
                 })
             }
@@ -109,6 +112,11 @@ impl fmt::Display for Location {
             Location::S3 { bucket, prefix } => write!(f, "s3://{bucket}/{prefix}"),
         }
     }
+}
+
+/// True for the name of an archive, also of one that cannot be read here.
+pub fn has_archive_ending(name: &str) -> bool {
+    FILE_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
 fn is_log_dir(path: &Path) -> bool {

@@ -6,10 +6,11 @@ mod objects;
 #[cfg(feature = "s3")]
 mod s3;
 
-pub use location::Location;
+pub use location::{Location, has_archive_ending};
+pub(crate) use objects::Existing;
 
 use crate::OnProgress;
-use crate::archive::{Archive, unpack};
+use crate::archive::{Archive, UNPACKED_BYTES_MAX, unpack};
 use crate::error::{BackupError, at};
 use crate::hash::{Hashing, Sum};
 use crate::keys::Identities;
@@ -27,8 +28,6 @@ use std::sync::Arc;
 
 /// A transfer that breaks in its body begins again. Single requests have their own repetitions.
 const ATTEMPTS_MAX: usize = 3;
-/// For an archive without a manifest.
-const ARCHIVE_BYTES_MAX: u64 = 32 << 30;
 
 /// How a store is reached.
 #[derive(Debug, Clone, Default)]
@@ -112,10 +111,8 @@ impl Store {
         let with_manifests = line.candidates(point).into_iter().map(|name| (name, self.manifest(line, name)));
         with_manifests.filter(move |(name, manifest)| match (point, manifest) {
             (Point::TimeMs(time), Ok(manifest)) => {
-                let is_newest = line
-                    .backups
-                    .last()
-                    .is_some_and(|newest| (newest.epoch, newest.end) == (name.epoch, name.end));
+                let is_newest =
+                    line.backups.last().is_some_and(|newest| newest.position() == name.position());
                 manifest.start_time_ms.is_none_or(|start| start <= time)
                     && (time < manifest.end_time_ms || is_newest)
             }
@@ -155,7 +152,7 @@ impl Store {
             file.rewind().and_then(|()| file.set_len(0)).map_err(at(Op::Write, into))?;
             let sum = self.download(
                 key,
-                manifest.map_or(ARCHIVE_BYTES_MAX, |one| one.bytes),
+                manifest.map_or(UNPACKED_BYTES_MAX, |one| one.bytes),
                 &mut file,
                 into,
                 progress,
@@ -178,7 +175,7 @@ impl Store {
     pub fn save(&self, name: &str, archive: &Archive, progress: OnProgress<'_>) -> Result<(), BackupError> {
         let exists = || BackupError::Exists { name: self.location.name_of(name) };
         match repeated(|| self.objects.get(name, &|_| {}, &mut |_| Err(exists()))) {
-            Err(BackupError::Missing { .. }) => self.put_archive(name, archive, progress),
+            Err(BackupError::Missing { .. }) => self.put_archive(name, archive, Existing::Refuse, progress),
             other => other.and(Err(exists())),
         }
     }
@@ -187,18 +184,24 @@ impl Store {
         &self,
         key: &str,
         archive: &Archive,
+        existing: Existing,
         progress: OnProgress<'_>,
     ) -> Result<(), BackupError> {
         repeated(|| {
             let mut file = File::open(archive.path()).map_err(at(Op::Open, archive.path()))?;
             progress(Progress::Begin(Task::Upload, archive.bytes()));
-            self.objects.put(key, &mut file, &|bytes| progress(Progress::Bytes(bytes)))
+            self.objects.put(key, existing, &mut file, &|bytes| progress(Progress::Bytes(bytes)))
         })?;
         self.compare(key, &archive.sum, progress)
     }
 
     pub(crate) fn put_bytes(&self, key: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        repeated(|| self.objects.put(key, &mut &*bytes, &|_| {}))
+        repeated(|| self.objects.put(key, Existing::Replace, &mut &*bytes, &|_| {}))
+    }
+
+    /// To be called before anything relies on a backup of another run.
+    pub(crate) fn sync(&self, line: &Line) -> Result<(), BackupError> {
+        self.objects.sync(&line.name)
     }
 
     pub(crate) fn remove(&self, key: &str) -> Result<(), BackupError> {
@@ -221,7 +224,7 @@ impl Store {
         path: &Path,
         progress: OnProgress<'_>,
     ) -> Result<Sum, BackupError> {
-        let (mut to, mut left) = (Hashing::new(to), bytes_max.min(ARCHIVE_BYTES_MAX));
+        let (mut to, mut left) = (Hashing::new(to), bytes_max.min(UNPACKED_BYTES_MAX));
         self.objects.get(key, &|bytes| progress(Progress::Begin(Task::Download, bytes)), &mut |bytes| {
             let too_large = || self.damaged(key, format!("it has more than {bytes_max} bytes"));
             left = left.checked_sub(bytes.len() as u64).ok_or_else(too_large)?;
@@ -250,7 +253,7 @@ impl std::fmt::Debug for Store {
 fn repeated<T>(mut attempt: impl FnMut() -> Result<T, BackupError>) -> Result<T, BackupError> {
     for _ in 1..ATTEMPTS_MAX {
         match attempt() {
-            Err(BackupError::Request { is_denied: false, .. } | BackupError::Damaged { .. }) => {}
+            Err(BackupError::Request { is_permanent: false, .. } | BackupError::Damaged { .. }) => {}
             done => return done,
         }
     }

@@ -6,6 +6,14 @@ use std::io::Read;
 /// More objects would need too much memory.
 pub(super) const OBJECTS_MAX: usize = 2_000_000;
 
+/// What happens to an object that has the name already.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Existing {
+    Replace,
+    /// Only a folder of this machine can do that. The caller also looks first.
+    Refuse,
+}
+
 /// Gets the bytes of an object, in their order.
 pub(super) type Sink<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), BackupError>;
 
@@ -18,7 +26,16 @@ pub(super) trait Objects: Send + Sync {
     fn get(&self, key: &str, begin: &dyn Fn(u64), sink: Sink<'_>) -> Result<(), BackupError>;
 
     /// The object appears complete or not at all, and is durable on return. `sent` gets the number of further bytes.
-    fn put(&self, key: &str, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError>;
+    fn put(
+        &self,
+        key: &str,
+        existing: Existing,
+        content: &mut dyn Read,
+        sent: &dyn Fn(u64),
+    ) -> Result<(), BackupError>;
+
+    /// Makes the names in a folder durable. Their writer may have ended before that.
+    fn sync(&self, folder: &str) -> Result<(), BackupError>;
 
     /// An object that does not exist is no error.
     fn remove(&self, key: &str) -> Result<(), BackupError>;

@@ -8,7 +8,7 @@ use crate::output::say;
 use crate::restore::shell::quote;
 use crate::state::point::Point;
 use kraftlog::{ErrorKind, offline};
-use kraftlog_backup::{BackupError, BackupName, Line, Manifest, Store};
+use kraftlog_backup::{ArchiveFault, BackupError, BackupName, Line, Manifest, Store};
 use std::path::PathBuf;
 
 /// Gives `unpack` the keys of the backups that have the point, until one can be read.
@@ -18,7 +18,7 @@ pub(super) fn pick(
     needs_choice: bool,
     mut unpack: impl FnMut(&str, Option<&Manifest>) -> Result<PathBuf, BackupError>,
 ) -> Result<PathBuf, Failure> {
-    let (name, lines) = (store.location(), finished_lines(store)?);
+    let (name, mut lines) = (store.location(), finished_lines(store)?);
     if lines.len() > 1 && needs_choice {
         let sentence = format!(
             "{name} has {} lines of backups, each with another history. The latest one may be an empty cluster. \
@@ -31,8 +31,11 @@ pub(super) fn pick(
             now_ms()?,
         )));
     }
+    if let Some(Point::Offset(offset)) = at {
+        lines.sort_by_key(|line| line.backups.last().is_none_or(|newest| newest.end.0 <= offset));
+    }
     for line in &lines {
-        let mut damaged = None;
+        let (mut unread, mut lacks_keys) = (None, false);
         for (backup, manifest) in store.backups_at(line, at.map_or(offline::Point::End, offline::Point::from))
         {
             let manifest = match manifest {
@@ -43,9 +46,17 @@ pub(super) fn pick(
                 }
                 read => Some(read.map_err(failure)?),
             };
-            damaged.take().inspect(|(_, error)| warn(error));
+            // Without a key, no further encrypted backup is downloaded.
+            if lacks_keys && backup.is_encrypted {
+                continue;
+            }
+            unread.take().inspect(|(_, error)| warn(error));
             match unpack(&line.key(backup), manifest.as_ref()) {
-                Err(error) if error.kind() == ErrorKind::Corrupt => damaged = Some((backup, error)),
+                Err(error) if error.kind() == ErrorKind::Corrupt || needs_other_key(&error) => {
+                    lacks_keys |=
+                        matches!(error, BackupError::Archive { source: ArchiveFault::NeedsKey, .. });
+                    unread = Some((backup, error));
+                }
                 unpacked => {
                     let dir = unpacked.map_err(failure)?;
                     say(format_args!("note: reading {}", name.name_of(&line.key(backup))));
@@ -54,8 +65,8 @@ pub(super) fn pick(
                 }
             }
         }
-        if let Some((backup, error)) = damaged {
-            let older = line.present().rfind(|older| older.end < backup.end).map(|older| {
+        if let Some((backup, error)) = unread {
+            let older = line.present().rfind(|older| older.end < backup.end && !needs_other_key(&error)).map(|older| {
                 let file = quote(&name.name_of(&line.key(older)));
                 format!("the backup before it lacks the records from offset {} on. To use it, name it in the place of the store: {file}", older.end)
             });
@@ -83,7 +94,7 @@ fn finished_lines(store: &Store) -> Result<Vec<Line>, Failure> {
 /// Names the newest archive of a line that has no manifest, if it is newer than `backup`.
 fn without_manifest(store: &Store, line: &Line, backup: Option<&BackupName>) -> Option<String> {
     let newest = line.unfinished.iter().filter_map(|file| BackupName::parse(file)).max()?;
-    backup.is_none_or(|backup| (backup.epoch, backup.end) < (newest.epoch, newest.end)).then(|| {
+    backup.is_none_or(|backup| backup.position() < newest.position()).then(|| {
         let file = quote(&store.location().name_of(&line.key(&newest)));
         format!("an archive that ends at offset {} does not count, because it has no manifest. To use it, name it in the place of the store: {file}", newest.end)
     })
@@ -99,6 +110,10 @@ fn warn_of_others(store: &Store, line: &Line, lines: usize, backup: &BackupName,
     without_manifest(store, line, Some(backup))
         .filter(|_| at.is_none())
         .inspect(|text| say(format_args!("warning: {text}")));
+}
+
+fn needs_other_key(error: &BackupError) -> bool {
+    matches!(error, BackupError::Archive { source: ArchiveFault::NeedsKey | ArchiveFault::WrongKey, .. })
 }
 
 fn warn(error: &BackupError) {

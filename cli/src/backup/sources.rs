@@ -10,7 +10,8 @@ use crate::temporary_dir::TemporaryDir;
 use crate::verify::progress::with_bar;
 use clap::Args;
 use kraftlog_backup::{
-    ArchiveFault, BackupError, BackupName, Identities, Location, Store, StoreOptions, is_archive, unpack,
+    ArchiveFault, BackupError, BackupName, Identities, Location, Store, StoreOptions, has_archive_ending,
+    is_archive, unpack,
 };
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{IoError, Op, PortableDisk, rt};
@@ -52,7 +53,7 @@ pub(crate) struct PickArgs {
 pub(crate) struct Sources {
     args: ReadArgs,
     /// The command changes something by what it reads, and prints a command that reads it again.
-    is_for_writing: bool,
+    needs_explicit_line: bool,
     /// A key can come from a pipe, so it is read once.
     keys: Option<Identities>,
     temporary: Option<TemporaryDir>,
@@ -108,8 +109,8 @@ impl PickArgs {
         self.dirs(Sources::to_show(&self.read), paths)
     }
 
-    pub(crate) fn to_write_from(&self, paths: &[PathBuf]) -> Result<(Sources, Vec<PathBuf>), Failure> {
-        self.dirs(Sources::to_write_from(&self.read), paths)
+    pub(crate) fn with_explicit_line(&self, paths: &[PathBuf]) -> Result<(Sources, Vec<PathBuf>), Failure> {
+        self.dirs(Sources::with_explicit_line(&self.read), paths)
     }
 
     fn dirs(&self, mut sources: Sources, paths: &[PathBuf]) -> Result<(Sources, Vec<PathBuf>), Failure> {
@@ -126,18 +127,18 @@ impl Sources {
     /// Of several lines, it takes the latest one that has the point, with a warning. `-` is an archive on standard input.
     pub(crate) fn to_show(args: &ReadArgs) -> Sources {
         let (keys, temporary, unpacked, picked) = Default::default();
-        Sources { args: args.clone(), is_for_writing: false, keys, temporary, unpacked, picked }
+        Sources { args: args.clone(), needs_explicit_line: false, keys, temporary, unpacked, picked }
     }
 
     /// It refuses a store with several lines.
-    pub(crate) fn to_write_from(args: &ReadArgs) -> Sources {
-        Sources { is_for_writing: true, ..Sources::to_show(args) }
+    pub(crate) fn with_explicit_line(args: &ReadArgs) -> Sources {
+        Sources { needs_explicit_line: true, ..Sources::to_show(args) }
     }
 
     /// The directory for a path or a URL. Every other file is returned as it is.
     pub(crate) fn dir(&mut self, path: &Path, at: Option<Point>) -> Result<PathBuf, Failure> {
         let location = Location::parse(path).map_err(failure)?;
-        let is_stdin = path == "-" && !self.is_for_writing && !path.exists();
+        let is_stdin = path == "-" && !self.needs_explicit_line && !path.exists();
         if !is_stdin && !is_backup(path) {
             return Ok(path.to_path_buf());
         }
@@ -176,8 +177,9 @@ impl Sources {
     fn of_store(&mut self, store: &Store, at: Option<Point>) -> Result<PathBuf, Failure> {
         let asked = (store.location().to_string(), at.map(Point::argument));
         if !self.picked.contains_key(&asked) {
-            let dir =
-                pick(store, at, self.is_for_writing, |key, manifest| self.download(store, key, manifest))?;
+            let dir = pick(store, at, self.needs_explicit_line, |key, manifest| {
+                self.download(store, key, manifest)
+            })?;
             self.picked.insert(asked.clone(), dir);
         }
         Ok(self.picked[&asked].clone())
@@ -263,6 +265,5 @@ pub(crate) fn is_backup(path: &Path) -> bool {
 }
 
 fn has_name_of_archive(path: &Path) -> bool {
-    let endings = [".tar", ".tgz", ".tar.gz", ".tar.zst", ".tar.xz", ".tar.bz2", ".zip", ".age"];
-    endings.iter().any(|ending| path.as_os_str().as_encoded_bytes().ends_with(ending.as_bytes()))
+    has_archive_ending(&path.to_string_lossy())
 }

@@ -6,8 +6,8 @@ use super::sources::{ReadArgs, temporary_dir, unpack_as};
 use crate::commands::now_ms;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::{Output, alias};
-use crate::verify::age::too_old;
 use crate::verify::findings::{fact, first_ones, line as print_line};
+use crate::verify::max_age::{TOO_OLD, too_old};
 use crate::verify::progress::with_bar;
 use indicatif::ProgressBar;
 use kraftlog::ErrorKind;
@@ -161,9 +161,7 @@ impl Checker<'_> {
         // If this fails, so does the next backup.
         let _ = std::fs::remove_dir_all(&self.dir);
         let report = read?.report;
-        if report.position() != Some((backup.epoch, backup.end))
-            || report.cluster_id != Some(manifest.cluster_id)
-        {
+        if report.position() != Some(backup.position()) || report.cluster_id != Some(manifest.cluster_id) {
             return Err(BackupError::Damaged {
                 name,
                 why: "its content is not what its name says".to_owned(),
@@ -190,7 +188,7 @@ impl Verdict {
             Verdict::Sound => "sound",
             Verdict::NotReplayed => "not replayed",
             Verdict::Incomplete => "incomplete",
-            Verdict::TooOld => "too old",
+            Verdict::TooOld => TOO_OLD,
             Verdict::WrongKey => "wrong key",
             Verdict::NotSound => "not sound",
             Verdict::Corrupt => "corrupt",
@@ -207,9 +205,10 @@ impl Verdict {
             Verdict::Incomplete => {
                 "To fill a gap, run `kraftlog backup` with this store on a node that still has these records."
             }
-            Verdict::TooOld | Verdict::Empty => {
-                "Look whether the observer or the job that writes to this store runs."
+            Verdict::TooOld => {
+                "Look whether the observer or the job that writes to this store runs. If a cluster is gone for good, move its lines out of the store."
             }
+            Verdict::Empty => "Check the name of the store, and whether its writer runs.",
             Verdict::WrongKey => "Add an --identity for each key that the writers have used.",
             Verdict::NotSound => "`kraftlog verify --deep` with the name of one backup says more.",
             Verdict::Corrupt => {
@@ -249,6 +248,9 @@ fn print(
         }
         steps.extend(found.problems.iter().map(|(verdict, _)| (*verdict, verdict.next_step())));
         out.line("")?;
+    }
+    if lines.is_empty() {
+        print_line(out, format_args!("{} has no line of backups.", store.location()))?;
     }
     steps.values().flatten().try_for_each(|step| out.line(step))?;
     if !checks_all && lines.iter().any(|(line, _)| line.backups.len() > 1) {

@@ -45,7 +45,7 @@ pub(crate) fn run(args: &BackupArgs, out: &mut Output) -> Result<Exit, Failure> 
         Some(path) => super::read_config(path)?.metadata_dir().to_path_buf(),
         None => args.dir.clone().unwrap_or_default(),
     };
-    let (_sources, dirs) = args.pick.to_write_from(&[named])?;
+    let (_sources, dirs) = args.pick.with_explicit_line(&[named])?;
     let (dir, scratch) = (&dirs[0], temporary_dir()?);
     let mut options = BackupOptions::new(scratch.path());
     options.recipients = recipients;
@@ -85,12 +85,13 @@ fn to_file(
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     place.location().refuse_as_target(dir).map_err(failure)?;
-    if name.ends_with(".age") && options.recipients.is_empty() {
-        return Err(Failure::new(
-            Exit::USAGE,
-            "UsageError",
-            format!("{name} would not be encrypted; add --recipient KEY"),
-        ));
+    let is_gzip = name.ends_with(".tar.gz") || name.ends_with(".tgz");
+    let fits = if options.recipients.is_empty() { is_gzip } else { name.ends_with(".age") };
+    if !fits {
+        let sentence = format!(
+            "{name} is no name for this backup; it ends with .tar.gz, or with .age if you add --recipient KEY"
+        );
+        return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
     }
     let archive = with_bar(|bar| Archive::make(dir, options, bar)).map_err(failure)?;
     with_bar(|bar| place.save(name, &archive, bar)).map_err(failure)?;

@@ -119,7 +119,7 @@ pub(crate) fn run(args: &RepairArgs, out: &mut Output) -> Result<Exit, Failure> 
         );
         return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
     }
-    let (_sources, from) = args.pick.to_write_from(&args.from)?;
+    let (_sources, from) = args.pick.with_explicit_line(&args.from)?;
     let args = &RepairArgs { from, ..args.clone() };
     let target = match &args.config {
         Some(path) => Target::node(read_config(path)?),

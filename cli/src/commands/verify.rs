@@ -7,14 +7,16 @@ use crate::output::{Output, say};
 use crate::restore::loss::topics_line;
 use crate::state::point::duration;
 use crate::state::threads::Threads;
-use crate::verify::age::too_old;
 use crate::verify::failure::of_verify;
 use crate::verify::findings::{line, node_object, print_findings, print_notes, print_summary};
+use crate::verify::max_age::{TOO_OLD, too_old};
 use crate::verify::progress::with_bar;
 use clap::Args;
 use kraftlog::offline::Relation;
 use kraftlog::restore::LogCopy;
-use kraftlog::verify::{Agreement, Comparison, NodeReport, Report, Target, Verdict, VerifyOptions, verify};
+use kraftlog::verify::{
+    Agreement, Comparison, Kind, NodeReport, Report, Target, Verdict, VerifyOptions, verify,
+};
 use kraftlog_io::{Disk, PortableDisk, rt};
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -36,6 +38,7 @@ pub(crate) struct VerifyArgs {
     live: bool,
     /// It is a finding if the newest record is older than this, for example 2h.
     #[arg(long, value_name = "AGE", value_parser = duration)]
+    #[cfg_attr(feature = "backup", arg(conflicts_with = "at"))]
     max_age: Option<Duration>,
     #[command(flatten)]
     threads: Threads,
@@ -69,21 +72,29 @@ pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> 
         }
     })?;
     targets.extend(dirs.iter().map(Target::dir));
+    let backups = Vec::from_iter(dirs.iter().filter(|dir| !args.dirs.contains(dir)));
+    options.deep |= backups.len() == targets.len();
     if args.live {
         say(
             "warning: beside a running node, the end of the log may look torn; with --live this is no finding",
         );
     }
     let (disk, machine) = (PortableDisk::new(), machine()?);
-    let report =
+    let mut report =
         with_bar(|bar| rt::block_on(verify(&*disk, &*machine, &targets, options, bar))).map_err(of_verify)?;
+    // A backup has no indexes, and the free space is that of the temporary directory.
+    for node in report.nodes.iter_mut().filter(|node| backups.contains(&&node.path)) {
+        node.notes.retain(|note| !matches!(note.kind, Kind::DerivedFileOutdated | Kind::LittleSpace));
+    }
     let ages = args.max_age.map(|max_age| ages(&*disk, &report, max_age)).transpose()?.unwrap_or_default();
-    let verdict = match report.verdict() {
-        Verdict::Sound if ages.iter().any(|age| age.too_old.is_some()) => "too old".to_owned(),
-        verdict => verdict.to_string(),
+    let (verdict, exit) = match report.verdict() {
+        Verdict::Sound if ages.iter().any(|age| age.too_old.is_some()) => {
+            (TOO_OLD.to_owned(), Exit::FINDINGS)
+        }
+        Verdict::Sound => (Verdict::Sound.to_string(), Exit::SOUND),
+        verdict => (verdict.to_string(), Exit::FINDINGS),
     };
-    let exit = if verdict == Verdict::Sound.to_string() { Exit::SOUND } else { Exit::FINDINGS };
-    exit.after(print(&report, &ages, &verdict, args.deep, out).and_then(|()| out.flush()))
+    exit.after(print(&report, &ages, &verdict, options.deep, out).and_then(|()| out.flush()))
 }
 
 /// One for each node.

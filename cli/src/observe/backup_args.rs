@@ -51,7 +51,7 @@ impl ObserveBackupArgs {
         let to = Location::parse(path).map_err(failure)?;
         if path == "-" || to.split_file().is_some() {
             return usage("--backup-to takes a store, not a file; name a folder or s3://BUCKET/PREFIX");
-        } else if self.backup_every > Duration::from_secs(3600) {
+        } else if self.backup_every > Schedule::INTERVAL_MAX {
             return usage("--backup-every is at most 1h");
         }
         to.refuse_as_target(dir).map_err(failure)?;
@@ -72,7 +72,7 @@ impl ObserveBackupArgs {
         let dir = PathBuf::from_iter(absolute(dir).components()).display().to_string();
         vec![
             "Backups have stopped. If this quorum is the right one, move the copy away with this command, and start the observer again.".to_owned(),
-            "It then begins a new line of backups, and the old line stays.".to_owned(),
+            "Another history begins a new line of backups, and the old line stays.".to_owned(),
             format!(r#"mv {} "$(mktemp -d {})""#, quote(&dir), quote(&format!("{dir}.old-XXXXXX"))),
         ]
     }

@@ -20,7 +20,7 @@ use kraftlog_io::{IoError, Op, PortableDisk, Rt, atomic, rt};
 use kraftlog_replica::{Notice, Status};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{oneshot, watch};
 
@@ -62,6 +62,25 @@ struct Writer {
     events: Events,
     health: watch::Sender<Health>,
     clock: Arc<dyn Rt>,
+}
+
+/// Counts what a backup has sent, in all its attempts.
+#[derive(Default)]
+struct Uploaded {
+    is_uploading: AtomicBool,
+    bytes: AtomicU64,
+}
+
+impl Uploaded {
+    fn add(&self, progress: Progress) {
+        match progress {
+            Progress::Begin(task, _) => self.is_uploading.store(task == Task::Upload, Ordering::Relaxed),
+            Progress::Bytes(bytes) if self.is_uploading.load(Ordering::Relaxed) => {
+                _ = self.bytes.fetch_add(bytes, Ordering::Relaxed)
+            }
+            _ => {}
+        }
+    }
 }
 
 /// Keeps the records since the last backup of an earlier run, or all.
@@ -155,15 +174,12 @@ impl Writer {
     fn run(mut self, shared: &Shared) -> Result<(), Failure> {
         let mut printed = Vec::new();
         while let Some(is_last) = self.wait(shared) {
-            let (began, uploaded) = (self.clock.monotonic(), AtomicU64::new(0));
-            let written = self.write(&|progress| {
-                if let Progress::Begin(Task::Upload, bytes) = progress {
-                    uploaded.store(bytes, Ordering::Relaxed);
-                }
-            });
+            let (began, uploaded) = (self.clock.monotonic(), Uploaded::default());
+            let (written, uploaded) =
+                (self.write(&|progress| uploaded.add(progress)), uploaded.bytes.into_inner());
             let problems = match written.map_err(failure) {
                 Ok(backup) => {
-                    self.plan.schedule.succeeded(began, uploaded.into_inner());
+                    self.plan.schedule.succeeded(began, uploaded);
                     self.update_health(|health| {
                         let (end_offset, bytes, is_unsound) =
                             (backup.name.end.0, backup.manifest.bytes, !backup.manifest.is_sound);
@@ -175,12 +191,13 @@ impl Writer {
                             failures_in_a_row: 0,
                         };
                     });
-                    self.after(&backup)
+                    self.release_log(backup.name.end);
+                    self.remove_old_and_report(&backup)
                 }
                 Err(failure) if is_last => return Err(failure),
                 Err(failure) => {
                     shared.change(|state| state.has_changed = true);
-                    self.plan.schedule.failed(self.clock.monotonic(), uploaded.into_inner());
+                    self.plan.schedule.failed(self.clock.monotonic(), uploaded);
                     self.update_health(|health| health.failures_in_a_row += 1);
                     vec![format!(
                         "no backup was stored: {}. The observer tries again",
@@ -188,17 +205,21 @@ impl Writer {
                     )]
                 }
             };
-            // Offsets and hashes differ in each attempt.
-            let kind =
-                |text: &String| String::from_iter(text.split(' ').filter(|word| !word.contains(['/', '_'])));
-            let new = problems.iter().filter(|text| !printed.contains(&kind(text)));
-            new.for_each(|text| self.events.send(Event::warning(text)));
-            printed = problems.iter().map(kind).collect();
+            self.warn_once(&problems, &mut printed);
             if is_last {
                 break;
             }
         }
         Ok(())
+    }
+
+    /// Prints the problems that the attempt before did not have. Names of files differ in each attempt, so they are not compared.
+    fn warn_once(&self, problems: &[String], printed: &mut Vec<String>) {
+        let without_files =
+            |text: &String| String::from_iter(text.split(' ').filter(|word| !word.contains('/')));
+        let new = problems.iter().filter(|text| !printed.contains(&without_files(text)));
+        new.for_each(|text| self.events.send(Event::warning(text)));
+        *printed = problems.iter().map(without_files).collect();
     }
 
     fn update_health(&self, change: impl FnOnce(&mut BackupHealth)) {
@@ -234,12 +255,15 @@ impl Writer {
         self.plan.store.back_up(&self.dir, &options, progress)
     }
 
-    /// Releases the log, and removes old backups. Returns the warnings.
-    fn after(&self, backup: &Backup) -> Vec<String> {
-        self.hold.keep_from(backup.name.end);
-        let (path, end) = (self.dir.join(WORK_DIR).join(END_FILE), format!("{}\n", backup.name.end));
+    fn release_log(&self, end: Offset) {
+        self.hold.keep_from(end);
+        let (path, end) = (self.dir.join(WORK_DIR).join(END_FILE), format!("{end}\n"));
         // With an older hint, the next run keeps more.
         let _ = rt::block_on(atomic::replace(&*PortableDisk::new(), &path, end.as_bytes(), 0o644));
+    }
+
+    /// Returns the warnings.
+    fn remove_old_and_report(&self, backup: &Backup) -> Vec<String> {
         let store = &self.plan.store;
         let (mut text, mut object) = describe(
             &store.location().name_of(&backup.key),

@@ -100,7 +100,7 @@ pub(crate) struct RestoreArgs {
 impl RestoreArgs {
     /// The same with a directory in the place of each backup and store. Printed commands then name the backup that was picked.
     pub(crate) fn unpacked(&self) -> Result<(Sources, RestoreArgs), Failure> {
-        let (mut sources, mut args) = (Sources::to_write_from(&self.read), self.clone());
+        let (mut sources, mut args) = (Sources::with_explicit_line(&self.read), self.clone());
         for path in args.from.iter_mut().chain(&mut args.older_copy) {
             *path = sources.dir(path, self.at)?;
         }

@@ -9,6 +9,8 @@ mod support;
 mod system_calls;
 
 mod agreement;
+#[cfg(feature = "backup")]
+mod backup;
 mod bench;
 mod check_start;
 mod check_start_table;

@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 pub struct Excerpt {
     /// The end of its oldest snapshot, or zero.
     pub start: Offset,
-    /// The time of the last record before `start`, in milliseconds since 1970. `None` at offset zero.
+    /// The time of the last record before `start`, in milliseconds since 1970. At offset zero, that of the first record.
     pub start_time_ms: Option<i64>,
     /// The offset after its last record.
     pub end: Offset,
@@ -98,10 +98,11 @@ impl Directory {
         let identity = read_file(disk, &identity, META_PROPERTIES_BYTES_MAX).await?;
         let identity =
             identity.map(|bytes| (names::META_PROPERTIES.into(), ExcerptFile::Bytes(bytes.into())));
-        let last_batch = self.batch_at(disk, end - 1).await?;
+        let (first_batch, last_batch) =
+            (self.batch_at(disk, start).await?, self.batch_at(disk, end - 1).await?);
         Ok(Excerpt {
             start,
-            start_time_ms: self.time_of(base),
+            start_time_ms: self.time_of(base).or(first_batch.map(|header| header.max_timestamp)),
             end,
             last_epoch,
             end_time_ms: last_batch.map(|header| header.max_timestamp).or(self.time_of(last)),

@@ -43,7 +43,7 @@ pub(super) fn of(action: &'static str, name: String, error: &Error) -> BackupErr
         action,
         name,
         why: format!("{why}; {advice}"),
-        is_denied: !is_passing || is_redirect,
+        is_permanent: !is_passing || is_redirect,
     }
 }
 

@@ -1,10 +1,10 @@
 //! A store in S3. The calls block; each runs its requests on the runtime of the bucket.
 
-mod crypto;
 mod failure;
 mod settings;
+mod signing;
 
-use super::objects::{OBJECTS_MAX, Objects, Sink};
+use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
 use super::{Location, StoreOptions};
 use crate::error::{BackupError, at};
 use futures_util::TryStreamExt;
@@ -105,7 +105,13 @@ impl Objects for Bucket {
         })
     }
 
-    fn put(&self, key: &str, content: &mut dyn Read, sent: &dyn Fn(u64)) -> Result<(), BackupError> {
+    fn put(
+        &self,
+        key: &str,
+        _: Existing,
+        content: &mut dyn Read,
+        sent: &dyn Fn(u64),
+    ) -> Result<(), BackupError> {
         let (path, first) = (self.path(key)?, next_part(key, content)?);
         self.run(async {
             if first.len() < PART_BYTES {
@@ -122,6 +128,10 @@ impl Objects for Bucket {
             }
             uploaded
         })
+    }
+
+    fn sync(&self, _: &str) -> Result<(), BackupError> {
+        Ok(())
     }
 
     fn remove(&self, key: &str) -> Result<(), BackupError> {

@@ -1,6 +1,6 @@
 //! From the `AWS_` variables to a client. Nothing here sends a request.
 
-use super::crypto::Crypto;
+use super::signing::Crypto;
 use crate::error::BackupError;
 use crate::store::{Location, StoreOptions};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
@@ -45,7 +45,7 @@ pub(super) fn client(
         .iter()
         .find(|(name, value)| is_in_request(name) && !value.bytes().all(|byte| byte.is_ascii_graphic()))
     {
-        return Err(invalid(format!("{name} has a blank or another character that it cannot have")));
+        return Err(invalid(format!("{name} has a space or another character that it cannot have")));
     }
     let mut client = ClientOptions::new().with_timeout_disabled().with_read_timeout(SILENCE_MAX);
     for name in ["AWS_ENDPOINT", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {

@@ -5,4 +5,4 @@ mod copy;
 mod listener;
 mod logins;
 mod output;
-mod quorum;
+pub(crate) mod quorum;

@@ -14,24 +14,24 @@ use std::time::{Duration, Instant};
 /// Only a test that fails waits this long.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 
-pub(super) fn listen() -> (TcpListener, String) {
+pub(crate) fn listen() -> (TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
     (listener, address)
 }
 
 /// Formats and starts a quorum in `dir`. The file `F` is its configuration.
-pub(super) fn quorum(place: &Place, dir: &str) -> OnlyVoter {
+pub(crate) fn quorum(place: &Place, dir: &str) -> OnlyVoter {
     quorum_with(place, dir, &[], ID)
 }
 
 /// `more` has arguments for the format. The cluster id is written as in a properties file.
-pub(super) fn quorum_with(place: &Place, dir: &str, more: &[&str], cluster_id: &str) -> OnlyVoter {
+pub(crate) fn quorum_with(place: &Place, dir: &str, more: &[&str], cluster_id: &str) -> OnlyVoter {
     start(place, dir, more, cluster_id, listen())
 }
 
 /// A quorum that advertises this address. Also returns the one on which it listens.
-pub(super) fn quorum_behind(place: &Place, advertised: &str) -> (OnlyVoter, String) {
+pub(crate) fn quorum_behind(place: &Place, advertised: &str) -> (OnlyVoter, String) {
     let (listener, address) = listen();
     (start(place, "leader", &[], ID, (listener, advertised.to_owned())), address)
 }
@@ -59,15 +59,15 @@ fn start(
     leader
 }
 
-pub(super) fn once(place: &Place, more: &[&str]) -> Ran {
+pub(crate) fn once(place: &Place, more: &[&str]) -> Ran {
     place.run(&[&["observe", "-c", "F", "--dir", "copy", "--once"], more].concat())
 }
 
-pub(super) struct Observing(Child, Receiver<String>);
+pub(crate) struct Observing(Child, Receiver<String>);
 
 impl Observing {
     /// Also returns the address of its status listener.
-    pub(super) fn start(place: &Place, more: &[&str]) -> (Observing, String) {
+    pub(crate) fn start(place: &Place, more: &[&str]) -> (Observing, String) {
         let mut command = place.command(&["observe", "--dir", "copy", "--status-listener", "127.0.0.1:0"]);
         command.args(more);
         let mut observing = Observing::spawn(command);
@@ -76,7 +76,7 @@ impl Observing {
     }
 
     /// Standard output is a pipe that nobody reads.
-    pub(super) fn spawn(mut command: Command) -> Observing {
+    pub(crate) fn spawn(mut command: Command) -> Observing {
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stderr.take().unwrap()).lines();
         let (sender, receiver) = channel();
@@ -84,40 +84,40 @@ impl Observing {
         Observing(child, receiver)
     }
 
-    pub(super) fn output(&mut self) -> ChildStdout {
+    pub(crate) fn output(&mut self) -> ChildStdout {
         self.0.stdout.take().unwrap()
     }
 
     /// Returns the rest of the line.
-    pub(super) fn wait_for(&mut self, start: &str) -> String {
+    pub(crate) fn wait_for(&mut self, start: &str) -> String {
         let mut lines = std::iter::from_fn(|| self.1.recv_timeout(SILENCE_MAX).ok());
         lines.find_map(|line| line.strip_prefix(start).map(str::to_owned)).expect(start)
     }
 
-    pub(super) fn wait_for_text(&mut self, text: &str) {
+    pub(crate) fn wait_for_text(&mut self, text: &str) {
         std::iter::from_fn(|| self.1.recv_timeout(SILENCE_MAX).ok())
             .find(|line| line.contains(text))
             .expect(text);
     }
 
-    pub(super) fn signal(&mut self, signal: Signal) -> Option<i32> {
+    pub(crate) fn signal(&mut self, signal: Signal) -> Option<i32> {
         kill_process(Pid::from_child(&self.0), signal).unwrap();
         self.wait()
     }
 
     /// Returns the exit status.
-    pub(super) fn wait(&mut self) -> Option<i32> {
+    pub(crate) fn wait(&mut self) -> Option<i32> {
         until(|| self.0.try_wait().unwrap().is_some());
         self.0.wait().unwrap().code()
     }
 
     /// The messages that nobody has waited for, up to the end of the process.
-    pub(super) fn other_messages(&self) -> Vec<String> {
+    pub(crate) fn other_messages(&self) -> Vec<String> {
         self.1.iter().collect()
     }
 }
 
-pub(super) fn until(mut is_true: impl FnMut() -> bool) {
+pub(crate) fn until(mut is_true: impl FnMut() -> bool) {
     let end = Instant::now() + SILENCE_MAX;
     while !is_true() {
         assert!(Instant::now() < end, "it has not happened");
@@ -131,7 +131,7 @@ impl Drop for Observing {
     }
 }
 
-pub(super) fn get(address: &str, path: &str) -> String {
+pub(crate) fn get(address: &str, path: &str) -> String {
     let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
     write!(stream, "GET {path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
     stream.read_to_string(&mut response).unwrap();

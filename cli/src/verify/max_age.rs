@@ -3,6 +3,9 @@
 use crate::output::time::time_and_age;
 use std::time::Duration;
 
+/// The verdict.
+pub(crate) const TOO_OLD: &str = "too old";
+
 /// Says why, if the newest record is older than `max_age`, or if its time is not known.
 pub(crate) fn too_old(newest_ms: Option<i64>, max_age: Option<Duration>, now_ms: i64) -> Option<String> {
     let max_ms = i64::try_from(max_age?.as_millis()).unwrap_or(i64::MAX);

@@ -10,11 +10,14 @@ use kraftlog::offline::{EPOCH_DISTANCE, Relation};
 /// A leader without a majority soon resigns. If more than this is lost, the controllers were set back to old disks.
 const UNCOMMITTED_MS_MAX: i64 = 5 * 60 * 1000;
 
+/// Two restores of one copy get random epochs, which are nearly always further apart.
+const ELECTIONS_MAX: u32 = 1000;
+
 /// What shows that both have one history, the weakest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Evidence {
     /// Topic ids are random, so a cluster that was formatted again has none of the old ones.
-    Topic,
+    Topics,
     /// Both have the same first batch of an epoch.
     Epoch,
     /// The log has the last batch of the backup.
@@ -22,13 +25,17 @@ pub(crate) enum Evidence {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Tie {
+pub(crate) struct Continuation {
     pub(crate) evidence: Evidence,
     /// From here on, the backup does not have the records of the log.
     pub(crate) common_end: Offset,
 }
 
-pub(crate) fn tie(source: &Source, name: &BackupName, backup: &Manifest) -> Result<Option<Tie>, BackupError> {
+pub(crate) fn continuation(
+    source: &Source,
+    name: &BackupName,
+    backup: &Manifest,
+) -> Result<Option<Continuation>, BackupError> {
     let (ours, theirs) = (&source.directory.report.history, backup.traces.history(name.end));
     let (log, relation) = (&source.newest, ours.relation(&theirs));
     let is_restored = log.last_epoch.0.abs_diff(name.epoch.0) >= EPOCH_DISTANCE.unsigned_abs() / 2;
@@ -38,27 +45,51 @@ pub(crate) fn tie(source: &Source, name: &BackupName, backup: &Manifest) -> Resu
     if let (Some(crc), Some(own)) = (backup.traces.last_batch_crc, source.batch_at(name.end - 1)?)
         && own.leader_epoch == name.epoch.0
     {
-        return Ok((own.crc == crc).then_some(Tie { evidence: Evidence::LastBatch, common_end: name.end }));
+        return Ok(
+            (own.crc == crc).then_some(Continuation { evidence: Evidence::LastBatch, common_end: name.end })
+        );
     }
-    let is_newer = (log.last_epoch, log.end) > (name.epoch, name.end);
+    let is_newer = (log.last_epoch, log.end) > name.position();
     let is_possible = if let Relation::Diverged(at) = relation {
+        // An election replaces only recent records that are not committed.
         let (committed, time_ms) = if is_newer {
             (Offset(backup.traces.committed_end), backup.end_time_ms)
         } else {
             (source.directory.committed_end(), log.end_time_ms.unwrap_or(0))
         };
         let is_recent = |common_ms: i64| time_ms.saturating_sub(common_ms) <= UNCOMMITTED_MS_MAX;
-        committed <= at && source.batch_at(at - 1)?.is_some_and(|common| is_recent(common.max_timestamp))
+        let of_snapshot = log.start_time_ms.filter(|_| log.start == at);
+        committed <= at
+            && source
+                .batch_at(at - 1)?
+                .map(|common| common.max_timestamp)
+                .or(of_snapshot)
+                .is_some_and(is_recent)
     } else {
+        // Where nothing was replaced, the newer log is the longer one.
         is_newer == (log.end > name.end)
     };
-    let has_topic = |id: &String| id.parse().is_ok_and(|id| source.topics.contains_key(&id));
     let evidence = if ours.starts.iter().any(|start| theirs.starts.contains(start)) {
         Some(Evidence::Epoch)
     } else {
-        backup.traces.topic_ids.iter().any(has_topic).then_some(Evidence::Topic)
+        let is_after_gap = is_newer && !matches!(relation, Relation::Diverged(_));
+        has_topics_of(source, name, backup, is_after_gap).then_some(Evidence::Topics)
     };
     Ok(evidence
         .filter(|_| is_possible)
-        .map(|evidence| Tie { evidence, common_end: ours.common_end(&theirs) }))
+        .map(|evidence| Continuation { evidence, common_end: ours.common_end(&theirs) }))
+}
+
+/// True if a log ends before the newest backup of a line, although its last record is much later. Its backups would never be picked.
+pub(crate) fn is_overtaken(source: &Source, newest: &BackupName) -> bool {
+    let log = &source.newest;
+    (log.last_epoch, log.end) < newest.position()
+        && log.end_time_ms.unwrap_or(0).saturating_sub(newest.time_s * 1000) > UNCOMMITTED_MS_MAX
+}
+
+/// In one epoch, a log cannot have forked. In a gap between two, the controllers may have got old disks or a second restore, which keep the old topics.
+fn has_topics_of(source: &Source, name: &BackupName, backup: &Manifest, is_after_gap: bool) -> bool {
+    let (ids, epochs) = (&backup.traces.topic_ids, source.newest.last_epoch.0.abs_diff(name.epoch.0));
+    let known = ids.iter().filter(|id| id.parse().is_ok_and(|id| source.topics.contains_key(&id))).count();
+    known > 0 && epochs <= ELECTIONS_MAX && (epochs == 0 || !is_after_gap || known == ids.len())
 }

@@ -1,0 +1,57 @@
+//! What the retention removes.
+
+use crate::support::{Folder, Node};
+use kraftlog::codecs::metadata::RemoveTopicRecord;
+use kraftlog::codecs::uuid::Uuid;
+use kraftlog_backup::Backup;
+use std::time::Duration;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+fn daily(node: &mut Node, folder: &Folder, days: usize) -> Vec<Backup> {
+    let one = |_| {
+        node.now_ms += 86_400_000;
+        node.add_topics(1);
+        folder.back_up(node.path())
+    };
+    (0..days).map(one).collect()
+}
+
+fn keys(folder: &Folder) -> Vec<String> {
+    let lines = folder.store.lines().unwrap();
+    lines.iter().rev().flat_map(|line| line.backups.iter().map(|backup| line.key(backup))).collect()
+}
+
+fn keys_of<'a>(backups: impl IntoIterator<Item = &'a Backup>) -> Vec<String> {
+    backups.into_iter().map(|backup| backup.key.clone()).collect()
+}
+
+#[test]
+fn only_what_is_old_by_the_clock_and_by_the_newest_backup_is_removed() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    let backups = daily(&mut node, &folder, 5);
+    assert_eq!(folder.store.remove_old(&backups[4], DAY * 5 / 2, Duration::ZERO, &|_| {}).unwrap(), 0);
+    assert_eq!(folder.store.remove_old(&backups[4], DAY * 5 / 2, Duration::MAX, &|_| {}).unwrap(), 2);
+    assert_eq!(keys(&folder), keys_of(&backups[2..]));
+    assert_eq!(folder.only_line().unfinished, [""; 0]);
+}
+
+#[test]
+fn each_line_keeps_its_newest_backup_that_was_sound_and_is_not_damaged() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    let old = daily(&mut node, &folder, 3);
+    let mut bytes = std::fs::read(folder.path(&old[2].key)).unwrap();
+    bytes[100] ^= 1;
+    std::fs::write(folder.path(&old[2].key), bytes).unwrap();
+
+    let mut other = Node::formatted(2);
+    other.now_ms = node.now_ms;
+    let sound = daily(&mut other, &folder, 2);
+    other.append(RemoveTopicRecord { topic_id: Uuid::random(|| 77), ..Default::default() }.into(), None);
+    let unsound = daily(&mut other, &folder, 2);
+    assert_eq!(
+        folder.store.remove_old(&unsound[1], Duration::from_secs(1), Duration::MAX, &|_| {}).unwrap(),
+        2
+    );
+    assert_eq!(keys(&folder), keys_of(old[1..].iter().chain(&sound[1..]).chain(&unsound)));
+}

@@ -1,0 +1,138 @@
+//! `backup KRAFTLOG`: measures the command `backup` of that program beside `tar czf`, and the size of a day of backups. It needs GNU time.
+
+use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
+use kraftlog_benches::input::TIMESTAMP;
+use kraftlog_benches::pairs::median;
+use kraftlog_benches::place::{self, must};
+use kraftlog_benches::subject::Subject;
+use kraftlog_benches::{clock, cluster, page};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
+use kraftlog_io::{BackendChoice, rt};
+use std::path::Path;
+use std::process::Command;
+
+const ROUNDS: usize = 5;
+/// Nobody has its secret key.
+const RECIPIENT: &str = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
+
+fn main() {
+    let program = std::env::args().nth(1).expect("name the program, as in target/release/kraftlog");
+    let program = must(Path::new(&program).canonicalize(), Path::new(&program)).display().to_string();
+    let dir = place::fresh(place::beside_program());
+    let markdown = format!(
+        "Command: `cargo build --release && cargo run --release -p kraftlog-benches --bin backup -- target/release/kraftlog`.\n\n{}\n{}\n",
+        large(&program, dir.path()),
+        idle(&program, dir.path())
+    );
+    println!("{markdown}");
+    page::write_section("backup", &markdown);
+}
+
+fn large(program: &str, base: &Path) -> String {
+    node(base, "large", 1_000_000).close();
+    let commands = [
+        (
+            "`backup` to a new folder, encrypted and checked",
+            vec![program, "backup", "large", "--to", "store", "--recipient", RECIPIENT],
+        ),
+        ("`tar czf` of the directory", vec!["tar", "czf", "store/large.tar.gz", "large"]),
+        ("`shell`, which only loads the image", vec![program, "shell", "large", "ls"]),
+    ];
+    let mut runs = commands.each_ref().map(|_| Vec::new());
+    for _ in 0..ROUNDS {
+        for ((_, command), runs) in commands.iter().zip(&mut runs) {
+            let store = base.join("store");
+            must(std::fs::create_dir(&store), &store);
+            let (seconds, kib) = run(base, command);
+            runs.push([seconds, kib / 1024.0, mib(&store)]);
+            must(std::fs::remove_dir_all(&store), &store);
+        }
+    }
+    let row = |((name, _), runs): (&(&str, _), &Vec<[f64; 3]>)| {
+        let [seconds, memory, size] = [0, 1, 2].map(|at| median(runs.iter().map(|run| run[at]).collect()));
+        format!("| {name} | {seconds:.2} s | {memory:.0} MiB | {size:.0} MiB |\n")
+    };
+    format!(
+        "A snapshot of the mixed cluster with one million partitions ({:.0} MiB), in the page cache; medians of {ROUNDS} runs of each process.\n\n\
+        | command | time | peak memory | stored |\n| --- | ---: | ---: | ---: |\n{}",
+        mib(&base.join("large")),
+        String::from_iter(commands.iter().zip(&runs).map(row))
+    )
+}
+
+/// As in Kafka, an empty record comes each 500 ms, and a snapshot each hour. Each backup comes just before a snapshot, so it has two hours.
+fn idle(program: &str, base: &Path) -> String {
+    let path = base.join("idle");
+    node(base, "idle", 1000).close();
+    let opened = must(MetadataDir::open_blocking(&path, BackendChoice::Portable), &path);
+    let (log, _) = must(MetadataLog::open_blocking(opened, LogConfig::default()), &path);
+    let (epoch, mut random) = (Epoch(log.last_epoch().0 + 1), fastrand::Rng::with_seed(1));
+    must(log.initialize_leader_epoch_blocking(epoch), &path);
+    for hour in 0..24_i64 {
+        let mut append = |tick: i64| {
+            must(
+                log.append_as_leader(epoch, no_op(TIMESTAMP + (hour * 7200 + tick) * 500 + random.i64(0..3))),
+                &path,
+            )
+        };
+        let tickets = Vec::from_iter((0..7199).map(&mut append));
+        tickets.into_iter().for_each(|ticket| _ = must(rt::block_on(ticket.durable()), &path));
+        run(base, &[program, "backup", "idle", "--to", "day", "--recipient", RECIPIENT]);
+        let end_offset = log.update_high_watermark(must(rt::block_on(append(7199).durable()), &path).end());
+        let mut writer = must(log.create_snapshot_blocking(SnapshotId { end_offset, epoch }), &path);
+        cluster::mixed(1000)
+            .for_each(|records| must(writer.append_blocking(&Vec::from_iter(records.iter())), &path));
+        must(writer.freeze_blocking(), &path);
+    }
+    format!(
+        "An idle cluster with 1,000 partitions stores {:.1} MiB in a day: 24 hourly backups of a generated log with Kafka's empty records and snapshots.",
+        mib(&base.join("day"))
+    )
+}
+
+/// A log that begins with a snapshot.
+#[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
+fn node(base: &Path, name: &str, partitions: i32) -> Subject {
+    let subject = Subject::create(base, name, BackendChoice::Portable);
+    let identity = base.join(name).join("meta.properties");
+    must(
+        std::fs::write(
+            &identity,
+            "version=1\nnode.id=1\ncluster.id=Jk01gj4RQRegVl2GLqYuTg\ndirectory.id=Y0_TxaqAQb2tTuW2MXphaA\n",
+        ),
+        &identity,
+    );
+    subject.append_durably(no_op(TIMESTAMP));
+    let id = subject.write_checkpoint_of(cluster::mixed(partitions)).id;
+    must(subject.log().delete_before_blocking(id), base);
+    subject
+}
+
+fn no_op(time_ms: i64) -> Vec<u8> {
+    let (mut record, mut bytes) = (Vec::new(), Vec::new());
+    MetadataRecord::NoOp(NoOpRecord::default()).encode(0, &mut record).expect("the version exists");
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 1, time_ms));
+    builder.append(None, &record).expect("the batch is small");
+    builder.finish();
+    bytes
+}
+
+/// Returns the seconds, and the peak memory in KiB.
+fn run(dir: &Path, command: &[&str]) -> (f64, f64) {
+    let began = clock::now();
+    let output = must(
+        Command::new("time").args(["-f", "%M"]).args(command).current_dir(dir).env("TMPDIR", dir).output(),
+        dir,
+    );
+    let (seconds, messages) = (began.elapsed().as_secs_f64(), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{command:?}: {messages}");
+    (seconds, must(messages.lines().last().unwrap_or_default().parse(), dir))
+}
+
+fn mib(path: &Path) -> f64 {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.map(|entry| mib(&must(entry, path).path())).fold(0.0, |sum, size| sum + size),
+        Err(_) => must(path.metadata(), path).len() as f64 / f64::from(1 << 20),
+    }
+}

@@ -1,0 +1,54 @@
+//! `backup`, `observe --backup-to`, and the commands that read archives and stores. A real cluster is in `tests/interop/drill`.
+
+mod commands;
+mod damage;
+mod observer;
+mod proxy;
+mod s3;
+
+use crate::support::{DYNAMIC, Place, Ran};
+use serde_json::Value;
+
+/// Made with `age-keygen` 1.1.1, only for these tests.
+const SECRET: &str = "AGE-SECRET-KEY-1WQ0LXN2HCNEK2KDKD5ENRX8W0CY76UAWPQXSQY4WN49PCWGX6XMQ3SU74D";
+const RECIPIENT: &str = "age1kdeft5gvqw2t7h9e63l2ewldw3eq959clpsg9mf338c0hcrwuctqejhd9h";
+const OTHER_SECRET: &str = "AGE-SECRET-KEY-18XFY7MKVM050L0G5WUXKLXTVPJ7S2RNUKH6QQMY3MLSHSUULAVXQTVFHUF";
+
+/// Two directories of one real quorum: `early` ends at offset 438 with records that were replaced later, and `late` at 1134.
+fn place() -> Place {
+    let place = Place::new(DYNAMIC);
+    place.unpack(crate::restore::OLD_CONTROLLER, "early");
+    place.unpack(crate::restore::BROKER, "late");
+    place.write("key", format!("# public key: {RECIPIENT}\n{SECRET}\n"));
+    place.write("other-key", OTHER_SECRET);
+    place
+}
+
+#[track_caller]
+fn expect(ran: Ran, code: i32, text: &str) -> Ran {
+    assert!(
+        ran.code == code && (ran.out.contains(text) || ran.err.contains(text)),
+        "{}: {}{}",
+        ran.code,
+        ran.out,
+        ran.err
+    );
+    ran
+}
+
+/// The words of `line` are the arguments.
+#[track_caller]
+fn run(place: &Place, line: &str, code: i32, text: &str) -> Ran {
+    expect(place.run(&Vec::from_iter(line.split(' '))), code, text)
+}
+
+/// Returns the file.
+#[track_caller]
+fn back_up(place: &Place, line: &str) -> String {
+    let ran = run(place, &format!("backup --output json {line}"), 0, "");
+    serde_json::from_str::<Value>(&ran.out).unwrap()["file"].as_str().unwrap().to_owned()
+}
+
+fn last_word(text: &str) -> &str {
+    text.split_whitespace().last().unwrap()
+}
