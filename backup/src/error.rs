@@ -74,6 +74,8 @@ pub enum ArchiveFault {
     Path(PathBuf),
     #[error("{0:?} is a link; make the archive with `tar --dereference --hard-dereference`")]
     Link(PathBuf),
+    #[error("{0:?} is a sparse file in the format pax; unpack the archive with `tar`")]
+    Sparse(PathBuf),
     #[error("it has more than {max} {what}; unpack it with `tar`")]
     Limit { what: &'static str, max: u64 },
     #[error("it has no metadata log")]

@@ -95,11 +95,16 @@ impl Unpacker<'_> {
         // A log directory can have a name such as `kafka-1`, too.
         let is_of_node = [META_PROPERTIES, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION_DIR].contains(&file)
             || file.starts_with("kraftlog.");
-        let is_of_topic =
-            folder != METADATA_PARTITION_DIR && PartitionDir::parse(folder).is_some() && !is_of_node;
+        let is_of_topic = is_topic_dir(folder) && !is_of_node;
         let kind = entry.header().entry_type();
         if (kind.is_symlink() || kind.is_hard_link()) && !is_of_topic && (is_log_file || is_of_node) {
             return Err(self.refused(ArchiveFault::Link(path)));
+        } else if is_log_file
+            && folder.starts_with("GNUSparseFile.")
+            && !path.ancestors().nth(2).map(last_name).is_some_and(is_topic_dir)
+        {
+            // The library does not read this form of the format pax. Without the file, the log would look shorter.
+            return Err(self.refused(ArchiveFault::Sparse(path)));
         } else if is_of_topic
             || file.is_empty()
             || !(kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse())
@@ -196,6 +201,10 @@ impl Unpacker<'_> {
     fn refused(&self, source: ArchiveFault) -> BackupError {
         BackupError::Archive { name: self.name.to_owned(), source }
     }
+}
+
+fn is_topic_dir(name: &str) -> bool {
+    name != METADATA_PARTITION_DIR && PartitionDir::parse(name).is_some()
 }
 
 /// A name that is not UTF-8 is none of Kafka's.

@@ -107,6 +107,8 @@ fn the_log_is_the_one_above_all_others() {
         PathBuf::from("kafka-1")
     );
     assert!(matches!(fault(of_entries(&[topic])), ArchiveFault::NoLog));
+    let sparse = file("a/__cluster_metadata-0/GNUSparseFile.7/00000000000000000009.log");
+    assert!(matches!(fault(of_entries(&[at("a"), sparse])), ArchiveFault::Sparse(_)));
     for other in ["b", "b/c"] {
         assert!(matches!(fault(of_entries(&[at("a"), at(other)])), ArchiveFault::SeveralLogs(..)));
     }

@@ -9,8 +9,10 @@ from_store() { # SEED
     for program in "${WEED:-weed}" age-keygen curl; do
         command -v "$program" >/dev/null || { missing="$program is missing"; return 1; }
     done
-    start_cluster "$1" separate && start_store && start_backups || return 1
-    play_history 1 && wait_log observer '^backed up' 3 || return 1
+    start_cluster "$1" separate && start_store && await_disk put bucket || return 1
+    # The server takes very small objects some seconds before it takes others.
+    await_disk put bucket/ready -T "$here/README.md" && start_backups || return 1
+    play_history 1 && wait_log observer ' backed up ' 3 || return 1
     # These changes are only on the disks of the brokers.
     kill_node observer
     clean_copy && add_topic after-backup 12:13 && produce && kill_cluster && compare_offsets || return 1
@@ -36,13 +38,16 @@ start_store() {
     start_program s3 "$root/tests/s3-server" "$cluster/s3" "${ports[@]}"
     age-keygen -o "$cluster/key" 2>/dev/null && recipient=$(age-keygen -y "$cluster/key") || return 1
     # The copy keeps only its newest snapshot.
-    printf '%s\n' metadata.log.max.record.bytes.between.snapshots=4000 metadata.max.retention.bytes=1 >"$cluster/observer.properties"
-    await_disk curl -qsf -o /dev/null -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -utest:test-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$AWS_ENDPOINT_URL/bucket"
+    printf '%s\n' metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.segment.ms=1000 metadata.max.retention.bytes=1 >"$cluster/observer.properties"
+}
+
+put() { # PATH [OPTION]...
+    curl -qsf -o /dev/null -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -utest:test-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:2}" "$AWS_ENDPOINT_URL/$1"
 }
 
 start_backups() { # [OPTION]...
     start_observer observer --bootstrap-controller "$controller_addresses" --command-config "$cluster/observer.properties" \
-        --backup-to "$store" --recipient "$recipient" --backup-every 2s "$@"
+        --backup-to "$store" --recipient "$recipient" --backup-every 1s --timestamps "$@"
 }
 
 clean_copy() { # a run with --once ends with a cleaning
