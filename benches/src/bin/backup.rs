@@ -103,6 +103,8 @@ fn node(base: &Path, name: &str, partitions: i32) -> Subject {
         ),
         &identity,
     );
+    // The second batch begins a new segment, so that the first one can be removed.
+    subject.append_durably(no_op(TIMESTAMP - 30 * 86_400_000));
     subject.append_durably(no_op(TIMESTAMP));
     let id = subject.write_checkpoint_of(cluster::mixed(partitions)).id;
     must(subject.log().delete_before_blocking(id), base);

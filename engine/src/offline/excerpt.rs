@@ -96,8 +96,7 @@ impl Directory {
         let in_part_dir = |(name, file)| (Path::new(names::METADATA_PARTITION_DIR).join(name), file);
         let identity = self.place.home.join(names::META_PROPERTIES);
         let identity = read_file(disk, &identity, META_PROPERTIES_BYTES_MAX).await?;
-        let identity =
-            identity.map(|bytes| (names::META_PROPERTIES.into(), ExcerptFile::Bytes(bytes.into())));
+        let identity = identity.map(|bytes| (names::META_PROPERTIES.into(), ExcerptFile::Bytes(bytes)));
         let (first_batch, last_batch) =
             (self.batch_at(disk, start).await?, self.batch_at(disk, end - 1).await?);
         Ok(Excerpt {
@@ -149,7 +148,7 @@ impl Directory {
                 Some(epochs::format(&starting_at(entries, offsets.start)).into()),
             ),
             (names::PARTITION_METADATA, Some(PartitionMetadata::CLUSTER_METADATA.format().into())),
-            (names::QUORUM_STATE, vote.map(Vec::from)),
+            (names::QUORUM_STATE, vote),
         ];
         Ok(files
             .into_iter()

@@ -120,9 +120,9 @@ fn restore_waits_for_the_choice_of_a_line_if_the_cluster_was_formatted_again() {
 fn repair_takes_a_damaged_batch_from_a_store() {
     let place = place();
     back_up(&place, &format!("late --to store --recipient {RECIPIENT}"));
-    let segments =
-        place.tree().into_iter().filter(|(name, _)| name.starts_with("late/") && name.ends_with(".log"));
-    let (name, (_, Some(sound))) = segments.last().unwrap() else { panic!() };
+    let last =
+        place.tree().into_iter().rfind(|(name, _)| name.starts_with("late/") && name.ends_with(".log"));
+    let (name, (_, Some(sound))) = last.unwrap() else { panic!() };
     let mut bytes = sound.clone();
     bytes[65] ^= 1;
     place.write(&name, bytes);
