@@ -3,7 +3,6 @@
 use super::{RECIPIENT, SECRET, back_up, expect, place, run};
 use crate::restore::topics;
 use crate::support::{DYNAMIC, Place, left_overs};
-use std::process::Stdio;
 
 const KRAFTLOG: &str = env!("CARGO_BIN_EXE_kraftlog");
 
@@ -179,18 +178,12 @@ fn refusals_change_nothing_and_show_no_secret() {
     }
 }
 
+/// Two writers of one file both succeeded. A link without a target passes the first look, as the file of a faster writer does.
 #[test]
-fn of_writers_of_one_file_only_one_succeeds() {
+fn a_name_that_is_taken_at_the_last_moment_is_not_replaced() {
     let place = place();
-    let start = |dir| {
-        place
-            .command(&["backup", dir, "--to", "one.tar.gz"])
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap()
-    };
-    let mut codes = ["late"; 6].map(start).map(|mut writer| writer.wait().unwrap().code().unwrap());
-    codes.sort();
-    assert_eq!(codes, [0, 5, 5, 5, 5, 5]);
+    std::os::unix::fs::symlink("nothing", place.path("one.tar.gz")).unwrap();
+    let before = place.tree();
+    run(&place, "backup late --to one.tar.gz", 5, "exists");
+    assert_eq!(place.tree(), before);
 }
