@@ -138,7 +138,7 @@ impl Sources {
     /// The directory for a path or a URL. Every other file is returned as it is.
     pub(crate) fn dir(&mut self, path: &Path, at: Option<Point>) -> Result<PathBuf, Failure> {
         let location = Location::parse(path).map_err(failure)?;
-        let is_stdin = path == "-" && !self.needs_explicit_line && !path.exists();
+        let is_stdin = path == Path::new("-") && !self.needs_explicit_line && !path.exists();
         if !is_stdin && !is_backup(path) {
             return Ok(path.to_path_buf());
         }

@@ -49,7 +49,7 @@ impl ObserveBackupArgs {
             };
         };
         let to = Location::parse(path).map_err(failure)?;
-        if path == "-" || to.split_file().is_some() {
+        if path == Path::new("-") || to.split_file().is_some() {
             return usage("--backup-to takes a store, not a file; name a folder or s3://BUCKET/PREFIX");
         } else if self.backup_every > Schedule::INTERVAL_MAX {
             return usage("--backup-every is at most 1h");

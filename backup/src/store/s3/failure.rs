@@ -29,6 +29,9 @@ pub(super) fn of(action: &'static str, name: String, error: &Error) -> BackupErr
         (_, Some(401 | 403)) => "check the credentials and their permissions",
         (_, Some(400..500)) => "check AWS_ENDPOINT_URL and the settings of the bucket",
         (_, Some(_)) => "try again later",
+        _ if root_cause(error).contains("certificate") => {
+            "check AWS_ENDPOINT_URL, or name the CA of the server in AWS_CA_BUNDLE"
+        }
         _ => "check AWS_ENDPOINT_URL and the network, and try again",
     };
     let why = match (status, code) {
