@@ -9,10 +9,10 @@ from_store() { # SEED
     for program in "${WEED:-weed}" age-keygen curl; do
         command -v "$program" >/dev/null || { missing="$program is missing"; return 1; }
     done
-    start_cluster "$1" separate && start_store && await_disk put bucket || return 1
-    # The server takes very small objects some seconds before it takes others.
-    await_disk put bucket/ready -T "$here/README.md" && start_backups || return 1
-    play_history 1 && wait_log observer ' backed up ' 3 || return 1
+    start_cluster "$1" separate && start_store && await_disk create_bucket || return 1
+    # The first upload waits for the start of the server, which can take longer than the history.
+    start_backups && wait_log observer ' backed up ' && play_history 1 || return 1
+    add_topic last 11:12 && await_disk has_topic last || return 1
     # These changes are only on the disks of the brokers.
     kill_node observer
     clean_copy && add_topic after-backup 12:13 && produce && kill_cluster && compare_offsets || return 1
@@ -41,8 +41,8 @@ start_store() {
     printf '%s\n' metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.segment.ms=1000 metadata.max.retention.bytes=1 >"$cluster/observer.properties"
 }
 
-put() { # PATH [OPTION]...
-    curl -qsf -o /dev/null -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -utest:test-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:2}" "$AWS_ENDPOINT_URL/$1"
+create_bucket() {
+    curl -qsf -o /dev/null -XPUT --aws-sigv4 aws:amz:us-east-1:s3 -utest:test-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$AWS_ENDPOINT_URL/bucket"
 }
 
 start_backups() { # [OPTION]...
