@@ -13,6 +13,7 @@ mod restore_usage;
 use crate::backup::sources::PickArgs;
 use crate::commands::diff::DiffArgs;
 use crate::commands::dump::DumpArgs;
+use crate::commands::history::HistoryArgs;
 use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::repair::RepairArgs;
 use crate::commands::shell::ShellArgs;
@@ -86,6 +87,11 @@ pub(crate) enum Command {
     Shell(ShellArgs),
     /// Show what differs between two snapshots or directories, or between two points of one log.
     Diff(DiffArgs),
+    /// Show each change of topics, configs, ACLs, quotas, and brokers, with its time and offset.
+    History(HistoryArgs),
+    /// Bring topics, configs, ACLs, and quotas of a running cluster back to an earlier state. Only prints a plan without --yes.
+    #[cfg(feature = "observe")]
+    Revert(Box<crate::revert::args::RevertArgs>),
     /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
     Restore(Box<RestoreArgs>),
     /// Keep a live copy of a cluster's metadata, as an observer of its quorum.

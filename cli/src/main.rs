@@ -9,6 +9,7 @@ mod commands;
 mod demo;
 mod dump;
 mod exit;
+mod history;
 mod input;
 mod log_report;
 mod log_section;
@@ -16,6 +17,8 @@ mod log_section;
 mod observe;
 mod output;
 mod restore;
+#[cfg(feature = "observe")]
+mod revert;
 mod secrets;
 mod shell;
 mod signals;
@@ -66,6 +69,9 @@ fn run(command: &Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Dump(args) => commands::dump::run(args, out),
         Command::Shell(args) => commands::shell::run(args, out),
         Command::Diff(args) => commands::diff::run(args, out),
+        Command::History(args) => commands::history::run(args, out),
+        #[cfg(feature = "observe")]
+        Command::Revert(args) => commands::revert::run(args, out),
         Command::Restore(args) => commands::restore::run(args, out),
         #[cfg(feature = "observe")]
         Command::Observe(args) => commands::observe::run(args, out),

@@ -4,6 +4,8 @@ pub(crate) mod sources {
     use crate::exit::Failure;
     use crate::state::point::Point;
     use clap::Args;
+    use kraftlog::Offset;
+    use std::ops::ControlFlow;
     use std::path::{Path, PathBuf};
 
     #[derive(Args, Clone)]
@@ -48,6 +50,15 @@ pub(crate) mod sources {
 
         pub(crate) fn dir(&mut self, path: &Path, _: Option<Point>) -> Result<PathBuf, Failure> {
             Ok(path.to_path_buf())
+        }
+
+        pub(crate) fn each_dir(
+            &mut self,
+            path: &Path,
+            _: Option<Point>,
+            mut visit: impl FnMut(&Path, Option<Offset>) -> Result<ControlFlow<()>, Failure>,
+        ) -> Result<(), Failure> {
+            visit(path, None).map(drop)
         }
     }
 

@@ -1,4 +1,4 @@
-//! The responses that an observer decodes: bytes after a response do not change it, and a host name is safe to print.
+//! The responses that an observer and a revert decode: bytes after a response do not change it, and a host name is safe to print.
 #![no_main]
 
 #[allow(dead_code, unused_imports, reason = "the requests are not fuzzed")]
@@ -13,7 +13,7 @@ fuzz_target!(|bytes: &[u8]| {
     let (frame, longer) = (bytes.to_vec().into(), [bytes, b"more"].concat().into());
     let sasl = [Api::SaslHandshake, Api::SaslAuthenticate];
     let raft = [Api::Versions, Api::Fetch, Api::FetchSnapshot, Api::DescribeQuorum, Api::DescribeCluster];
-    for api in raft.into_iter().chain(sasl) {
+    for api in raft.into_iter().chain(sasl).chain(Api::ALTERING) {
         let Ok(response) = decode(api, id, &frame) else { continue };
         if let Response::NotLeader(Some(address)) = &response {
             assert!(address.to_string().bytes().all(|byte| byte.is_ascii_graphic()));

@@ -64,6 +64,20 @@ impl Image {
             boxed(both.map(Image::brokers).entries().map(|(id, change)| D::Broker(*id, change))),
             boxed(both.map(Image::controllers).entries().map(|(id, change)| D::Controller(*id, change))),
             boxed(both.map(|image| &image.topics().by_id).entries().flat_map(|(_, change)| of_topic(change))),
+            boxed(self.differences_after_topics(after)),
+        ]
+        .into_iter()
+        .flatten()
+    }
+
+    /// The last part of the [differences](Image::differences): configs, quotas, producer ids, ACLs, users, and tokens.
+    pub fn differences_after_topics<'a>(
+        &'a self,
+        after: &'a Image,
+    ) -> impl Iterator<Item = Difference<'a>> + Send {
+        use Difference as D;
+        let both = Change { before: Some(self), after: Some(after) };
+        [
             boxed(both.map(Image::configs).entries().flat_map(|(resource, configs)| {
                 configs.entries().map(move |(name, change)| D::Config(resource, name, change))
             })),

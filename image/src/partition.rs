@@ -41,6 +41,12 @@ pub struct Partition<'a> {
 }
 
 impl<'a> Partition<'a> {
+    /// The replicas that it has when its reassignment has ended.
+    pub fn settled_replicas(&self) -> impl Iterator<Item = i32> + use<'a> {
+        let removing = self.removing_replicas;
+        self.replicas.iter().filter(move |id| !removing.contains(*id))
+    }
+
     #[inline(always)]
     pub(crate) fn of(record: &PartitionRecord<'a>) -> Partition<'a> {
         Partition {

@@ -147,6 +147,30 @@ impl Replayer {
         }
     }
 
+    /// Stages the record that ends at `after`.
+    #[inline]
+    pub(crate) fn stage_record(&mut self, value: &[u8], after: Provenance) -> Result<(), ReplayError> {
+        self.step(after.end_offset - 1, std::iter::once(Ok(value)), after, true)
+    }
+
+    /// The state with the staged records. Its topics may lack the newest ones.
+    #[inline]
+    pub(crate) fn draft_state(&self) -> &State {
+        &self.draft.state
+    }
+
+    /// The same with all changes of topics. Unlike an image, it makes later records copy nothing.
+    pub(crate) fn settled_state(&mut self) -> Result<&State, ReplayError> {
+        if let Some((before, end)) = self.staged.take() {
+            if let Err(error) = self.draft.apply_waiting() {
+                return Err(self.refuse(before, error));
+            }
+            self.draft.flush();
+            self.staged = Some((before, end));
+        }
+        Ok(&self.draft.state)
+    }
+
     /// Stages the records. `may_wait` is as for [`Draft::apply`].
     fn step<'a>(
         &mut self,

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 /// An access control entry. [`AccessControlEntryRecord`] explains the numbers.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub struct Acl {
     /// Topic, group, cluster, and so on.

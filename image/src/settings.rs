@@ -33,6 +33,25 @@ pub struct QuotaEntity(Arc<[(String, Option<String>)]>);
 pub struct Quota(pub f64);
 
 impl ConfigResource {
+    /// The type of a topic.
+    pub const TOPIC: i8 = TOPIC;
+    /// The type of a broker.
+    pub const BROKER: i8 = 4;
+    /// The type of a subscription to the metrics of clients.
+    pub const CLIENT_METRICS: i8 = 16;
+    /// The type of a group.
+    pub const GROUP: i8 = 32;
+
+    /// True if Kafka 3.9 has this config for such a resource, and 4.0 does not.
+    pub fn is_only_in_kafka_3(&self, name: &str) -> bool {
+        let removed = [
+            "message.downconversion.enable",
+            "message.format.version",
+            "message.timestamp.difference.max.ms",
+        ];
+        self.resource_type == TOPIC && removed.contains(&name)
+    }
+
     /// The topic with this name.
     pub fn topic(name: &str) -> ConfigResource {
         ConfigResource { resource_type: TOPIC, name: name.into() }

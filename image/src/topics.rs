@@ -123,6 +123,11 @@ impl Topic {
     pub fn partition_count(&self) -> usize {
         self.pages.iter().map(|(_, page)| page.len()).sum()
     }
+
+    /// The number of [settled replicas](Partition::settled_replicas) of its first partition.
+    pub fn replication_factor(&self) -> usize {
+        self.partitions().next().map_or(0, |first| first.settled_replicas().count())
+    }
 }
 
 impl Pages {

@@ -20,6 +20,8 @@ pub struct ObserverConfig {
     pub once: bool,
     /// Sizes and times of segments, snapshots, and retention. The observer sets role, ids, and `check_records` itself.
     pub log: LogConfig,
+    /// [`Notice::Changed`](crate::Notice::Changed) has the batches, too.
+    pub reports_batches: bool,
 }
 
 impl ObserverConfig {
@@ -30,6 +32,14 @@ impl ObserverConfig {
         log.segment_bytes_max = 16 << 20;
         // The only reader is one answer behind.
         log.tail_cache_bytes_max = 1 << 20;
-        ObserverConfig { dir: dir.into(), connection, cluster_id: None, node_id: None, once: false, log }
+        ObserverConfig {
+            dir: dir.into(),
+            connection,
+            cluster_id: None,
+            node_id: None,
+            once: false,
+            log,
+            reports_batches: false,
+        }
     }
 }

@@ -122,7 +122,7 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
     async fn open(&mut self, node: Node) -> Result<(), ObserveError> {
         let (copy, report) = MetadataCopy::open(node, self.config.log.clone()).await?;
         let log = copy.log.clone();
-        let images = Images::start(&copy.node, &copy.log)?;
+        let images = Images::start(&copy.node, &copy.log, self.config.reports_batches)?;
         let state = copy.state(images.newest());
         let (_, images) = self.open.insert((copy, images));
         (self.notify)(Notice::Opened {

@@ -11,6 +11,8 @@ use kraftlog::node::Node;
 use kraftlog::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
 use std::error::Error;
 
+const REPORTED_BYTES_MAX: usize = 16 << 20;
+
 #[derive(Debug, thiserror::Error)]
 #[error("the log has no record of metadata.version, as in a cluster from before Kafka 3.3")]
 struct NoVersion;
@@ -26,10 +28,15 @@ pub(crate) struct Images {
     reported: Option<Image>,
     writes_snapshots: bool,
     is_stale: bool,
+    reports_batches: bool,
 }
 
 impl Images {
-    pub(crate) fn start(node: &Node, log: &MetadataLog) -> Result<Images, ObserveError> {
+    pub(crate) fn start(
+        node: &Node,
+        log: &MetadataLog,
+        reports_batches: bool,
+    ) -> Result<Images, ObserveError> {
         let (loader, node) = (Loader::start(node, log).map_err(failed)?, node.identity().node_id());
         Ok(Images {
             log: log.clone(),
@@ -40,6 +47,7 @@ impl Images {
             reported: None,
             writes_snapshots: true,
             is_stale: false,
+            reports_batches,
         })
     }
 
@@ -111,7 +119,9 @@ impl Images {
         }
         match &self.reported {
             Some(before) if before.provenance() != image.provenance() => {
-                notify(Notice::Changed { before, after: &image })
+                let [from, end] = [before, &image].map(|image| Offset(image.provenance().end_offset));
+                let batches = if self.reports_batches { self.batches(from, end).await } else { None };
+                notify(Notice::Changed { before, after: &image, batches: &batches.unwrap_or_default() })
             }
             None if begins_changes => notify(Notice::ChangesBegin(&image)),
             _ => return Ok(()),
@@ -136,6 +146,22 @@ impl Images {
         }
         self.loader.finish_snapshots().await;
         self.update(false, notify).await
+    }
+
+    async fn batches(&self, mut from: Offset, end: Offset) -> Option<Vec<u8>> {
+        let mut batches = Vec::new();
+        while from < end {
+            let room = REPORTED_BYTES_MAX.checked_sub(batches.len())?;
+            let read = self
+                .log
+                .read(from, Isolation::Committed, room.clamp(1, 1 << 20))
+                .await
+                .ok()
+                .filter(|read| read.next > from)?;
+            batches.extend_from_slice(&read.bytes);
+            from = read.next;
+        }
+        Some(batches).filter(|batches| batches.len() <= REPORTED_BYTES_MAX)
     }
 
     /// The loader would never reach a high watermark that a faulty leader has put inside a batch.

@@ -16,6 +16,7 @@ mod observer;
 #[cfg(test)]
 mod oracle;
 mod protocol;
+pub mod revert;
 mod security;
 #[cfg(test)]
 mod simulation;

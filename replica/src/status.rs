@@ -99,6 +99,9 @@ pub enum Notice<'a> {
         before: &'a Image,
         /// The image with them.
         after: &'a Image,
+        /// With [`reports_batches`](crate::ObserverConfig::reports_batches): the batches that have them, one after the other. Empty if a snapshot has replaced them, or if
+        /// they have more than 16 MiB.
+        batches: &'a [u8],
     },
     /// A record cannot be applied, the log has no metadata.version, or a snapshot was not written. The copy stays complete, but takes snapshots from the leader instead of writing them.
     NoSnapshots(&'a (dyn Error + 'static)),

@@ -3,6 +3,7 @@
 pub(crate) mod failure;
 pub(crate) mod lines;
 mod pick;
+mod series;
 pub(crate) mod sources;
 pub(crate) mod target;
 pub(crate) mod verify;

@@ -79,7 +79,7 @@ pub(super) fn pick(
     Err(Failure::new(Exit::USAGE, "PointNotAvailable", sentence).with(choices(store, &lines, now_ms()?)))
 }
 
-fn finished_lines(store: &Store) -> Result<Vec<Line>, Failure> {
+pub(super) fn finished_lines(store: &Store) -> Result<Vec<Line>, Failure> {
     let lines = store.lines().map_err(failure)?;
     let (finished, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| !line.backups.is_empty());
     let unfinished = others.iter().filter_map(|line| without_manifest(store, line, None));
@@ -101,21 +101,25 @@ fn without_manifest(store: &Store, line: &Line, backup: Option<&BackupName>) -> 
 }
 
 fn warn_of_others(store: &Store, line: &Line, lines: usize, backup: &BackupName, at: Option<Point>) {
+    warn_of_lines(line, lines);
+    without_manifest(store, line, Some(backup))
+        .filter(|_| at.is_none())
+        .inspect(|text| say(format_args!("warning: {text}")));
+}
+
+pub(super) fn warn_of_lines(line: &Line, lines: usize) {
     if lines > 1 {
         say(format_args!(
             "warning: the store has {lines} lines, each with another history, and this is {}; `kraftlog verify` lists them",
             line.name
         ));
     }
-    without_manifest(store, line, Some(backup))
-        .filter(|_| at.is_none())
-        .inspect(|text| say(format_args!("warning: {text}")));
 }
 
 fn needs_other_key(error: &BackupError) -> bool {
     matches!(error, BackupError::Archive { source: ArchiveFault::NeedsKey | ArchiveFault::WrongKey, .. })
 }
 
-fn warn(error: &BackupError) {
+pub(super) fn warn(error: &BackupError) {
     say(format_args!("warning: {}", chain(error)));
 }

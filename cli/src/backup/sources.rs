@@ -2,6 +2,7 @@
 
 use super::failure::failure;
 use super::pick::pick;
+use super::series::each_backup;
 use crate::exit::{Exit, Failure};
 use crate::output::{alias, bytes_bar};
 use crate::restore::shell::{absolute, quote_absolute};
@@ -9,6 +10,7 @@ use crate::state::point::Point;
 use crate::temporary_dir::TemporaryDir;
 use crate::verify::progress::with_bar;
 use clap::Args;
+use kraftlog::Offset;
 use kraftlog_backup::{
     ArchiveFault, BackupError, BackupName, Identities, Location, Store, StoreOptions, has_archive_ending,
     is_archive, unpack,
@@ -18,6 +20,7 @@ use kraftlog_io::{IoError, Op, PortableDisk, rt};
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Read};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 pub(crate) const HEADING: &str = "Backups and stores";
@@ -164,6 +167,19 @@ impl Sources {
                 Ok(path.to_path_buf())
             }
             unpacked => unpacked.map_err(failure),
+        }
+    }
+
+    /// Visits the directory of [`dir`](Sources::dir), or each backup of a store from `since` on, with the offset at which the next one begins.
+    pub(crate) fn each_dir(
+        &mut self,
+        path: &Path,
+        since: Option<Point>,
+        mut visit: impl FnMut(&Path, Option<Offset>) -> Result<ControlFlow<()>, Failure>,
+    ) -> Result<(), Failure> {
+        match store_at(path) {
+            Some(location) => each_backup(&self.args.store.open(location)?, &self.args.keys()?, since, visit),
+            None => visit(&self.dir(path, None)?, None).map(drop),
         }
     }
 

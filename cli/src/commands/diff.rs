@@ -38,6 +38,6 @@ pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
     let mut sources = Sources::to_show(&args.read);
     let before = load(&sources.dir(&args.a, args.from)?, args.from, args.threads)?;
     let after = load(&sources.dir(args.b.as_ref().unwrap_or(&args.a), args.to)?, args.to, args.threads)?;
-    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), &[], out)?;
+    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), |_| {}, out)?;
     Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

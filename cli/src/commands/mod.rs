@@ -9,6 +9,7 @@ pub(crate) mod diff;
 pub(crate) mod dump;
 pub(crate) mod feature_dependencies;
 pub(crate) mod format;
+pub(crate) mod history;
 pub(crate) mod info;
 pub(crate) mod manual;
 #[cfg(feature = "observe")]
@@ -16,6 +17,8 @@ pub(crate) mod observe;
 pub(crate) mod random_uuid;
 pub(crate) mod repair;
 pub(crate) mod restore;
+#[cfg(feature = "observe")]
+pub(crate) mod revert;
 pub(crate) mod shell;
 pub(crate) mod verify;
 pub(crate) mod version_mapping;

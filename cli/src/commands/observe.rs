@@ -13,7 +13,7 @@ use crate::observe::{
 };
 use crate::output::{Output, add_time_to_messages, say};
 use crate::restore::shell::quote_path;
-use crate::secrets::Secrets;
+
 use futures_util::future::{Either, select};
 use kraftlog::ErrorKind;
 use kraftlog_io::Rt;
@@ -49,9 +49,7 @@ pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure>
         Failure::new(Exit::IO, "IoError", format!("could not start the observer: {error}"))
     };
     let stop = stop::at_signal().map_err(failed)?;
-    let changes = args.print_changes.then(|| {
-        Changes::new(args.dir.clone(), Secrets::shown_if(args.show_secrets), args.threads, Arc::clone(&clock))
-    });
+    let changes = args.print_changes.then(|| Changes::new(args, Arc::clone(&clock)));
     let printer = Printer::start(out.is_json(), changes, &stop).map_err(failed)?;
     let health = watch::Sender::new(Health::new(clock.monotonic()));
     let backups = Backups::start(args, &mut config.log, printer.events(), &health, &clock)?;
@@ -202,7 +200,7 @@ fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
     });
     let option = match error {
         ObserveError::Controller { fault: ControllerFault::NoSasl | ControllerFault::NeedsTls, .. }
-            if args.config.is_some() =>
+            if args.connection.config.is_some() =>
         {
             Some(
                 "-c takes the protocol of the first of controller.listener.names; for another listener, use --command-config",

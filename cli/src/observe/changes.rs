@@ -1,12 +1,16 @@
 //! Prints the changes of `--print-changes`, from where the last run has ended. What it cannot print, it names in a warning.
 
+use super::args::ObserveArgs;
 use super::event::Event;
 use super::printed::Printed;
 use super::reader;
+use super::span_lines;
 use crate::exit::Failure;
+use crate::history::narrator::Narrator;
+use crate::history::selection::Selection;
 use crate::output::{MessageTime, Output, message_time};
 use crate::secrets::Secrets;
-use crate::state::change::print_changes;
+
 use crate::state::threads::Threads;
 use kraftlog::Offset;
 use kraftlog::offline::{Point, state_at_with_threads};
@@ -26,10 +30,12 @@ const STORE_WITHOUT_LINES_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct Span {
     pub(super) from: Start,
     pub(super) to: Image,
+    /// The batches with these changes. Empty if they are not available.
+    pub(super) batches: Vec<u8>,
     /// Later spans were added to it, because the queue was full.
     pub(super) is_merged: bool,
     /// When it has arrived, with `--timestamps`.
-    time: Option<MessageTime>,
+    pub(super) time: Option<MessageTime>,
 }
 
 pub(super) enum Start {
@@ -41,6 +47,8 @@ pub(super) enum Start {
 pub(crate) struct Changes {
     dir: PathBuf,
     secrets: Secrets,
+    /// With `--sentences`.
+    narrator: Option<Narrator>,
     threads: Threads,
     clock: Arc<dyn Rt>,
     /// What is printed and not stored yet, and whether that had any line.
@@ -49,18 +57,28 @@ pub(crate) struct Changes {
 }
 
 impl Span {
-    pub(super) fn new(from: Start, to: Image) -> Span {
-        Span { from, to, is_merged: false, time: message_time() }
+    pub(super) fn new(from: Start, to: Image, batches: Vec<u8>) -> Span {
+        Span { from, to, batches, is_merged: false, time: message_time() }
     }
 
     pub(super) fn extend(&mut self, next: &Span) {
-        (self.to, self.is_merged) = (next.to.clone(), true);
+        (self.to, self.is_merged, self.batches) = (next.to.clone(), true, Vec::new());
     }
 }
 
 impl Changes {
-    pub(crate) fn new(dir: PathBuf, secrets: Secrets, threads: Threads, clock: Arc<dyn Rt>) -> Changes {
-        Changes { dir, secrets, threads, stored_at: clock.monotonic(), clock, unstored: None }
+    pub(crate) fn new(args: &ObserveArgs, clock: Arc<dyn Rt>) -> Changes {
+        let secrets = Secrets::shown_if(args.show_secrets);
+        let narrator = args.sentences.then(|| Narrator::new(Selection::default(), secrets));
+        Changes {
+            dir: args.dir.clone(),
+            secrets,
+            narrator,
+            threads: args.threads,
+            stored_at: clock.monotonic(),
+            clock,
+            unstored: None,
+        }
     }
 
     pub(super) fn print(&mut self, span: &Span, out: &mut Output) -> Result<(), Failure> {
@@ -83,11 +101,11 @@ impl Changes {
             (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
             warning.print(out)?;
         }
-        let more =
-            span.time.map(|time| vec![("time", time.to_string().into()), ("endOffset", (last + 1).into())]);
-        let more = more.unwrap_or_default();
-        let has_lines =
-            before.map_or(Ok(true), |before| print_changes(&before, &span.to, self.secrets, &more, out))?;
+        let has_lines = match (before, &mut self.narrator) {
+            (None, _) => true,
+            (Some(before), Some(narrator)) => span_lines::sentences(&before, span, narrator, out)?,
+            (Some(before), None) => span_lines::differences(&before, span, self.secrets, out)?,
+        };
         out.flush()?;
         let has_lines = has_lines || self.unstored.is_some_and(|(_, had_lines)| had_lines);
         self.unstored = Some((Printed::up_to(&span.to), has_lines));

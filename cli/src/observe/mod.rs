@@ -6,6 +6,7 @@ mod backup_args;
 #[cfg_attr(not(feature = "backup"), path = "no_backups.rs")]
 pub(crate) mod backups;
 pub(crate) mod changes;
+pub(crate) mod connection;
 mod event;
 pub(crate) mod health;
 pub(crate) mod listener;
@@ -14,4 +15,5 @@ pub(crate) mod printer;
 mod queue;
 mod reader;
 pub(crate) mod report;
+mod span_lines;
 pub(crate) mod stop;

@@ -7,6 +7,9 @@ use std::collections::VecDeque;
 /// An idle quorum has two answers a second, and images share most of their memory.
 const JOBS_MAX: usize = 4096;
 
+/// Above this, the changes of an answer lose their own offsets and times.
+const BATCH_BYTES_MAX: usize = 32 << 20;
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) done: u64,
@@ -37,7 +40,7 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub(super) fn add(&mut self, number: u64, job: Job) {
+    pub(super) fn add(&mut self, number: u64, mut job: Job) {
         // Above the limit, the queue has at most one job of each kind.
         let is_full = self.jobs.len() >= JOBS_MAX;
         for (_, waiting) in self.jobs.iter_mut().skip(JOBS_MAX) {
@@ -49,6 +52,12 @@ impl Queue {
         }
         if matches!(job, Job::Progress(_)) {
             self.jobs.retain(|(_, older)| !matches!(older, Job::Progress(_)));
+        }
+        let bytes = |job: &Job| if let Job::Changes(span) = job { span.batches.len() } else { 0 };
+        if let Job::Changes(span) = &mut job
+            && self.jobs.iter().map(|(_, job)| bytes(job)).sum::<usize>() > BATCH_BYTES_MAX
+        {
+            span.batches = Vec::new();
         }
         let is_dropped = is_full && matches!(job, Job::Event(_) | Job::Message(_));
         self.jobs.push_back((number, if is_dropped { Job::Dropped(1) } else { job }));

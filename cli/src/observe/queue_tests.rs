@@ -14,7 +14,8 @@ fn image(end_offset: u64) -> Image {
 fn a_full_queue_has_each_offset_once_and_says_what_it_has_merged_and_dropped() {
     let (mut queue, mut end, mut events, mut merged) = (Queue::default(), 0, 0, 0);
     for number in 0..5000 {
-        queue.add(number, Job::Changes(Span::new(Start::Image(image(number)), image(number + 1))));
+        queue
+            .add(number, Job::Changes(Span::new(Start::Image(image(number)), image(number + 1), Vec::new())));
         queue.add(number, Job::Event(Event::warning("text")));
     }
     assert_eq!(queue.jobs.len(), JOBS_MAX + 2);

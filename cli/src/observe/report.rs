@@ -98,7 +98,7 @@ impl<'a> Report<'a> {
                 json!({ "kind": "removing", "path": path.to_string_lossy() }),
             )),
             Notice::ChangesBegin(image) if self.args.print_changes => self.begin_changes(image),
-            Notice::Changed { before, after, .. } if self.args.print_changes => self.changes(Start::Image(before.clone()), after),
+            Notice::Changed { before, after, batches, .. } if self.args.print_changes => self.changes(Start::Image(before.clone()), after, batches),
             _ => {}
         }
     }
@@ -132,7 +132,7 @@ impl<'a> Report<'a> {
         match on_other_thread(|| Printed::read(dir)) {
             Ok(Some(stored)) if stored == now => return,
             Ok(Some(stored)) if stored.end_offset < now.end_offset => {
-                return self.changes(Start::Stored(stored), image);
+                return self.changes(Start::Stored(stored), image, &[]);
             }
             Ok(_) => {}
             Err(Unreadable) => self.warn(&format!(
@@ -146,9 +146,9 @@ impl<'a> Report<'a> {
         }
     }
 
-    fn changes(&mut self, from: Start, to: &Image) {
+    fn changes(&mut self, from: Start, to: &Image, batches: &[u8]) {
         self.progress(None);
-        self.printer.changes(Span::new(from, to.clone()));
+        self.printer.changes(Span::new(from, to.clone(), batches.to_vec()));
     }
 
     fn saved(&mut self, path: &Path) {

@@ -46,8 +46,10 @@ impl Output {
 
     /// Prints a line of text. Does nothing if the format is JSON.
     pub(crate) fn line(&mut self, text: impl fmt::Display) -> Result<(), Failure> {
-        if !self.is_json() {
-            writeln!(self.out, "{}", alias::in_text(&text.to_string()))?;
+        match (self.is_json(), alias::is_unused()) {
+            (true, _) => {}
+            (false, true) => writeln!(self.out, "{text}")?,
+            (false, false) => writeln!(self.out, "{}", alias::in_text(&text.to_string()))?,
         }
         Ok(())
     }

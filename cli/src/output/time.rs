@@ -8,7 +8,7 @@ pub(crate) fn time_and_age(time_ms: i64, now_ms: i64) -> String {
     format!("{} ({})", java_date_utc(time_ms), age(time_ms, now_ms))
 }
 
-fn age(time_ms: i64, now_ms: i64) -> String {
+pub(crate) fn age(time_ms: i64, now_ms: i64) -> String {
     let seconds = now_ms.saturating_sub(time_ms) / 1000;
     let (count, unit) = match seconds {
         ..0 => return "in the future: the clocks differ".to_owned(),

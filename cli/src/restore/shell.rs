@@ -13,6 +13,28 @@ pub(crate) fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// The same without any control character, so that the command is one line and can be copied from a terminal.
+#[cfg(feature = "observe")]
+pub(crate) fn quote_printable(word: &str) -> String {
+    use crate::state::names::printable;
+    if printable(word) == word {
+        return quote(word);
+    }
+    // A shell removes the line ends after the output of a command.
+    let start = word.trim_end_matches('\n');
+    let format = String::from_iter(alias::in_text(start).bytes().map(|byte| match byte {
+        b' ' | b'/' | b'.' | b':' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => char::from(byte).to_string(),
+        _ => format!("\\{byte:03o}"),
+    }));
+    format!("\"$(printf '{format}')\"{}", r"$'\n'".repeat(word.len() - start.len()))
+}
+
+/// An option with its value, which may look like an option or a file of arguments.
+#[cfg(feature = "observe")]
+pub(crate) fn option(name: &str, value: &str) -> String {
+    format!("--{name}{}{}", if value.starts_with(['-', '@']) { '=' } else { ' ' }, quote_printable(value))
+}
+
 /// The same for a path.
 pub(crate) fn quote_path(path: &Path) -> String {
     quote(&path.to_string_lossy())

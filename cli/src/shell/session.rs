@@ -1,11 +1,12 @@
 //! Runs the commands of the shell.
 
 use super::line::Line;
-use super::place::{Place, has_wildcards, join};
+use super::place::{Place, join};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, report};
 use crate::state::names::printable;
 use crate::state::tree::Node;
+use crate::state::wildcards::has_wildcards;
 use clap::CommandFactory;
 use serde_json::{Value, json};
 use std::rc::Rc;

@@ -9,19 +9,15 @@ use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_image::{Change, Difference, Image};
 use serde_json::{Value, json};
 
-/// The topic configs that Kafka 3.9 has and 4.0 does not.
-const REMOVED_CONFIGS: [&str; 3] =
-    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
 /// 4.3-IV0. The nodes of this release leave configs that they do not know out of their state.
 const DROPS_CONFIGS: MetadataVersion = MetadataVersion(30);
-const TOPIC: i8 = 2;
 
-/// Prints all differences, in JSON with the fields `more`. True if there is one.
+/// Prints all differences, in JSON with the fields that `complete` adds. True if there is one.
 pub(crate) fn print_changes(
     before: &Image,
     after: &Image,
     secrets: Secrets,
-    more: &[(&str, Value)],
+    complete: impl Fn(&mut Value),
     out: &mut Output,
 ) -> Result<bool, Failure> {
     let mut differs = false;
@@ -33,7 +29,7 @@ pub(crate) fn print_changes(
             continue;
         }
         let (line, mut object) = describe(&difference, secrets);
-        more.iter().for_each(|(name, value)| object[name] = value.clone());
+        complete(&mut object);
         out.line(line)?;
         out.object(&object)?;
         differs = true;
@@ -49,7 +45,7 @@ pub(crate) fn print_changes(
 /// The log and our snapshots still have such a config, and the snapshots of Kafka do not.
 fn is_removed_config(difference: &Difference<'_>) -> bool {
     matches!(difference, Difference::Config(resource, name, Change { before: None, .. } | Change { after: None, .. })
-        if resource.resource_type == TOPIC && REMOVED_CONFIGS.contains(name))
+        if resource.is_only_in_kafka_3(name))
 }
 
 /// The line for `Output::line`, with control characters escaped, and the object for `Output::object`.
@@ -61,7 +57,7 @@ fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
         (Some(before), None) => ('-', "removed", before.text.clone()),
         (None, None) => ('~', "changed", format!("{difference:?}")),
     };
-    let (path, Change { before, after }) = (format!("/image/{path}"), change.map(|entry| entry.json));
+    let Change { before, after } = change.map(|entry| entry.json);
     (
         printable(&format!("{sign} {path}: {what}")),
         json!({ "kind": kind, "path": path, "before": before, "after": after }),
@@ -78,9 +74,10 @@ fn changed_fields(before: &Entry, after: &Entry) -> String {
     if fields.is_empty() { format!("{} -> {}", before.text, after.text) } else { fields.join(", ") }
 }
 
-fn locate(difference: Difference<'_>, secrets: Secrets) -> (String, Change<Entry>) {
+/// Its path in the tree, and its values.
+pub(crate) fn locate(difference: Difference<'_>, secrets: Secrets) -> (String, Change<Entry>) {
     use Difference as D;
-    match difference {
+    let (path, change) = match difference {
         D::MetadataVersion(change) => ("features/metadataVersion".into(), change.map(text)),
         D::Feature(name, change) => (format!("features/{}", names::feature(name)), change.map(scalar)),
         D::ZkMigrationState(change) => ("features/zkMigrationState".into(), change.map(entry::migration)),
@@ -108,5 +105,6 @@ fn locate(difference: Difference<'_>, secrets: Secrets) -> (String, Change<Entry
             (format!("delegationToken/{id}"), change.map(|token| entry::token(id, token)))
         }
         _ => (String::new(), Change { before: None, after: None }),
-    }
+    };
+    (format!("/image/{path}"), change)
 }

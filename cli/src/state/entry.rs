@@ -31,7 +31,7 @@ pub(super) fn metadata_version(version: Option<MetadataVersion>) -> Entry {
     optional(version.map(|version| version.to_string()))
 }
 
-pub(super) fn migration(state: i8) -> Entry {
+pub(crate) fn migration(state: i8) -> Entry {
     text(crate::dump::migration_state(state))
 }
 
@@ -44,7 +44,7 @@ pub(super) fn provenance(provenance: Provenance) -> Entry {
     }
 }
 
-pub(super) fn quota(Quota(value): Quota) -> Entry {
+pub(crate) fn quota(Quota(value): Quota) -> Entry {
     let mut java = Vec::new();
     kraftlog_codecs::json::put_f64(&mut java, value);
     let entry = text(String::from_utf8_lossy(&java).trim_matches('"'));
@@ -98,7 +98,7 @@ pub(super) fn controller(controller: &Controller) -> Entry {
     object(["ControllerRegistration(", "=", ")"], fields)
 }
 
-pub(super) fn acl(acl: &Acl) -> Entry {
+pub(crate) fn acl(acl: &Acl) -> Entry {
     let fields = vec![
         ("resourceType", text(word(RESOURCES, acl.resource_type))),
         ("resourceName", text(&acl.resource_name)),

@@ -16,29 +16,34 @@ use std::path::Path;
 
 /// The image at a point, or at the end. Says on standard error what it lacks.
 pub(crate) fn load(path: &Path, at: Option<Point>, threads: Threads) -> Result<Image, Failure> {
+    load_state(path, at, threads).map(|state| state.image)
+}
+
+/// The same with all that the engine knows about it.
+pub(crate) fn load_state(path: &Path, at: Option<Point>, threads: Threads) -> Result<State, Failure> {
     path.metadata().map_err(|error| io_failure(path, "open", &error))?;
     let point = at.map_or(offline::Point::End, offline::Point::from);
     let state = with_bar(|bar| {
         rt::block_on(state_at_with_threads(&*PortableDisk::new(), path, point, threads.count(), bar))
     });
-    let State { image, end, open_transaction, is_at_point, stopped_at, doubts, .. } =
-        state.map_err(|error| failure(path, at, &error))?;
+    let state = state.map_err(|error| failure(path, at, &error))?;
+    let State { image, end, open_transaction, is_at_point, stopped_at, doubts, .. } = &state;
     let newest = image.provenance().timestamp_ms;
     let warnings = [
         // Otherwise a copy that nobody updates would say that nothing has changed.
         matches!(at, Some(Point::Time(time)) if !is_at_point && (0..time).contains(&newest)).then(|| {
             format!("the newest record is from {}; later changes are not in these files", utc(newest))
         }),
-        stopped_at.map(|damage| format!("{}; the state ends before offset {end}", no_batch(&damage))),
+        stopped_at.as_ref().map(|damage| format!("{}; the state ends before offset {end}", no_batch(damage))),
         open_transaction
             .map(|offset| format!("the transaction from offset {offset} has not ended and is left out")),
         image.incomplete().map(|incomplete| incomplete.to_string()),
-        (image == Image::default()).then(|| "there are no metadata records up to this point".to_owned()),
+        (*image == Image::default()).then(|| "there are no metadata records up to this point".to_owned()),
     ];
     for warning in first_ones(doubts.iter().map(sentence)).into_iter().chain(warnings.into_iter().flatten()) {
         say(format_args!("warning: {}: {}", path.display(), printable(&warning)));
     }
-    Ok(image)
+    Ok(state)
 }
 
 fn no_batch(damage: &Finding) -> String {
@@ -50,7 +55,7 @@ fn no_batch(damage: &Finding) -> String {
     )
 }
 
-fn failure(path: &Path, at: Option<Point>, error: &StateError) -> Failure {
+pub(crate) fn failure(path: &Path, at: Option<Point>, error: &StateError) -> Failure {
     let unavailable = |why: String| {
         let at = at.map_or("its end".to_owned(), |at| at.to_string());
         Failure::new(

@@ -4,9 +4,10 @@
 //! `tree` arranges them, and `change` prints a difference with them.
 
 pub(crate) mod change;
-mod entry;
+pub(crate) mod entry;
 pub(crate) mod load;
 pub(crate) mod names;
 pub(crate) mod point;
 pub(crate) mod threads;
 pub(crate) mod tree;
+pub(crate) mod wildcards;

@@ -2,17 +2,17 @@
 
 use kraftlog_image::{ConfigResource, QuotaEntity};
 
-pub(super) const MECHANISMS: &str = "UNKNOWN SCRAM-SHA-256 SCRAM-SHA-512";
+pub(crate) const MECHANISMS: &str = "UNKNOWN SCRAM-SHA-256 SCRAM-SHA-512";
 pub(super) const PROTOCOLS: &str = "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL";
 pub(super) const RECOVERY_STATES: &str = "RECOVERED RECOVERING";
-pub(super) const RESOURCES: &str = "UNKNOWN ANY TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER";
+pub(crate) const RESOURCES: &str = "UNKNOWN ANY TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER";
 pub(super) const PATTERNS: &str = "UNKNOWN ANY MATCH LITERAL PREFIXED";
-pub(super) const PERMISSIONS: &str = "UNKNOWN ANY DENY ALLOW";
-pub(super) const OPERATIONS: &str = "UNKNOWN ANY ALL READ WRITE CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS \
+pub(crate) const PERMISSIONS: &str = "UNKNOWN ANY DENY ALLOW";
+pub(crate) const OPERATIONS: &str = "UNKNOWN ANY ALL READ WRITE CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS \
     ALTER_CONFIGS IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS TWO_PHASE_COMMIT";
 
 /// The word with this number in one of the lists above.
-pub(super) fn word(words: &str, number: impl Into<i16>) -> String {
+pub(crate) fn word(words: &str, number: impl Into<i16>) -> String {
     let number = number.into();
     let word = usize::try_from(number).ok().and_then(|index| words.split(' ').nth(index));
     word.map_or_else(|| format!("UNKNOWN({number})"), str::to_owned)

@@ -5,12 +5,15 @@ use jiff::{Span, SpanRelativeTo, Timestamp, Zoned, civil::DateTime, fmt::tempora
 use kraftlog::{Offset, offline};
 use std::fmt;
 use std::str::FromStr;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// Explains the values in `--help`.
 pub(crate) const HELP: &str = "OFFSET|TIME is the last record to include: an offset, a time (2026-11-30T22:00Z; without a zone \
     it is local time), or an age (90m, 12h, '2 days ago').";
 const WITH_OFFSET: &str = "write the time with its offset and no zone, such as 2026-11-30T23:00+01:00";
+
+static SHOWN_ZONE: LazyLock<TimeZone> = LazyLock::new(|| local_zone().unwrap_or(TimeZone::UTC));
 
 /// The last record to include.
 #[derive(Clone, Copy)]
@@ -69,8 +72,27 @@ impl Point {
 
 /// A time in a form that is a valid point.
 pub(crate) fn utc(time_ms: i64) -> String {
-    let time = Timestamp::from_millisecond(time_ms).ok().filter(|_| time_ms >= 0);
-    time.map_or_else(|| "unknown".to_owned(), |time| format!("{time:.3}[UTC]"))
+    known(time_ms).map_or_else(|| "unknown".to_owned(), |time| format!("{time:.3}[UTC]"))
+}
+
+/// The same as RFC 3339.
+pub(crate) fn rfc_3339(time_ms: i64) -> Option<String> {
+    known(time_ms).map(|time| format!("{time:.3}"))
+}
+
+/// A time in seconds, as a user of this machine would type it.
+pub(crate) fn local_time(time_ms: i64) -> String {
+    let Some(time) = known(time_ms) else { return "an unknown time".to_owned() };
+    format!("{:.0}", SHOWN_ZONE.to_datetime(time)).replacen('T', " ", 1)
+}
+
+/// The zone of [`local_time`].
+pub(crate) fn local_zone_name() -> String {
+    SHOWN_ZONE.iana_name().map_or_else(|| "the zone of this machine".to_owned(), str::to_owned)
+}
+
+fn known(time_ms: i64) -> Option<Timestamp> {
+    Timestamp::from_millisecond(time_ms).ok().filter(|_| time_ms >= 0)
 }
 
 /// A length of time, written as an age is.

@@ -44,11 +44,16 @@ impl<E> Stop<E> {
 
 impl Chain {
     /// `runs` are those of the complete log.
-    pub(crate) fn new(snapshot: Option<(SnapshotId, PathBuf)>, mut runs: Vec<Run>) -> Chain {
+    pub(crate) fn new(snapshot: Option<(SnapshotId, PathBuf)>, runs: Vec<Run>) -> Chain {
         let end = snapshot.as_ref().map_or(Offset::ZERO, |(id, _)| id.end_offset);
+        Chain { snapshot, ..Chain::continuing(end, runs) }
+    }
+
+    /// The log after a state that the caller has, which ends at `end`.
+    pub(super) fn continuing(end: Offset, mut runs: Vec<Run>) -> Chain {
         let first = runs.iter().map(|run| run.segment).filter(|base| *base <= end).max();
         runs.retain(|run| Some(run.segment) >= first);
-        Chain { snapshot, runs, log_end: None }
+        Chain { snapshot: None, runs, log_end: None }
     }
 
     /// The newest sound snapshot of a directory, and the sound batches that continue it without a gap.

@@ -7,6 +7,7 @@
 //! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
 //! | Which bytes does a copy of a part of it need? | [`Directory::excerpt`] |
 //! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
+//! | What has changed, and when? | `ChangeReader` (feature `loader`) |
 //! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
 //!
@@ -30,6 +31,8 @@
 #![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
 
 pub(crate) mod chain;
+#[cfg(feature = "loader")]
+mod changes;
 pub(crate) mod compare;
 #[cfg(feature = "image")]
 pub(crate) mod content;
@@ -58,6 +61,8 @@ mod state_files;
 pub(crate) mod survey;
 pub(crate) mod walk;
 
+#[cfg(feature = "loader")]
+pub use changes::{ChangeOptions, ChangeReader, Passage};
 pub use compare::relation;
 pub use directory::Directory;
 pub use excerpt::{Excerpt, ExcerptFile};

@@ -50,6 +50,8 @@ pub struct State {
     pub stopped_at: Option<Finding>,
     /// What else says that records of the directory are damaged or missing, or that it was not checked.
     pub doubts: Vec<Finding>,
+    /// From `meta.properties`. A single file has none.
+    pub cluster_id: Option<String>,
 }
 
 /// Why there is no state.
@@ -138,7 +140,7 @@ pub async fn snapshot_image(
     image_of(Load { disk, threads, progress: &|_| {} }, id, path).await
 }
 
-async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Result<Image, StateError> {
+pub(super) async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Result<Image, StateError> {
     let refused = |source| StateError::Replay { path: path.to_path_buf(), source };
     let mut next = 0;
     let loading = load.snapshot(id, path, |loader, placed, batch| {
@@ -157,14 +159,7 @@ async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Result<Image, 
 
 async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State, StateError> {
     let report = &files.report;
-    let unchecked = report
-        .notes
-        .iter()
-        .filter(|note| note.kind == Kind::NotChecked && report.log.is_none() && !files.is_empty);
-    let mut doubts = Vec::from_iter(report.doubts().chain(unchecked).cloned());
-    if files.is_empty {
-        return Err(StateError::NoFiles { dir: files.dir.clone(), doubts });
-    }
+    let mut doubts = files.doubts()?;
     let snapshot = choose_snapshot(load.disk, files, point).await?;
     let is_replaced =
         report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
@@ -190,11 +185,25 @@ async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State
     }
     doubts.retain(|doubt| Some(doubt) != stopped_at.as_ref());
     let open_transaction = log.replayer.open_transaction().map(Offset);
-    Ok(State { image: log.replayer.image().clone(), end, open_transaction, is_at_point, stopped_at, doubts })
+    let (image, cluster_id) = (log.replayer.image().clone(), report.cluster_id.clone());
+    Ok(State { image, end, open_transaction, is_at_point, stopped_at, doubts, cluster_id })
+}
+
+impl StateFiles {
+    /// What says that records are damaged or missing, or were not checked. Fails if there are no files.
+    pub(super) fn doubts(&self) -> Result<Vec<Finding>, StateError> {
+        let report = &self.report;
+        let unchecked = report
+            .notes
+            .iter()
+            .filter(|note| note.kind == Kind::NotChecked && report.log.is_none() && !self.is_empty);
+        let doubts = Vec::from_iter(report.doubts().chain(unchecked).cloned());
+        if self.is_empty { Err(StateError::NoFiles { dir: self.dir.clone(), doubts }) } else { Ok(doubts) }
+    }
 }
 
 /// What is in the log in place of the batch at `offset`.
-fn damage_at(files: &StateFiles, offset: Offset) -> Option<Finding> {
+pub(super) fn damage_at(files: &StateFiles, offset: Offset) -> Option<Finding> {
     let kinds = [Kind::TornTail, Kind::CorruptBatch, Kind::MisplacedBatch, Kind::WrongEpoch];
     let mut all = files.report.findings.iter().chain(&files.report.notes);
     all.find(|finding| finding.offset == Some(offset) && kinds.contains(&finding.kind)).cloned()
@@ -223,7 +232,7 @@ async fn choose_snapshot(
 }
 
 /// The time of the last log record in a snapshot.
-async fn time_ms(disk: &dyn Disk, path: &Path) -> Result<i64, StateError> {
+pub(super) async fn time_ms(disk: &dyn Disk, path: &Path) -> Result<i64, StateError> {
     let head = inspect(disk, path, disk.stat(path).await?.map_or(0, |entry| entry.len)).await?;
     Ok(head
         .map_err(|source| StateError::Snapshot { path: path.to_path_buf(), source })?

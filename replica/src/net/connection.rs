@@ -2,7 +2,7 @@
 
 use super::frames::{Stream, exchange};
 use crate::error::ControllerFault;
-use crate::wire::{self, Api, FETCH_WAIT_MS, Header, Request, Response};
+use crate::wire::{self, ALTER_WAIT_MS, Api, FETCH_WAIT_MS, Header, Request, Response};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -69,6 +69,10 @@ impl Connection {
         let (bytes_max, timeout) = match api {
             Api::Fetch => (RECORDS_BYTES_MAX, timeout + Duration::from_millis(FETCH_WAIT_MS.into())),
             Api::FetchSnapshot => (RECORDS_BYTES_MAX, timeout),
+            // The answer for a new topic has all its configs.
+            _ if Api::ALTERING.contains(&api) => {
+                (RECORDS_BYTES_MAX, timeout + Duration::from_millis(ALTER_WAIT_MS.into()))
+            }
             _ => (OTHER_BYTES_MAX, timeout),
         };
         let frame = exchange(&mut *self.stream, &request, bytes_max, timeout).await?;

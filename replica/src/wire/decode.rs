@@ -1,6 +1,8 @@
 //! Responses from bytes. The fields that are read have the same place in all versions that this crate sends.
 
 use super::address::Address;
+use super::admin;
+use super::arrays::{Decoded, old_array, structs};
 use super::messages::{Api, Member, Quorum, Replica, Response, TOPIC, code};
 use bytes::Bytes;
 use kraftlog::codecs::cursor::Reader;
@@ -11,17 +13,15 @@ use kraftlog::snapshot::SnapshotBytes;
 use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::time::Duration;
 
-/// Most elements of an array. The longest real one has the observers of a quorum.
-const ELEMENTS_MAX: usize = 20_000;
-
-type Decoded<T> = Result<T, DecodeError>;
-
 /// Decodes header and body of the response to the request with this correlation id.
 pub(crate) fn decode(api: Api, correlation_id: i32, frame: &Bytes) -> Decoded<Response> {
     let r = &mut Reader::new(frame);
     require(r.i32()? == correlation_id)?;
     if !matches!(api, Api::Versions | Api::SaslHandshake) {
         skip_tags(r)?;
+    }
+    if Api::ALTERING.contains(&api) {
+        return admin::response(api, r);
     }
     if matches!(api, Api::Fetch | Api::FetchSnapshot | Api::DescribeCluster) {
         let _throttle_ms = r.i32()?;
@@ -173,27 +173,6 @@ fn failed(api: Api, error: i16, leader: Option<Address>) -> Response {
 
 fn require(is_valid: bool) -> Decoded<()> {
     if is_valid { Ok(()) } else { Err(DecodeError::BadFieldValue) }
-}
-
-/// A compact array whose elements end with tagged fields.
-fn structs<'a, T>(
-    r: &mut Reader<'a>,
-    mut fields: impl FnMut(&mut Reader<'a>) -> Decoded<T>,
-) -> Decoded<Vec<T>> {
-    let count = r.compact_len()?.unwrap_or(0);
-    elements(count, || fields(r).and_then(|element| skip_tags(r).map(|_| element)))
-}
-
-fn old_array<T>(r: &mut Reader<'_>, element: fn(&mut Reader<'_>) -> Decoded<T>) -> Decoded<Vec<T>> {
-    let count = r.u32()? as usize;
-    elements(count, || element(r))
-}
-
-fn elements<T>(count: usize, mut next: impl FnMut() -> Decoded<T>) -> Decoded<Vec<T>> {
-    if count > ELEMENTS_MAX {
-        return Err(DecodeError::ArrayTooLong);
-    }
-    (0..count).map(|_| next()).collect()
 }
 
 fn old_string(r: &mut Reader<'_>) -> Decoded<String> {

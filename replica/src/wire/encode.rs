@@ -1,5 +1,6 @@
 //! Requests as bytes, exactly as a Kafka node writes them.
 
+use super::admin;
 use super::messages::{Api, FETCH_BYTES, FETCH_WAIT_MS, Request, Sender, TOPIC};
 use kraftlog::codecs::cursor::Put;
 use kraftlog::codecs::error::EncodeError;
@@ -52,6 +53,7 @@ pub(crate) fn encode(header: Header, request: &Request) -> Result<Vec<u8>, Encod
             }
             out.put_u8(NO_TAGS);
         }
+        Request::Alter(alterations) => admin::put_request(&mut out, alterations)?,
         Request::DescribeQuorum => {
             put_named_partition(&mut out)?;
             out.put(&[NO_TAGS; 3]);

@@ -1,6 +1,7 @@
 //! Requests and responses, with the fields that an observer uses.
 
 use super::address::Address;
+use super::alteration::{Alteration, Key, Verdict};
 use bytes::Bytes;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::snapshot::SnapshotBytes;
@@ -11,6 +12,8 @@ use std::time::Duration;
 pub(crate) const TOPIC: &str = "__cluster_metadata";
 /// A leader without news answers a Fetch after this time.
 pub(crate) const FETCH_WAIT_MS: u16 = 500;
+/// The time that a controller gets for a change, as with Kafka's client.
+pub(crate) const ALTER_WAIT_MS: u16 = 30_000;
 /// Bytes that one request asks for, as in Kafka. A leader sends a larger batch anyway.
 pub(crate) const FETCH_BYTES: i32 = 1 << 20;
 
@@ -18,13 +21,16 @@ pub(crate) const FETCH_BYTES: i32 = 1 << 20;
 pub(crate) mod code {
     pub(crate) const UNKNOWN_SERVER_ERROR: i16 = -1;
     pub(crate) const NOT_LEADER: i16 = 6;
+    pub(crate) const REQUEST_TIMED_OUT: i16 = 7;
     /// From a leader that is shutting down.
     pub(crate) const BROKER_NOT_AVAILABLE: i16 = 8;
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
     pub(crate) const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
     pub(crate) const UNSUPPORTED_VERSION: i16 = 35;
+    pub(crate) const NOT_CONTROLLER: i16 = 41;
     pub(crate) const FENCED_LEADER_EPOCH: i16 = 74;
     pub(crate) const UNKNOWN_LEADER_EPOCH: i16 = 75;
+    pub(crate) const THROTTLING_QUOTA_EXCEEDED: i16 = 89;
     pub(crate) const INCONSISTENT_CLUSTER_ID: i16 = 104;
 }
 
@@ -34,19 +40,51 @@ pub(crate) enum Api {
     Fetch = 1,
     SaslHandshake = 17,
     Versions = 18,
+    CreateTopics = 19,
+    CreateAcls = 30,
+    DeleteAcls = 31,
     SaslAuthenticate = 36,
+    CreatePartitions = 37,
+    IncrementalAlterConfigs = 44,
+    AlterClientQuotas = 49,
     DescribeQuorum = 55,
     FetchSnapshot = 59,
     DescribeCluster = 60,
 }
 
 impl Api {
+    /// Those that change a cluster, in the order in which a revert sends them.
+    pub(crate) const ALTERING: [Api; 6] = [
+        Api::IncrementalAlterConfigs,
+        Api::CreateTopics,
+        Api::CreatePartitions,
+        Api::AlterClientQuotas,
+        Api::CreateAcls,
+        Api::DeleteAcls,
+    ];
+
+    pub(crate) fn of(alteration: &Alteration) -> Api {
+        match alteration {
+            Alteration::Config(..) => Api::IncrementalAlterConfigs,
+            Alteration::CreateTopic(..) => Api::CreateTopics,
+            Alteration::AddPartitions(_) => Api::CreatePartitions,
+            Alteration::Quota(..) => Api::AlterClientQuotas,
+            Alteration::CreateAcl(_) => Api::CreateAcls,
+            Alteration::DeleteAcl(_) => Api::DeleteAcls,
+        }
+    }
+
     /// The versions that this crate can send. Kafka 3.9 is the first release that has one of each.
     pub(crate) fn versions(self) -> RangeInclusive<i16> {
         match self {
             Api::Fetch => 17..=18,
             Api::Versions => 3..=5,
-            Api::SaslHandshake | Api::FetchSnapshot => 1..=1,
+            Api::SaslHandshake
+            | Api::FetchSnapshot
+            | Api::IncrementalAlterConfigs
+            | Api::AlterClientQuotas => 1..=1,
+            Api::CreatePartitions | Api::CreateAcls | Api::DeleteAcls => 3..=3,
+            Api::CreateTopics => 7..=7,
             Api::SaslAuthenticate | Api::DescribeQuorum => 2..=2,
             Api::DescribeCluster => 1..=2,
         }
@@ -61,6 +99,12 @@ impl Api {
             Api::DescribeQuorum => "DescribeQuorum",
             Api::FetchSnapshot => "FetchSnapshot",
             Api::DescribeCluster => "DescribeCluster",
+            Api::CreateTopics => "CreateTopics",
+            Api::CreatePartitions => "CreatePartitions",
+            Api::IncrementalAlterConfigs => "IncrementalAlterConfigs",
+            Api::AlterClientQuotas => "AlterClientQuotas",
+            Api::CreateAcls => "CreateAcls",
+            Api::DeleteAcls => "DeleteAcls",
         }
     }
 }
@@ -83,13 +127,29 @@ pub(crate) struct Sender {
 
 /// It has no `Debug`, because it may contain a password.
 pub(crate) enum Request {
-    ApiVersions { software: &'static str, version: &'static str },
-    SaslHandshake { mechanism: &'static str },
+    ApiVersions {
+        software: &'static str,
+        version: &'static str,
+    },
+    SaslHandshake {
+        mechanism: &'static str,
+    },
     SaslAuthenticate(Vec<u8>),
     DescribeCluster,
     DescribeQuorum,
-    Fetch { sender: Sender, position: EpochEnd, high_watermark: Offset, bytes_max: i32 },
-    FetchSnapshot { sender: Sender, id: SnapshotId, position: u64 },
+    Fetch {
+        sender: Sender,
+        position: EpochEnd,
+        high_watermark: Offset,
+        bytes_max: i32,
+    },
+    FetchSnapshot {
+        sender: Sender,
+        id: SnapshotId,
+        position: u64,
+    },
+    /// At least one, and all of one kind.
+    Alter(Vec<Alteration>),
 }
 
 impl Request {
@@ -102,6 +162,7 @@ impl Request {
             Request::DescribeQuorum => Api::DescribeQuorum,
             Request::Fetch { .. } => Api::Fetch,
             Request::FetchSnapshot { .. } => Api::FetchSnapshot,
+            Request::Alter(alterations) => Api::of(&alterations[0]),
         }
     }
 }
@@ -130,6 +191,10 @@ pub(crate) enum Response {
     NotLeader(Option<Address>),
     Fetched(Option<Leader>, FetchAnswer),
     SnapshotPart(SnapshotBytes),
+    Altered {
+        throttle: Duration,
+        verdicts: Vec<(Key, Verdict)>,
+    },
 }
 
 /// What a leader says about its quorum.

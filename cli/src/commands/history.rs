@@ -1,0 +1,220 @@
+//! `history`: prints each change of a cluster as a sentence.
+
+use super::now_ms;
+use crate::backup::sources::{ReadArgs, Sources};
+use crate::dump::io_failure;
+use crate::exit::{Exit, Failure, chain};
+use crate::history::narrator::{At, Narrator};
+use crate::history::selection::{Kind, Selection};
+use crate::output::time::age;
+use crate::output::{Output, say};
+use crate::secrets::Secrets;
+use crate::state::load::failure;
+use crate::state::names::printable;
+use crate::state::point::{Point, local_time, local_zone_name};
+use crate::state::threads::Threads;
+use crate::verify::findings::sentence;
+use crate::verify::progress::with_bar;
+use clap::Args;
+use kraftlog::Offset;
+use kraftlog::offline::{self, ChangeOptions, ChangeReader, Passage, Progress, Task};
+use kraftlog_image::Provenance;
+use kraftlog_io::{PortableDisk, rt};
+use serde_json::{Value, json};
+use std::io::IsTerminal;
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+
+const POINTS: &str = "OFFSET|TIME is an offset, a time (2026-11-30T22:00Z; without a zone it is local time), or an age (90m, 12h, 2d).";
+const DOUBTS_MAX: usize = 5;
+
+#[derive(Args)]
+#[command(after_help = POINTS)]
+pub(crate) struct HistoryArgs {
+    /// A log directory, its __cluster_metadata-0, a backup, or a store.
+    source: PathBuf,
+    /// Begin with the record at this point.
+    #[arg(long, value_name = "OFFSET|TIME")]
+    since: Option<Point>,
+    /// End with the record at this point.
+    #[arg(long, value_name = "OFFSET|TIME")]
+    until: Option<Point>,
+    /// Also print passwords and keys.
+    #[arg(long)]
+    show_secrets: bool,
+    #[command(flatten)]
+    threads: Threads,
+    #[command(flatten)]
+    read: ReadArgs,
+    #[command(flatten)]
+    selection: Selection,
+}
+
+struct Teller<'a> {
+    args: &'a HistoryArgs,
+    narrator: Narrator,
+    out: &'a mut Output,
+    doubts: usize,
+}
+
+pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure> {
+    if let (Some(Point::Offset(since)), Some(Point::Offset(until)))
+    | (Some(Point::Time(since)), Some(Point::Time(until))) = (args.since, args.until)
+        && since > until
+    {
+        return Err(Failure::new(Exit::USAGE, "UsageError", "--since is after --until; exchange them"));
+    }
+    let mut options = ChangeOptions::default();
+    (options.since, options.until) =
+        (args.since.map(Into::into), args.until.map_or(offline::Point::End, Into::into));
+    (options.compares_partitions, options.threads) =
+        (args.selection.has_kind(Kind::Leader), args.threads.count());
+    let mut reader = ChangeReader::new(options);
+    let narrator = Narrator::new(args.selection.clone(), Secrets::shown_if(args.show_secrets));
+    let mut teller = Teller { args, narrator, out, doubts: 0 };
+    let read = Sources::to_show(&args.read).each_dir(&args.source, args.since, |dir, end| {
+        teller.read(&mut reader, dir, end)?;
+        Ok(if reader.is_done() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+    });
+    teller.flush()?;
+    read.and_then(|()| teller.end(&reader)).map(|()| Exit::SOUND)
+}
+
+impl Teller<'_> {
+    /// With `end`, a later backup follows.
+    fn read(&mut self, reader: &mut ChangeReader, dir: &Path, end: Option<Offset>) -> Result<(), Failure> {
+        dir.metadata().map_err(|error| io_failure(dir, "open", &error))?;
+        let (mut printed, has_lines_on_screen) = (Ok(()), std::io::stdout().is_terminal());
+        let read = with_bar(|bar| {
+            // A bar would be drawn between the lines.
+            let progress = |progress| match progress {
+                Progress::Begin(Task::Replay, _) if has_lines_on_screen => {
+                    bar(Progress::Begin(Task::Replay, 0))
+                }
+                other => bar(other),
+            };
+            rt::block_on(reader.read(&*PortableDisk::new(), dir, end, &progress, |passage| {
+                self.passage(passage, dir)
+                    .map_or_else(|failure| ControlFlow::Break(printed = Err(failure)), ControlFlow::Continue)
+            }))
+        });
+        printed?;
+        match read {
+            Err(error) if end.is_some() => self.warn(dir, &chain(&error)),
+            read => read.map_err(|error| failure(dir, None, &error)),
+        }
+    }
+
+    #[inline]
+    fn passage(&mut self, passage: Passage<'_>, dir: &Path) -> Result<(), Failure> {
+        match passage {
+            Passage::Change { offset, time_ms, ref event, .. } => {
+                self.narrator.tell(At { offset: offset.0, time_ms }, event, self.out)
+            }
+            Passage::Begin { state, older_records, .. } => self.begin(state, older_records),
+            Passage::Gap { from, before, after, .. } => {
+                self.gap(from, after.provenance(), before.is_some())?;
+                before.map_or(Ok(()), |before| self.narrator.tell_net(before, after, self.out))
+            }
+            Passage::Doubt(finding) => {
+                self.doubts += 1;
+                match self.doubts {
+                    ..=DOUBTS_MAX => self.warn(dir, &sentence(finding)),
+                    count if count == DOUBTS_MAX + 1 => {
+                        self.warn(dir, "there is more damage; `kraftlog verify` lists it")
+                    }
+                    _ => Ok(()),
+                }
+            }
+            Passage::Passed(error) => self.warn(dir, &chain(error)),
+            _ => Ok(()),
+        }
+    }
+
+    fn begin(&mut self, state: Provenance, older_records: Option<Offset>) -> Result<(), Failure> {
+        let (offset, time) = (state.end_offset, local_time(state.timestamp_ms));
+        let is_complete = offset == 0
+            || match self.args.since {
+                Some(Point::Offset(since)) => offset <= since,
+                Some(Point::Time(since)) => state.timestamp_ms < since,
+                None => false,
+            };
+        let mut text = match (offset, is_complete) {
+            (0, _) => "the history begins with the first record of the cluster".to_owned(),
+            (_, true) => "the available history reaches back to --since".to_owned(),
+            _ => format!(
+                "the available history begins at offset {offset}, after {time}; earlier changes are not shown"
+            ),
+        };
+        if let Some(first) = older_records.filter(|_| !is_complete) {
+            text += &format!(
+                ". The log has records from offset {first} on, but no state before them; `kraftlog dump` shows them"
+            );
+        }
+        let at = At { offset, time_ms: state.timestamp_ms };
+        self.note(json!({ "kind": "begin", "isComplete": is_complete }), at, &text)
+    }
+
+    fn gap(&mut self, from: Provenance, to: Provenance, has_net_result: bool) -> Result<(), Failure> {
+        self.narrator.flush(self.out)?;
+        let (first, last) = (from.end_offset, to.end_offset - 1);
+        let what = if first > last {
+            "an election has replaced the last records before this line".to_owned()
+        } else {
+            format!(
+                "the records from offset {first} to {last}, up to {}, are not available",
+                local_time(to.timestamp_ms)
+            )
+        };
+        let rest = if has_net_result { "the net result follows" } else { "what has changed is not known" };
+        let text = format!("gap: {what}; {rest}");
+        let mut object =
+            json!({ "kind": "gap", "text": text, "lastOffset": last, "lastTimestamp": to.timestamp_ms });
+        At { offset: first, time_ms: from.timestamp_ms }.add_fields(&mut object);
+        self.out.line(format_args!("{}   offset {first}   {text}", local_time(from.timestamp_ms)))?;
+        self.out.object(&object)
+    }
+
+    fn end(&mut self, reader: &ChangeReader) -> Result<(), Failure> {
+        let Provenance { end_offset, timestamp_ms, .. } = reader.position().unwrap_or_default();
+        let mut sentences =
+            Vec::from_iter((self.narrator.lines == 0).then(|| "no change matches".to_owned()));
+        if !reader.is_done() && end_offset > 0 {
+            let (time, age) = (local_time(timestamp_ms), age(timestamp_ms, now_ms()?));
+            sentences
+                .push(format!("the available history ends at offset {}, {time} ({age})", end_offset - 1));
+            let open = reader.open_transaction();
+            sentences.extend(
+                open.map(|offset| {
+                    format!("the transaction from offset {offset} has not ended and is left out")
+                }),
+            );
+        }
+        if !self.out.is_json() {
+            sentences.push(format!("times are in {}", local_zone_name()));
+        }
+        let text = format!("{}. Kafka does not record who made a change", sentences.join("; "));
+        let object = json!({ "kind": "end", "changes": self.narrator.lines });
+        self.note(object, At { offset: end_offset - 1, time_ms: timestamp_ms }, text.trim_start_matches(". "))
+    }
+
+    /// As text a message, and as JSON a line of the output.
+    fn note(&mut self, mut object: Value, at: At, text: &str) -> Result<(), Failure> {
+        if !self.out.is_json() {
+            say(format_args!("note: {text}"));
+        }
+        object["text"] = text.into();
+        at.add_fields(&mut object);
+        self.out.object(&object)
+    }
+
+    fn warn(&mut self, dir: &Path, text: &str) -> Result<(), Failure> {
+        self.flush()?;
+        say(format_args!("warning: {}: {}", dir.display(), printable(text)));
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), Failure> {
+        self.narrator.flush(self.out).and_then(|()| self.out.flush())
+    }
+}

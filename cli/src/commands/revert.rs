@@ -1,0 +1,153 @@
+//! `revert`: brings topics, configs, ACLs, and quotas of a running cluster back to an earlier state.
+
+use crate::backup::sources::Sources;
+use crate::exit::{Exit, Failure, chain};
+
+use crate::output::{Output, say};
+use crate::revert::args::RevertArgs;
+use crate::revert::copy::Copy;
+use crate::revert::items::Items;
+use crate::revert::summary::{print_outcome, print_plan, print_states, print_undo};
+use crate::revert::{failure, remarks};
+use crate::secrets::Secrets;
+use crate::state::load::load_state;
+use crate::state::names::printable;
+
+use indicatif::{ProgressBar, ProgressFinish};
+use kraftlog::ErrorKind;
+use kraftlog_image::Image;
+use kraftlog_replica::revert::{Alteration, Plan, Revert, Risks, Standing, Subject, live_state};
+use kraftlog_replica::{Notice, ObserverConfig};
+use serde_json::json;
+use std::time::Duration;
+use tokio::runtime::Runtime;
+
+/// The cluster, as it was when the plan was made.
+struct Cluster {
+    runtime: Runtime,
+    config: ObserverConfig,
+    patience: Duration,
+    copy: Copy,
+    image: Image,
+}
+
+pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> {
+    args.check()?;
+    let (connection, _) = args.connection.read()?;
+    let mut sources = Sources::with_explicit_line(&args.read);
+    let source = load_state(&sources.dir(&args.source, args.at)?, args.at, args.threads)?;
+    let mut config = ObserverConfig::new("", connection);
+    (config.cluster_id, config.log.load_threads) =
+        (failure::check_source(args, &source)?, args.threads.limit);
+    let cluster = Cluster::read(args, config)?;
+
+    let (selects, comes_near) =
+        (|subject: Subject<'_>| args.selects(subject), |subject: Subject<'_>| args.comes_near(subject));
+    let mut revert = Revert::new(&source.image, &selects);
+    (revert.is_other_cluster, revert.accepted) = (args.other_cluster, args.accepted());
+    let mut near = revert;
+    near.selects = &comes_near;
+    let plan = revert.plan(&cluster.image);
+    let items = Items::new(&plan, Secrets::shown_if(args.show_secrets), revert.accepted);
+    let printed = remarks::print(&plan, &near.plan(&cluster.image), args.other_cluster, out)
+        .and_then(|()| print_states(&source.image, &cluster.image, out));
+    if !args.yes || plan.items.iter().all(|item| item.is_held) {
+        let exit = if args.yes && !plan.items.is_empty() { Exit::FINDINGS } else { Exit::SOUND };
+        return exit.after(printed.and_then(|()| print_plan(args, &revert, &plan, &items, out)));
+    }
+    // A closed pipe is no success here.
+    Exit::FINDINGS.after(printed)?;
+    cluster.apply(args, &revert, &plan, &items, out)
+}
+
+impl Cluster {
+    fn read(args: &RevertArgs, mut config: ObserverConfig) -> Result<Cluster, Failure> {
+        if cfg!(target_feature = "crt-static") {
+            kraftlog_replica::use_only_hosts_file_and_dns();
+        }
+        let copy = if args.yes {
+            Copy::create_in(&args.keep_in, "name another one with --keep-in")?
+        } else {
+            Copy::create_in(&std::env::temp_dir(), "set TMPDIR to another place")?
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(|error| Failure::of(Exit::IO, "IoError", &error))?;
+        config.dir = copy.dir();
+        let (patience, mut warned) = (Duration::from_secs(args.timeout.into()), 0);
+        let bar = ProgressBar::no_length().with_finish(ProgressFinish::AndClear);
+        let read = runtime.block_on(live_state(config.clone(), patience, |notice| match notice {
+            Notice::Retrying(error)
+                if error.kind() == ErrorKind::Retry && warned < config.connection.controllers.len() =>
+            {
+                warned += 1;
+                say(format_args!(
+                    "warning: {}; trying for {} seconds",
+                    printable(&chain(error)),
+                    args.timeout
+                ));
+            }
+            Notice::Status(status) => status.transfer.into_iter().for_each(|transfer| {
+                bar.set_length(transfer.bytes);
+                bar.set_position(transfer.bytes_received);
+            }),
+            _ => {}
+        }));
+        drop(bar);
+        let image = read.map_err(|error| failure::of_cluster(&error, args))?;
+        image.incomplete().inspect(|incomplete| say(format_args!("warning: the cluster: {incomplete}")));
+        Ok(Cluster { runtime, config, patience, copy, image })
+    }
+
+    fn apply(
+        self,
+        args: &RevertArgs,
+        revert: &Revert<'_>,
+        plan: &Plan,
+        items: &Items<'_>,
+        out: &mut Output,
+    ) -> Result<Exit, Failure> {
+        let Cluster { runtime, mut config, patience, copy, image: before } = self;
+        config.dir = copy.keep()?;
+        let mut undo = Revert::new(&before, revert.selects);
+        undo.accepted = removals_of_undo(plan);
+        let (kept, command) = (
+            config.dir.to_string_lossy().into_owned(),
+            args.undo_command(&config.dir, &before, undo.accepted),
+        );
+        let announce = |out: &mut Output| {
+            out.line("If this command is interrupted, run it again. The state before it is kept, and this leads back to it:")?;
+            out.line(format_args!("  {command}\n"))?;
+            out.object(&json!({ "kind": "kept", "path": kept, "undo": command }))?;
+            out.flush()
+        };
+        Exit::FINDINGS.after(announce(out))?;
+
+        let count = plan.items.iter().filter(|item| !item.is_held).count();
+        let bar = ProgressBar::new(count as u64).with_finish(ProgressFinish::AndClear);
+        let outcome =
+            runtime.block_on(revert.apply(plan, config, patience, |accepted| bar.inc(accepted as u64)));
+        drop(bar);
+        // The lookup of a host name may still run.
+        runtime.shutdown_background();
+        let is_done = outcome.items.iter().all(|(_, standing)| matches!(standing, Standing::Done));
+        let exit = if is_done { Exit::SOUND } else { Exit::FINDINGS };
+        exit.after(
+            print_outcome(&outcome, items, revert.accepted, out)
+                .and_then(|()| print_undo(&outcome, &undo, &command, &kept, out)),
+        )
+    }
+}
+
+/// What the undo must remove. A command that we print never allows the loss of records.
+fn removals_of_undo(plan: &Plan) -> Risks {
+    let mut risks = Risks::default();
+    for item in plan.items.iter().filter(|item| !item.is_held) {
+        match &item.alteration {
+            Alteration::Config(_, _, change) => risks.removes_config |= change.before.is_none(),
+            Alteration::Quota(_, _, change) => risks.removes_config |= change.before.is_none(),
+            Alteration::CreateAcl(_) => risks.removes_acl = true,
+            _ => {}
+        }
+    }
+    risks
+}

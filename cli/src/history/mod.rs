@@ -1,0 +1,14 @@
+//! Changes of a cluster as sentences, for `history`, `observe --sentences`, and `revert`.
+//!
+//! `selection` says which ones are wanted, `words` writes names and values, and `sentence` and `details` one event. `narrator` prints
+//! them with their times, and `moves` sums up the changes of leaders.
+
+mod details;
+mod moves;
+pub(crate) mod narrator;
+pub(crate) mod selection;
+mod sentence;
+pub(crate) mod words;
+
+#[cfg(feature = "observe")]
+pub(crate) use details::{acl_fields, config_fields, quota_fields};

@@ -1,0 +1,50 @@
+//! The copy from which a revert knows the cluster. It is temporary, until the revert is about to change something.
+
+use crate::exit::{Exit, Failure, next_step};
+use crate::state::names::printable;
+use crate::temporary_dir::{PREFIX, TemporaryDir};
+use jiff::Timestamp;
+use kraftlog_io::{PortableDisk, disk, rt};
+use std::path::{Path, PathBuf};
+
+const KEPT_PREFIX: &str = "kraftlog.before-revert-";
+
+pub(crate) struct Copy {
+    temporary: TemporaryDir,
+}
+
+impl Copy {
+    /// `advice` says how to name another parent.
+    pub(crate) fn create_in(parent: &Path, advice: &str) -> Result<Copy, Failure> {
+        let temporary =
+            parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
+                let parent = printable(&parent.to_string_lossy());
+                Failure::new(
+                    Exit::IO,
+                    "IoError",
+                    format!("could not create a directory in {parent}: {error}; {advice}"),
+                )
+            })?;
+        Ok(Copy { temporary })
+    }
+
+    pub(crate) fn dir(&self) -> PathBuf {
+        self.temporary.path().join("copy")
+    }
+
+    /// Gives the closed copy a durable name of its own, and returns that.
+    pub(crate) fn keep(self) -> Result<PathBuf, Failure> {
+        let (path, time) = (self.temporary.path(), Timestamp::now().strftime("%Y%m%dT%H%M%SZ"));
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let (disk, parent) = (PortableDisk::new(), disk::parent(path));
+        let kept = parent.join(name.replacen(PREFIX, &format!("{KEPT_PREFIX}{time}-"), 1));
+        let renamed = rt::block_on(async {
+            disk.rename(&self.dir(), &kept).await?;
+            disk.sync_dir(path).await?;
+            disk.sync_dir(&parent).await
+        });
+        renamed
+            .map(|()| kept)
+            .map_err(|error| Failure::of(Exit::IO, "IoError", &error).with(next_step(&error)))
+    }
+}

@@ -1,0 +1,170 @@
+//! The items of a revert as lines: in the plan, and with what has become of them.
+
+use super::args::{marks, options};
+use crate::exit::{Failure, chain};
+use crate::history::selection::{About, Kind};
+use crate::history::words::{self, ConfigChange, Name};
+use crate::history::{acl_fields, config_fields, quota_fields};
+use crate::output::Output;
+use crate::secrets::{REDACTED, Secrets};
+use crate::state::names::printable;
+use kraftlog_image::{Change, ConfigResource, ConfigValue};
+use kraftlog_replica::revert::{Alteration, Item, Plan, Refusal, Risks, Standing};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+pub(crate) struct Items<'a> {
+    secrets: Secrets,
+    accepted: Risks,
+    /// The secret values of the plan. Kafka quotes a value that it refuses.
+    hidden: BTreeSet<&'a str>,
+}
+
+impl<'a> Items<'a> {
+    pub(crate) fn new(plan: &'a Plan, secrets: Secrets, accepted: Risks) -> Items<'a> {
+        let mut hidden = BTreeSet::new();
+        let mut add = |resource_type, name: &str, value: &'a ConfigValue| {
+            let value = value.as_str();
+            hidden.extend(
+                (!value.is_empty() && secrets.config(resource_type, name, value) != value).then_some(value),
+            );
+        };
+        for item in &plan.items {
+            match &item.alteration {
+                Alteration::Config(resource, name, change) => change
+                    .before
+                    .iter()
+                    .chain(&change.after)
+                    .for_each(|value| add(resource.resource_type, name, value)),
+                Alteration::CreateTopic(_, configs) => {
+                    configs.iter().for_each(|(name, value)| add(ConfigResource::TOPIC, name, value))
+                }
+                _ => {}
+            }
+        }
+        Items { secrets, accepted, hidden }
+    }
+
+    pub(crate) fn print_planned(&self, item: &Item, out: &mut Output) -> Result<(), Failure> {
+        self.print(item, if item.is_held { "held" } else { "planned" }, None, out)
+    }
+
+    pub(crate) fn print_result(
+        &self,
+        item: &Item,
+        standing: &Standing,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        let (status, reason) = match standing {
+            Standing::Done => ("done", None),
+            Standing::Held => ("held", None),
+            Standing::Refused(refusal) => ("failed", Some(self.reason(refusal, &item.alteration))),
+            Standing::Accepted => {
+                ("unknown", Some("the controller has accepted it, but the result was not seen".to_owned()))
+            }
+            Standing::Unanswered(fault) => {
+                ("unknown", Some(format!("the controller has not confirmed it: {}", chain(fault))))
+            }
+            Standing::AwaitsAcls => {
+                ("left", Some("no ACL is removed while another one could not be created".to_owned()))
+            }
+            Standing::NotPlanned => ("left", Some("the cluster has changed during the revert".to_owned())),
+            _ => ("left", Some("it was not sent".to_owned())),
+        };
+        self.print(item, status, reason, out)
+    }
+
+    fn print(
+        &self,
+        item: &Item,
+        status: &str,
+        reason: Option<String>,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        let (kind, text, mut object) = self.describe(&item.alteration);
+        let mut notes = Vec::from_iter(marks(item.risks).map(|(mark, option)| {
+            if options(self.accepted).any(|given| given == option) {
+                mark.to_owned()
+            } else {
+                format!("{mark}: needs {option}")
+            }
+        }));
+        if status == "held" && self.accepted.cover(item.risks) {
+            notes.push("only together with the other configs of its owner".to_owned());
+        }
+        let notes = String::from_iter(notes.iter().map(|note| format!("   [{note}]")));
+        out.line(format_args!("  {status:7}  {text}{notes}"))?;
+        reason.iter().try_for_each(|reason| out.line(format_args!("           {}", printable(reason))))?;
+        (object["kind"], object["text"], object["status"]) = (kind.name().into(), text.into(), status.into());
+        (object["needs"], object["reason"]) = (options(item.risks).collect(), reason.into());
+        out.object(&object)
+    }
+
+    fn describe(&self, alteration: &Alteration) -> (Kind, String, Value) {
+        let secrets = self.secrets;
+        match alteration {
+            Alteration::Config(resource, name, Change { before, after }) => {
+                let change = Change { before: before.as_ref(), after: after.as_ref() };
+                let text = ConfigChange { resource, name, change, secrets, is_exact: true }.to_string();
+                (About::config(resource).0, text, config_fields(resource, name, change, secrets))
+            }
+            Alteration::CreateTopic(new, configs) => {
+                let definition =
+                    words::definition(new.ids.len(), new.replicas.unsigned_abs().into(), configs.len());
+                let place = if new.assignment.is_some() { "on its old brokers" } else { "placed anew" };
+                let configs = configs.iter().map(|(name, value)| {
+                    (name.to_string(), secrets.config(ConfigResource::TOPIC, name, value.as_str()).into())
+                });
+                let after = json!({ "partitions": new.ids.end, "replicas": new.replicas, "configs": Map::from_iter(configs) });
+                let object = json!({ "action": "added", "topic": new.topic, "after": after, "assignment": new.assignment });
+                (Kind::Topic, format!("create topic {} ({definition}), {place}", Name(&new.topic)), object)
+            }
+            Alteration::AddPartitions(new) => {
+                let [before, after] =
+                    [new.ids.start, new.ids.end].map(|count| json!({ "partitions": count }));
+                let object = json!({ "action": "changed", "topic": new.topic, "before": before, "after": after, "assignment": new.assignment });
+                (
+                    Kind::Topic,
+                    format!("topic {}: {} -> {} partitions", Name(&new.topic), new.ids.start, new.ids.end),
+                    object,
+                )
+            }
+            Alteration::Quota(entity, name, change) => {
+                (Kind::Quota, words::quota_change(entity, name, *change), quota_fields(entity, name, *change))
+            }
+            Alteration::CreateAcl(acl) => (
+                Kind::Acl,
+                format!("add ACL: {}", words::acl(acl)),
+                acl_fields(Change { before: None, after: Some(acl) }),
+            ),
+            Alteration::DeleteAcl(acl) => (
+                Kind::Acl,
+                format!("remove ACL: {}", words::acl(acl)),
+                acl_fields(Change { before: Some(acl), after: None }),
+            ),
+            other => (Kind::Config, format!("{other:?}"), json!({})),
+        }
+    }
+
+    fn reason(&self, refusal: &Refusal, alteration: &Alteration) -> String {
+        let reason =
+            self.hidden.iter().rev().fold(refusal.to_string(), |text, secret| text.replace(secret, REDACTED));
+        let right = match alteration {
+            _ if refusal.is_throttled() => {
+                return format!("{reason} (raise --timeout, or the quota controller_mutation_rate)");
+            }
+            _ if !refusal.lacks_acl() => return reason,
+            Alteration::Config(resource, ..) if resource.resource_type == ConfigResource::TOPIC => {
+                "AlterConfigs on this topic"
+            }
+            Alteration::Config(resource, ..) if resource.resource_type == ConfigResource::GROUP => {
+                "AlterConfigs on this group"
+            }
+            Alteration::CreateTopic(..) => "Create on this topic",
+            Alteration::AddPartitions(_) => "Alter on this topic",
+            Alteration::CreateAcl(_) | Alteration::DeleteAcl(_) => "Alter on the cluster",
+            _ => "AlterConfigs on the cluster",
+        };
+        format!("{reason} (the principal of this command needs the ACL {right})")
+    }
+}

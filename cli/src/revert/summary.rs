@@ -1,0 +1,126 @@
+//! The lines around the items of a revert: the two states, the counts, and the next steps.
+
+use super::args::{RevertArgs, options};
+use super::items::Items;
+use crate::exit::{Failure, chain};
+use crate::history::words::Count;
+use crate::output::Output;
+use crate::state::names::printable;
+use crate::state::point::local_time;
+use kraftlog_image::Image;
+use kraftlog_replica::revert::{Item, Outcome, Plan, Remark, Revert, Risks, Standing};
+use serde_json::json;
+
+pub(crate) fn print_states(earlier: &Image, live: &Image, out: &mut Output) -> Result<(), Failure> {
+    let (to, from) = (earlier.provenance(), live.provenance());
+    let (offset, live_offset) = (to.end_offset - 1, from.end_offset - 1);
+    out.line(format_args!(
+        "Back to the state at offset {offset}, {}. The cluster is at offset {live_offset}.",
+        local_time(to.timestamp_ms)
+    ))?;
+    out.object(&json!({ "kind": "states", "offset": offset, "timestamp": to.timestamp_ms, "clusterOffset": live_offset }))
+}
+
+pub(crate) fn print_plan(
+    args: &RevertArgs,
+    revert: &Revert<'_>,
+    plan: &Plan,
+    items: &Items<'_>,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    plan.items.iter().try_for_each(|item| items.print_planned(item, out))?;
+    let held = Vec::from_iter(plan.items.iter().filter(|item| item.is_held));
+    let planned = plan.items.len() - held.len();
+    if plan.items.is_empty() {
+        let hint = if args.at.is_none() {
+            " For an earlier state than the end of the source, add --at."
+        } else {
+            ""
+        };
+        out.line(format_args!("Nothing to do: no selected difference can be reverted.{hint}"))?;
+    } else {
+        out.line(format_args!(
+            "\nNothing was changed. {} planned, {} held.",
+            Count(planned, "change"),
+            held.len()
+        ))?;
+    }
+    let needs = print_needs(&held, revert.accepted, out)?;
+    if !args.other_cluster
+        && plan
+            .remarks
+            .iter()
+            .any(|remark| matches!(remark, Remark::DeletedTopic(_) | Remark::ReplacedTopic(_)))
+        && planned > 0
+    {
+        out.line("The records of deleted topics do not return: read the beginning of this plan first.")?;
+    }
+    let command = (!plan.items.is_empty()).then(|| args.apply_command(revert.earlier));
+    command
+        .iter()
+        .filter(|_| !args.yes)
+        .try_for_each(|command| out.line(format_args!("To apply the plan:\n  {command}")))?;
+    out.object(
+        &json!({ "kind": "plan", "planned": planned, "held": held.len(), "needs": needs, "apply": command }),
+    )?;
+    out.flush()
+}
+
+pub(crate) fn print_outcome(
+    outcome: &Outcome,
+    items: &Items<'_>,
+    accepted: Risks,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    // What is left comes last, where it is seen.
+    let (done, left): (Vec<_>, Vec<_>) =
+        outcome.items.iter().partition(|(_, standing)| matches!(standing, Standing::Done));
+    done.iter().chain(&left).try_for_each(|(item, standing)| items.print_result(item, standing, out))?;
+    out.line(format_args!("\n{} done and read back, {} left.", Count(done.len(), "change"), left.len()))?;
+    let unread = outcome.read_back.as_ref().err().map(|error| printable(&chain(error)));
+    unread
+        .iter()
+        .try_for_each(|error| out.line(format_args!("The cluster could not be read again: {error}")))?;
+    let held = Vec::from_iter(
+        left.iter().filter(|(_, standing)| matches!(standing, Standing::Held)).map(|(item, _)| item),
+    );
+    if held.len() < left.len() {
+        out.line("Run this command again when the cause is gone. It sends only what still differs.")?;
+    }
+    let needs = print_needs(&held, accepted, out)?;
+    out.object(&json!({ "kind": "result", "done": done.len(), "left": left.len(), "held": held.len(), "needs": needs, "readError": unread }))
+}
+
+/// Also returns the options.
+fn print_needs(held: &[&Item], accepted: Risks, out: &mut Output) -> Result<Vec<&'static str>, Failure> {
+    let all = held.iter().fold(Risks::default(), |risks, item| risks.and(item.risks));
+    let needs = Vec::from_iter(options(all).filter(|option| options(accepted).all(|given| given != *option)));
+    if !needs.is_empty() {
+        out.line(format_args!("To include what is held, add: {}", needs.join(" ")))?;
+    }
+    Ok(needs)
+}
+
+pub(crate) fn print_undo(
+    outcome: &Outcome,
+    undo: &Revert<'_>,
+    command: &str,
+    kept: &str,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    let plan = outcome.read_back.as_ref().map(|after| undo.plan(after)).unwrap_or_default();
+    let deleting = plan.items.iter().filter(|item| item.risks.deletes_records).count();
+    out.line(format_args!("To undo this revert, except for its new topics and partitions:\n  {command}"))?;
+    if deleting > 0 {
+        out.line(format_args!(
+            "The undo holds {} that may delete records, unless you add --allow-record-loss.",
+            Count(deleting, "change")
+        ))?;
+    }
+    out.line(format_args!(
+        "{} has the secrets of the cluster. Delete it when you need no undo.",
+        printable(kept)
+    ))?;
+    out.object(&json!({ "kind": "undo", "command": command, "path": kept, "mayDeleteRecords": deleting }))?;
+    out.flush()
+}

@@ -1,0 +1,192 @@
+//! Sends the items of a plan in rounds.
+//!
+//! Each round reads the state of the cluster, plans again, and sends what is in both plans. So a lost answer does no harm, each risk is
+//! judged on the present values, and nothing is sent that the first plan has not shown. An item is done only if a state has its result.
+
+use super::live::{Live, RevertError};
+use super::outcome::{Outcome, Standing};
+use super::plan::{Item, Plan, Revert};
+use super::requests::first_request;
+use super::target::{Indexed, Target};
+use crate::config::ObserverConfig;
+use crate::error::ControllerFault;
+use crate::net::{Network, Tcp};
+use crate::wire::{Address, Alteration, Api, Request, Response};
+use kraftlog::Leader;
+use kraftlog::image::Image;
+use std::collections::HashMap;
+use std::time::Duration;
+use tokio::time::{Instant, sleep_until};
+
+/// Kafka's limit for a throttle is far below this.
+const THROTTLE_MAX: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+
+struct Run<'a, P> {
+    revert: &'a Revert<'a>,
+    items: Vec<(Item, Standing)>,
+    places: HashMap<Target, usize>,
+    network: Tcp,
+    progress: P,
+    patience: Duration,
+    /// Moves with each item that is accepted.
+    deadline: Instant,
+    /// A throttled controller reads nothing more from the connection until then.
+    throttled_until: Instant,
+    has_sent: bool,
+}
+
+impl Revert<'_> {
+    /// Applies a plan of this revert to the cluster of `config`, and reads the result back. It follows a new leader, and waits while it is
+    /// throttled. It gives up after `patience` without any progress. `progress` gets the number of items that were just accepted.
+    ///
+    /// The directory of `config` should be that of [`live_state`](super::live_state): it then has the states before and after.
+    ///
+    /// # Panics
+    /// As [`live_state`](super::live_state).
+    ///
+    /// # Cancel safety
+    /// Any part of the plan may have been applied. A new plan has the rest.
+    pub async fn apply(
+        &self,
+        plan: &Plan,
+        config: ObserverConfig,
+        patience: Duration,
+        progress: impl FnMut(usize),
+    ) -> Outcome {
+        let first =
+            |item: &Item| (item.clone(), if item.is_held { Standing::Held } else { Standing::NotSent });
+        let mut run = Run {
+            revert: self,
+            items: plan.items.iter().map(first).collect(),
+            places: plan.items.iter().map(|item| Target::of(&item.alteration)).zip(0..).collect(),
+            network: Tcp::new(&config.connection),
+            progress,
+            patience,
+            deadline: Instant::now() + patience,
+            throttled_until: Instant::now(),
+            has_sent: false,
+        };
+        // The state before the revert is durable already, so a failed close loses nothing.
+        let (read_back, _) =
+            Live::beside(config, patience, |_| {}, async |live| run.rounds(live).await).await;
+        Outcome { items: run.items, read_back, has_sent: run.has_sent }
+    }
+}
+
+impl<P: FnMut(usize)> Run<'_, P> {
+    async fn rounds(&mut self, live: &mut Live) -> Result<Image, RevertError> {
+        let mut has_new_acls = false;
+        loop {
+            let (image, leader, address) = live.state().await?;
+            let (pending, unplanned) = self.compare(&image, has_new_acls);
+            let has_time = Instant::now().max(self.throttled_until) < self.deadline || !self.has_sent;
+            if pending.is_empty() || !has_time {
+                self.items.extend(unplanned.into_iter().map(|item| (item, Standing::NotPlanned)));
+                return Ok(image);
+            }
+            // The values that were just read would be old after the pause.
+            if self.throttled_until > Instant::now() {
+                sleep_until(self.throttled_until).await;
+                continue;
+            }
+            has_new_acls = false;
+            for api in Api::ALTERING {
+                let of_api = |at: &usize| Api::of(&self.items[*at].0.alteration) == api;
+                let places = Vec::from_iter(pending.iter().copied().filter(of_api));
+                if api == Api::DeleteAcls && self.lacks_acls() {
+                    places.iter().for_each(|at| self.items[*at].1 = Standing::AwaitsAcls);
+                    continue;
+                }
+                let accepted = self.send_all(&places, live, leader, &address).await;
+                has_new_acls |= accepted > 0 && matches!(api, Api::CreateAcls | Api::DeleteAcls);
+            }
+        }
+    }
+
+    /// Updates the items. Returns the places of those to send, and the items that only a new plan has.
+    fn compare(&mut self, image: &Image, has_new_acls: bool) -> (Vec<usize>, Vec<Item>) {
+        let state = Indexed::new(image);
+        for (item, standing) in &mut self.items {
+            if state.has_result(&item.alteration) {
+                if !matches!(standing, Standing::Done | Standing::Accepted) {
+                    self.deadline = Instant::now() + self.patience;
+                }
+                *standing = Standing::Done;
+            } else if matches!(standing, Standing::Done) {
+                *standing = Standing::Accepted;
+            }
+        }
+        let (mut pending, mut unplanned) = (Vec::new(), Vec::new());
+        let mut items = self.revert.plan(image).items;
+        self.revert.hold(&mut items, |item| self.places.contains_key(&Target::of(&item.alteration)));
+        for item in items {
+            let Some(at) = self.places.get(&Target::of(&item.alteration)).copied() else {
+                unplanned.push(item);
+                continue;
+            };
+            let standing = &self.items[at].1;
+            // The revert may have brought back its own rights.
+            let lacked_acl = matches!(standing, Standing::Refused(refusal) if refusal.lacks_acl());
+            if standing.may_pass() || matches!(standing, Standing::AwaitsAcls) || (has_new_acls && lacked_acl)
+            {
+                if item.is_held {
+                    self.items[at].1 = Standing::Held;
+                } else {
+                    pending.push(at);
+                }
+                self.items[at].0 = item;
+            }
+        }
+        if self.lacks_acls() && pending.iter().all(|at| matches!(self.items[*at].1, Standing::AwaitsAcls)) {
+            pending.clear();
+        }
+        (pending, unplanned)
+    }
+
+    fn lacks_acls(&self) -> bool {
+        self.items.iter().any(|(item, standing)| {
+            matches!(item.alteration, Alteration::CreateAcl(_))
+                && !matches!(standing, Standing::Done | Standing::Accepted)
+        })
+    }
+
+    /// Sends items of one kind, until one request must be repeated. Returns how many were accepted.
+    async fn send_all(&mut self, places: &[usize], live: &mut Live, leader: Leader, to: &Address) -> usize {
+        let alterations = Vec::from_iter(places.iter().map(|at| self.items[*at].0.alteration.clone()));
+        let (mut sent, mut all_accepted) = (0, 0);
+        while sent < places.len() {
+            let part = &alterations[sent..][..first_request(&alterations[sent..])];
+            self.has_sent = true;
+            let answer =
+                live.while_leading(leader, self.network.ask(to, &Request::Alter(part.to_vec()))).await;
+            let (standings, throttle) = standings(part, answer.unwrap_or(Err(ControllerFault::NotLeader)));
+            let accepted = standings.iter().filter(|standing| matches!(standing, Standing::Accepted)).count();
+            let must_pause = !throttle.is_zero() || standings.iter().any(Standing::may_pass);
+            places[sent..].iter().zip(standings).for_each(|(at, standing)| self.items[*at].1 = standing);
+            (sent, all_accepted) = (sent + part.len(), all_accepted + accepted);
+            if accepted > 0 {
+                self.deadline = Instant::now() + self.patience;
+                (self.progress)(accepted);
+            }
+            if must_pause {
+                self.throttled_until = self.throttled_until.max(Instant::now() + throttle.min(THROTTLE_MAX));
+                self.network.disconnect();
+                break;
+            }
+        }
+        all_accepted
+    }
+}
+
+/// The standing of each alteration of a request, and the time for which the controller throttles.
+fn standings(sent: &[Alteration], answer: Result<Response, ControllerFault>) -> (Vec<Standing>, Duration) {
+    let (verdicts, throttle) = match answer {
+        Ok(Response::Altered { verdicts, throttle }) => (HashMap::<_, _>::from_iter(verdicts), throttle),
+        Ok(_) => (HashMap::new(), Duration::ZERO),
+        Err(fault) => return (vec![Standing::Unanswered(fault); sent.len()], Duration::ZERO),
+    };
+    let missing = || Standing::Unanswered(ControllerFault::invalid("it lacks a part of the request"));
+    let of =
+        |(index, one): (usize, &Alteration)| verdicts.get(&one.key(index)).map_or_else(missing, Standing::of);
+    (sent.iter().enumerate().map(of).collect(), throttle)
+}

@@ -1,0 +1,297 @@
+//! From two states to the alterations that lead back to the earlier one. No I/O.
+//!
+//! Topics are compared by their names, and ACLs by their content: what is created again gets a new id.
+
+use super::loss::may_delete_records;
+use super::placement;
+use super::target::Indexed;
+use crate::wire::{Alteration, Api};
+use kraftlog::codecs::features::MetadataVersion;
+use kraftlog::image::{Acl, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
+use std::collections::HashSet;
+
+/// Brokers create these. The number of their partitions decides where the state of each group or transaction is.
+const INTERNAL_TOPICS: [&str; 4] =
+    ["__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"];
+/// These name brokers by their ids.
+const THROTTLED_REPLICAS: [&str; 2] =
+    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
+/// 4.0-IV0.
+const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
+const CLUSTER_RESOURCE: i8 = 4;
+
+/// The way back to an earlier state.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Revert<'a> {
+    /// That state.
+    pub earlier: &'a Image,
+    /// True for the parts that shall return. A topic that is created again gets all its configs.
+    pub selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync),
+    /// The state is that of another cluster. Replicas are then placed anew; the configs of brokers and Kafka's own topics are left alone.
+    pub is_other_cluster: bool,
+    /// Items with other risks are held.
+    pub accepted: Risks,
+}
+
+/// A part of a cluster.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub enum Subject<'a> {
+    /// The topic with this name, and its partitions.
+    Topic(&'a str),
+    /// The config with this name.
+    Config(&'a ConfigResource, &'a str),
+    /// The quotas of an entity.
+    Quota(&'a QuotaEntity),
+    /// An ACL.
+    Acl(&'a Acl),
+    /// A SCRAM credential.
+    ScramUser(&'a ScramUser),
+}
+
+/// What an alteration takes away. The default is nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Risks {
+    /// It removes a config or a quota that is newer.
+    pub removes_config: bool,
+    /// It removes an ACL that is newer.
+    pub removes_acl: bool,
+    /// Brokers may delete records after it.
+    pub deletes_records: bool,
+}
+
+/// What a revert would do.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Plan {
+    /// In the order in which they are sent.
+    pub items: Vec<Item>,
+    /// The selected differences that no item removes.
+    pub remarks: Vec<Remark>,
+}
+
+/// One step of a plan.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct Item {
+    /// What is sent.
+    pub alteration: Alteration,
+    /// What it takes away.
+    pub risks: Risks,
+    /// It is not sent: it has a risk that is not accepted, or may delete records and belongs together with an item that has one.
+    pub is_held: bool,
+}
+
+/// A difference that stays.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Remark {
+    /// The topic with this name was deleted. Its records, its group offsets, and its id do not return.
+    DeletedTopic(String),
+    /// The same, and another topic has the name now. That one gets the configs and the number of partitions.
+    ReplacedTopic(String),
+    /// The credential was removed or replaced. No request can set it without the password.
+    ScramCredential(ScramUser),
+    /// The credential is newer.
+    NewerScramCredential(ScramUser),
+    /// The topic with this name is newer. It keeps its configs.
+    NewerTopic(String),
+    /// The topic with this name has more partitions.
+    NewerPartitions(String),
+    /// The replicas of the topic with this name are on other brokers, or in another cluster, their number differs.
+    MovedReplicas(String),
+    /// One of Kafka's own topics is missing, or has fewer partitions.
+    InternalTopic(String),
+    /// The cluster cannot use this config: Kafka 4 does not have it, or it names the brokers of another cluster.
+    UnusableConfig(ConfigResource, String),
+}
+
+impl<'a> Revert<'a> {
+    /// Within one cluster, and with no risk accepted.
+    pub fn new(earlier: &'a Image, selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync)) -> Revert<'a> {
+        Revert { earlier, selects, is_other_cluster: false, accepted: Risks::default() }
+    }
+
+    /// Compares the earlier state with the present one.
+    pub fn plan(&self, live: &Image) -> Plan {
+        let mut plan = Plan::default();
+        for topic in
+            self.earlier.topics().iter_by_name().filter(|topic| (self.selects)(Subject::Topic(topic.name())))
+        {
+            self.topic(topic, live, &mut plan);
+        }
+        let is_newer =
+            |name: &&str| self.earlier.topics().by_name(name).is_none() && !INTERNAL_TOPICS.contains(name);
+        let newer = live.topics().iter_by_name().map(Topic::name).filter(is_newer);
+        plan.remarks.extend(
+            newer
+                .filter(|name| (self.selects)(Subject::Topic(name)))
+                .map(|name| Remark::NewerTopic(name.into())),
+        );
+        live.differences_after_topics(self.earlier)
+            .for_each(|difference| self.setting(difference, live, &mut plan));
+        self.acls(live, &mut plan);
+        plan.items.sort_by_key(|item| order(&item.alteration));
+        self.hold(&mut plan.items, |_| true);
+        plan
+    }
+
+    fn topic(&self, topic: &Topic, live: &Image, plan: &mut Plan) {
+        let (name, now) = (topic.name(), live.topics().by_name(topic.name()));
+        let missing = placement::missing(topic, now, (!self.is_other_cluster).then_some(live));
+        if INTERNAL_TOPICS.contains(&name) {
+            return plan.remarks.extend((!missing.is_empty()).then(|| Remark::InternalTopic(name.into())));
+        }
+        let mut remark = |remark: fn(String) -> Remark| plan.remarks.push(remark(name.into()));
+        match now {
+            None => remark(Remark::DeletedTopic),
+            Some(now) => {
+                if now.id() != topic.id() && !self.is_other_cluster {
+                    remark(Remark::ReplacedTopic);
+                }
+                if now.partition_count() > topic.partition_count() {
+                    remark(Remark::NewerPartitions);
+                }
+                let mut both = topic.partitions().zip(now.partitions());
+                if topic.replication_factor() != now.replication_factor()
+                    || (now.id() == topic.id()
+                        && both.any(|(old, new)| old.settled_replicas().ne(new.settled_replicas())))
+                {
+                    remark(Remark::MovedReplicas);
+                }
+            }
+        }
+        for new in missing {
+            if new.ids.start > 0 || now.is_some() {
+                plan.add(Alteration::AddPartitions(new));
+                continue;
+            }
+            let (resource, mut configs) = (ConfigResource::topic(name), Vec::new());
+            for (name, value) in
+                self.earlier.configs().get(&resource).into_iter().flat_map(|configs| configs.iter())
+            {
+                if self.is_usable(&resource, name, live) {
+                    configs.push((name.clone(), value.clone()));
+                } else {
+                    plan.remarks.push(Remark::UnusableConfig(resource.clone(), name.to_string()));
+                }
+            }
+            plan.add(Alteration::CreateTopic(new, configs));
+        }
+    }
+
+    fn setting(&self, difference: Difference<'_>, live: &Image, plan: &mut Plan) {
+        match difference {
+            Difference::Config(resource, name, change)
+                if self.compares_configs_of(resource, live)
+                    && (self.selects)(Subject::Config(resource, name)) =>
+            {
+                if self.is_usable(resource, name, live) {
+                    plan.add(Alteration::Config(resource.clone(), name.into(), change.map(Clone::clone)));
+                } else {
+                    plan.remarks.push(Remark::UnusableConfig(resource.clone(), name.into()));
+                }
+            }
+            Difference::Quota(entity, name, change) if (self.selects)(Subject::Quota(entity)) => {
+                plan.add(Alteration::Quota(entity.clone(), name.into(), change))
+            }
+            Difference::ScramCredential(user, change) if (self.selects)(Subject::ScramUser(user)) => {
+                let remark = if change.after.is_some() {
+                    Remark::ScramCredential
+                } else {
+                    Remark::NewerScramCredential
+                };
+                plan.remarks.push(remark(user.clone()));
+            }
+            _ => {}
+        }
+    }
+
+    fn compares_configs_of(&self, resource: &ConfigResource, live: &Image) -> bool {
+        match resource.resource_type {
+            ConfigResource::TOPIC => {
+                [self.earlier, live].iter().all(|image| image.topics().by_name(&resource.name).is_some())
+                    && !(self.is_other_cluster && INTERNAL_TOPICS.contains(&&*resource.name))
+            }
+            ConfigResource::BROKER => !self.is_other_cluster,
+            other => matches!(other, ConfigResource::GROUP | ConfigResource::CLIENT_METRICS),
+        }
+    }
+
+    fn is_usable(&self, resource: &ConfigResource, name: &str, live: &Image) -> bool {
+        let is_unknown =
+            live.metadata_version() >= Some(FIRST_OF_KAFKA_4) && resource.is_only_in_kafka_3(name);
+        !(is_unknown || (self.is_other_cluster && THROTTLED_REPLICAS.contains(&name)))
+    }
+
+    fn acls(&self, live: &Image, plan: &mut Plan) {
+        let (earlier, now) = (Indexed::new(self.earlier).acls, Indexed::new(live).acls);
+        let mut add = |of: &HashSet<&Acl>, other: &HashSet<&Acl>, alteration: fn(Acl) -> Alteration| {
+            let mut acls = Vec::from_iter(
+                of.difference(other).filter(|acl| is_exact(acl) && (self.selects)(Subject::Acl(acl))),
+            );
+            // The rights on the cluster may be those of this revert. A denial comes before the permissions that it limits.
+            acls.sort_by_key(|acl| (acl.resource_type == CLUSTER_RESOURCE, acl.permission_type, **acl));
+            acls.into_iter().for_each(|acl| plan.add(alteration((*acl).clone())));
+        };
+        add(&earlier, &now, Alteration::CreateAcl);
+        add(&now, &earlier, Alteration::DeleteAcl);
+    }
+
+    /// A part of the configs of a resource can delete more than both states: the old policy with the new retention.
+    pub(super) fn hold(&self, items: &mut [Item], is_planned: impl Fn(&Item) -> bool) {
+        for of_owner in items.chunk_by_mut(|one, next| one.alteration.has_same_owner(&next.alteration)) {
+            let is_partial =
+                of_owner.iter().any(|item| !self.accepted.cover(item.risks) || !is_planned(item));
+            for item in of_owner {
+                item.is_held = !self.accepted.cover(item.risks) || (is_partial && item.risks.deletes_records);
+            }
+        }
+    }
+}
+
+impl Risks {
+    /// True if these include all of `other`.
+    pub fn cover(self, other: Risks) -> bool {
+        self.and(other) == self
+    }
+
+    /// These and the others.
+    pub fn and(self, other: Risks) -> Risks {
+        Risks {
+            removes_config: self.removes_config || other.removes_config,
+            removes_acl: self.removes_acl || other.removes_acl,
+            deletes_records: self.deletes_records || other.deletes_records,
+        }
+    }
+}
+
+impl Plan {
+    fn add(&mut self, alteration: Alteration) {
+        let mut risks = Risks::default();
+        match &alteration {
+            Alteration::Config(resource, name, change) => {
+                let has_records =
+                    matches!(resource.resource_type, ConfigResource::TOPIC | ConfigResource::BROKER);
+                (risks.removes_config, risks.deletes_records) =
+                    (change.after.is_none(), has_records && may_delete_records(name, change));
+            }
+            Alteration::Quota(_, _, change) => risks.removes_config = change.after.is_none(),
+            Alteration::DeleteAcl(_) => risks.removes_acl = true,
+            Alteration::CreateTopic(..) | Alteration::AddPartitions(_) | Alteration::CreateAcl(_) => {}
+        }
+        self.items.push(Item { alteration, risks, is_held: true });
+    }
+}
+
+/// Configs come first, because a wrong retention deletes records until then. Quotas and ACLs come last, because they may hinder the revert.
+fn order(alteration: &Alteration) -> Option<usize> {
+    Api::ALTERING.iter().position(|api| *api == Api::of(alteration))
+}
+
+/// Kafka stores no other ACL. In a request to remove one, the lower codes would match many.
+fn is_exact(acl: &Acl) -> bool {
+    acl.resource_type > 1 && acl.pattern_type > 2 && acl.operation > 1 && acl.permission_type > 1
+}
