@@ -1,8 +1,10 @@
-//! What the kernel counts for this process: bytes read, and memory.
+//! What the kernel counts for a process: bytes read, and memory.
 
+use crate::clock;
 use crate::place::must;
 use std::io::Write;
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 /// Runs `work`. Returns its result, and the number of bytes that this process read meanwhile, also from the page cache.
 /// Reads through io_uring are not counted.
@@ -21,6 +23,27 @@ pub fn peak_memory<T>(work: impl FnOnce() -> T) -> (T, u64) {
     must(reset.write_all(b"5"), path);
     let result = work();
     (result, field("/proc/self/status", "VmHWM:") * 1024)
+}
+
+/// Runs another program under GNU time, without its output. Returns the seconds, and the peak memory in KiB.
+///
+/// # Panics
+/// If it fails.
+pub fn run_timed(dir: &Path, command: &[&str]) -> (f64, f64) {
+    let began = clock::now();
+    let output = must(
+        Command::new("time")
+            .args(["-f", "%M"])
+            .args(command)
+            .current_dir(dir)
+            .env("TMPDIR", dir)
+            .stdout(Stdio::null())
+            .output(),
+        dir,
+    );
+    let (seconds, messages) = (began.elapsed().as_secs_f64(), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{command:?}: {messages}");
+    (seconds, must(messages.lines().last().unwrap_or_default().parse(), dir))
 }
 
 /// The number after `name` in a file of the kernel.

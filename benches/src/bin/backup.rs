@@ -4,13 +4,13 @@ use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
 use kraftlog_benches::input::TIMESTAMP;
 use kraftlog_benches::pairs::median;
 use kraftlog_benches::place::{self, must};
+use kraftlog_benches::process::run_timed;
 use kraftlog_benches::subject::Subject;
-use kraftlog_benches::{clock, cluster, page};
+use kraftlog_benches::{cluster, page};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
 use kraftlog_io::{BackendChoice, rt};
 use std::path::Path;
-use std::process::Command;
 
 const ROUNDS: usize = 5;
 /// Nobody has its secret key.
@@ -44,7 +44,7 @@ fn large(program: &str, base: &Path) -> String {
         for ((_, command), runs) in commands.iter().zip(&mut runs) {
             let store = base.join("store");
             must(std::fs::create_dir(&store), &store);
-            let (seconds, kib) = run(base, command);
+            let (seconds, kib) = run_timed(base, command);
             runs.push([seconds, kib / 1024.0, mib(&store)]);
             must(std::fs::remove_dir_all(&store), &store);
         }
@@ -78,7 +78,7 @@ fn idle(program: &str, base: &Path) -> String {
         };
         let tickets = Vec::from_iter((0..7199).map(&mut append));
         tickets.into_iter().for_each(|ticket| _ = must(rt::block_on(ticket.durable()), &path));
-        run(base, &[program, "backup", "idle", "--to", "day", "--recipient", RECIPIENT]);
+        run_timed(base, &[program, "backup", "idle", "--to", "day", "--recipient", RECIPIENT]);
         let end_offset = log.update_high_watermark(must(rt::block_on(append(7199).durable()), &path).end());
         let mut writer = must(log.create_snapshot_blocking(SnapshotId { end_offset, epoch }), &path);
         cluster::mixed(1000)
@@ -118,18 +118,6 @@ fn no_op(time_ms: i64) -> Vec<u8> {
     builder.append(None, &record).expect("the batch is small");
     builder.finish();
     bytes
-}
-
-/// Returns the seconds, and the peak memory in KiB.
-fn run(dir: &Path, command: &[&str]) -> (f64, f64) {
-    let began = clock::now();
-    let output = must(
-        Command::new("time").args(["-f", "%M"]).args(command).current_dir(dir).env("TMPDIR", dir).output(),
-        dir,
-    );
-    let (seconds, messages) = (began.elapsed().as_secs_f64(), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{command:?}: {messages}");
-    (seconds, must(messages.lines().last().unwrap_or_default().parse(), dir))
 }
 
 fn mib(path: &Path) -> f64 {

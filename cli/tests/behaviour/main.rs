@@ -48,6 +48,7 @@ mod shell;
 mod shell_terminal;
 mod shell_typing;
 mod typed_files;
+mod undo;
 mod upgraded;
 mod verify;
 mod verify_field_cases;

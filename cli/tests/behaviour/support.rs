@@ -43,6 +43,14 @@ impl From<Output> for Ran {
 }
 
 impl Ran {
+    /// Asserts the exit status, and a text in one of the two streams.
+    #[track_caller]
+    pub(crate) fn expect(self, code: i32, text: &str) -> Ran {
+        let Ran { out, err, .. } = &self;
+        assert!(self.code == code && (out.contains(text) || err.contains(text)), "{}: {out}{err}", self.code);
+        self
+    }
+
     /// The lines of `--output json` with this `kind`.
     pub(crate) fn lines(&self, kind: &str) -> Vec<Value> {
         let lines = self.out.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());

@@ -20,6 +20,8 @@ public final class Clients {
     private final Topics topics = new Topics(cluster, ledger);
     private final Producers producers = new Producers(cluster, ledger);
     private final Consumers consumers = new Consumers(cluster, ledger);
+    private final Mistakes mistakes = new Mistakes(cluster);
+    private final Description description = new Description(cluster, mistakes);
     private final Tools tools = new Tools();
     private Stream stream;
 
@@ -47,6 +49,7 @@ public final class Clients {
             case "topic-id": return ledger.topic(words.get(0)).id;
             case "metadata-offset": return cluster.metadataOffset();
             case "check-records": return consumers.checkRecords(words.isEmpty() ? ledger.names() : words);
+            case "same-as": return description.awaitSame(words.get(0), words.size() > 1);
             case "stop-stream": return stream.stop();
             case "append-bad-record": return BadRecord.append(Path.of(words.get(0)));
             default:
@@ -69,6 +72,11 @@ public final class Clients {
             case "move-directory" -> topics.moveDirectory(first, number(1, words), true);
             case "begin-move-directory" -> topics.moveDirectory(first, number(1, words), false);
             case "delete-records" -> topics.deleteRecords(first);
+
+            case "mistakes" -> mistakes.make(number(0, words), number(1, words), Path.of(words.get(2)));
+            case "create-many" -> mistakes.createMany(number(0, words));
+            case "delete-many" -> mistakes.deleteMany(number(0, words));
+            case "remember" -> description.remember(first);
 
             case "age" -> ledger.topic(first).ageDays = number(1, words);
             case "expect-undeleted" -> ledger.undelete(first);

@@ -7,3 +7,5 @@ mod fixtures_tests;
 pub mod history;
 #[cfg(test)]
 mod history_tests;
+#[cfg(test)]
+mod journal_tests;

@@ -1,12 +1,17 @@
 //! The only voter of a quorum, on the engine. Observers of Kafka and of kraftlog can follow it over TCP.
 
+mod alterations;
 mod requests;
+
+pub use alterations::{ALTER_CONFIGS, CREATE_ACLS, CREATE_TOPICS, DELETE_ACLS, Trouble};
 
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::node::{Node, NodeConfig};
 use kraftlog::{Epoch, MetadataLog, Offset, Replayed, Ticket};
 use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::Image;
+use parking_lot::Mutex;
 use requests::Server;
 use std::error::Error;
 use std::net::TcpListener;
@@ -32,7 +37,16 @@ impl OnlyVoter {
             log.update_high_watermark(log.activate_blocking(epoch, &ReplayedState::new(), 1)?.end_offset);
         }
         let cluster_id = node.log_config().cluster_id.ok_or("the node has no cluster id")?;
-        Ok(OnlyVoter { server: Arc::new(Server { log, epoch, voter, cluster_id }), _node: node })
+        Ok(OnlyVoter {
+            server: Arc::new(Server {
+                log,
+                epoch,
+                voter,
+                cluster_id,
+                troubles: Mutex::new(Box::new(|_| Trouble::default())),
+            }),
+            _node: node,
+        })
     }
 
     /// Answers requests in the background, until the process ends.
@@ -68,7 +82,22 @@ impl OnlyVoter {
     pub fn append_record(&self, record: &MetadataRecord<'_>) -> Result<(), Box<dyn Error>> {
         let mut bytes = Vec::new();
         record.encode(0, &mut bytes)?;
-        self.commit(&self.log().append_records(self.server.epoch, [bytes])?)
+        self.append_records(vec![bytes])
+    }
+
+    /// Commits encoded records as one batch.
+    pub fn append_records(&self, records: Vec<Vec<u8>>) -> Result<(), Box<dyn Error>> {
+        self.server.commit(records)
+    }
+
+    /// The state at the end of a log that was never cleaned.
+    pub fn image(&self) -> Result<Image, Box<dyn Error>> {
+        self.server.image()
+    }
+
+    /// Decides by its key what happens to each later request that changes the cluster.
+    pub fn set_troubles(&self, troubles: impl FnMut(i16) -> Trouble + Send + 'static) {
+        *self.server.troubles.lock() = Box::new(troubles);
     }
 
     /// Replaces the log by a snapshot. No record of this leader changes an earlier one, so the snapshot has them all.

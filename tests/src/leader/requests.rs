@@ -1,10 +1,14 @@
 //! The leader's side of the requests of an observer, in one version each. It shares no code with the crate `kraftlog-replica`.
 
+use super::alterations::{self, Trouble};
 use futures_util::future::select;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, MetadataLog, Offset, SnapshotId, Voter};
+use kraftlog::{Epoch, EpochEnd, FetchAnswer, Isolation, MetadataLog, Offset, SnapshotId, Voter};
+use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::cursor::{Put, Reader};
 use kraftlog_codecs::tagged;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::{Image, Replayer};
+use parking_lot::Mutex;
 use std::cmp::Ordering;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -39,6 +43,7 @@ pub(super) struct Server {
     pub(super) epoch: Epoch,
     pub(super) voter: Voter,
     pub(super) cluster_id: String,
+    pub(super) troubles: Mutex<Box<dyn FnMut(i16) -> Trouble + Send>>,
 }
 
 impl Server {
@@ -55,12 +60,16 @@ impl Server {
 
     fn answer(&self, r: &mut Reader<'_>, out: &mut Vec<u8>) -> Done {
         let (key, version, correlation_id, client_id_len) = (r.i16()?, r.i16()?, r.i32()?, r.u16()?);
-        if !VERSIONS.contains(&(key, version)) {
+        let alters = alterations::VERSIONS.contains(&(key, version));
+        if !VERSIONS.contains(&(key, version)) && !alters {
             return Err(format!("request {key} in version {version}").into());
         }
         r.take(client_id_len.into())?;
         tagged::read_unknown(r)?;
         out.put_i32(correlation_id);
+        if alters {
+            return self.alter(key, r, out);
+        }
         // Tags of the header, throttle time, and error, as far as the response has them here.
         out.put(match key {
             API_VERSIONS => &[0; 2],
@@ -78,8 +87,8 @@ impl Server {
                 out.put(&[EMPTY, 0x80, 0, 0, 0, NO_TAGS]); // registered controllers, no operations
             }
             _ => {
-                out.put_compact_len(Some(VERSIONS.len()))?;
-                for (key, version) in VERSIONS {
+                out.put_compact_len(Some(VERSIONS.len() + alterations::VERSIONS.len()))?;
+                for (key, version) in VERSIONS.into_iter().chain(alterations::VERSIONS) {
                     [key, version, version].into_iter().for_each(|number| out.put_i16(number));
                     out.put_u8(NO_TAGS);
                 }
@@ -87,6 +96,35 @@ impl Server {
             }
         }
         Ok(())
+    }
+
+    pub(super) fn commit(&self, records: Vec<Vec<u8>>) -> Done {
+        if !records.is_empty() {
+            self.log.update_high_watermark(
+                self.log.append_records(self.epoch, records)?.durable_blocking()?.end(),
+            );
+        }
+        Ok(())
+    }
+
+    pub(super) fn image(&self) -> Result<Image, Box<dyn std::error::Error>> {
+        let mut replayer = Replayer::default();
+        while replayer.next_offset() < self.log.high_watermark().0 {
+            let read =
+                self.log.read_blocking(Offset(replayer.next_offset()), Isolation::Committed, 8 << 20)?;
+            for (_, batch) in Batches::new(&read.bytes) {
+                replayer.apply_batch(&batch?)?;
+            }
+        }
+        Ok(replayer.image().clone())
+    }
+
+    fn alter(&self, key: i16, r: &mut Reader<'_>, out: &mut Vec<u8>) -> Done {
+        let trouble = self.troubles.lock()(key);
+        self.commit(trouble.earlier_records.clone())?;
+        out.put_u8(NO_TAGS);
+        self.commit(alterations::answer(key, r, &self.image()?, &trouble, out)?)?;
+        if trouble.loses_answer { Err("the answer is lost".into()) } else { Ok(()) }
     }
 
     fn fetch(&self, r: &mut Reader<'_>, out: &mut Vec<u8>) -> Done {

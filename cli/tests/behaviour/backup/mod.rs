@@ -26,14 +26,7 @@ fn place() -> Place {
 
 #[track_caller]
 fn expect(ran: Ran, code: i32, text: &str) -> Ran {
-    assert!(
-        ran.code == code && (ran.out.contains(text) || ran.err.contains(text)),
-        "{}: {}{}",
-        ran.code,
-        ran.out,
-        ran.err
-    );
-    ran
+    ran.expect(code, text)
 }
 
 /// The words of `line` are the arguments.
