@@ -12,23 +12,47 @@ use kraftlog_codecs::uuid::Uuid;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Event<'a> {
-    /// A topic with its first partitions and configs.
-    TopicCreated(&'a Topic, Option<&'a Settings<ConfigValue>>),
-    /// A topic with its last partitions and configs.
-    TopicDeleted(&'a Topic, Option<&'a Settings<ConfigValue>>),
-    /// A topic with its new partitions, and the number that it had before.
-    PartitionsAdded(&'a Topic, usize),
+    /// A topic was created.
+    #[non_exhaustive]
+    TopicCreated {
+        /// With its first partitions.
+        topic: &'a Topic,
+        /// Its first configs.
+        configs: Option<&'a Settings<ConfigValue>>,
+    },
+    /// A topic was deleted.
+    #[non_exhaustive]
+    TopicDeleted {
+        /// With its last partitions.
+        topic: &'a Topic,
+        /// Its last configs.
+        configs: Option<&'a Settings<ConfigValue>>,
+    },
+    /// A topic has grown.
+    #[non_exhaustive]
+    PartitionsAdded {
+        /// With its new partitions.
+        topic: &'a Topic,
+        /// The number that it had before.
+        before: usize,
+    },
     /// The leader or the in-sync replicas of a partition have changed. It takes the place of a [`Difference::Partition`] unless the journal
     /// [compares partitions](crate::Journal::compare_partitions).
     Leadership(Leadership<'a>),
-    /// The controller with this id leads the quorum, in this epoch.
-    Election(i32, i32),
+    /// A controller leads the quorum from now on.
+    #[non_exhaustive]
+    Election {
+        /// Its node id.
+        leader_id: i32,
+        /// Its epoch.
+        epoch: i32,
+    },
     /// The ids of the voters from now on.
     Voters(&'a [i32]),
     /// A record with this api key, whose type or version this build does not know.
     UnknownRecord(i16),
-    /// Any other change. A partition in it exists before and after.
-    Other(Difference<'a>),
+    /// Any other change. It is never about a topic as a whole.
+    Difference(Difference<'a>),
 }
 
 /// What the record of a partition says about its leader and its in-sync replicas.
@@ -37,6 +61,8 @@ pub enum Event<'a> {
 pub struct Leadership<'a> {
     /// The id of the topic.
     pub topic_id: Uuid,
+    /// The number of the partition.
+    pub partition_id: i32,
     /// The new leader, if it has changed. -1 means none.
     pub leader: Option<i32>,
     /// True if the in-sync replicas have changed.
@@ -47,7 +73,13 @@ pub struct Leadership<'a> {
 impl<'a> Leadership<'a> {
     pub(crate) fn of(record: &PartitionChangeRecord<'_>, topics: &'a Topics) -> Leadership<'a> {
         let leader = Some(record.leader).filter(|leader| *leader >= -1);
-        Leadership { topic_id: record.topic_id, leader, changes_isr: record.isr.is_some(), topics }
+        Leadership {
+            topic_id: record.topic_id,
+            partition_id: record.partition_id,
+            leader,
+            changes_isr: record.isr.is_some(),
+            topics,
+        }
     }
 
     /// Looks up the name of the topic.
@@ -58,8 +90,13 @@ impl<'a> Leadership<'a> {
 
 impl std::fmt::Debug for Leadership<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Leadership { topic_id, leader, changes_isr, .. } = self;
-        f.debug_tuple("Leadership").field(topic_id).field(leader).field(changes_isr).finish()
+        let Leadership { topic_id, partition_id, leader, changes_isr, .. } = self;
+        f.debug_tuple("Leadership")
+            .field(topic_id)
+            .field(partition_id)
+            .field(leader)
+            .field(changes_isr)
+            .finish()
     }
 }
 
@@ -67,13 +104,15 @@ impl Image {
     /// Visits the [differences](Image::differences) to `after` as events. Deleted topics come first, because a new one may have the same name.
     pub fn events(&self, after: &Image, mut visit: impl FnMut(Event<'_>)) {
         let both = Change { before: Some(self.topics()), after: Some(after.topics()) };
-        for (_, topic) in both.map(|topics| &topics.by_id).entries() {
-            if let Change { before: Some(topic), after: None } = topic {
-                visit(Event::TopicDeleted(topic, self.state.configs_of(topic)));
-            }
+        let topics = || both.map(|topics| &topics.by_id).entries().map(|(_, topic)| topic);
+        let has_other_name = |topic: Change<&Topic>| topic.map(Topic::name).if_different().is_some();
+        for topic in topics().filter(|topic| has_other_name(*topic)).filter_map(|topic| topic.before) {
+            visit(Event::TopicDeleted { topic, configs: self.state.configs_of(topic) });
         }
-        for (_, topic) in both.map(|topics| &topics.by_id).entries() {
-            topic.after.inspect(|now| of_topic(topic.before, now, &after.state, &mut visit));
+        for topic in topics() {
+            topic.after.inspect(|now| {
+                of_topic(topic.before.filter(|_| !has_other_name(topic)), now, &after.state, &mut visit)
+            });
         }
         for difference in self.differences(after) {
             match difference {
@@ -86,7 +125,7 @@ impl Image {
                             .map(Topic::id)
                             .if_different()
                             .is_some() => {}
-                other => visit(Event::Other(other)),
+                other => visit(Event::Difference(other)),
             }
         }
     }
@@ -99,13 +138,16 @@ pub(crate) fn of_topic(
     state: &State,
     visit: &mut impl FnMut(Event<'_>),
 ) {
-    let Some(before) = before else { return visit(Event::TopicCreated(now, state.configs_of(now))) };
-    if now.partition_count() > before.partition_count() {
-        visit(Event::PartitionsAdded(now, before.partition_count()));
+    let Some(before) = before else {
+        return visit(Event::TopicCreated { topic: now, configs: state.configs_of(now) });
+    };
+    let has_grown = now.partition_count() > before.partition_count();
+    if has_grown {
+        visit(Event::PartitionsAdded { topic: now, before: before.partition_count() });
     }
     for (id, change) in (Change { before: Some(before), after: Some(now) }).partitions() {
-        if change.before.is_some() && change.after.is_some() {
-            visit(Event::Other(Difference::Partition(now, id, Box::new(change))));
+        if change.before.is_some() || !has_grown {
+            visit(Event::Difference(Difference::Partition(now, id, Box::new(change))));
         }
     }
 }

@@ -29,7 +29,7 @@ pub struct Journal {
     replayer: Replayer,
     compares_partitions: bool,
     /// The names of new topics may not be in the state yet.
-    has_passed: bool,
+    has_skipped: bool,
 }
 
 /// The records that create or change one topic. They follow each other in one batch.
@@ -45,7 +45,7 @@ struct TopicRecords {
 impl Journal {
     /// Continues after an image.
     pub fn new(image: Image) -> Journal {
-        Journal { replayer: Replayer::new(image), compares_partitions: false, has_passed: false }
+        Journal { replayer: Replayer::new(image), compares_partitions: false, has_skipped: false }
     }
 
     /// From now on, each change of a leader or of in-sync replicas has the partition before and after it. This is slower.
@@ -75,8 +75,8 @@ impl Journal {
     ///
     /// # Errors
     /// As [`tell`](Journal::tell).
-    pub fn pass(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
-        self.has_passed = true;
+    pub fn skip(&mut self, batch: &Batch<'_>) -> Result<(), ReplayError> {
+        self.has_skipped = true;
         self.replayer.stage_batch(batch)
     }
 
@@ -91,16 +91,17 @@ impl Journal {
         mut visit: impl FnMut(i64, Event<'_>),
     ) -> Result<(), ReplayError> {
         let (header, first) = (batch.header(), self.next_offset());
-        if std::mem::take(&mut self.has_passed) {
+        if std::mem::take(&mut self.has_skipped) {
             self.replayer.settled_state()?;
         }
         let records = batch.records().map_err(|cause| ReplayError::new(header.base_offset, cause))?;
         if header.is_control() {
             for record in records.map_while(Result::ok).filter(|record| record.offset >= first) {
                 match ControlRecord::decode(record.key.unwrap_or_default(), record.payload()) {
-                    Ok(ControlRecord::LeaderChange(change)) => {
-                        visit(record.offset, Event::Election(change.leader_id, header.leader_epoch))
-                    }
+                    Ok(ControlRecord::LeaderChange(change)) => visit(
+                        record.offset,
+                        Event::Election { leader_id: change.leader_id, epoch: header.leader_epoch },
+                    ),
                     Ok(ControlRecord::Voters(set)) => visit(
                         record.offset,
                         Event::Voters(&Vec::from_iter(set.voters.iter().map(|voter| voter.id))),
@@ -108,7 +109,7 @@ impl Journal {
                     _ => {}
                 }
             }
-            return self.pass(batch);
+            return self.skip(batch);
         }
         let mut topic = None;
         for (offset, record) in (header.base_offset..).zip(records) {
@@ -166,11 +167,13 @@ impl Journal {
             R::RemoveTopic(removal) => {
                 let state = self.replayer.settled_state()?;
                 let deleted = state.topics.by_id(removal.topic_id);
-                deleted.inspect(|topic| visit(offset, Event::TopicDeleted(topic, state.configs_of(topic))));
+                deleted.inspect(|topic| {
+                    visit(offset, Event::TopicDeleted { topic, configs: state.configs_of(topic) })
+                });
             }
             R::Config(_) | R::ClientQuota(_) | R::AccessControlEntry(_) | R::RemoveAccessControlEntry(_) => {
                 of_entry(record, self.replayer.draft_state(), |difference| {
-                    visit(offset, Event::Other(difference))
+                    visit(offset, Event::Difference(difference))
                 })
             }
             _ => {

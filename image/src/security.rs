@@ -66,6 +66,19 @@ pub struct DelegationToken {
 }
 
 impl Acl {
+    /// The resource type of a topic.
+    pub const TOPIC: i8 = 2;
+    /// The resource type of a group.
+    pub const GROUP: i8 = 3;
+    /// The resource type of the cluster.
+    pub const CLUSTER: i8 = 4;
+    /// The pattern type of a complete name, or of `*`.
+    pub const LITERAL: i8 = 3;
+    /// The pattern type of the beginning of names.
+    pub const PREFIXED: i8 = 4;
+    /// The permission type that forbids.
+    pub const DENY: i8 = 2;
+
     pub(crate) fn of(record: &AccessControlEntryRecord<'_>) -> Acl {
         Acl {
             resource_type: record.resource_type,

@@ -232,3 +232,29 @@ fn the_messages_of_a_snapshot_transfer_agree() {
         Response::SnapshotPart(SnapshotBytes::new(id, 1 << 34, 1 << 33, BYTES)),
     );
 }
+
+/// The requests are tested with a real controller. It seldom sends these parts of the responses.
+#[test]
+fn the_verdicts_of_changes_agree() {
+    use theirs::{create_topics_response as topics, delete_acls_response as acls};
+    let altered = |key, code| {
+        let verdict = wire::Verdict { code, message: Some("why".to_owned()) };
+        Response::Altered { throttle: std::time::Duration::from_secs(3), verdicts: vec![(key, verdict)] }
+    };
+    let topic = topics::CreatableTopicResult::default()
+        .with_name(TopicName("t".into()))
+        .with_error_code(89)
+        .with_error_message(Some("why".into()))
+        .with_topic_config_error_code(29)
+        .with_configs(Some(vec![topics::CreatableTopicConfigs::default().with_value(None); 2]));
+    let response =
+        theirs::CreateTopicsResponse::default().with_throttle_time_ms(3000).with_topics(vec![topic]);
+    same_response(Api::CreateTopics, response, altered(wire::Key::Topic("t".to_owned()), 89));
+
+    let failed =
+        acls::DeleteAclsMatchingAcl::default().with_error_code(42).with_error_message(Some("why".into()));
+    let filter = acls::DeleteAclsFilterResult::default().with_matching_acls(vec![Default::default(), failed]);
+    let response =
+        theirs::DeleteAclsResponse::default().with_throttle_time_ms(3000).with_filter_results(vec![filter]);
+    same_response(Api::DeleteAcls, response, altered(wire::Key::Index(0), 42));
+}

@@ -179,11 +179,9 @@ impl Log {
     /// The batches that begin in these first bytes.
     #[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
     fn write(&self, dir: &Path, bytes: usize) {
+        assert!(self.bytes.len() >= bytes, "the log is too short");
         let end = Batches::new(&self.bytes).map(|(position, _)| position).find(|position| *position >= bytes);
         must(std::fs::create_dir_all(dir), dir);
-        must(
-            std::fs::write(dir.join(segment_name(0)), &self.bytes[..end.expect("the log is long enough")]),
-            dir,
-        );
+        must(std::fs::write(dir.join(segment_name(0)), &self.bytes[..end.unwrap_or(self.bytes.len())]), dir);
     }
 }

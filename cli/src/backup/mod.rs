@@ -6,4 +6,5 @@ mod pick;
 mod series;
 pub(crate) mod sources;
 pub(crate) mod target;
+pub(crate) mod unpacked;
 pub(crate) mod verify;

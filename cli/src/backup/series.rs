@@ -2,7 +2,7 @@
 
 use super::failure::failure;
 use super::pick::{finished_lines, warn, warn_of_lines};
-use super::sources::{temporary_dir, unpack_as};
+use super::unpacked::{temporary_dir, unpack_as};
 use crate::exit::Failure;
 use crate::state::point::Point;
 use crate::temporary_dir::TemporaryDir;

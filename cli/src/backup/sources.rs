@@ -3,8 +3,9 @@
 use super::failure::failure;
 use super::pick::pick;
 use super::series::each_backup;
+use super::unpacked::{temporary_dir, unpack_as};
 use crate::exit::{Exit, Failure};
-use crate::output::{alias, bytes_bar};
+use crate::output::bytes_bar;
 use crate::restore::shell::{absolute, quote_absolute};
 use crate::state::point::Point;
 use crate::temporary_dir::TemporaryDir;
@@ -16,7 +17,7 @@ use kraftlog_backup::{
     is_archive, unpack,
 };
 use kraftlog_codecs::names::Name;
-use kraftlog_io::{IoError, Op, PortableDisk, rt};
+use kraftlog_io::{IoError, Op};
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Read};
@@ -236,31 +237,6 @@ impl Sources {
         }
         Ok(self.unpacked[name].clone())
     }
-}
-
-/// Puts the log directory of an archive at `dir`, which output then calls `name`.
-pub(super) fn unpack_as(
-    dir: &Path,
-    name: &str,
-    unpack: impl FnOnce(&Path) -> Result<PathBuf, BackupError>,
-) -> Result<(), BackupError> {
-    let parent = kraftlog_io::disk::parent(dir);
-    let into = tempfile::tempdir_in(&parent).map_err(|error| IoError::new(Op::CreateDir, &parent, error))?;
-    rt::block_on(PortableDisk::new().rename(&unpack(into.path())?, dir))?;
-    alias::add(dir, name);
-    Ok(())
-}
-
-/// For files with credentials. Its path has no link, so that it is the same in every message.
-pub(crate) fn temporary_dir() -> Result<TemporaryDir, Failure> {
-    let parent = std::env::temp_dir();
-    parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
-        let sentence = format!(
-            "could not create a directory in {}: {error}; set TMPDIR to another place",
-            parent.display()
-        );
-        Failure::new(Exit::IO, "IoError", sentence)
-    })
 }
 
 pub(crate) fn store_at(path: &Path) -> Option<Location> {

@@ -2,7 +2,8 @@
 
 use super::failure::failure;
 use super::lines::summary;
-use super::sources::{ReadArgs, temporary_dir, unpack_as};
+use super::sources::ReadArgs;
+use super::unpacked::{temporary_dir, unpack_as};
 use crate::commands::now_ms;
 use crate::exit::{Exit, Failure, chain};
 use crate::output::{Output, alias};

@@ -2,8 +2,9 @@
 
 use super::machine;
 use crate::backup::failure::failure;
-use crate::backup::sources::{PickArgs, temporary_dir};
+use crate::backup::sources::PickArgs;
 use crate::backup::target::{TargetArgs, describe, finding_warnings, warnings};
+use crate::backup::unpacked::temporary_dir;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, say};
 use crate::verify::progress::with_bar;

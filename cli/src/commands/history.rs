@@ -14,10 +14,11 @@ use crate::state::names::printable;
 use crate::state::point::{Point, local_time, local_zone_name};
 use crate::state::threads::Threads;
 use crate::verify::findings::sentence;
-use crate::verify::progress::with_bar;
+use crate::verify::progress::with_bar_at_hand;
 use clap::Args;
+use indicatif::ProgressDrawTarget;
 use kraftlog::Offset;
-use kraftlog::offline::{self, ChangeOptions, ChangeReader, Passage, Progress, Task};
+use kraftlog::offline::{self, ChangeOptions, ChangeReader, Passage, StateError};
 use kraftlog_image::Provenance;
 use kraftlog_io::{PortableDisk, rt};
 use serde_json::{Value, json};
@@ -84,33 +85,41 @@ impl Teller<'_> {
     /// With `end`, a later backup follows.
     fn read(&mut self, reader: &mut ChangeReader, dir: &Path, end: Option<Offset>) -> Result<(), Failure> {
         dir.metadata().map_err(|error| io_failure(dir, "open", &error))?;
-        let (mut printed, has_lines_on_screen) = (Ok(()), std::io::stdout().is_terminal());
-        let read = with_bar(|bar| {
-            // A bar would be drawn between the lines.
-            let progress = |progress| match progress {
-                Progress::Begin(Task::Replay, _) if has_lines_on_screen => {
-                    bar(Progress::Begin(Task::Replay, 0))
+        let (mut printed, mut covers_lines) = (Ok(()), std::io::stdout().is_terminal());
+        let read = with_bar_at_hand(|bar, progress| {
+            rt::block_on(reader.read(&*PortableDisk::new(), dir, end, progress, |passage| {
+                if std::mem::take(&mut covers_lines) {
+                    bar.finish_and_clear();
+                    bar.set_draw_target(ProgressDrawTarget::hidden());
                 }
-                other => bar(other),
-            };
-            rt::block_on(reader.read(&*PortableDisk::new(), dir, end, &progress, |passage| {
-                self.passage(passage, dir)
-                    .map_or_else(|failure| ControlFlow::Break(printed = Err(failure)), ControlFlow::Continue)
+                let told = match passage {
+                    Passage::Change { offset, time_ms, ref event, .. } => {
+                        self.narrator.tell(At { offset: offset.0, time_ms }, event, self.out)
+                    }
+                    other => bar.suspend(|| self.passage(other, dir)),
+                };
+                let Err(failure) = told else { return ControlFlow::Continue(()) };
+                printed = Err(failure);
+                ControlFlow::Break(())
             }))
         });
         printed?;
         match read {
             Err(error) if end.is_some() => self.warn(dir, &chain(&error)),
+            Err(error @ (StateError::Missing { .. } | StateError::Replay { .. }))
+                if reader.position().is_some() =>
+            {
+                let advice = "the history ends there, and later changes are missing; use the log of another node, or a backup";
+                Err(Failure::new(Exit::IO, "HistoryIncomplete", printable(&chain(&error)))
+                    .with([advice.to_owned()]))
+            }
             read => read.map_err(|error| failure(dir, None, &error)),
         }
     }
 
-    #[inline]
+    /// All but a change.
     fn passage(&mut self, passage: Passage<'_>, dir: &Path) -> Result<(), Failure> {
         match passage {
-            Passage::Change { offset, time_ms, ref event, .. } => {
-                self.narrator.tell(At { offset: offset.0, time_ms }, event, self.out)
-            }
             Passage::Begin { state, older_records, .. } => self.begin(state, older_records),
             Passage::Gap { from, before, after, .. } => {
                 self.gap(from, after.provenance(), before.is_some())?;
@@ -126,7 +135,7 @@ impl Teller<'_> {
                     _ => Ok(()),
                 }
             }
-            Passage::Passed(error) => self.warn(dir, &chain(error)),
+            Passage::Skipped(error) => self.warn(dir, &chain(error)),
             _ => Ok(()),
         }
     }
@@ -166,7 +175,11 @@ impl Teller<'_> {
                 local_time(to.timestamp_ms)
             )
         };
-        let rest = if has_net_result { "the net result follows" } else { "what has changed is not known" };
+        let rest = if has_net_result {
+            "the net result of all of them follows"
+        } else {
+            "what has changed is not known"
+        };
         let text = format!("gap: {what}; {rest}");
         let mut object =
             json!({ "kind": "gap", "text": text, "lastOffset": last, "lastTimestamp": to.timestamp_ms });
@@ -194,7 +207,7 @@ impl Teller<'_> {
             sentences.push(format!("times are in {}", local_zone_name()));
         }
         let text = format!("{}. Kafka does not record who made a change", sentences.join("; "));
-        let object = json!({ "kind": "end", "changes": self.narrator.lines });
+        let object = json!({ "kind": "end", "changes": self.narrator.lines, "damages": self.doubts });
         self.note(object, At { offset: end_offset - 1, time_ms: timestamp_ms }, text.trim_start_matches(". "))
     }
 

@@ -5,8 +5,9 @@ use crate::exit::{Exit, Failure, chain};
 
 use crate::output::{Output, say};
 use crate::revert::args::RevertArgs;
-use crate::revert::copy::Copy;
+use crate::revert::copy::ClusterCopy;
 use crate::revert::items::Items;
+use crate::revert::source::{check_point, expected_cluster_id};
 use crate::revert::summary::{print_outcome, print_plan, print_states, print_undo};
 use crate::revert::{failure, remarks};
 use crate::secrets::Secrets;
@@ -27,7 +28,7 @@ struct Cluster {
     runtime: Runtime,
     config: ObserverConfig,
     patience: Duration,
-    copy: Copy,
+    copy: ClusterCopy,
     image: Image,
 }
 
@@ -36,9 +37,9 @@ pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> 
     let (connection, _) = args.connection.read()?;
     let mut sources = Sources::with_explicit_line(&args.read);
     let source = load_state(&sources.dir(&args.source, args.at)?, args.at, args.threads)?;
+    check_point(args, &source)?;
     let mut config = ObserverConfig::new("", connection);
-    (config.cluster_id, config.log.load_threads) =
-        (failure::check_source(args, &source)?, args.threads.limit);
+    (config.cluster_id, config.log.load_threads) = (expected_cluster_id(args, &source)?, args.threads.limit);
     let cluster = Cluster::read(args, config)?;
 
     let (selects, comes_near) =
@@ -50,13 +51,13 @@ pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> 
     let plan = revert.plan(&cluster.image);
     let items = Items::new(&plan, Secrets::shown_if(args.show_secrets), revert.accepted);
     let printed = remarks::print(&plan, &near.plan(&cluster.image), args.other_cluster, out)
-        .and_then(|()| print_states(&source.image, &cluster.image, out));
+        .and_then(|()| print_states(args, &source.image, &cluster.image, out));
     if !args.yes || plan.items.iter().all(|item| item.is_held) {
         let exit = if args.yes && !plan.items.is_empty() { Exit::FINDINGS } else { Exit::SOUND };
         return exit.after(printed.and_then(|()| print_plan(args, &revert, &plan, &items, out)));
     }
     // A closed pipe is no success here.
-    Exit::FINDINGS.after(printed)?;
+    Exit::FINDINGS.after(printed.and_then(|()| out.flush()))?;
     cluster.apply(args, &revert, &plan, &items, out)
 }
 
@@ -66,9 +67,9 @@ impl Cluster {
             kraftlog_replica::use_only_hosts_file_and_dns();
         }
         let copy = if args.yes {
-            Copy::create_in(&args.keep_in, "name another one with --keep-in")?
+            ClusterCopy::create_in(&args.keep_in, "name another one with --keep-in")?
         } else {
-            Copy::create_in(&std::env::temp_dir(), "set TMPDIR to another place")?
+            ClusterCopy::create_in(&std::env::temp_dir(), "set TMPDIR to another place")?
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::of(Exit::IO, "IoError", &error))?;
@@ -86,6 +87,8 @@ impl Cluster {
                     args.timeout
                 ));
             }
+            // The changes must go to the cluster of the plan, also if any cluster was allowed.
+            Notice::Opened { cluster_id, .. } => config.cluster_id = Some(cluster_id.to_owned()),
             Notice::Status(status) => status.transfer.into_iter().for_each(|transfer| {
                 bar.set_length(transfer.bytes);
                 bar.set_position(transfer.bytes_received);
@@ -106,18 +109,16 @@ impl Cluster {
         items: &Items<'_>,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        let Cluster { runtime, mut config, patience, copy, image: before } = self;
-        config.dir = copy.keep()?;
+        let Cluster { runtime, config, patience, copy, image: before } = self;
+        let (dir, again) = (copy.keep()?, args.apply_command(revert.earlier));
         let mut undo = Revert::new(&before, revert.selects);
         undo.accepted = removals_of_undo(plan);
-        let (kept, command) = (
-            config.dir.to_string_lossy().into_owned(),
-            args.undo_command(&config.dir, &before, undo.accepted),
-        );
+        let (kept, command) = (dir.to_string_lossy(), args.undo_command(&dir, &before, undo.accepted));
         let announce = |out: &mut Output| {
-            out.line("If this command is interrupted, run it again. The state before it is kept, and this leads back to it:")?;
+            out.line(format_args!("If this command is interrupted, continue with:\n  {again}"))?;
+            out.line("The state before it is kept, and this leads back to it:")?;
             out.line(format_args!("  {command}\n"))?;
-            out.object(&json!({ "kind": "kept", "path": kept, "undo": command }))?;
+            out.object(&json!({ "kind": "kept", "path": kept, "undo": command, "continue": again }))?;
             out.flush()
         };
         Exit::FINDINGS.after(announce(out))?;
@@ -131,9 +132,10 @@ impl Cluster {
         runtime.shutdown_background();
         let is_done = outcome.items.iter().all(|(_, standing)| matches!(standing, Standing::Done));
         let exit = if is_done { Exit::SOUND } else { Exit::FINDINGS };
+        let undo = outcome.read_back.as_ref().map(|after| undo.plan(after)).unwrap_or_default();
         exit.after(
-            print_outcome(&outcome, items, revert.accepted, out)
-                .and_then(|()| print_undo(&outcome, &undo, &command, &kept, out)),
+            print_outcome(&outcome, items, revert.accepted, &again, out)
+                .and_then(|()| print_undo(&undo, &command, &kept, out)),
         )
     }
 }
@@ -143,8 +145,8 @@ fn removals_of_undo(plan: &Plan) -> Risks {
     let mut risks = Risks::default();
     for item in plan.items.iter().filter(|item| !item.is_held) {
         match &item.alteration {
-            Alteration::Config(_, _, change) => risks.removes_config |= change.before.is_none(),
-            Alteration::Quota(_, _, change) => risks.removes_config |= change.before.is_none(),
+            Alteration::Config { change, .. } => risks.removes_config |= change.before.is_none(),
+            Alteration::Quota { change, .. } => risks.removes_config |= change.before.is_none(),
             Alteration::CreateAcl(_) => risks.removes_acl = true,
             _ => {}
         }

@@ -9,25 +9,28 @@ use kraftlog_image::{
     Acl, Change, ConfigResource, ConfigValue, Difference, Event, Quota, QuotaEntity, Settings, Topic,
 };
 use serde_json::{Map, Value, json};
+use std::sync::Arc;
 
 pub(super) fn fields(event: &Event<'_>, secrets: Secrets) -> Value {
     match event {
-        Event::TopicCreated(topic, configs) => with_change(
+        Event::TopicCreated { topic, configs, .. } => with_change(
             of_topic(topic),
             Change { before: None, after: Some(definition(topic, *configs, secrets)) },
         ),
-        Event::TopicDeleted(topic, configs) => with_change(
+        Event::TopicDeleted { topic, configs, .. } => with_change(
             of_topic(topic),
             Change { before: Some(definition(topic, *configs, secrets)), after: None },
         ),
-        Event::PartitionsAdded(topic, before) => {
+        Event::PartitionsAdded { topic, before, .. } => {
             let counts = Change { before: Some(*before), after: Some(topic.partition_count()) };
             with_change(of_topic(topic), counts.map(|count| json!({ "partitions": count })))
         }
-        Event::Election(leader, epoch) => json!({ "action": "elected", "nodeId": leader, "epoch": epoch }),
+        Event::Election { leader_id: leader, epoch, .. } => {
+            json!({ "action": "elected", "nodeId": leader, "epoch": epoch })
+        }
         Event::Voters(voters) => json!({ "action": "changed", "voters": voters }),
         Event::UnknownRecord(api_key) => json!({ "apiKey": api_key }),
-        Event::Other(difference) => of_difference(difference, secrets),
+        Event::Difference(difference) => of_difference(difference, secrets),
         _ => json!({}),
     }
 }
@@ -84,10 +87,19 @@ fn of_topic(topic: &Topic) -> Value {
 
 fn definition(topic: &Topic, configs: Option<&Settings<ConfigValue>>, secrets: Secrets) -> Value {
     let configs = configs.into_iter().flat_map(|configs| configs.iter());
+    definition_fields(topic.partition_count(), topic.replication_factor(), configs, secrets)
+}
+
+pub(crate) fn definition_fields<'a>(
+    partitions: usize,
+    replicas: usize,
+    configs: impl Iterator<Item = (&'a Arc<str>, &'a ConfigValue)>,
+    secrets: Secrets,
+) -> Value {
     let configs = configs.map(|(name, value)| {
         (name.to_string(), secrets.config(ConfigResource::TOPIC, name, value.as_str()).into())
     });
-    json!({ "partitions": topic.partition_count(), "replicas": topic.replication_factor(), "configs": Map::from_iter(configs) })
+    json!({ "partitions": partitions, "replicas": replicas, "configs": Map::from_iter(configs) })
 }
 
 fn with_change(mut object: Value, change: Change<Value>) -> Value {

@@ -1,8 +1,8 @@
 //! Prints the selected events, each with its time and its offset.
 
 use super::details::fields;
-pub(crate) use super::moves::At;
-use super::moves::Moves;
+pub(crate) use super::leader_sum::At;
+use super::leader_sum::LeaderSum;
 use super::selection::{About, Kind, Selection};
 use super::sentence::{Sentence, moves_replicas};
 use crate::exit::Failure;
@@ -10,7 +10,7 @@ use crate::output::Output;
 use crate::secrets::Secrets;
 use crate::state::point::{local_time, rfc_3339};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{Change, Difference, Event, Image, Leadership};
+use kraftlog_image::{Broker, Change, Difference, Event, Image, Leadership};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fmt::Display;
@@ -26,8 +26,8 @@ pub(crate) struct Narrator {
     /// Whether each topic is selected. To look up and match its name takes longer than to apply a record.
     topics: HashMap<Uuid, bool>,
     /// The bursts that have ended, and wait for their line.
-    earlier: Option<Moves>,
-    burst: Option<Moves>,
+    earlier: Option<LeaderSum>,
+    burst: Option<LeaderSum>,
     /// The line of a broker that begins to shut down. It waits for the end of its burst.
     cause: Option<BrokerLine>,
     /// While the net result of several records is told: the offset of the first one.
@@ -105,7 +105,7 @@ impl Narrator {
     fn tell_other(&mut self, at: At, event: &Event<'_>, out: &mut Output) -> Result<(), Failure> {
         let mut subject = About::event(event);
         match (event, &mut subject) {
-            (Event::Other(Difference::Partition(_, _, change)), Some((kind, about))) => {
+            (Event::Difference(Difference::Partition(_, _, change)), Some((kind, about))) => {
                 let (before, after) = (change.before.unwrap_or_default(), change.after.unwrap_or_default());
                 let moved = (Some(after.leader).filter(|id| *id != before.leader), before.isr != after.isr);
                 if !moves_replicas(&before, &after) {
@@ -121,15 +121,10 @@ impl Narrator {
                     *kind = Kind::Leader;
                 }
             }
-            (Event::Other(Difference::Broker(_, change)), _) if self.has_sums && self.net_from.is_none() => {
-                let line = BrokerLine {
-                    at,
-                    text: Sentence(event, self.secrets).to_string(),
-                    object: fields(event, self.secrets),
-                };
-                let begins_shutdown = matches!(change, Change { before: Some(before), after: Some(after) }
-                    if after.in_controlled_shutdown && !before.in_controlled_shutdown);
-                return self.tell_broker(line, begins_shutdown, out);
+            (Event::Difference(Difference::Broker(_, change)), _)
+                if self.has_sums && self.net_from.is_none() =>
+            {
+                return self.tell_broker(at, event, *change, out);
             }
             _ => {}
         }
@@ -144,16 +139,25 @@ impl Narrator {
 
     fn tell_broker(
         &mut self,
-        line: BrokerLine,
-        begins_shutdown: bool,
+        at: At,
+        event: &Event<'_>,
+        change: Change<&Broker>,
         out: &mut Output,
     ) -> Result<(), Failure> {
-        let is_own =
-            |burst: &mut Moves| !begins_shutdown && self.cause.is_none() && burst.is_continued_by(line.at);
-        let own = self.burst.take_if(is_own);
+        let line = BrokerLine {
+            at,
+            text: Sentence(event, self.secrets).to_string(),
+            object: fields(event, self.secrets),
+        };
+        let begins_shutdown = matches!(change, Change { before: Some(before), after: Some(after) }
+                    if after.in_controlled_shutdown && !before.in_controlled_shutdown);
+        let can_move_leaders = !matches!(change, Change { before: Some(before), after: Some(after) }
+if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced, &after.log_dirs));
+        let own =
+            self.burst.take_if(|burst| can_move_leaders && self.cause.is_none() && burst.is_continued_by(at));
         self.flush(out)?;
-        if begins_shutdown {
-            (self.burst, self.cause) = (Some(Moves::at(line.at)), Some(line));
+        if begins_shutdown && own.is_none() {
+            (self.burst, self.cause) = (Some(LeaderSum::at(at)), Some(line));
             return Ok(());
         }
         self.print_broker(line, own.unwrap_or_default(), out)
@@ -165,7 +169,7 @@ impl Narrator {
         if self.burst.as_ref().is_some_and(|burst| !burst.is_continued_by(at)) {
             self.end_burst(out)?;
         }
-        let burst = self.burst.get_or_insert_with(|| Moves::at(at));
+        let burst = self.burst.get_or_insert_with(|| LeaderSum::at(at));
         burst.last = at;
         moved.into_iter().for_each(|(leader, changes_isr)| burst.count(leader, changes_isr));
         Ok(())
@@ -186,16 +190,21 @@ impl Narrator {
     }
 
     fn print_earlier(&mut self, out: &mut Output) -> Result<(), Failure> {
-        let Some(moves) = self.earlier.take() else { return Ok(()) };
+        let Some(sum) = self.earlier.take() else { return Ok(()) };
         let mut object = json!({});
-        moves.add_fields(&mut object);
-        self.print(moves.first, moves.text(), || ("leader-sum".to_owned(), object), out)
+        sum.add_fields(&mut object);
+        self.print(sum.first, sum.text(), || ("leader-sum".to_owned(), object), out)
     }
 
-    fn print_broker(&mut self, mut line: BrokerLine, moves: Moves, out: &mut Output) -> Result<(), Failure> {
-        if !moves.is_empty() {
-            line.text = format!("{}: {}", line.text, moves.text());
-            moves.add_fields(&mut line.object);
+    fn print_broker(
+        &mut self,
+        mut line: BrokerLine,
+        sum: LeaderSum,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        if !sum.is_empty() {
+            line.text = format!("{}: {}", line.text, sum.text());
+            sum.add_fields(&mut line.object);
         } else if !self.selection.has(Kind::Broker, About::Cluster) {
             return Ok(());
         }

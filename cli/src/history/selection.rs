@@ -5,16 +5,12 @@ use clap::{Args, ValueEnum};
 use kraftlog_image::{Acl, ConfigResource, Difference, Event, QuotaEntity};
 use std::convert::Infallible;
 
-pub(crate) const TOPIC_RESOURCE: i8 = 2;
-pub(crate) const GROUP_RESOURCE: i8 = 3;
-pub(crate) const PREFIXED: i8 = 4;
-
 /// A change must pass each option that is given, with one of its values.
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "Selection")]
 pub(crate) struct Selection {
     /// Only this topic, its configs, and its ACLs. The wildcards are *, ?, and {a,b}. Can be repeated.
-    #[arg(long, value_name = "NAME", value_parser = pattern)]
+    #[arg(long, value_name = "NAME", value_parser = |text: &str| Ok::<_, Infallible>(Pattern::list(text)))]
     pub(crate) topic: Vec<Pattern>,
     /// Only the ACLs, quotas, and credentials of this principal, as User:alice or alice. With wildcards; can be repeated.
     #[arg(long, value_name = "NAME", value_parser = pattern)]
@@ -77,8 +73,8 @@ impl Selection {
             patterns.is_empty() || patterns.iter().any(test)
         };
         self.has_kind(kind)
-            && any(&self.topic, &|pattern| about.has_resource(TOPIC_RESOURCE, pattern))
-            && any(&self.group, &|pattern| about.has_resource(GROUP_RESOURCE, pattern))
+            && any(&self.topic, &|pattern| about.has_resource(Acl::TOPIC, pattern))
+            && any(&self.group, &|pattern| about.has_resource(Acl::GROUP, pattern))
             && any(&self.principal, &|pattern| about.has_principal(pattern))
     }
 
@@ -119,13 +115,13 @@ impl<'a> About<'a> {
     pub(super) fn event(event: &Event<'a>) -> Option<(Kind, About<'a>)> {
         use Difference as D;
         let difference = match event {
-            Event::TopicCreated(topic, _)
-            | Event::TopicDeleted(topic, _)
-            | Event::PartitionsAdded(topic, _) => {
+            Event::TopicCreated { topic, .. }
+            | Event::TopicDeleted { topic, .. }
+            | Event::PartitionsAdded { topic, .. } => {
                 return Some((Kind::Topic, About::Topic(topic.name())));
             }
-            Event::Election(..) | Event::Voters(_) => return Some((Kind::Controller, About::Cluster)),
-            Event::Other(difference) => difference,
+            Event::Election { .. } | Event::Voters(_) => return Some((Kind::Controller, About::Cluster)),
+            Event::Difference(difference) => difference,
             _ => return None,
         };
         Some(match difference {
@@ -146,14 +142,16 @@ impl<'a> About<'a> {
 
     fn has_resource(self, resource_type: i8, pattern: &Pattern) -> bool {
         match (self, resource_type) {
-            (About::Topic(name), TOPIC_RESOURCE) | (About::Group(name), GROUP_RESOURCE) => {
-                pattern.matches(name)
-            }
+            (About::Topic(name), Acl::TOPIC) | (About::Group(name), Acl::GROUP) => pattern.matches(name),
             (About::Acl(acl), _) => acl.resource_type == resource_type && pattern.matches(&acl.resource_name),
             (About::ReachOf(acl), _) if acl.resource_type == resource_type => {
                 let name = &acl.resource_name;
                 pattern.matches(name)
-                    || if acl.pattern_type == PREFIXED { pattern.may_begin_with(name) } else { name == "*" }
+                    || if acl.pattern_type == Acl::PREFIXED {
+                        pattern.may_begin_with(name)
+                    } else {
+                        name == "*"
+                    }
             }
             _ => false,
         }

@@ -12,17 +12,17 @@ pub(super) struct Sentence<'a>(pub(super) &'a Event<'a>, pub(super) Secrets);
 impl Display for Sentence<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Event::TopicCreated(topic, configs) | Event::TopicDeleted(topic, configs) => {
-                let verb = if matches!(self.0, Event::TopicCreated(..)) { "created" } else { "deleted" };
+            Event::TopicCreated { topic, configs, .. } | Event::TopicDeleted { topic, configs, .. } => {
+                let verb = if matches!(self.0, Event::TopicCreated { .. }) { "created" } else { "deleted" };
                 let configs = configs.map_or(0, |configs| configs.len());
                 let definition =
                     words::definition(topic.partition_count(), topic.replication_factor(), configs);
                 write!(f, "topic {} {verb} ({definition})", Name(topic.name()))
             }
-            Event::PartitionsAdded(topic, before) => {
+            Event::PartitionsAdded { topic, before, .. } => {
                 write!(f, "topic {}: {before} -> {} partitions", Name(topic.name()), topic.partition_count())
             }
-            Event::Election(leader, epoch) => {
+            Event::Election { leader_id: leader, epoch, .. } => {
                 write!(f, "controller {leader} leads the quorum (epoch {epoch})")
             }
             Event::Voters(voters) => write!(f, "the voters are {}", ids(voters.iter().copied())),
@@ -32,7 +32,7 @@ impl Display for Sentence<'_> {
                     "a record of type {api_key} is not known, so its change is missing; use a newer kraftlog"
                 )
             }
-            Event::Other(difference) => of_difference(f, difference, self.1),
+            Event::Difference(difference) => of_difference(f, difference, self.1),
             other => write!(f, "{other:?}"),
         }
     }
@@ -55,7 +55,10 @@ fn of_difference(f: &mut Formatter<'_>, difference: &Difference<'_>, secrets: Se
         D::Acl(_, Change { before: Some(acl), .. }) => write!(f, "ACL removed: {}", words::acl(acl)),
         D::Partition(topic, id, ref change) => {
             write!(f, "topic {}: partition {id}", Name(topic.name()))?;
-            partition(f, &change.before.unwrap_or_default(), &change.after.unwrap_or_default())
+            match (&change.before, &change.after) {
+                (Some(before), Some(after)) => partition(f, before, after),
+                _ => f.write_str(verb(**change, [" added", "", " removed"])),
+            }
         }
         D::ScramCredential(user, change) => {
             let verb = verb(change, ["created", "has a new password", "deleted"]);
@@ -88,7 +91,7 @@ fn partition(f: &mut Formatter<'_>, before: &Partition<'_>, after: &Partition<'_
         return if !after.adding_replicas.is_empty() || !after.removing_replicas.is_empty() {
             write!(f, " begins to move, replicas {old} -> {new}")
         } else if old == new {
-            write!(f, " no longer moves, replicas {new}")
+            write!(f, " no longer sum, replicas {new}")
         } else {
             write!(f, " has moved, replicas {old} -> {new}")
         };

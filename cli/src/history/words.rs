@@ -1,6 +1,5 @@
 //! Names and values in sentences. Whatever a user of the cluster has chosen stays one word, and cannot control a terminal.
 
-use super::selection::PREFIXED;
 use crate::secrets::{REDACTED, Secrets};
 use crate::state::entry;
 use crate::state::names::{OPERATIONS, PERMISSIONS, RESOURCES, printable, word};
@@ -35,7 +34,8 @@ enum Value<'a> {
     Default,
     Secret,
     Unlimited,
-    Duration(i64, &'static str),
+    /// The number, and one of [`DURATIONS`].
+    Duration(i64, (i64, &'static str)),
     Size(i64, &'static str),
     Text(&'a str),
 }
@@ -73,23 +73,25 @@ impl Display for Resource<'_> {
 impl Display for ConfigChange<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let texts = [self.change.before, self.change.after].map(|value| value.map(ConfigValue::as_str));
-        let values = texts.map(|text| text.map_or(Value::Default, |text| self.value(text)));
-        write!(f, "{}: {}", Resource(self.resource), Name(self.name))?;
-        for ((value, text), before) in values.iter().zip(texts).zip([" ", " -> "]) {
-            f.write_str(before)?;
-            value.fmt(f)?;
-            if let (Value::Duration(count, unit), Some(text)) = (value, text)
-                && (self.is_exact || values[0] == values[1])
-                && !DURATIONS.iter().any(|(ms, name)| name == unit && text.parse() == Ok(count * ms))
-            {
-                write!(f, " ({text})")?;
-            }
-        }
-        Ok(())
+        let [before, after] = texts.map(|text| text.map_or(Value::Default, |text| self.value(text)));
+        let is_exact = self.is_exact || before == after;
+        write!(f, "{}: {} ", Resource(self.resource), Name(self.name))?;
+        before.write(texts[0].filter(|_| is_exact), f)?;
+        f.write_str(" -> ")?;
+        after.write(texts[1].filter(|_| is_exact), f)
     }
 }
 
 impl ConfigChange<'_> {
+    /// As in `retention.ms 43 minutes (2592000)`.
+    #[cfg(feature = "observe")]
+    pub(crate) fn result(&self) -> String {
+        let (text, mut result) =
+            (self.change.after.map(ConfigValue::as_str), format!("{} ", Name(self.name)));
+        let _ = text.map_or(Value::Default, |text| self.value(text)).write(text, &mut result);
+        result
+    }
+
     fn value<'v>(&self, text: &'v str) -> Value<'v> {
         if self.secrets.config(self.resource.resource_type, self.name, text) != text {
             return Value::Secret;
@@ -100,7 +102,7 @@ impl ConfigChange<'_> {
             Ok(ms) if self.name.ends_with(".ms") => {
                 // 90 minutes are not 1 hour.
                 let unit = DURATIONS.iter().find(|(unit, _)| ms >= 10 * unit || (ms > 0 && ms % unit == 0));
-                unit.map(|(unit, name)| Value::Duration(ms / unit, name))
+                unit.map(|unit| Value::Duration(ms / unit.0, *unit))
             }
             Ok(bytes) if self.name.ends_with(".bytes") => {
                 let unit = SIZES.iter().find(|(unit, _)| bytes > 0 && bytes % unit == 0);
@@ -112,15 +114,21 @@ impl ConfigChange<'_> {
     }
 }
 
-impl Display for Value<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Value<'_> {
+    /// If the value is rounded, `exact` follows it.
+    fn write(&self, exact: Option<&str>, f: &mut impl fmt::Write) -> fmt::Result {
         match *self {
             Value::Default => f.write_str("default"),
             Value::Secret => f.write_str(REDACTED),
             Value::Unlimited => f.write_str("unlimited"),
-            Value::Duration(count, unit) => Count(count, unit).fmt(f),
+            Value::Duration(count, (unit_ms, unit)) => {
+                write!(f, "{}", Count(count, unit))?;
+                exact
+                    .filter(|text| text.parse() != Ok(count * unit_ms))
+                    .map_or(Ok(()), |text| write!(f, " ({text})"))
+            }
             Value::Size(count, unit) => write!(f, "{count} {unit}"),
-            Value::Text(text) => Name(text).fmt(f),
+            Value::Text(text) => write!(f, "{}", Name(text)),
         }
     }
 }
@@ -147,12 +155,12 @@ pub(crate) fn quota_change(entity: &QuotaEntity, name: &str, change: Change<Quot
     )
 }
 
-/// As in `allow User:alice to READ topic payments`.
+/// As in `allow User:alice READ on topic payments`.
 pub(crate) fn acl(acl: &Acl) -> String {
     let [permission, resource] = [word(PERMISSIONS, acl.permission_type), word(RESOURCES, acl.resource_type)]
         .map(|word| word.to_lowercase().replace('_', " "));
     let (prefix, name) =
-        (if acl.pattern_type == PREFIXED { " with the prefix" } else { "" }, Name(&acl.resource_name));
+        (if acl.pattern_type == Acl::PREFIXED { " with the prefix" } else { "" }, Name(&acl.resource_name));
     let host = if acl.host == "*" { String::new() } else { format!(" from {}", Name(&acl.host)) };
     format!(
         "{permission} {} {} on {resource}{prefix} {name}{host}",

@@ -3,24 +3,27 @@
 use crate::backup::sources::ReadArgs;
 use crate::exit::{Exit, Failure};
 use crate::history::selection::{About, Kind, Selection};
+use crate::history::words::Name;
 use crate::observe::connection::ConnectionArgs;
 use crate::restore::shell::{absolute, option, program, quote_printable};
 use crate::state::point::{self, Point};
 use crate::state::threads::Threads;
+use crate::state::wildcards::Pattern;
 use clap::{Args, value_parser};
-use kraftlog_image::Image;
+use kraftlog_image::{ConfigResource, Image};
 use kraftlog_replica::revert::{Risks, Subject};
 use std::path::{Path, PathBuf};
 
 const RISKS: &str = "Changes that need their own option";
+const KINDS: &str = "Only these kinds, separated by commas: topic, config, topic-config, group-config, client-metrics, acl, quota";
 const TIMEOUT_SECONDS: u32 = 120;
 
 #[derive(Args)]
-#[command(after_help = point::HELP)]
+#[command(after_help = point::HELP, mut_arg("kind", |arg| arg.hide_possible_values(true).help(KINDS)))]
 pub(crate) struct RevertArgs {
     /// What has the earlier state: a log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
     pub(crate) source: PathBuf,
-    /// The earlier state. For a line of `history`, that is its offset minus one. Default: the end of SOURCE.
+    /// The earlier state: the offset before the first wrong change in `history`, or a time before it. Default: the end of SOURCE.
     #[arg(long, value_name = "OFFSET|TIME")]
     pub(crate) at: Option<Point>,
     /// Apply the plan.
@@ -107,6 +110,25 @@ impl RevertArgs {
             && about.is_some_and(|(kind, about)| self.selection.has(kind, about))
     }
 
+    /// One sentence for each selected name that the state does not have. It may be mistyped.
+    pub(crate) fn unknown_names(&self, earlier: &Image) -> Vec<String> {
+        let is_unknown =
+            |pattern: &&Pattern| !earlier.topics().iter().any(|topic| pattern.matches(topic.name()));
+        let topics = self.selection.topic.iter().filter(is_unknown).map(|pattern| {
+        format!("That state has no topic {}. Check the name; if it was deleted by then, name an earlier point.", Name(pattern.as_str()))
+    });
+        let of_brokers = Vec::from_iter(
+            earlier.configs().iter().filter(|(resource, _)| resource.resource_type == ConfigResource::BROKER),
+        );
+        let configs = self
+            .broker_config
+            .iter()
+            .filter(|name| of_brokers.iter().all(|(_, configs)| configs.get(name.as_str()).is_none()));
+        topics
+            .chain(configs.map(|name| format!("That state has no config {} of brokers.", Name(name))))
+            .collect()
+    }
+
     pub(crate) fn accepted(&self) -> Risks {
         let mut risks = Risks::default();
         (risks.removes_config, risks.removes_acl, risks.deletes_records) =
@@ -161,8 +183,13 @@ impl RevertArgs {
 }
 
 /// The options that accept these risks.
-pub(crate) fn options(risks: Risks) -> impl Iterator<Item = &'static str> {
+fn options(risks: Risks) -> impl Iterator<Item = &'static str> {
     marks(risks).map(|(_, option)| option)
+}
+
+/// Those of them that were not given.
+pub(super) fn missing_options(risks: Risks, accepted: Risks) -> impl Iterator<Item = &'static str> {
+    options(risks).filter(move |option| options(accepted).all(|given| given != *option))
 }
 
 /// What each of these risks is, and its option.

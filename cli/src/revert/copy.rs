@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 
 const KEPT_PREFIX: &str = "kraftlog.before-revert-";
 
-pub(crate) struct Copy {
+pub(crate) struct ClusterCopy {
     temporary: TemporaryDir,
 }
 
-impl Copy {
+impl ClusterCopy {
     /// `advice` says how to name another parent.
-    pub(crate) fn create_in(parent: &Path, advice: &str) -> Result<Copy, Failure> {
+    pub(crate) fn create_in(parent: &Path, advice: &str) -> Result<ClusterCopy, Failure> {
         let temporary =
             parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
                 let parent = printable(&parent.to_string_lossy());
@@ -25,15 +25,15 @@ impl Copy {
                     format!("could not create a directory in {parent}: {error}; {advice}"),
                 )
             })?;
-        Ok(Copy { temporary })
+        Ok(ClusterCopy { temporary })
     }
 
     pub(crate) fn dir(&self) -> PathBuf {
         self.temporary.path().join("copy")
     }
 
-    /// Gives the closed copy a durable name of its own, and returns that.
-    pub(crate) fn keep(self) -> Result<PathBuf, Failure> {
+    /// Gives the closed copy a durable name of its own, and returns that. [`dir`](ClusterCopy::dir) is then free for the next one.
+    pub(crate) fn keep(&self) -> Result<PathBuf, Failure> {
         let (path, time) = (self.temporary.path(), Timestamp::now().strftime("%Y%m%dT%H%M%SZ"));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let (disk, parent) = (PortableDisk::new(), disk::parent(path));

@@ -1,16 +1,16 @@
 //! The items of a revert as lines: in the plan, and with what has become of them.
 
-use super::args::{marks, options};
+use super::args::{marks, missing_options};
 use crate::exit::{Failure, chain};
 use crate::history::selection::{About, Kind};
 use crate::history::words::{self, ConfigChange, Name};
-use crate::history::{acl_fields, config_fields, quota_fields};
+use crate::history::{acl_fields, config_fields, definition_fields, quota_fields};
 use crate::output::Output;
 use crate::secrets::{REDACTED, Secrets};
 use crate::state::names::printable;
 use kraftlog_image::{Change, ConfigResource, ConfigValue};
 use kraftlog_replica::revert::{Alteration, Item, Plan, Refusal, Risks, Standing};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 pub(crate) struct Items<'a> {
@@ -18,11 +18,13 @@ pub(crate) struct Items<'a> {
     accepted: Risks,
     /// The secret values of the plan. Kafka quotes a value that it refuses.
     hidden: BTreeSet<&'a str>,
+    /// The topics that the plan creates. A large one grows in several steps.
+    created: BTreeSet<&'a str>,
 }
 
 impl<'a> Items<'a> {
     pub(crate) fn new(plan: &'a Plan, secrets: Secrets, accepted: Risks) -> Items<'a> {
-        let mut hidden = BTreeSet::new();
+        let (mut hidden, mut created) = (BTreeSet::new(), BTreeSet::new());
         let mut add = |resource_type, name: &str, value: &'a ConfigValue| {
             let value = value.as_str();
             hidden.extend(
@@ -31,18 +33,19 @@ impl<'a> Items<'a> {
         };
         for item in &plan.items {
             match &item.alteration {
-                Alteration::Config(resource, name, change) => change
+                Alteration::Config { resource, name, change, .. } => change
                     .before
                     .iter()
                     .chain(&change.after)
                     .for_each(|value| add(resource.resource_type, name, value)),
-                Alteration::CreateTopic(_, configs) => {
+                Alteration::CreateTopic { new, configs, .. } => {
+                    created.insert(&*new.topic);
                     configs.iter().for_each(|(name, value)| add(ConfigResource::TOPIC, name, value))
                 }
                 _ => {}
             }
         }
-        Items { secrets, accepted, hidden }
+        Items { secrets, accepted, hidden, created }
     }
 
     pub(crate) fn print_planned(&self, item: &Item, out: &mut Output) -> Result<(), Failure> {
@@ -66,7 +69,7 @@ impl<'a> Items<'a> {
                 ("unknown", Some(format!("the controller has not confirmed it: {}", chain(fault))))
             }
             Standing::AwaitsAcls => {
-                ("left", Some("no ACL is removed while another one could not be created".to_owned()))
+                ("left", Some("it waits for another change of an ACL, which is not done".to_owned()))
             }
             Standing::NotPlanned => ("left", Some("the cluster has changed during the revert".to_owned())),
             _ => ("left", Some("it was not sent".to_owned())),
@@ -83,39 +86,55 @@ impl<'a> Items<'a> {
     ) -> Result<(), Failure> {
         let (kind, text, mut object) = self.describe(&item.alteration);
         let mut notes = Vec::from_iter(marks(item.risks).map(|(mark, option)| {
-            if options(self.accepted).any(|given| given == option) {
-                mark.to_owned()
-            } else {
+            if missing_options(item.risks, self.accepted).any(|missing| missing == option) {
                 format!("{mark}: needs {option}")
+            } else {
+                mark.to_owned()
             }
         }));
-        if status == "held" && self.accepted.cover(item.risks) {
+        if matches!(&item.alteration, Alteration::AddPartitions(new) if !self.created.contains(&*new.topic)) {
+            notes.push("cannot be undone, and keys go to other partitions".to_owned());
+        }
+        if let Some(acl) = &item.needs_acl {
+            notes.push(format!("may open too much alone: also select {}", words::acl(acl)));
+        } else if status == "held" && self.accepted.cover(item.risks) {
             notes.push("only together with the other configs of its owner".to_owned());
         }
-        let notes = String::from_iter(notes.iter().map(|note| format!("   [{note}]")));
-        out.line(format_args!("  {status:7}  {text}{notes}"))?;
+        let marks = String::from_iter(notes.iter().map(|note| format!("   [{note}]")));
+        out.line(format_args!("  {status:7}  {text}{marks}"))?;
+        if let Alteration::CreateTopic { new, configs, .. } = &item.alteration
+            && !configs.is_empty()
+        {
+            let resource = &ConfigResource::topic(&new.topic);
+            let configs = configs.iter().map(|(name, value)| {
+                let change = Change { before: None, after: Some(value) };
+                ConfigChange { resource, name, change, secrets: self.secrets, is_exact: true }.result()
+            });
+            out.line(format_args!("           with {}", Vec::from_iter(configs).join("; ")))?;
+        }
         reason.iter().try_for_each(|reason| out.line(format_args!("           {}", printable(reason))))?;
         (object["kind"], object["text"], object["status"]) = (kind.name().into(), text.into(), status.into());
-        (object["needs"], object["reason"]) = (options(item.risks).collect(), reason.into());
+        object["notes"] = notes.into();
+        (object["needs"], object["reason"]) =
+            (missing_options(item.risks, self.accepted).collect(), reason.into());
         out.object(&object)
     }
 
     fn describe(&self, alteration: &Alteration) -> (Kind, String, Value) {
         let secrets = self.secrets;
         match alteration {
-            Alteration::Config(resource, name, Change { before, after }) => {
+            Alteration::Config { resource, name, change: Change { before, after }, .. } => {
                 let change = Change { before: before.as_ref(), after: after.as_ref() };
                 let text = ConfigChange { resource, name, change, secrets, is_exact: true }.to_string();
                 (About::config(resource).0, text, config_fields(resource, name, change, secrets))
             }
-            Alteration::CreateTopic(new, configs) => {
+            Alteration::CreateTopic { new, configs, .. } => {
                 let definition =
                     words::definition(new.ids.len(), new.replicas.unsigned_abs().into(), configs.len());
                 let place = if new.assignment.is_some() { "on its old brokers" } else { "placed anew" };
-                let configs = configs.iter().map(|(name, value)| {
-                    (name.to_string(), secrets.config(ConfigResource::TOPIC, name, value.as_str()).into())
-                });
-                let after = json!({ "partitions": new.ids.end, "replicas": new.replicas, "configs": Map::from_iter(configs) });
+                let configs = configs.iter().map(|(name, value)| (name, value));
+                let after =
+                    definition_fields(new.ids.len(), new.replicas.unsigned_abs().into(), configs, secrets);
                 let object = json!({ "action": "added", "topic": new.topic, "after": after, "assignment": new.assignment });
                 (Kind::Topic, format!("create topic {} ({definition}), {place}", Name(&new.topic)), object)
             }
@@ -129,7 +148,7 @@ impl<'a> Items<'a> {
                     object,
                 )
             }
-            Alteration::Quota(entity, name, change) => {
+            Alteration::Quota { entity, name, change, .. } => {
                 (Kind::Quota, words::quota_change(entity, name, *change), quota_fields(entity, name, *change))
             }
             Alteration::CreateAcl(acl) => (
@@ -154,13 +173,13 @@ impl<'a> Items<'a> {
                 return format!("{reason} (raise --timeout, or the quota controller_mutation_rate)");
             }
             _ if !refusal.lacks_acl() => return reason,
-            Alteration::Config(resource, ..) if resource.resource_type == ConfigResource::TOPIC => {
+            Alteration::Config { resource, .. } if resource.resource_type == ConfigResource::TOPIC => {
                 "AlterConfigs on this topic"
             }
-            Alteration::Config(resource, ..) if resource.resource_type == ConfigResource::GROUP => {
+            Alteration::Config { resource, .. } if resource.resource_type == ConfigResource::GROUP => {
                 "AlterConfigs on this group"
             }
-            Alteration::CreateTopic(..) => "Create on this topic",
+            Alteration::CreateTopic { .. } => "Create on this topic",
             Alteration::AddPartitions(_) => "Alter on this topic",
             Alteration::CreateAcl(_) | Alteration::DeleteAcl(_) => "Alter on the cluster",
             _ => "AlterConfigs on the cluster",

@@ -5,4 +5,5 @@ pub(crate) mod copy;
 pub(crate) mod failure;
 pub(crate) mod items;
 pub(crate) mod remarks;
+pub(crate) mod source;
 pub(crate) mod summary;

@@ -1,10 +1,10 @@
 //! What a revert does not bring back, and what it leaves as it is.
 
 use crate::exit::Failure;
-use crate::history::words::{self, Name, Resource};
+use crate::history::words::{self, Count, Name, Resource};
 use crate::output::Output;
 use crate::state::names::{MECHANISMS, word};
-use kraftlog_image::ScramUser;
+use kraftlog_image::{Change, ScramUser};
 use kraftlog_replica::revert::{Alteration, Plan, Remark};
 use serde_json::json;
 
@@ -32,7 +32,7 @@ const REPLACED: Section = Section(
     "replacedTopics",
     "The records and the group offsets of topics that were deleted and created again",
     &[
-        "The newer topic gets the old configs and partitions. Keys then go to other partitions, and no request removes a partition.",
+        "The changes below go to the newer topic with that name. It keeps its records.",
         "The *-delete directories of the old one last only 60 seconds. With them, `kraftlog restore --at` brings it back: see docs/undo.md.",
     ],
 );
@@ -43,11 +43,8 @@ const LOST: [&Section; 4] = [&DELETED, &NOT_COPIED, &REPLACED, &PASSWORDS];
 const NEWER_TOPICS: Section = Section("newerTopics", "Newer topics, with their configs", &[]);
 const NEWER_PARTITIONS: Section = Section("newerPartitions", "Newer partitions of", &[]);
 const NEWER_USERS: Section = Section("newerUsers", "Newer SCRAM users", &[]);
-const MOVED: Section = Section(
-    "movedReplicas",
-    "The places and the number of the replicas of",
-    &["kafka-reassign-partitions.sh changes them."],
-);
+const MOVED: Section =
+    Section("movedReplicas", "The replicas of", &["kafka-reassign-partitions.sh changes them."]);
 const INTERNAL: Section = Section("internalTopics", "Kafka's own topics, which the brokers create", &[]);
 const UNUSABLE: Section =
     Section("unusableConfigs", "Configs of Kafka 3.x, or with the ids of other brokers", &[]);
@@ -59,7 +56,7 @@ const BROKER_CONFIGS: Section = Section(
 const WIDER_ACLS: Section = Section(
     "widerAcls",
     "ACLs that also apply to other names",
-    &["To revert one, select it by its own name or prefix."],
+    &["To revert one, select it by its own name or prefix. The name * is written as '\\*'."],
 );
 const STAYING: [&Section; 8] = [
     &NEWER_TOPICS,
@@ -115,7 +112,10 @@ fn of_remark(remark: &Remark, is_other_cluster: bool) -> Option<(&'static Sectio
         Remark::ReplacedTopic(name) => (&REPLACED, name),
         Remark::NewerTopic(name) => (&NEWER_TOPICS, name),
         Remark::NewerPartitions(name) => (&NEWER_PARTITIONS, name),
-        Remark::MovedReplicas(name) => (&MOVED, name),
+        Remark::MovedReplicas(name) => return Some((&MOVED, format!("{} (moved)", Name(name)))),
+        Remark::ReplicationFactor(name, Change { before: Some(now), after: Some(earlier) }) => {
+            return Some((&MOVED, format!("{} (has {}, had {earlier})", Name(name), Count(*now, "replica"))));
+        }
         Remark::InternalTopic(name) => (&INTERNAL, name),
         Remark::ScramCredential(name) => return Some((&PASSWORDS, user(name))),
         Remark::NewerScramCredential(name) => return Some((&NEWER_USERS, user(name))),
@@ -129,7 +129,7 @@ fn of_remark(remark: &Remark, is_other_cluster: bool) -> Option<(&'static Sectio
 
 fn of_near(alteration: &Alteration) -> Option<(&'static Section, String)> {
     match alteration {
-        Alteration::Config(resource, name, _) => {
+        Alteration::Config { resource, name, .. } => {
             Some((&BROKER_CONFIGS, format!("{} of {}", Name(name), Resource(resource))))
         }
         Alteration::CreateAcl(acl) => Some((&WIDER_ACLS, format!("{} (removed)", words::acl(acl)))),

@@ -1,6 +1,6 @@
 //! The lines around the items of a revert: the two states, the counts, and the next steps.
 
-use super::args::{RevertArgs, options};
+use super::args::{RevertArgs, missing_options};
 use super::items::Items;
 use crate::exit::{Failure, chain};
 use crate::history::words::Count;
@@ -11,14 +11,21 @@ use kraftlog_image::Image;
 use kraftlog_replica::revert::{Item, Outcome, Plan, Remark, Revert, Risks, Standing};
 use serde_json::json;
 
-pub(crate) fn print_states(earlier: &Image, live: &Image, out: &mut Output) -> Result<(), Failure> {
+pub(crate) fn print_states(
+    args: &RevertArgs,
+    earlier: &Image,
+    live: &Image,
+    out: &mut Output,
+) -> Result<(), Failure> {
     let (to, from) = (earlier.provenance(), live.provenance());
     let (offset, live_offset) = (to.end_offset - 1, from.end_offset - 1);
     out.line(format_args!(
         "Back to the state at offset {offset}, {}. The cluster is at offset {live_offset}.",
         local_time(to.timestamp_ms)
     ))?;
-    out.object(&json!({ "kind": "states", "offset": offset, "timestamp": to.timestamp_ms, "clusterOffset": live_offset }))
+    let notes = args.unknown_names(earlier);
+    notes.iter().try_for_each(|note| out.line(note))?;
+    out.object(&json!({ "kind": "states", "notes": notes, "offset": offset, "timestamp": to.timestamp_ms, "clusterOffset": live_offset }))
 }
 
 pub(crate) fn print_plan(
@@ -58,7 +65,7 @@ pub(crate) fn print_plan(
     let command = (!plan.items.is_empty()).then(|| args.apply_command(revert.earlier));
     command
         .iter()
-        .filter(|_| !args.yes)
+        .filter(|_| !args.yes && planned > 0)
         .try_for_each(|command| out.line(format_args!("To apply the plan:\n  {command}")))?;
     out.object(
         &json!({ "kind": "plan", "planned": planned, "held": held.len(), "needs": needs, "apply": command }),
@@ -70,13 +77,14 @@ pub(crate) fn print_outcome(
     outcome: &Outcome,
     items: &Items<'_>,
     accepted: Risks,
+    again: &str,
     out: &mut Output,
 ) -> Result<(), Failure> {
     // What is left comes last, where it is seen.
     let (done, left): (Vec<_>, Vec<_>) =
         outcome.items.iter().partition(|(_, standing)| matches!(standing, Standing::Done));
     done.iter().chain(&left).try_for_each(|(item, standing)| items.print_result(item, standing, out))?;
-    out.line(format_args!("\n{} done and read back, {} left.", Count(done.len(), "change"), left.len()))?;
+    out.line(format_args!("\n{} done and read back, {} not done.", Count(done.len(), "change"), left.len()))?;
     let unread = outcome.read_back.as_ref().err().map(|error| printable(&chain(error)));
     unread
         .iter()
@@ -85,35 +93,29 @@ pub(crate) fn print_outcome(
         left.iter().filter(|(_, standing)| matches!(standing, Standing::Held)).map(|(item, _)| item),
     );
     if held.len() < left.len() {
-        out.line("Run this command again when the cause is gone. It sends only what still differs.")?;
+        out.line(format_args!("When the cause is gone, this sends what still differs:\n  {again}"))?;
     }
     let needs = print_needs(&held, accepted, out)?;
-    out.object(&json!({ "kind": "result", "done": done.len(), "left": left.len(), "held": held.len(), "needs": needs, "readError": unread }))
+    out.object(&json!({ "kind": "result", "done": done.len(), "notDone": left.len(), "held": held.len(), "needs": needs, "readError": unread }))
 }
 
 /// Also returns the options.
 fn print_needs(held: &[&Item], accepted: Risks, out: &mut Output) -> Result<Vec<&'static str>, Failure> {
-    let all = held.iter().fold(Risks::default(), |risks, item| risks.and(item.risks));
-    let needs = Vec::from_iter(options(all).filter(|option| options(accepted).all(|given| given != *option)));
+    let all = held.iter().fold(Risks::default(), |risks, item| risks.union(item.risks));
+    let needs = Vec::from_iter(missing_options(all, accepted));
     if !needs.is_empty() {
         out.line(format_args!("To include what is held, add: {}", needs.join(" ")))?;
     }
     Ok(needs)
 }
 
-pub(crate) fn print_undo(
-    outcome: &Outcome,
-    undo: &Revert<'_>,
-    command: &str,
-    kept: &str,
-    out: &mut Output,
-) -> Result<(), Failure> {
-    let plan = outcome.read_back.as_ref().map(|after| undo.plan(after)).unwrap_or_default();
+/// `plan` is that of the undo.
+pub(crate) fn print_undo(plan: &Plan, command: &str, kept: &str, out: &mut Output) -> Result<(), Failure> {
     let deleting = plan.items.iter().filter(|item| item.risks.deletes_records).count();
     out.line(format_args!("To undo this revert, except for its new topics and partitions:\n  {command}"))?;
     if deleting > 0 {
         out.line(format_args!(
-            "The undo holds {} that may delete records, unless you add --allow-record-loss.",
+            "That command skips {} that may delete records. With --allow-record-loss, it skips none.",
             Count(deleting, "change")
         ))?;
     }

@@ -15,6 +15,15 @@ impl Pattern {
         Pattern { text: text.to_owned(), regex: wildcards(text) }
     }
 
+    /// For names without commas: `a,b` is also `{a,b}`.
+    pub(crate) fn list(text: &str) -> Pattern {
+        let is_list = text.contains(',') && !text.contains('{');
+        Pattern {
+            text: text.to_owned(),
+            regex: if is_list { wildcards(&format!("{{{text}}}")) } else { wildcards(text) },
+        }
+    }
+
     pub(crate) fn as_str(&self) -> &str {
         &self.text
     }
@@ -27,7 +36,7 @@ impl Pattern {
 
     /// True if it may match a name that begins like this.
     pub(crate) fn may_begin_with(&self, prefix: &str) -> bool {
-        let start = self.text.split(['*', '?', '{']).next().unwrap_or_default();
+        let start = self.text.split(['*', '?', '{', ',']).next().unwrap_or_default();
         start.starts_with(prefix) || (self.regex.is_some() && prefix.starts_with(start))
     }
 }

@@ -5,13 +5,18 @@ use kraftlog::verify::{Progress, Task};
 
 /// Shows a bar on standard error while `work` runs, if that is a terminal.
 pub(crate) fn with_bar<T>(work: impl FnOnce(&(dyn Fn(Progress) + Sync)) -> T) -> T {
+    with_bar_at_hand(|_, progress| work(progress))
+}
+
+/// The same for work that prints, and must hide the bar for that.
+pub(crate) fn with_bar_at_hand<T>(work: impl FnOnce(&ProgressBar, &(dyn Fn(Progress) + Sync)) -> T) -> T {
     let bar = ProgressBar::no_length();
     if let Ok(style) =
         ProgressStyle::with_template("{msg:11} {bar:30} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
     {
         bar.set_style(style);
     }
-    let result = work(&|progress| match progress {
+    let result = work(&bar, &|progress| match progress {
         Progress::Begin(task, bytes) => {
             bar.reset();
             bar.set_length(bytes);

@@ -53,7 +53,7 @@ pub enum Passage<'a> {
         /// What has happened.
         event: Event<'a>,
     },
-    /// The records between two states cannot be read.
+    /// The records between two states cannot be read. A part of them may be outside of `since` and `until`.
     #[non_exhaustive]
     Gap {
         /// The place of the state before it.
@@ -66,10 +66,25 @@ pub enum Passage<'a> {
     /// The files have damage, or could not be checked.
     Doubt(&'a Finding),
     /// A snapshot or a record cannot be used. The reading continues with a later snapshot.
-    Passed(&'a StateError),
+    Skipped(&'a StateError),
 }
 
 /// Reads the changes of one history, from one directory or from several that follow each other. Its memory is that of the state.
+///
+/// ```no_run
+/// use kraftlog::image::Event;
+/// use kraftlog::io::{PortableDisk, rt::block_on};
+/// use kraftlog::offline::{ChangeOptions, ChangeReader, Passage};
+///
+/// let mut reader = ChangeReader::new(ChangeOptions::default());
+/// block_on(reader.read(&*PortableDisk::new(), "/var/lib/kafka".as_ref(), None, &|_progress| {}, |passage| {
+///     if let Passage::Change { offset, event: Event::TopicDeleted { topic, .. }, .. } = passage {
+///         println!("{} was deleted at offset {offset}", topic.name());
+///     }
+///     std::ops::ControlFlow::Continue(())
+/// }))?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct ChangeReader {
     options: ChangeOptions,
@@ -125,7 +140,7 @@ impl ChangeReader {
     /// on to the next call.
     ///
     /// # Errors
-    /// [`StateError`], if the files have no state, or no snapshot follows a record that does not fit. What was visited before is valid.
+    /// [`StateError`], if the files have no state, or no snapshot follows records that are missing or do not fit. What was visited before is valid.
     ///
     /// # Cancel safety
     /// Dropping the future has no effect on the files.
@@ -164,8 +179,11 @@ impl ChangeReader {
                 let (id, path) = match (next, failure.take()) {
                     (_, Some(error @ StateError::Io(_))) | (None, Some(error)) => return Err(error),
                     (None, None) => return Ok(()),
-                    (Some(next), passed) => {
-                        self.is_done |= passed.is_some_and(|error| visit(Passage::Passed(&error)).is_break());
+                    // The gap says it.
+                    (Some(next), Some(StateError::Missing { .. })) => next,
+                    (Some(next), skipped) => {
+                        self.is_done |=
+                            skipped.is_some_and(|error| visit(Passage::Skipped(&error)).is_break());
                         next
                     }
                 };
@@ -202,7 +220,7 @@ impl ChangeReader {
         }
         let mut failure: Option<StateError> = None;
         for snapshot in earlier.into_iter().rev().chain(later) {
-            self.is_done |= failure.take().is_some_and(|error| visit(Passage::Passed(&error)).is_break());
+            self.is_done |= failure.take().is_some_and(|error| visit(Passage::Skipped(&error)).is_break());
             let image = match snapshot {
                 Some((id, path)) => image_of(load, *id, path).await,
                 None => Ok(Image::default()),
@@ -265,14 +283,23 @@ impl ChangeReader {
             Task::Replay,
             chain.runs.iter().map(|run| run.bytes.end - run.bytes.start).sum(),
         ));
-        let mut segment = PathBuf::new();
+        let (mut segment, mut missing) = (PathBuf::new(), None);
         let read = chain.read_log(load.disk, load.progress, |path, _, batch| {
             let (header, at) = (batch.header(), self.position.unwrap_or_default());
             // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
             if header.last_offset() < at.end_offset || header.leader_epoch < at.epoch {
                 return Ok(());
             }
-            if header.base_offset > at.end_offset || header.base_offset >= end.0 {
+            if at.end_offset >= end.0 {
+                return Err(None);
+            }
+            if header.base_offset > at.end_offset {
+                let offsets = Offset(at.end_offset)..Offset(header.base_offset);
+                missing = Some(StateError::Missing {
+                    path: path.to_path_buf(),
+                    damage: damage_at(files, offsets.start).map(Box::new),
+                    offsets,
+                });
                 return Err(None);
             }
             if path.as_os_str() != segment {
@@ -288,7 +315,7 @@ impl ChangeReader {
             Err(Stop::Visitor(failure)) => failure,
             Err(stop) => return Err(stop.into_io(&chain).into()),
         };
-        failure.map_or(Ok(()), |source| {
+        failure.map_or(missing.map_or(Ok(()), Err), |source| {
             self.journal = None;
             Err(StateError::Replay { path: segment, source })
         })
@@ -315,11 +342,12 @@ impl ChangeReader {
                 }
             })?;
         } else {
-            journal.pass(batch)?;
+            journal.skip(batch)?;
         }
         let position = self.position.get_or_insert_default();
         (position.end_offset, position.epoch, position.timestamp_ms) =
             (header.next_offset(), header.leader_epoch, time_ms);
+        self.is_done |= self.is_after_until(header.next_offset(), time_ms);
         Ok(())
     }
 

@@ -52,6 +52,8 @@ pub struct State {
     pub doubts: Vec<Finding>,
     /// From `meta.properties`. A single file has none.
     pub cluster_id: Option<String>,
+    /// The offsets of the batch, if the point is inside one. The cluster never had such a state.
+    pub split_batch: Option<Range<Offset>>,
 }
 
 /// Why there is no state.
@@ -170,6 +172,7 @@ async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State
         is_after_time: false,
         segment: PathBuf::new(),
         staged_epoch: i32::MIN,
+        split_batch: None,
     };
     log.read(load, &chain).await.map_err(|error| match error {
         StateError::Missing { path, offsets, .. } => {
@@ -186,7 +189,16 @@ async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State
     doubts.retain(|doubt| Some(doubt) != stopped_at.as_ref());
     let open_transaction = log.replayer.open_transaction().map(Offset);
     let (image, cluster_id) = (log.replayer.image().clone(), report.cluster_id.clone());
-    Ok(State { image, end, open_transaction, is_at_point, stopped_at, doubts, cluster_id })
+    Ok(State {
+        image,
+        end,
+        open_transaction,
+        is_at_point,
+        stopped_at,
+        doubts,
+        cluster_id,
+        split_batch: log.split_batch,
+    })
 }
 
 impl StateFiles {
@@ -247,6 +259,7 @@ struct Log {
     segment: PathBuf,
     /// The epoch of the last staged batch that ends outside a transaction.
     staged_epoch: i32,
+    split_batch: Option<Range<Offset>>,
 }
 
 impl Log {
@@ -307,6 +320,9 @@ impl Log {
         self.is_after_time = matches!(self.point, Point::TimeMs(time) if header.max_timestamp > time);
         if self.is_after_time {
             return Ok(());
+        }
+        if self.end_offset() < header.next_offset() {
+            self.split_batch = Some(Offset(header.base_offset)..Offset(header.next_offset()));
         }
         let applied = self.replayer.stage_batch_before(batch, self.end_offset());
         if self.replayer.open_transaction().is_none() {

@@ -3,23 +3,21 @@
 //! Each round reads the state of the cluster, plans again, and sends what is in both plans. So a lost answer does no harm, each risk is
 //! judged on the present values, and nothing is sent that the first plan has not shown. An item is done only if a state has its result.
 
-use super::live::{Live, RevertError};
+use super::live::{Live, PATIENCE_MAX, RevertError};
 use super::outcome::{Outcome, Standing};
 use super::plan::{Item, Plan, Revert};
-use super::requests::first_request;
+use super::requests::first_request_len;
+use super::stage::Stage;
 use super::target::{Indexed, Target};
 use crate::config::ObserverConfig;
 use crate::error::ControllerFault;
 use crate::net::{Network, Tcp};
-use crate::wire::{Address, Alteration, Api, Request, Response};
+use crate::wire::{Address, Alteration, Request, Response};
 use kraftlog::Leader;
 use kraftlog::image::Image;
 use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
-
-/// Kafka's limit for a throttle is far below this.
-const THROTTLE_MAX: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 struct Run<'a, P> {
     revert: &'a Revert<'a>,
@@ -39,7 +37,8 @@ impl Revert<'_> {
     /// Applies a plan of this revert to the cluster of `config`, and reads the result back. It follows a new leader, and waits while it is
     /// throttled. It gives up after `patience` without any progress. `progress` gets the number of items that were just accepted.
     ///
-    /// The directory of `config` should be that of [`live_state`](super::live_state): it then has the states before and after.
+    /// `config` must name the id of the cluster for which the plan was made; otherwise nothing is sent. Give it a new directory, so that the
+    /// copy of [`live_state`](super::live_state) keeps the state before the revert.
     ///
     /// # Panics
     /// As [`live_state`](super::live_state).
@@ -53,6 +52,7 @@ impl Revert<'_> {
         patience: Duration,
         progress: impl FnMut(usize),
     ) -> Outcome {
+        let patience = patience.min(PATIENCE_MAX);
         let first =
             |item: &Item| (item.clone(), if item.is_held { Standing::Held } else { Standing::NotSent });
         let mut run = Run {
@@ -66,10 +66,14 @@ impl Revert<'_> {
             throttled_until: Instant::now(),
             has_sent: false,
         };
-        // The state before the revert is durable already, so a failed close loses nothing.
+        assert_eq!(run.places.len(), run.items.len(), "each item of a plan has its own target");
+        if config.cluster_id.is_none() {
+            return Outcome { items: run.items, read_back: Err(RevertError::NoClusterId) };
+        }
+        // Nobody needs this copy afterwards, so a failed close loses nothing.
         let (read_back, _) =
             Live::beside(config, patience, |_| {}, async |live| run.rounds(live).await).await;
-        Outcome { items: run.items, read_back, has_sent: run.has_sent }
+        Outcome { items: run.items, read_back }
     }
 }
 
@@ -78,7 +82,8 @@ impl<P: FnMut(usize)> Run<'_, P> {
         let mut has_new_acls = false;
         loop {
             let (image, leader, address) = live.state().await?;
-            let (pending, unplanned) = self.compare(&image, has_new_acls);
+            self.mark_done(&image);
+            let (pending, unplanned) = self.plan_again(&image, has_new_acls);
             let has_time = Instant::now().max(self.throttled_until) < self.deadline || !self.has_sent;
             if pending.is_empty() || !has_time {
                 self.items.extend(unplanned.into_iter().map(|item| (item, Standing::NotPlanned)));
@@ -90,21 +95,19 @@ impl<P: FnMut(usize)> Run<'_, P> {
                 continue;
             }
             has_new_acls = false;
-            for api in Api::ALTERING {
-                let of_api = |at: &usize| Api::of(&self.items[*at].0.alteration) == api;
-                let places = Vec::from_iter(pending.iter().copied().filter(of_api));
-                if api == Api::DeleteAcls && self.lacks_acls() {
+            let stages = Vec::from_iter(self.items.iter().map(|(item, _)| Stage::of(&item.alteration)));
+            for places in pending.chunk_by(|one, next| stages[*one] == stages[*next]) {
+                let stage = stages[places[0]];
+                if self.awaits_acls(stage) {
                     places.iter().for_each(|at| self.items[*at].1 = Standing::AwaitsAcls);
                     continue;
                 }
-                let accepted = self.send_all(&places, live, leader, &address).await;
-                has_new_acls |= accepted > 0 && matches!(api, Api::CreateAcls | Api::DeleteAcls);
+                has_new_acls |= self.send_all(places, live, leader, &address).await > 0 && stage.has_acls();
             }
         }
     }
 
-    /// Updates the items. Returns the places of those to send, and the items that only a new plan has.
-    fn compare(&mut self, image: &Image, has_new_acls: bool) -> (Vec<usize>, Vec<Item>) {
+    fn mark_done(&mut self, image: &Image) {
         let state = Indexed::new(image);
         for (item, standing) in &mut self.items {
             if state.has_result(&item.alteration) {
@@ -116,6 +119,10 @@ impl<P: FnMut(usize)> Run<'_, P> {
                 *standing = Standing::Accepted;
             }
         }
+    }
+
+    /// Returns the places of the items to send, and the items that only the new plan has.
+    fn plan_again(&mut self, image: &Image, has_new_acls: bool) -> (Vec<usize>, Vec<Item>) {
         let (mut pending, mut unplanned) = (Vec::new(), Vec::new());
         let mut items = self.revert.plan(image).items;
         self.revert.hold(&mut items, |item| self.places.contains_key(&Target::of(&item.alteration)));
@@ -127,7 +134,9 @@ impl<P: FnMut(usize)> Run<'_, P> {
             let standing = &self.items[at].1;
             // The revert may have brought back its own rights.
             let lacked_acl = matches!(standing, Standing::Refused(refusal) if refusal.lacks_acl());
-            if standing.may_pass() || matches!(standing, Standing::AwaitsAcls) || (has_new_acls && lacked_acl)
+            if standing.may_succeed_later()
+                || matches!(standing, Standing::AwaitsAcls)
+                || (has_new_acls && lacked_acl)
             {
                 if item.is_held {
                     self.items[at].1 = Standing::Held;
@@ -137,31 +146,33 @@ impl<P: FnMut(usize)> Run<'_, P> {
                 self.items[at].0 = item;
             }
         }
-        if self.lacks_acls() && pending.iter().all(|at| matches!(self.items[*at].1, Standing::AwaitsAcls)) {
+        // The first one has the earliest stage, so all others wait, too.
+        let waits = |at: &usize| matches!(&self.items[*at], (item, Standing::AwaitsAcls) if self.awaits_acls(Stage::of(&item.alteration)));
+        if pending.first().is_some_and(waits) {
             pending.clear();
         }
         (pending, unplanned)
     }
 
-    fn lacks_acls(&self) -> bool {
+    fn awaits_acls(&self, stage: Stage) -> bool {
         self.items.iter().any(|(item, standing)| {
-            matches!(item.alteration, Alteration::CreateAcl(_))
-                && !matches!(standing, Standing::Done | Standing::Accepted)
+            let other = Stage::of(&item.alteration);
+            other.has_acls() && other < stage && !matches!(standing, Standing::Done | Standing::Accepted)
         })
     }
 
-    /// Sends items of one kind, until one request must be repeated. Returns how many were accepted.
+    /// Sends items of one stage, until one request must be repeated. Returns how many were accepted.
     async fn send_all(&mut self, places: &[usize], live: &mut Live, leader: Leader, to: &Address) -> usize {
         let alterations = Vec::from_iter(places.iter().map(|at| self.items[*at].0.alteration.clone()));
         let (mut sent, mut all_accepted) = (0, 0);
         while sent < places.len() {
-            let part = &alterations[sent..][..first_request(&alterations[sent..])];
+            let part = &alterations[sent..][..first_request_len(&alterations[sent..])];
             self.has_sent = true;
             let answer =
                 live.while_leading(leader, self.network.ask(to, &Request::Alter(part.to_vec()))).await;
             let (standings, throttle) = standings(part, answer.unwrap_or(Err(ControllerFault::NotLeader)));
             let accepted = standings.iter().filter(|standing| matches!(standing, Standing::Accepted)).count();
-            let must_pause = !throttle.is_zero() || standings.iter().any(Standing::may_pass);
+            let must_pause = !throttle.is_zero() || standings.iter().any(Standing::may_succeed_later);
             places[sent..].iter().zip(standings).for_each(|(at, standing)| self.items[*at].1 = standing);
             (sent, all_accepted) = (sent + part.len(), all_accepted + accepted);
             if accepted > 0 {
@@ -169,7 +180,7 @@ impl<P: FnMut(usize)> Run<'_, P> {
                 (self.progress)(accepted);
             }
             if must_pause {
-                self.throttled_until = self.throttled_until.max(Instant::now() + throttle.min(THROTTLE_MAX));
+                self.throttled_until = self.throttled_until.max(Instant::now() + throttle);
                 self.network.disconnect();
                 break;
             }

@@ -13,6 +13,9 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 
+/// A longer time could overflow an instant.
+pub(super) const PATIENCE_MAX: Duration = Duration::from_secs(1 << 32);
+
 /// Why the present state of a cluster is not known.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
@@ -28,6 +31,9 @@ pub enum RevertError {
         "the log of the cluster has a record that this build cannot apply, so its state is not known; use a newer build"
     )]
     Unreadable,
+    /// [`ObserverConfig::cluster_id`] is not set.
+    #[error("the id of the cluster is not given; set it, so that the plan cannot reach another cluster")]
+    NoClusterId,
 }
 
 #[derive(Default)]
@@ -70,7 +76,7 @@ impl Live {
         mut notify: impl FnMut(Notice<'_>),
         work: impl AsyncFnOnce(&mut Live) -> T,
     ) -> (T, Result<(), ObserveError>) {
-        // The state before the revert must stay in the copy.
+        // The state that was returned must stay in the copy.
         (config.once, config.log.retention_bytes, config.log.retention_ms) = (false, None, None);
         let ((sender, view), (stop, stopped)) = (watch::channel(View::default()), oneshot::channel::<()>());
         let observing = async {
@@ -82,7 +88,7 @@ impl Live {
         };
         let working = async {
             let _stop = stop;
-            work(&mut Live { view, patience }).await
+            work(&mut Live { view, patience: patience.min(PATIENCE_MAX) }).await
         };
         futures_util::future::join(working, observing).await
     }
@@ -111,7 +117,11 @@ impl Live {
         let (mut deadline, mut reached) = (Instant::now() + self.patience, None);
         loop {
             {
-                let View { status, image, leader, end, .. } = &*self.view.borrow_and_update();
+                let View { status, image, leader, end, failure } = &*self.view.borrow_and_update();
+                // An observer would wait for space on a full disk.
+                let end = end
+                    .as_ref()
+                    .or(failure.as_ref().filter(|error| matches!(error, ObserveError::Storage { .. })));
                 match (end, image, leader) {
                     (Some(error), _, _) => return Err(error.clone().into()),
                     _ if !status.is_caught_up || status.fetches <= fetches => {}

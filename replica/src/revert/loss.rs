@@ -24,6 +24,18 @@ fn of_values(name: &str, before: Option<&str>, after: Option<&str>) -> bool {
         | "delete.retention.ms"
         | "min.compaction.lag.ms"
         | "max.compaction.lag.ms" => limit(after).unwrap_or(0) < limit(before).unwrap_or(i64::MAX),
+        // Retention and compaction spare the active segment, so a smaller one gives them records that are there now.
+        "segment.ms"
+        | "segment.bytes"
+        | "segment.index.bytes"
+        | "roll.ms"
+        | "roll.hours"
+        | "index.size.max.bytes"
+        | "min.cleanable.dirty.ratio"
+        | "min.cleanable.ratio" => number(after).unwrap_or(0.0) < number(before).unwrap_or(f64::MAX),
+        "segment.jitter.ms" | "roll.jitter.ms" => {
+            number(after).unwrap_or(f64::MAX) > number(before).unwrap_or(0.0)
+        }
         "cleanup.policy" => {
             let had = |policy| before.is_some_and(|before| policies(before).any(|old| old == policy));
             after.map_or(!had("delete") || !had("compact"), |after| !policies(after).all(had))
@@ -39,6 +51,10 @@ fn of_values(name: &str, before: Option<&str>, after: Option<&str>) -> bool {
 /// -1 means no limit, and -2 the value of another config.
 fn limit(value: Option<&str>) -> Option<i64> {
     value?.parse().ok().filter(|limit| *limit >= -1).map(|limit| if limit == -1 { i64::MAX } else { limit })
+}
+
+fn number(value: Option<&str>) -> Option<f64> {
+    value?.parse().ok().filter(|number: &f64| number.is_finite())
 }
 
 fn policies(list: &str) -> impl Iterator<Item = &str> {
@@ -57,7 +73,9 @@ mod tests {
             cleanup.policy compact,delete compact safe; cleanup.policy compact delete loss; cleanup.policy delete compact loss; \
             cleanup.policy default compact loss; cleanup.policy compact default loss; cleanup.policy delete,compact default safe; \
             remote.storage.enable true default loss; remote.storage.enable false true safe; remote.log.delete.on.disable false TRUE loss; \
-            unclean.leader.election.enable false default loss; unclean.leader.election.enable true default safe; segment.ms 10 9 safe";
+            unclean.leader.election.enable false default loss; unclean.leader.election.enable true default safe; \
+            segment.ms 10 9 loss; segment.bytes 9 10 safe; min.cleanable.dirty.ratio 0.5 0.1 loss; segment.jitter.ms 0 9 loss; \
+            segment.jitter.ms default 0 safe; max.message.bytes 10 9 safe";
         for row in table.split("; ") {
             let words = Vec::from_iter(row.split(' '));
             let value = |at: usize| Some(words[at]).filter(|word| *word != "default");

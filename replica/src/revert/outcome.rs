@@ -15,8 +15,6 @@ pub struct Outcome {
     pub items: Vec<(Item, Standing)>,
     /// The state after the last request, or why it could not be read. Without it, only earlier requests can be [`Standing::Done`].
     pub read_back: Result<Image, RevertError>,
-    /// False if no request was sent, so that nothing has changed.
-    pub has_sent: bool,
 }
 
 /// What has become of an item.
@@ -29,7 +27,7 @@ pub enum Standing {
     Held,
     /// It was not sent before the revert has ended.
     NotSent,
-    /// It removes an ACL, and was not sent, because an ACL that may take its place could not be created.
+    /// It changes an ACL, and was not sent, because a change of another one must come first and has not succeeded.
     AwaitsAcls,
     /// The controller has accepted it, but its result was not seen.
     Accepted,
@@ -60,7 +58,7 @@ impl Standing {
     }
 
     /// True if the same request can succeed later.
-    pub(super) fn may_pass(&self) -> bool {
+    pub(super) fn may_succeed_later(&self) -> bool {
         match self {
             Standing::NotSent => true,
             Standing::Unanswered(fault) => !fault.needs_operator(),
@@ -77,7 +75,7 @@ impl Standing {
 impl Refusal {
     /// True if the principal lacks an ACL.
     pub fn lacks_acl(&self) -> bool {
-        self.name().is_some_and(|name| name.ends_with("AUTHORIZATION_FAILED"))
+        (code::TOPIC_AUTHORIZATION_FAILED..=code::CLUSTER_AUTHORIZATION_FAILED).contains(&self.code)
     }
 
     /// True if the quota `controller_mutation_rate` is used up.
@@ -93,7 +91,7 @@ impl Refusal {
             code::NOT_LEADER => "NOT_LEADER_OR_FOLLOWER",
             code::REQUEST_TIMED_OUT => "REQUEST_TIMED_OUT",
             17 => "INVALID_TOPIC_EXCEPTION",
-            29 => "TOPIC_AUTHORIZATION_FAILED",
+            code::TOPIC_AUTHORIZATION_FAILED => "TOPIC_AUTHORIZATION_FAILED",
             30 => "GROUP_AUTHORIZATION_FAILED",
             code::CLUSTER_AUTHORIZATION_FAILED => "CLUSTER_AUTHORIZATION_FAILED",
             code::UNSUPPORTED_VERSION => "UNSUPPORTED_VERSION",
@@ -123,5 +121,20 @@ impl fmt::Display for Refusal {
             .iter()
             .filter(|message| !message.is_empty())
             .try_for_each(|message| write!(f, ": {message}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_names_of_the_codes_are_those_of_kafka() {
+        for code in -1..200 {
+            let theirs = kafka_protocol::ResponseError::try_from_code(code)
+                .map(|error| format!("{error:?}").to_uppercase());
+            let ours = Refusal { code, message: None }.name().map(|name| name.replace('_', ""));
+            assert!(ours.is_none() || ours == theirs, "{code}: {ours:?} and {theirs:?}");
+        }
     }
 }

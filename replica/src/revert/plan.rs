@@ -2,15 +2,15 @@
 //!
 //! Topics are compared by their names, and ACLs by their content: what is created again gets a new id.
 
+use super::acls;
 use super::loss::may_delete_records;
 use super::placement;
-use super::target::Indexed;
-use crate::wire::{Alteration, Api};
+use super::stage::Stage;
+use crate::wire::Alteration;
 use kraftlog::codecs::features::MetadataVersion;
-use kraftlog::image::{Acl, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
-use std::collections::HashSet;
+use kraftlog::image::{Acl, Change, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
 
-/// Brokers create these. The number of their partitions decides where the state of each group or transaction is.
+/// Brokers, or their plugin for tiered storage, create these. The number of their partitions decides where the state of each group or transaction is.
 const INTERNAL_TOPICS: [&str; 4] =
     ["__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"];
 /// These name brokers by their ids.
@@ -18,15 +18,14 @@ const THROTTLED_REPLICAS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 /// 4.0-IV0.
 const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
-const CLUSTER_RESOURCE: i8 = 4;
 
 /// The way back to an earlier state.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct Revert<'a> {
-    /// That state.
+    /// That state. It must be at the end of a batch: a part of a batch can be a part of one request.
     pub earlier: &'a Image,
-    /// True for the parts that shall return. A topic that is created again gets all its configs.
+    /// True for the parts that shall return. A topic that is created again gets its configs without this question.
     pub selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync),
     /// The state is that of another cluster. Replicas are then placed anew; the configs of brokers and Kafka's own topics are left alone.
     pub is_other_cluster: bool,
@@ -80,7 +79,9 @@ pub struct Item {
     pub alteration: Alteration,
     /// What it takes away.
     pub risks: Risks,
-    /// It is not sent: it has a risk that is not accepted, or may delete records and belongs together with an item that has one.
+    /// This ACL differs, too, and is not selected. Without its change, the item may grant access that neither state grants.
+    pub needs_acl: Option<Acl>,
+    /// It is not sent: it needs an ACL, has a risk that is not accepted, or may delete records and belongs together with an item that has one.
     pub is_held: bool,
 }
 
@@ -90,7 +91,7 @@ pub struct Item {
 pub enum Remark {
     /// The topic with this name was deleted. Its records, its group offsets, and its id do not return.
     DeletedTopic(String),
-    /// The same, and another topic has the name now. That one gets the configs and the number of partitions.
+    /// The same, and another topic has the name now. The items for this name change that one.
     ReplacedTopic(String),
     /// The credential was removed or replaced. No request can set it without the password.
     ScramCredential(ScramUser),
@@ -100,8 +101,10 @@ pub enum Remark {
     NewerTopic(String),
     /// The topic with this name has more partitions.
     NewerPartitions(String),
-    /// The replicas of the topic with this name are on other brokers, or in another cluster, their number differs.
+    /// The replicas of the topic with this name were moved to other brokers.
     MovedReplicas(String),
+    /// The topic with this name has another replication factor. `before` is the present one.
+    ReplicationFactor(String, Change<usize>),
     /// One of Kafka's own topics is missing, or has fewer partitions.
     InternalTopic(String),
     /// The cluster cannot use this config: Kafka 4 does not have it, or it names the brokers of another cluster.
@@ -109,7 +112,7 @@ pub enum Remark {
 }
 
 impl<'a> Revert<'a> {
-    /// Within one cluster, and with no risk accepted.
+    /// For the cluster that had this state, and with no risk accepted.
     pub fn new(earlier: &'a Image, selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync)) -> Revert<'a> {
         Revert { earlier, selects, is_other_cluster: false, accepted: Risks::default() }
     }
@@ -132,8 +135,12 @@ impl<'a> Revert<'a> {
         );
         live.differences_after_topics(self.earlier)
             .for_each(|difference| self.setting(difference, live, &mut plan));
-        self.acls(live, &mut plan);
-        plan.items.sort_by_key(|item| order(&item.alteration));
+        for (alteration, needs_acl) in
+            acls::alterations(self.earlier, live, |acl| (self.selects)(Subject::Acl(acl)))
+        {
+            plan.add(alteration).needs_acl = needs_acl;
+        }
+        plan.items.sort_by_key(|item| Stage::of(&item.alteration));
         self.hold(&mut plan.items, |_| true);
         plan
     }
@@ -148,16 +155,18 @@ impl<'a> Revert<'a> {
         match now {
             None => remark(Remark::DeletedTopic),
             Some(now) => {
-                if now.id() != topic.id() && !self.is_other_cluster {
+                if self.is_replaced(name, live) {
                     remark(Remark::ReplacedTopic);
                 }
                 if now.partition_count() > topic.partition_count() {
                     remark(Remark::NewerPartitions);
                 }
                 let mut both = topic.partitions().zip(now.partitions());
-                if topic.replication_factor() != now.replication_factor()
-                    || (now.id() == topic.id()
-                        && both.any(|(old, new)| old.settled_replicas().ne(new.settled_replicas())))
+                let (before, after) = (Some(now.replication_factor()), Some(topic.replication_factor()));
+                if before != after {
+                    plan.remarks.push(Remark::ReplicationFactor(name.into(), Change { before, after }));
+                } else if now.id() == topic.id()
+                    && both.any(|(old, new)| old.settled_replicas().ne(new.settled_replicas()))
                 {
                     remark(Remark::MovedReplicas);
                 }
@@ -178,7 +187,7 @@ impl<'a> Revert<'a> {
                     plan.remarks.push(Remark::UnusableConfig(resource.clone(), name.to_string()));
                 }
             }
-            plan.add(Alteration::CreateTopic(new, configs));
+            plan.add(Alteration::CreateTopic { new, configs });
         }
     }
 
@@ -189,13 +198,26 @@ impl<'a> Revert<'a> {
                     && (self.selects)(Subject::Config(resource, name)) =>
             {
                 if self.is_usable(resource, name, live) {
-                    plan.add(Alteration::Config(resource.clone(), name.into(), change.map(Clone::clone)));
+                    plan.add(Alteration::Config {
+                        resource: resource.clone(),
+                        name: name.into(),
+                        change: change.map(Clone::clone),
+                    });
+                    let (topic, remark) = (&*resource.name, Remark::ReplacedTopic(resource.name.to_string()));
+                    let is_new =
+                        !(self.selects)(Subject::Topic(topic)) && plan.remarks.last() != Some(&remark);
+                    plan.remarks.extend(
+                        (resource.resource_type == ConfigResource::TOPIC
+                            && is_new
+                            && self.is_replaced(topic, live))
+                        .then_some(remark),
+                    );
                 } else {
                     plan.remarks.push(Remark::UnusableConfig(resource.clone(), name.into()));
                 }
             }
             Difference::Quota(entity, name, change) if (self.selects)(Subject::Quota(entity)) => {
-                plan.add(Alteration::Quota(entity.clone(), name.into(), change))
+                plan.add(Alteration::Quota { entity: entity.clone(), name: name.into(), change });
             }
             Difference::ScramCredential(user, change) if (self.selects)(Subject::ScramUser(user)) => {
                 let remark = if change.after.is_some() {
@@ -207,6 +229,11 @@ impl<'a> Revert<'a> {
             }
             _ => {}
         }
+    }
+
+    fn is_replaced(&self, topic: &str, live: &Image) -> bool {
+        let [earlier, now] = [self.earlier, live].map(|image| image.topics().by_name(topic).map(Topic::id));
+        !self.is_other_cluster && earlier != now
     }
 
     fn compares_configs_of(&self, resource: &ConfigResource, live: &Image) -> bool {
@@ -226,27 +253,15 @@ impl<'a> Revert<'a> {
         !(is_unknown || (self.is_other_cluster && THROTTLED_REPLICAS.contains(&name)))
     }
 
-    fn acls(&self, live: &Image, plan: &mut Plan) {
-        let (earlier, now) = (Indexed::new(self.earlier).acls, Indexed::new(live).acls);
-        let mut add = |of: &HashSet<&Acl>, other: &HashSet<&Acl>, alteration: fn(Acl) -> Alteration| {
-            let mut acls = Vec::from_iter(
-                of.difference(other).filter(|acl| is_exact(acl) && (self.selects)(Subject::Acl(acl))),
-            );
-            // The rights on the cluster may be those of this revert. A denial comes before the permissions that it limits.
-            acls.sort_by_key(|acl| (acl.resource_type == CLUSTER_RESOURCE, acl.permission_type, **acl));
-            acls.into_iter().for_each(|acl| plan.add(alteration((*acl).clone())));
-        };
-        add(&earlier, &now, Alteration::CreateAcl);
-        add(&now, &earlier, Alteration::DeleteAcl);
-    }
-
     /// A part of the configs of a resource can delete more than both states: the old policy with the new retention.
     pub(super) fn hold(&self, items: &mut [Item], is_planned: impl Fn(&Item) -> bool) {
         for of_owner in items.chunk_by_mut(|one, next| one.alteration.has_same_owner(&next.alteration)) {
             let is_partial =
                 of_owner.iter().any(|item| !self.accepted.cover(item.risks) || !is_planned(item));
             for item in of_owner {
-                item.is_held = !self.accepted.cover(item.risks) || (is_partial && item.risks.deletes_records);
+                item.is_held = item.needs_acl.is_some()
+                    || !self.accepted.cover(item.risks)
+                    || (is_partial && item.risks.deletes_records);
             }
         }
     }
@@ -255,11 +270,11 @@ impl<'a> Revert<'a> {
 impl Risks {
     /// True if these include all of `other`.
     pub fn cover(self, other: Risks) -> bool {
-        self.and(other) == self
+        self.union(other) == self
     }
 
     /// These and the others.
-    pub fn and(self, other: Risks) -> Risks {
+    pub fn union(self, other: Risks) -> Risks {
         Risks {
             removes_config: self.removes_config || other.removes_config,
             removes_acl: self.removes_acl || other.removes_acl,
@@ -269,29 +284,20 @@ impl Risks {
 }
 
 impl Plan {
-    fn add(&mut self, alteration: Alteration) {
+    fn add(&mut self, alteration: Alteration) -> &mut Item {
         let mut risks = Risks::default();
         match &alteration {
-            Alteration::Config(resource, name, change) => {
+            Alteration::Config { resource, name, change } => {
                 let has_records =
                     matches!(resource.resource_type, ConfigResource::TOPIC | ConfigResource::BROKER);
                 (risks.removes_config, risks.deletes_records) =
                     (change.after.is_none(), has_records && may_delete_records(name, change));
             }
-            Alteration::Quota(_, _, change) => risks.removes_config = change.after.is_none(),
+            Alteration::Quota { change, .. } => risks.removes_config = change.after.is_none(),
             Alteration::DeleteAcl(_) => risks.removes_acl = true,
-            Alteration::CreateTopic(..) | Alteration::AddPartitions(_) | Alteration::CreateAcl(_) => {}
+            Alteration::CreateTopic { .. } | Alteration::AddPartitions(_) | Alteration::CreateAcl(_) => {}
         }
-        self.items.push(Item { alteration, risks, is_held: true });
+        self.items.push(Item { alteration, risks, needs_acl: None, is_held: true });
+        self.items.last_mut().expect("it was just added")
     }
-}
-
-/// Configs come first, because a wrong retention deletes records until then. Quotas and ACLs come last, because they may hinder the revert.
-fn order(alteration: &Alteration) -> Option<usize> {
-    Api::ALTERING.iter().position(|api| *api == Api::of(alteration))
-}
-
-/// Kafka stores no other ACL. In a request to remove one, the lower codes would match many.
-fn is_exact(acl: &Acl) -> bool {
-    acl.resource_type > 1 && acl.pattern_type > 2 && acl.operation > 1 && acl.permission_type > 1
 }

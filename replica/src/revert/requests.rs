@@ -9,14 +9,14 @@ const PARTS_MAX: usize = 500;
 const TEXT_BYTES_MAX: usize = 1 << 20;
 
 /// How many of the first alterations go into one request. Those of one owner stay together, so that Kafka checks them together.
-pub(super) fn first_request(alterations: &[Alteration]) -> usize {
+pub(super) fn first_request_len(alterations: &[Alteration]) -> usize {
     let (mut count, mut records, mut bytes) = (0, 0, 0);
     for group in alterations.chunk_by(Alteration::has_same_owner).take(PARTS_MAX) {
         for (more_records, more_bytes) in group.iter().map(size) {
             (records, bytes) = (records + more_records, bytes + more_bytes);
         }
         let fits = |last: &Alteration| {
-            // Kafka refuses a request that names a topic twice.
+            // Kafka refuses a request that names a topic twice. The indexes differ, so that two ACLs never match.
             let repeats_topic = last.key(0) == group[0].key(1);
             Api::of(last) == Api::of(&group[0])
                 && !repeats_topic
@@ -34,14 +34,14 @@ pub(super) fn first_request(alterations: &[Alteration]) -> usize {
 /// Its records in the log, and the bytes of text that may be long.
 fn size(alteration: &Alteration) -> (usize, usize) {
     match alteration {
-        Alteration::Config(_, _, change) => {
+        Alteration::Config { change, .. } => {
             (1, change.after.as_ref().map_or(0, |value| value.as_str().len()))
         }
-        Alteration::CreateTopic(new, configs) => {
+        Alteration::CreateTopic { new, configs } => {
             (1 + new.ids.len() + configs.len(), configs.iter().map(|(_, value)| value.as_str().len()).sum())
         }
         Alteration::AddPartitions(new) => (new.ids.len(), 0),
-        Alteration::Quota(..) => (1, 0),
+        Alteration::Quota { .. } => (1, 0),
         Alteration::CreateAcl(acl) | Alteration::DeleteAcl(acl) => {
             (1, acl.resource_name.len() + acl.principal.len())
         }

@@ -24,10 +24,10 @@ pub(super) struct Indexed<'a> {
 impl Target {
     pub(super) fn of(alteration: &Alteration) -> Target {
         match alteration {
-            Alteration::Config(resource, name, _) => Target::Config(resource.clone(), name.clone()),
-            Alteration::CreateTopic(new, _) => Target::Topic(new.topic.clone()),
+            Alteration::Config { resource, name, .. } => Target::Config(resource.clone(), name.clone()),
+            Alteration::CreateTopic { new, .. } => Target::Topic(new.topic.clone()),
             Alteration::AddPartitions(new) => Target::Partitions(new.topic.clone(), new.ids.end),
-            Alteration::Quota(entity, name, _) => Target::Quota(entity.clone(), name.clone()),
+            Alteration::Quota { entity, name, .. } => Target::Quota(entity.clone(), name.clone()),
             Alteration::CreateAcl(acl) | Alteration::DeleteAcl(acl) => Target::Acl(acl.clone()),
         }
     }
@@ -44,14 +44,14 @@ impl<'a> Indexed<'a> {
             self.image.topics().by_name(name).is_some_and(|topic| topic.partition(count - 1).is_some())
         };
         match alteration {
-            Alteration::Config(resource, name, change) => config(resource, name) == change.after.as_ref(),
-            Alteration::CreateTopic(new, configs) => {
+            Alteration::Config { resource, name, change } => config(resource, name) == change.after.as_ref(),
+            Alteration::CreateTopic { new, configs } => {
                 let resource = ConfigResource::topic(&new.topic);
                 has_partitions(&new.topic, new.ids.end)
                     && configs.iter().all(|(name, value)| config(&resource, name) == Some(value))
             }
             Alteration::AddPartitions(new) => has_partitions(&new.topic, new.ids.end),
-            Alteration::Quota(entity, name, change) => {
+            Alteration::Quota { entity, name, change } => {
                 self.image.quotas().get(entity).and_then(|quotas| quotas.get(name)) == change.after.as_ref()
             }
             Alteration::CreateAcl(acl) => self.acls.contains(acl),

@@ -21,18 +21,18 @@ pub(super) fn put_request(out: &mut Vec<u8>, alterations: &[Alteration]) -> Enco
     let api = Api::of(&alterations[0]);
     assert!(alterations.iter().all(|one| Api::of(one) == api), "a request has one kind of alterations");
     put_structs(out, alterations.chunk_by(Alteration::has_same_owner), |out, group| match &group[0] {
-        Alteration::Config(resource, ..) => {
+        Alteration::Config { resource, .. } => {
             out.put_i8(resource.resource_type);
             out.put_string(&resource.name)?;
             put_structs(out, group.iter(), put_setting)
         }
-        Alteration::Quota(entity, ..) => {
+        Alteration::Quota { entity, .. } => {
             put_structs(out, entity.parts(), |out, (kind, name)| {
                 out.put_string(kind).and_then(|()| out.put_nullable_string(name))
             })?;
             put_structs(out, group.iter(), put_setting)
         }
-        Alteration::CreateTopic(new, configs) => {
+        Alteration::CreateTopic { new, configs } => {
             put_new_topic(out, new)?;
             put_structs(out, configs.iter(), |out, (name, value)| {
                 out.put_string(name).and_then(|()| out.put_string(value.as_str()))
@@ -104,12 +104,12 @@ fn verdict(r: &mut Reader<'_>) -> Result<Verdict, DecodeError> {
 
 fn put_setting(out: &mut Vec<u8>, alteration: &Alteration) -> Encoded {
     match alteration {
-        Alteration::Config(_, name, change) => {
+        Alteration::Config { name, change, .. } => {
             out.put_string(name)?;
             out.put_i8(if change.after.is_some() { SET } else { DELETE });
             out.put_nullable_string(change.after.as_ref().map(ConfigValue::as_str))
         }
-        Alteration::Quota(_, name, change) => {
+        Alteration::Quota { name, change, .. } => {
             out.put_string(name)?;
             out.put_f64(change.after.map_or(0.0, |quota| quota.0));
             out.put_bool(change.after.is_none());

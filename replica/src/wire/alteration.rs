@@ -4,18 +4,40 @@ use kraftlog::image::{Acl, Change, ConfigResource, ConfigValue, Quota, QuotaEnti
 use std::ops::Range;
 use std::sync::Arc;
 
-/// One change of a cluster. None deletes a topic.
+/// One change of a cluster. No alteration deletes a topic.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Alteration {
-    /// Sets or removes the config with this name. `before` is its present value.
-    Config(ConfigResource, Arc<str>, Change<ConfigValue>),
-    /// Creates a topic with these configs.
-    CreateTopic(NewPartitions, Vec<(Arc<str>, ConfigValue)>),
+    /// Sets or removes a config.
+    #[non_exhaustive]
+    Config {
+        /// Its owner.
+        resource: ConfigResource,
+        /// Its name.
+        name: Arc<str>,
+        /// From its present value to the one that is sent.
+        change: Change<ConfigValue>,
+    },
+    /// Creates a topic.
+    #[non_exhaustive]
+    CreateTopic {
+        /// Its name and its partitions.
+        new: NewPartitions,
+        /// Its configs.
+        configs: Vec<(Arc<str>, ConfigValue)>,
+    },
     /// Adds partitions to a topic.
     AddPartitions(NewPartitions),
-    /// Sets or removes the quota with this name. `before` is its present value.
-    Quota(QuotaEntity, Arc<str>, Change<Quota>),
+    /// Sets or removes a quota.
+    #[non_exhaustive]
+    Quota {
+        /// Its owner.
+        entity: QuotaEntity,
+        /// Its name.
+        name: Arc<str>,
+        /// From its present value to the one that is sent.
+        change: Change<Quota>,
+    },
     /// Creates an ACL.
     CreateAcl(Acl),
     /// Removes an ACL.
@@ -57,9 +79,11 @@ impl Alteration {
     /// Alterations with one key succeed or fail together.
     pub(crate) fn key(&self, index: usize) -> Key {
         match self {
-            Alteration::Config(resource, ..) => Key::Resource(resource.clone()),
-            Alteration::CreateTopic(new, _) | Alteration::AddPartitions(new) => Key::Topic(new.topic.clone()),
-            Alteration::Quota(entity, ..) => Key::Entity(entity.clone()),
+            Alteration::Config { resource, .. } => Key::Resource(resource.clone()),
+            Alteration::CreateTopic { new, .. } | Alteration::AddPartitions(new) => {
+                Key::Topic(new.topic.clone())
+            }
+            Alteration::Quota { entity, .. } => Key::Entity(entity.clone()),
             Alteration::CreateAcl(_) | Alteration::DeleteAcl(_) => Key::Index(index),
         }
     }
@@ -67,8 +91,10 @@ impl Alteration {
     /// True for two configs of one resource, and two quotas of one entity.
     pub(crate) fn has_same_owner(&self, other: &Alteration) -> bool {
         match (self, other) {
-            (Alteration::Config(one, ..), Alteration::Config(other, ..)) => one == other,
-            (Alteration::Quota(one, ..), Alteration::Quota(other, ..)) => one == other,
+            (Alteration::Config { resource: one, .. }, Alteration::Config { resource: other, .. }) => {
+                one == other
+            }
+            (Alteration::Quota { entity: one, .. }, Alteration::Quota { entity: other, .. }) => one == other,
             _ => false,
         }
     }

@@ -24,6 +24,7 @@ pub(crate) mod code {
     pub(crate) const REQUEST_TIMED_OUT: i16 = 7;
     /// From a leader that is shutting down.
     pub(crate) const BROKER_NOT_AVAILABLE: i16 = 8;
+    pub(crate) const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
     pub(crate) const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
     pub(crate) const UNSUPPORTED_VERSION: i16 = 35;
@@ -53,7 +54,7 @@ pub(crate) enum Api {
 }
 
 impl Api {
-    /// Those that change a cluster, in the order in which a revert sends them.
+    /// Those that change a cluster.
     pub(crate) const ALTERING: [Api; 6] = [
         Api::IncrementalAlterConfigs,
         Api::CreateTopics,
@@ -65,10 +66,10 @@ impl Api {
 
     pub(crate) fn of(alteration: &Alteration) -> Api {
         match alteration {
-            Alteration::Config(..) => Api::IncrementalAlterConfigs,
-            Alteration::CreateTopic(..) => Api::CreateTopics,
+            Alteration::Config { .. } => Api::IncrementalAlterConfigs,
+            Alteration::CreateTopic { .. } => Api::CreateTopics,
             Alteration::AddPartitions(_) => Api::CreatePartitions,
-            Alteration::Quota(..) => Api::AlterClientQuotas,
+            Alteration::Quota { .. } => Api::AlterClientQuotas,
             Alteration::CreateAcl(_) => Api::CreateAcls,
             Alteration::DeleteAcl(_) => Api::DeleteAcls,
         }

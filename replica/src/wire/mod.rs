@@ -11,6 +11,8 @@ mod encode;
 mod messages;
 
 pub use address::{Address, AddressError};
+#[cfg(test)]
+pub(crate) use alteration::Key;
 pub(crate) use alteration::Verdict;
 pub use alteration::{Alteration, NewPartitions};
 pub(crate) use decode::decode;

@@ -40,10 +40,10 @@ goes_back() {
     local undo
     revert 0 'MAY DELETE RECORDS: needs --allow-record-loss' copy --at "$point" --all && ask same-as after || return 1
     expect_run 1 'To include what is held, add: --remove-configs --remove-acls --allow-record-loss' sh -c "$(printed_command 'To apply')" || return 1
-    ask remember halfway && revert 0 'done and read back, 0 left' copy --at "$point" "${everything[@]}" --broker-config log.retention.bytes --yes || return 1
+    ask remember halfway && revert 0 'done and read back, 0 not done' copy --at "$point" "${everything[@]}" --broker-config log.retention.bytes --yes || return 1
     undo=$(printed_command 'To undo')
     ask same-as before && facts=$answer && revert 0 '^Nothing to do' copy --at "$point" "${everything[@]}" --yes || return 1
-    expect_run 0 '0 left' sh -c "$undo --allow-record-loss" && ask same-as halfway || return 1
+    expect_run 0 '0 not done' sh -c "$undo --allow-record-loss" && ask same-as halfway || return 1
     # The printed command has a name with quotes, control characters, and a command in it.
     revert 0 '^To apply' copy --at "$point" --principal $'it\'s "a b" $(touch hostile)\n\033[31m' --remove-acls --remove-configs &&
         expect_run 0 'done .*touch hostile' sh -c "$(printed_command 'To apply')"
@@ -55,7 +55,7 @@ needs_its_acls() { # each refusal names an ACL, and that one helps
         'sasl.jaas.config=PlainLoginModule required username=operator password=secret;' >"$cluster/operator.properties"
     expect_run 2 'an ACL is missing.*--operation ClusterAction' "$kraftlog" revert "${arguments[@]}" && allow --cluster --operation ClusterAction --operation Describe &&
         expect_run 1 'TOPIC_AUTHORIZATION_FAILED.*needs the ACL AlterConfigs on this topic' "$kraftlog" revert "${arguments[@]}" &&
-        allow --topic '*' --operation AlterConfigs && expect_run 0 '0 left' "$kraftlog" revert "${arguments[@]}"
+        allow --topic '*' --operation AlterConfigs && expect_run 0 '0 not done' "$kraftlog" revert "${arguments[@]}"
 }
 
 allow() { # ARGUMENT...

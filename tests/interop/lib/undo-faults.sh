@@ -10,8 +10,8 @@ revert_with_faults() {
     revert 1 'THROTTLING_QUOTA_EXCEEDED.*raise --timeout' copy --topic 'many-*' --timeout 5 --yes && says_what_is_left || return 1
     set_quota --add-config controller_mutation_rate=20 || return 1
 
-    start_revert killed && kill_node killed && grep -q 'If this command is interrupted, run it again' "$cluster/killed.log" || return 1
-    start_revert elected || return 1
+    start_revert killed "$(printed_command 'To apply')" && kill_node killed || return 1
+    start_revert elected "$(sed -n '/^If this command is interrupted/{n;p}' "$cluster/killed.log")" || return 1
     leader=$("$kraftlog" history "$cluster/11" --kind controller 2>/dev/null | sed -n 's/.*controller \([0-9]*\) leads.*/\1/p' | tail -1)
     still_runs elected && left=$((600 - $(topic_count))) && kill_node "$leader" && wait_end elected || return 1
     [ "$node_status" -eq 0 ] || { why="the revert did not finish: $(tail -5 "$cluster/elected.log" | tr '\n' '|')" where=$cluster/elected.log; return 1; }
@@ -32,10 +32,10 @@ says_what_is_left() { # the last run and the next plan name the same topics
     return 1
 }
 
-start_revert() { # NAME: waits until it has created a topic
+start_revert() { # NAME COMMAND: waits until it has created a topic
     local had
     had=$(topic_count)
-    start_program "$1" "$kraftlog" revert "$cluster/copy" --topic 'many-*' --keep-in "$cluster" --yes --bootstrap-controller "$controller_addresses"
+    start_program "$1" env -C "$cluster" sh -c "exec $2"
     await_disk has_more_topics_than "$had"
 }
 
@@ -50,7 +50,7 @@ revert_many_topics() {
     begin_case && start_quorum "$cluster_id" 1 '11 12' broker.session.timeout.ms=60000 log.segment.delete.delay.ms=100 || return 1
     ask create-many 10000 && ask await-full-isrs && ask remember before && take_copy && ask delete-many 10000 || return 1
     began=$SECONDS
-    revert 0 '^10000 changes done and read back, 0 left' copy --all --yes || return 1
+    revert 0 '^10000 changes done and read back, 0 not done' copy --all --yes || return 1
     began=$((SECONDS - began))
     ask same-as before && no_faults_ever || return 1
     stop_all

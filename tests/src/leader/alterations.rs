@@ -43,6 +43,8 @@ pub struct Trouble {
     pub throttle_ms: i32,
     /// The connection is closed in the place of the answer.
     pub loses_answer: bool,
+    /// The leader answers no later request, until it gets new troubles.
+    pub ends_leader: bool,
 }
 
 struct Answer<'a> {

@@ -43,6 +43,7 @@ impl OnlyVoter {
                 epoch,
                 voter,
                 cluster_id,
+                is_down: false.into(),
                 troubles: Mutex::new(Box::new(|_| Trouble::default())),
             }),
             _node: node,
@@ -98,6 +99,7 @@ impl OnlyVoter {
     /// Decides by its key what happens to each later request that changes the cluster.
     pub fn set_troubles(&self, troubles: impl FnMut(i16) -> Trouble + Send + 'static) {
         *self.server.troubles.lock() = Box::new(troubles);
+        self.server.is_down.store(false, std::sync::atomic::Ordering::SeqCst);
     }
 
     /// Replaces the log by a snapshot. No record of this leader changes an earlier one, so the snapshot has them all.

@@ -13,6 +13,7 @@ use std::cmp::Ordering;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
 const FETCH: i16 = 1;
@@ -43,13 +44,14 @@ pub(super) struct Server {
     pub(super) epoch: Epoch,
     pub(super) voter: Voter,
     pub(super) cluster_id: String,
+    pub(super) is_down: AtomicBool,
     pub(super) troubles: Mutex<Box<dyn FnMut(i16) -> Trouble + Send>>,
 }
 
 impl Server {
     pub(super) fn serve(&self, mut stream: TcpStream) -> Done {
         let mut len = [0; 4];
-        while stream.read_exact(&mut len).is_ok() {
+        while stream.read_exact(&mut len).is_ok() && !self.is_down.load(SeqCst) {
             let (mut request, mut response) = (Vec::new(), Vec::new());
             (&stream).take(u32::from_be_bytes(len).into()).read_to_end(&mut request)?;
             self.answer(&mut Reader::new(&request), &mut response)?;
@@ -121,6 +123,7 @@ impl Server {
 
     fn alter(&self, key: i16, r: &mut Reader<'_>, out: &mut Vec<u8>) -> Done {
         let trouble = self.troubles.lock()(key);
+        self.is_down.store(trouble.ends_leader, SeqCst);
         self.commit(trouble.earlier_records.clone())?;
         out.put_u8(NO_TAGS);
         self.commit(alterations::answer(key, r, &self.image()?, &trouble, out)?)?;

@@ -231,6 +231,7 @@ fn a_gap_is_named_and_has_its_net_result_and_so_is_a_later_beginning() {
     assert!(deleted > 0 && of_gap.count() == deleted && ran.out.ends_with(&tail), "{deleted}: {}", ran.out);
     assert_eq!(run(&place, "history d --output json", 0, "").lines("gap").len(), 3);
     assert!(!run(&place, "history d --since 766", 0, "").out.contains("gap"));
+    assert_eq!(run(&place, "history d --since 340 --until 460 --output json", 0, "").lines("gap").len(), 2);
 
     for name in ["00000000000000000000.log", "00000000000000000323-0000000001.checkpoint"] {
         std::fs::remove_file(place.path(&format!("{PART_DIR}/{name}"))).unwrap();
@@ -264,4 +265,20 @@ fn a_store_has_the_history_of_all_its_backups_and_a_damaged_one_is_a_gap() {
     assert_eq!(names(""), "leader a the b c d");
     place.write(&files[3], "damaged");
     assert!(run(&place, "history store", 3, &files[3]).out.contains("topic c created"));
+}
+
+#[test]
+fn damage_without_a_later_snapshot_is_an_error_unless_the_range_ends_before_it() {
+    let place = mistakes();
+    let mut bytes = place.read("log/0.log");
+    let at = bytes.windows(5).position(|word| word == b"alice").unwrap();
+    bytes[at] ^= 1;
+    place.write("log/0.log", bytes);
+    assert!(
+        run(&place, "history log", 3, "offsets 12 to 15 are missing")
+            .out
+            .ends_with("43 minutes -> 30 days\n")
+    );
+    assert!(run(&place, "history log --output json", 3, "HistoryIncomplete").lines("end").is_empty());
+    run(&place, "history log --until 11", 0, "warning");
 }

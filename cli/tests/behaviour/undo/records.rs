@@ -71,8 +71,16 @@ pub(super) fn retention(topic: u64, value: &str) -> Vec<u8> {
 
 /// Allows to read a topic, or, with `*` at its end, the topics with a prefix.
 pub(super) fn acl(number: u64, principal: &str, topic: &str) -> Vec<u8> {
+    any_acl(number, principal, topic, 3)
+}
+
+pub(super) fn denial(number: u64, principal: &str, topic: &str) -> Vec<u8> {
+    any_acl(number, principal, topic, 2)
+}
+
+fn any_acl(number: u64, principal: &str, topic: &str, permission_type: i8) -> Vec<u8> {
     let (resource_name, pattern_type) = topic.strip_suffix('*').map_or((topic, 3), |prefix| (prefix, 4));
-    record!(AccessControlEntryRecord, id: id(number), resource_type: 2, resource_name, pattern_type, principal, host: "*", operation: 3, permission_type: 3)
+    record!(AccessControlEntryRecord, id: id(number), resource_type: 2, resource_name, pattern_type, principal, host: "*", operation: 3, permission_type)
 }
 
 pub(super) fn acl_removal(id: Uuid) -> Vec<u8> {

@@ -15,6 +15,7 @@ struct Cluster {
     leader: OnlyVoter,
     /// The state before the mistakes.
     earlier: Image,
+    mistaken: Image,
 }
 
 impl Cluster {
@@ -27,7 +28,8 @@ impl Cluster {
         append(&[vec![broker(11), broker(12)], earlier].concat());
         let earlier = leader.image().unwrap();
         append(&mistakes);
-        Cluster { place, leader, earlier }
+        let mistaken = leader.image().unwrap();
+        Cluster { place, leader, earlier, mistaken }
     }
 
     /// Each kind of request is needed to go back.
@@ -80,20 +82,20 @@ impl Cluster {
 
     #[track_caller]
     fn assert_is_back(&self) {
-        self.assert_has(&self.earlier);
+        self.assert_has(&self.earlier, &self.mistaken);
     }
 
-    /// Only newer topics and partitions may be there, too.
+    /// Of `other`, the topics and partitions that `image` lacks are there, too.
     #[track_caller]
-    fn assert_has(&self, image: &Image) {
-        let (expected, mut found) = (facts(image), self.facts());
-        let is_newer = |name: &str| image.topics().by_name(name).is_none();
-        found.retain(|fact| {
+    fn assert_has(&self, image: &Image, other: &Image) {
+        let stays = |fact: &String| {
             let words = Vec::from_iter(fact.split(' '));
-            expected.contains(fact)
-                || !(words[0] == "topic" && (words[2] == "partition" || is_newer(words[1])))
-        });
-        assert_eq!(found, expected);
+            words[0] == "topic" && (words[2] == "partition" || image.topics().by_name(words[1]).is_none())
+        };
+        assert_eq!(
+            self.facts(),
+            facts(image).into_iter().chain(facts(other).into_iter().filter(stays)).collect()
+        );
     }
 
     /// The first requests with this key have these troubles.
@@ -149,7 +151,7 @@ fn a_plan_says_first_what_cannot_return_and_changes_nothing() {
     let expected = [
         "  planned  topic t3: retention.ms 43 minutes (2592000) -> 30 days",
         "  planned  create topic t1 (2 partitions, 2 replicas, 1 config), on its old brokers",
-        "  planned  topic t2: 1 -> 3 partitions",
+        "  planned  topic t2: 1 -> 3 partitions   [cannot be undone, and keys go to other partitions]",
         "  planned  quota of user alice: producer_byte_rate none -> 1",
         "  planned  add ACL: allow User:alice READ on topic t1",
         "  held     remove ACL: allow User:eve READ on topic t1   [removes a newer ACL: needs --remove-acls]",
@@ -162,6 +164,7 @@ fn a_plan_says_first_what_cannot_return_and_changes_nothing() {
         "created again: t2",
         "passwords of: bob",
         "their configs: t4",
+        "brokers\n           with retention.ms 30 days\n",
     ] {
         assert!(plan.out.contains(text), "{text}: {}", plan.out);
     }
@@ -174,7 +177,7 @@ fn a_plan_says_first_what_cannot_return_and_changes_nothing() {
 
     cluster
         .follow(&plan, "To apply", "")
-        .expect(1, "5 changes done and read back, 1 left.\nTo include what is held, add: --remove-acls");
+        .expect(1, "5 changes done and read back, 1 not done.\nTo include what is held, add: --remove-acls");
     cluster.follow(&plan, "To apply", "--remove-acls").expect(0, "1 change done");
     cluster.assert_is_back();
     let image = cluster.leader.image().unwrap();
@@ -213,19 +216,22 @@ fn generated_mistakes_are_reverted_once_and_the_printed_undo_brings_them_back() 
         };
         let cluster =
             Cluster::new((1..60).flat_map(&mut change).collect(), (60..120).flat_map(&mut change).collect());
-        let mistaken = cluster.leader.image().unwrap();
-        let done = cluster.revert(EVERYTHING, 0, ", 0 left");
+
+        let done = cluster.revert(EVERYTHING, 0, ", 0 not done");
         cluster.assert_is_back();
         let end = cluster.leader.log().end_offset();
         cluster.revert(EVERYTHING, 0, "Nothing to do");
         assert_eq!(cluster.leader.log().end_offset(), end, "seed {seed}");
         assert!(
-            !done.out.lines().any(|line| line.contains(" revert /") && line.contains("--allow-record-loss")),
+            !done
+                .out
+                .lines()
+                .any(|line| line.contains("before-revert-") && line.contains("--allow-record-loss")),
             "{}",
             done.out
         );
-        cluster.follow(&done, "To undo", "--allow-record-loss").expect(0, ", 0 left");
-        cluster.assert_has(&mistaken);
+        cluster.follow(&done, "To undo", "--allow-record-loss").expect(0, ", 0 not done");
+        cluster.assert_has(&cluster.mistaken, &cluster.earlier);
     }
 }
 
@@ -242,7 +248,7 @@ fn a_change_that_may_delete_records_needs_its_option_and_the_other_configs_of_it
     // The old policy with the newer retention would delete everything.
     cluster.revert("--all --allow-record-loss --yes", 1, "only together with the other configs");
     assert_eq!(cluster.facts(), before);
-    let done = cluster.revert(EVERYTHING, 0, "The undo holds 2 changes that may delete records");
+    let done = cluster.revert(EVERYTHING, 0, "That command skips 2 changes that may delete records");
     cluster.follow(&done, "To undo", "").expect(1, "add: --allow-record-loss");
     cluster.assert_is_back();
 }
@@ -281,7 +287,7 @@ fn a_selection_leaves_the_rest_alone_and_configs_of_brokers_need_their_name() {
 }
 
 #[test]
-fn lost_answers_a_change_of_the_leader_and_a_throttle_do_not_stop_it() {
+fn lost_answers_a_controller_that_does_not_lead_and_a_throttle_do_not_stop_it() {
     let cluster = Cluster::with_every_mistake();
     let lost = Trouble { loses_answer: true, ..Trouble::default() };
     let troubles = [
@@ -294,7 +300,7 @@ fn lost_answers_a_change_of_the_leader_and_a_throttle_do_not_stop_it() {
     cluster.leader.set_troubles(move |key| {
         troubles[(*counts.entry(key).and_modify(|count| *count += 1).or_default()).min(3)].clone()
     });
-    cluster.revert(EVERYTHING, 0, "6 changes done and read back, 0 left");
+    cluster.revert(EVERYTHING, 0, "6 changes done and read back, 0 not done");
     cluster.assert_is_back();
 }
 
@@ -312,7 +318,7 @@ fn what_is_refused_or_throttled_too_long_is_named_and_no_acl_is_removed_without_
     let expected = [
         "THROTTLING_QUOTA_EXCEEDED: Too many (raise --timeout, or the quota controller_mutation_rate)",
         "CLUSTER_AUTHORIZATION_FAILED: No (the principal of this command needs the ACL Alter on the cluster)",
-        "no ACL is removed while another one could not be created",
+        "it waits for another change of an ACL, which is not done",
     ];
     assert_eq!(Vec::from_iter(left.map(|item| item["reason"].clone())), expected);
     assert_eq!(
@@ -338,7 +344,7 @@ fn what_another_client_changes_meanwhile_is_left_and_named() {
 fn ten_thousand_topics_and_a_topic_that_is_too_large_for_one_request_return() {
     let topics = (1..=10_000).flat_map(|number| topic(number, if number == 1 { 12_001 } else { 1 }, &[]));
     let cluster = Cluster::new(topics.collect(), (1..=10_000).map(|number| deletion(id(number))).collect());
-    cluster.revert(EVERYTHING, 0, "10003 changes done and read back, 0 left");
+    cluster.revert(EVERYTHING, 0, "10003 changes done and read back, 0 not done");
     cluster.assert_is_back();
 }
 
@@ -435,4 +441,135 @@ fn a_source_without_the_state_a_silent_cluster_and_a_closed_output_change_nothin
         .output();
     Ran::from(closed.unwrap()).expect(1, "the output was closed");
     assert_eq!(cluster.facts(), before);
+}
+
+#[test]
+fn the_state_before_is_durable_and_its_undo_is_printed_before_the_first_request_len() {
+    let cluster = Cluster::with_every_mistake();
+    if cluster.place.shell("strace true").code != 0 {
+        return println!("not run: strace is not available");
+    }
+    let (program, at) = (env!("CARGO_BIN_EXE_kraftlog"), cluster.earlier.provenance().end_offset - 1);
+    let trace = "KRAFTLOG_IO=portable strace -f -y -s 4000 -o calls -e 'trace=?rename,?renameat,renameat2,fsync,write,sendto'";
+    cluster
+        .place
+        .shell(&format!("{trace} {program} revert leader -c F --at {at} {EVERYTHING}"))
+        .expect(0, "0 not done");
+    let (calls, root) = (
+        String::from_utf8(cluster.place.read("calls")).unwrap(),
+        cluster.place.root.path().canonicalize().unwrap(),
+    );
+    let first = |call: &str, text: &str| {
+        calls.lines().position(|line| line.contains(call) && line.contains(text)).expect(text)
+    };
+    let order = [
+        first("rename", "kraftlog.before-revert-"),
+        first("fsync(", &format!("<{}>", root.display())),
+        first("write(1", "this leads back to it"),
+        first("sendto(", "retention.ms"),
+    ];
+    assert!(order.is_sorted(), "{order:?}");
+}
+
+#[test]
+fn a_smaller_segment_does_not_hand_records_to_a_wrong_retention_that_stays() {
+    let mistakes =
+        vec![config(2, "t1", "retention.bytes", Some("1")), config(2, "t1", "segment.ms", Some(DAYS_30))];
+    let cluster = Cluster::new(topic(1, 1, &[("segment.ms", "1000")]), mistakes);
+    cluster.revert("--all --yes", 1, "0 changes planned, 2 held");
+    cluster.revert("--all --allow-record-loss --yes", 1, "0 changes planned, 2 held");
+}
+
+#[test]
+fn no_step_grants_access_that_neither_state_grants() {
+    let earlier = vec![acl(1, "User:*", "fin"), denial(2, "User:eve", "fi*")];
+    let cluster = Cluster::new(
+        earlier,
+        vec![acl_removal(id(1)), acl_removal(id(2)), denial(3, "User:bob", "x"), acl(4, "User:*", "x*")],
+    );
+    cluster.revert(
+        "--topic fin --yes",
+        1,
+        "[may open too much alone: also select deny User:eve READ on topic with the prefix fi]",
+    );
+    cluster.revert(
+        "--principal bob --remove-acls --yes",
+        1,
+        "also select allow User:* READ on topic with the prefix x]",
+    );
+    let ids = |cluster: &Cluster| {
+        let mut names = Vec::from_iter(
+            cluster
+                .leader
+                .image()
+                .unwrap()
+                .acls()
+                .values()
+                .map(|acl| acl.principal[5..].to_owned() + " " + &acl.resource_name),
+        );
+        names.sort();
+        names.join(", ")
+    };
+    // In each run, one request succeeds, and the next one is refused.
+    cluster.trouble(CREATE_ACLS, vec![refusal(35, "")]);
+    cluster.revert(EVERYTHING, 1, "0 changes done");
+    for expected in ["* x, bob x, eve fi", "* fin, * x, bob x, eve fi", "* fin, bob x, eve fi"] {
+        let mut count = 0;
+        cluster.leader.set_troubles(move |_| {
+            if std::mem::replace(&mut count, 1) == 0 { Trouble::default() } else { refusal(42, "") }
+        });
+        cluster.revert(EVERYTHING, 1, "1 change done");
+        assert_eq!(ids(&cluster), expected);
+    }
+    cluster.trouble(CREATE_ACLS, Vec::new());
+    cluster.revert(EVERYTHING, 0, "done     remove ACL: deny User:bob");
+    cluster.assert_is_back();
+}
+
+#[test]
+fn a_request_that_lacked_an_acl_is_sent_again_after_the_acls_are_back() {
+    let cluster = Cluster::with_every_mistake();
+    cluster.trouble(CREATE_TOPICS, vec![refusal(29, "")]);
+    cluster.revert(EVERYTHING, 0, "6 changes done");
+}
+
+#[test]
+fn without_a_read_back_nothing_counts_as_done() {
+    let cluster = Cluster::with_every_mistake();
+    cluster.trouble(CREATE_TOPICS, vec![Trouble { ends_leader: true, ..Trouble::default() }]);
+    let ran = cluster.revert(
+        &format!("{EVERYTHING} --timeout 8"),
+        1,
+        "0 changes done and read back, 6 not done.\nThe cluster could not be read again",
+    );
+    assert!(
+        ran.out.contains("  unknown  topic t3: retention.ms")
+            && ran.out.contains("  unknown  topic t2: 1 -> 3"),
+        "{}",
+        ran.out
+    );
+    cluster.leader.set_troubles(|_| Trouble::default());
+    cluster.follow(&ran, "When the cause is gone", "").expect(0, "4 changes done");
+    cluster.assert_is_back();
+}
+
+#[test]
+fn a_part_of_a_batch_and_a_source_without_a_cluster_are_refused_and_unknown_names_are_noticed() {
+    let cluster = Cluster::with_every_mistake();
+    let (place, at) = (&cluster.place, cluster.earlier.provenance().end_offset - 1);
+    run(
+        place,
+        &format!("revert leader -c F --all --yes --at {}", at + 1),
+        5,
+        &format!("--at {at} for the state before it"),
+    );
+    let segment = "__cluster_metadata-0/00000000000000000000.log";
+    place.write("alone/0.log", place.read(&format!("leader/{segment}")));
+    run(place, &format!("revert alone -c F --all --at {at}"), 5, "name the cluster with --cluster-id");
+    run(place, &format!("revert alone -c F --all --at {at} --cluster-id {ID}"), 0, "5 changes planned");
+    cluster.revert("--topic t1,t3 --kind topic,config", 0, "2 changes planned");
+    cluster.revert("--topic t11", 0, "That state has no topic t11.");
+    cluster.revert("--broker-config log.retention.sm", 0, "That state has no config log.retention.sm");
+    cluster.revert("--group t1", 0, "Nothing to do");
+    assert_eq!(cluster.facts(), facts(&cluster.mistaken));
 }

@@ -19,7 +19,7 @@ pub(crate) struct At {
 }
 
 #[derive(Clone, Copy, Default)]
-pub(super) struct Moves {
+pub(super) struct LeaderSum {
     pub(super) first: At,
     pub(super) last: At,
     leaders: u64,
@@ -27,10 +27,10 @@ pub(super) struct Moves {
     isrs: u64,
 }
 
-impl Moves {
+impl LeaderSum {
     /// An empty burst, which the next record can continue.
-    pub(super) fn at(at: At) -> Moves {
-        Moves { first: at, last: at, ..Moves::default() }
+    pub(super) fn at(at: At) -> LeaderSum {
+        LeaderSum { first: at, last: at, ..LeaderSum::default() }
     }
 
     /// `leader` is the new one, if it has changed.
@@ -41,7 +41,7 @@ impl Moves {
         self.isrs += u64::from(changes_isr);
     }
 
-    pub(super) fn add(&mut self, later: Moves) {
+    pub(super) fn add(&mut self, later: LeaderSum) {
         self.last = later.last;
         self.leaders += later.leaders;
         self.without_leader += later.without_leader;
