@@ -4,7 +4,8 @@
 pub(crate) const REDACTED: &str = "[redacted]";
 
 /// Parts of the names of secret configs. With the ending `key`, they match Kafka's configs of the type password.
-const SECRET_PARTS: &str = "passw passphrase secret jaas credential certificate token private user.info";
+const SECRET_PARTS: [&str; 9] =
+    ["passw", "passphrase", "secret", "jaas", "credential", "certificate", "token", "private", "user.info"];
 /// The first words of Kafka's dynamic broker configs. Other configs belong to plugins and can contain anything.
 const BROKER_WORDS: &str = "advertised background compression cordoned follower group leader listener listeners log max message \
     metric min num principal producer remote replica sasl share ssl transaction unclean";
@@ -32,7 +33,7 @@ impl Secrets {
 
     /// What is printed for the value of a config.
     pub(crate) fn config<'v>(self, resource_type: i8, name: &str, value: &'v str) -> &'v str {
-        let has_login = value.split_once("://").is_some_and(|(_, address)| address.contains('@'));
+        let has_login = value.rsplit_once('@').is_some_and(|(start, _)| start.contains("://"));
         if self == Secrets::Hidden && (has_login || is_secret(resource_type, &name.to_lowercase())) {
             REDACTED
         } else {
@@ -42,16 +43,20 @@ impl Secrets {
 }
 
 fn is_secret(resource_type: i8, name: &str) -> bool {
+    name.ends_with("key")
+        || SECRET_PARTS.iter().any(|part| name.contains(part))
+        || (resource_type == BROKER && !is_of_kafka(name))
+}
+
+/// For the name of a broker config.
+fn is_of_kafka(name: &str) -> bool {
     let own_name = name
         .strip_prefix("listener.name.")
         .and_then(|rest| rest.split_once('.'))
         .map_or(name, |(_, own)| own);
     let has = |words: &str, found: Option<&str>| words.split(' ').any(|word| Some(word) == found);
-    let is_of_kafka = has(BROKER_NAMES, Some(own_name))
-        || (has(BROKER_WORDS, own_name.split('.').next()) && has(BROKER_ENDINGS, name.rsplit('.').next()));
-    name.ends_with("key")
-        || SECRET_PARTS.split(' ').any(|part| name.contains(part))
-        || (resource_type == BROKER && !is_of_kafka)
+    has(BROKER_NAMES, Some(own_name))
+        || (has(BROKER_WORDS, own_name.split('.').next()) && has(BROKER_ENDINGS, name.rsplit('.').next()))
 }
 
 #[cfg(test)]

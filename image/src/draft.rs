@@ -31,6 +31,8 @@ pub(crate) struct Draft {
     waiting: WaitingChanges,
     /// An aborted transaction does not undo this: the unknown record may have ended it.
     pub(crate) incomplete: Option<Incomplete>,
+    /// The value that the last record of a config has replaced. A journal would have to search it again.
+    pub(crate) replaced_config: Option<Arc<ConfigValue>>,
 }
 
 /// A record that begins or ends a transaction.
@@ -171,16 +173,18 @@ impl Draft {
                 editor.changes_of(&mut state.topics, record.topic_id).change(record)?
             }
             R::ClearElr(record) => editor.clear_elr(&mut state.topics, record.topic_name)?,
-            R::Config(record) => state.configs.set_inner(
-                ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },
-                record.name.into(),
-                record.value.map(|value| ConfigValue(value.into())),
-            ),
-            R::ClientQuota(record) => state.quotas.set_inner(
+            R::Config(record) => {
+                self.replaced_config = state.configs.set_inner(
+                    ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },
+                    record.name.into(),
+                    record.value.map(|value| ConfigValue(value.into())),
+                )
+            }
+            R::ClientQuota(record) => drop(state.quotas.set_inner(
                 QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name))),
                 record.key.into(),
                 (!record.remove).then_some(Quota(record.value)),
-            ),
+            )),
             R::ProducerIds(record) => {
                 state.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
             }

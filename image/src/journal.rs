@@ -15,7 +15,7 @@ use crate::topics::Topic;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::{MetadataRecord, PartitionChangeRecord};
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, PartitionChangeRecord};
 use kraftlog_codecs::uuid::Uuid;
 
 /// 3.6-IV0. Before it, a record names the same leader again when the in-sync replicas shrink.
@@ -171,7 +171,8 @@ impl Journal {
                     visit(offset, Event::TopicDeleted { topic, configs: state.configs_of(topic) })
                 });
             }
-            R::Config(_) | R::ClientQuota(_) | R::AccessControlEntry(_) | R::RemoveAccessControlEntry(_) => {
+            R::Config(config) => return self.config(config, value, after, visit),
+            R::ClientQuota(_) | R::AccessControlEntry(_) | R::RemoveAccessControlEntry(_) => {
                 of_entry(record, self.replayer.draft_state(), |difference| {
                     visit(offset, Event::Difference(difference))
                 })
@@ -184,6 +185,28 @@ impl Journal {
             }
         }
         self.replayer.stage_record(value, after)
+    }
+
+    fn config(
+        &mut self,
+        record: &ConfigRecord<'_>,
+        value: &[u8],
+        after: Provenance,
+        visit: &mut impl FnMut(i64, Event<'_>),
+    ) -> Result<(), ReplayError> {
+        self.replayer.stage_record(value, after)?;
+        let resource =
+            ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() };
+        let new = record.value.map(|value| ConfigValue(value.into()));
+        if let Some(change) =
+            (Change { before: self.replayer.replaced_config(), after: new.as_ref() }).if_different()
+        {
+            visit(
+                after.end_offset - 1,
+                Event::Difference(Difference::Config(&resource, record.name, change)),
+            );
+        }
+        Ok(())
     }
 
     /// True if a record alone says whether the leader changes. During a migration, it names the same leader again, too.
@@ -244,17 +267,9 @@ fn moves_replicas(change: &PartitionChangeRecord<'_>) -> bool {
     change.replicas.is_some() || change.adding_replicas.is_some() || change.removing_replicas.is_some()
 }
 
-/// Visits what the record of a config, a quota, or an ACL will change in `state`.
+/// Visits what the record of a quota or an ACL will change in `state`.
 fn of_entry(record: &MetadataRecord<'_>, state: &State, visit: impl FnOnce(Difference<'_>)) {
     match record {
-        MetadataRecord::Config(record) => {
-            let resource =
-                ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() };
-            let before = state.configs.get(&resource).and_then(|configs| configs.get(record.name));
-            let after = record.value.map(|value| ConfigValue(value.into()));
-            let change = Change { before, after: after.as_ref() }.if_different();
-            change.map(|change| Difference::Config(&resource, record.name, change)).map(visit)
-        }
         MetadataRecord::ClientQuota(record) => {
             let entity =
                 QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name)));

@@ -78,18 +78,22 @@ impl<K: Ord + Clone, V: Clone> Map<K, V> {
 }
 
 impl<K: Ord + Clone, L: Ord + Clone, V: Clone> Map<K, Map<L, V>> {
-    /// As [`Map::set`] for the inner map of `outer`, which exists only while it has entries.
-    pub(crate) fn set_inner(&mut self, outer: K, key: L, value: Option<V>) {
-        if let Some(inner) = self.get_mut(&outer) {
-            inner.set(key, value);
-            if inner.is_empty() {
-                self.remove(&outer);
-            }
-        } else if let Some(value) = value {
+    /// As [`Map::set`] for the inner map of `outer`, which exists only while it has entries. Returns the value that the key had.
+    pub(crate) fn set_inner(&mut self, outer: K, key: L, value: Option<V>) -> Option<Arc<V>> {
+        let Some(inner) = self.get_mut(&outer) else {
             let mut inner = Map::default();
-            inner.insert(key, value);
+            inner.insert(key, value?);
             self.insert(outer, inner);
+            return None;
+        };
+        let old = match value {
+            Some(value) => inner.0.insert(key, Arc::new(value)),
+            None => inner.remove(&key),
+        };
+        if inner.is_empty() {
+            self.remove(&outer);
         }
+        old
     }
 }
 

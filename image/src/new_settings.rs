@@ -111,7 +111,7 @@ impl SortedSettings {
             let resource = ConfigResource { resource_type, name: name.into() };
             match state.configs.0.get_mut(&resource) {
                 Some(earlier) => add_all(earlier, &configs),
-                None => state.configs.0.insert(resource, configs),
+                None => drop(state.configs.0.insert(resource, configs)),
             }
         }
     }
@@ -119,5 +119,5 @@ impl SortedSettings {
 
 fn add_all(earlier: &mut Arc<Settings<ConfigValue>>, later: &Settings<ConfigValue>) {
     let earlier = Arc::make_mut(earlier);
-    later.0.iter().for_each(|(name, value)| earlier.0.insert(Arc::clone(name), Arc::clone(value)));
+    later.0.iter().for_each(|(name, value)| drop(earlier.0.insert(Arc::clone(name), Arc::clone(value))));
 }

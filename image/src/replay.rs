@@ -7,6 +7,7 @@ use crate::draft::{Draft, Marker};
 use crate::error::{Conflict, ReplayError};
 use crate::image::{Image, Provenance, State};
 use crate::incomplete::Missing;
+use crate::settings::ConfigValue;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::error::DecodeError;
 use std::sync::Arc;
@@ -159,7 +160,12 @@ impl Replayer {
         &self.draft.state
     }
 
-    /// The same with all changes of topics. Unlike an image, it makes later records copy nothing.
+    /// The value that the last record of a config has replaced.
+    pub(crate) fn replaced_config(&self) -> Option<&ConfigValue> {
+        self.draft.replaced_config.as_deref()
+    }
+
+    /// The state with all staged changes of topics, too. Unlike an image, it makes later records copy nothing.
     pub(crate) fn settled_state(&mut self) -> Result<&State, ReplayError> {
         if let Some((before, end)) = self.staged.take() {
             if let Err(error) = self.draft.apply_waiting() {

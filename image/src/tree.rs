@@ -76,15 +76,16 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
         }
     }
 
-    /// Adds or replaces an entry.
-    pub(crate) fn insert(&mut self, key: K, value: V) {
+    /// Adds or replaces an entry. Returns the value that it had.
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
         let root = self.0.get_or_insert_with(|| Arc::new(Node::Leaf(Vec::new())));
         let node = Arc::make_mut(root);
-        node.insert(key, value);
+        let old = node.insert(key, value);
         if let Some(second) = node.split() {
             let first = (node.first_key().clone(), Arc::clone(root));
             *root = Arc::new(Node::branch(vec![first, second]));
         }
+        old
     }
 
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
@@ -104,7 +105,7 @@ impl<K: Ord + Clone, V: Clone> Tree<K, V> {
     /// Adds or replaces `count` entries whose keys ascend. An empty tree is built from them without a comparison, and with full nodes.
     pub(crate) fn insert_sorted(&mut self, count: usize, entries: impl Iterator<Item = (K, V)>) {
         if self.0.is_some() {
-            return entries.for_each(|(key, value)| self.insert(key, value));
+            return entries.for_each(|(key, value)| drop(self.insert(key, value)));
         }
         let mut level = nodes_of(count, entries, Node::Leaf);
         while level.len() > 1 {
@@ -144,29 +145,26 @@ impl<K, V> Node<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> Node<K, V> {
-    /// Returns true if the key is new. The node may be too wide afterwards.
-    fn insert(&mut self, key: K, value: V) -> bool {
+    /// Returns the value that the key had. The node may be too wide afterwards.
+    fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self {
-            Node::Leaf(entries) => {
-                let place = search(entries, &key);
-                match place {
-                    Ok(index) => entries[index].1 = value,
-                    Err(index) => {
-                        entries.reserve_exact(1);
-                        entries.insert(index, (key, value));
-                    }
+            Node::Leaf(entries) => match search(entries, &key) {
+                Ok(index) => Some(std::mem::replace(&mut entries[index].1, value)),
+                Err(index) => {
+                    entries.reserve_exact(1);
+                    entries.insert(index, (key, value));
+                    None
                 }
-                place.is_err()
-            }
+            },
             Node::Branch { len, children } => {
                 let index = child_for(children, &key);
                 let child = Arc::make_mut(&mut children[index].1);
-                let is_new = child.insert(key, value);
+                let old = child.insert(key, value);
                 if let Some(next) = child.split() {
                     children.insert(index + 1, next);
                 }
-                *len += usize::from(is_new);
-                is_new
+                *len += usize::from(old.is_none());
+                old
             }
         }
     }

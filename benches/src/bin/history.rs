@@ -42,7 +42,7 @@ fn main() {
     let markdown = format!(
         "Command: `cargo build --release && cargo run --release -p kraftlog-benches --bin history -- target/release/kraftlog`.\n\n\
         Generated logs of 1 GiB without a snapshot, of the mixed cluster with 100,000 partitions, in the page cache. The text goes to `/dev/null`. \
-        Medians of {ROUNDS} runs of each process. The memory is the peak of `history` for the first quarter of the log, and for all of it.\n\n\
+        Medians of {ROUNDS} runs of each process. The memory is the peak of `history` for the first quarter of the log, and for all of it; the difference is the index of its one segment.\n\n\
         | log | `shell` | `history` | ratio | with `--topic` | memory |\n| --- | ---: | ---: | ---: | ---: | ---: |\n{}",
         rows.concat()
     );

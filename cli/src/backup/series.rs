@@ -5,7 +5,7 @@ use super::pick::{finished_lines, warn, warn_of_lines};
 use super::unpacked::{temporary_dir, unpack_as};
 use crate::exit::Failure;
 use crate::state::point::Point;
-use crate::temporary_dir::TemporaryDir;
+
 use crate::verify::progress::with_bar;
 use kraftlog::{ErrorKind, Offset};
 use kraftlog_backup::{ArchiveFault, BackupError, BackupName, Identities, Line, Store};
@@ -17,15 +17,11 @@ struct Series<'a> {
     line: &'a Line,
     keys: &'a Identities,
     since: Option<Point>,
+    /// They take turns. Each new path would be one more that all output must replace.
+    dirs: [PathBuf; 2],
     unusable: Vec<&'a BackupName>,
     /// Why the last of them cannot be used, if no warning has said it yet.
     failure: Option<BackupError>,
-}
-
-struct Unpacked<'a> {
-    name: &'a BackupName,
-    dir: PathBuf,
-    _parent: TemporaryDir,
 }
 
 /// Visits the directory of each backup of the latest line from `since` on, with the offset at which the next one begins.
@@ -37,12 +33,15 @@ pub(super) fn each_backup(
 ) -> Result<(), Failure> {
     let lines = finished_lines(store)?;
     warn_of_lines(&lines[0], lines.len());
-    let mut series = Series { store, line: &lines[0], keys, since, unusable: Vec::new(), failure: None };
+    let temporary = temporary_dir()?;
+    let dirs = ["0", "1"].map(|name| temporary.path().join(name));
+    let mut series =
+        Series { dirs, store, line: &lines[0], keys, since, unusable: Vec::new(), failure: None };
     let mut current = series.after(None)?;
-    while let Some(Unpacked { name, dir, .. }) = &current {
+    while let Some((name, dir)) = current {
         // The next one is better from its start on, because an election may have replaced the last records of this one.
         let next = series.after(Some(name))?;
-        if visit(dir, next.as_ref().map(|next| next.name.start))?.is_break() {
+        if visit(&dir, next.as_ref().map(|(next, _)| next.start))?.is_break() {
             return Ok(());
         }
         current = next;
@@ -51,17 +50,20 @@ pub(super) fn each_backup(
 }
 
 impl<'a> Series<'a> {
-    /// The next backup that can be read.
-    fn after(&mut self, last: Option<&BackupName>) -> Result<Option<Unpacked<'a>>, Failure> {
+    /// The next backup that can be read, and its directory.
+    fn after(&mut self, last: Option<&BackupName>) -> Result<Option<(&'a BackupName, PathBuf)>, Failure> {
+        self.dirs.swap(0, 1);
+        let dir = self.dirs[0].clone();
+        // If this fails, so does the rename to it.
+        let _ = std::fs::remove_dir_all(&dir);
         while let Some(name) = self.next_name(last) {
-            let (parent, key) = (temporary_dir()?, self.line.key(name));
-            let dir = parent.path().join("backup");
+            let key = self.line.key(name);
             let unpacked = unpack_as(&dir, &self.store.location().name_of(&key), |into| {
                 with_bar(|bar| self.store.unpack(&key, None, self.keys, into, bar))
             });
             self.failure.take().inspect(warn);
             match unpacked {
-                Ok(()) => return Ok(Some(Unpacked { name, dir, _parent: parent })),
+                Ok(()) => return Ok(Some((name, dir))),
                 Err(error @ BackupError::Archive { source: ArchiveFault::WrongKey, .. }) => {
                     self.failure = Some(error)
                 }

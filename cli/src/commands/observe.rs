@@ -45,6 +45,7 @@ pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure>
         add_time_to_messages();
     }
     let (mut config, clock) = (args.observer_config()?, super::machine()?);
+    config.reports_batches = args.sentences || (args.print_changes && out.is_json());
     let failed = |error: io::Error| {
         Failure::new(Exit::IO, "IoError", format!("could not start the observer: {error}"))
     };

@@ -65,7 +65,7 @@ impl ObserveArgs {
         let mut config = ObserverConfig::new(&self.dir, connection);
         config.log = log_config(&settings, &config.log)?;
         config.log.load_threads = self.threads.limit;
-        config.reports_batches = self.print_changes;
+
         config.cluster_id.clone_from(&self.cluster_id);
         (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
         Ok(config)
