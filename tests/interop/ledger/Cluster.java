@@ -103,6 +103,15 @@ final class Cluster {
         await(() -> admin.describeUserScramCredentials(List.of(user)).description(user).get().credentialInfos().isEmpty() ? "no user " + user : null);
     }
 
+    /** Waits until each broker has fetched all committed metadata, and has had time to apply it. */
+    void awaitBrokers() throws Exception {
+        long last = metadataOffset();
+        await(() -> admin.describeMetadataQuorum().quorumInfo().get().observers().stream()
+            .filter(observer -> running.contains(observer.replicaId()) && observer.logEndOffset() <= last)
+            .map(observer -> "broker " + observer.replicaId() + " is behind").findAny().orElse(null));
+        Thread.sleep(300);
+    }
+
     /** The offset of the last committed metadata record. */
     long metadataOffset() throws Exception { return admin.describeMetadataQuorum().quorumInfo().get().highWatermark() - 1; }
 }

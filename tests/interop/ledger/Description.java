@@ -9,6 +9,7 @@ import org.apache.kafka.common.quota.ClientQuotaFilter;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -30,14 +31,10 @@ final class Description {
     }
 
     void remember(String name) throws Exception {
-        long end = cluster.metadataOffset();
         Cluster.await(() -> {
-            boolean fetched = cluster.admin.describeMetadataQuorum().quorumInfo().get().observers().stream()
-                .allMatch(observer -> !cluster.running.contains(observer.replicaId()) || observer.logEndOffset() > end);
-            // A broker applies what it has fetched a little later.
-            Thread.sleep(300);
+            cluster.awaitBrokers();
             Set<String> facts = facts();
-            return fetched && facts.equals(remembered.put(name, facts)) ? null : "the brokers do not agree yet";
+            return facts.equals(remembered.put(name, facts)) ? null : "the brokers do not agree yet";
         });
     }
 
@@ -79,7 +76,7 @@ final class Description {
             }
         }
         for (Map.Entry<ConfigResource, Config> config : cluster.admin.describeConfigs(resources).all().get().entrySet()) {
-            String owner = config.getKey().type().name().toLowerCase(java.util.Locale.ROOT) + " " + config.getKey().name();
+            String owner = config.getKey().type().name().toLowerCase(Locale.ROOT) + " " + config.getKey().name();
             for (ConfigEntry entry : config.getValue().entries()) {
                 boolean isInherited = entry.source().name().contains("BROKER") && config.getKey().type() != ConfigResource.Type.BROKER;
                 if (SET_BY_USERS.contains(entry.source().name()) && !isInherited) facts.add(owner + " config " + entry.name() + "=" + entry.value());

@@ -23,12 +23,12 @@ import org.apache.kafka.common.resource.ResourceType;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -125,8 +125,6 @@ final class Mistakes {
         topics.put(topic, 1 + random.nextInt(3));
         settings.put("topic " + topic, new HashMap<>(Map.of(setting.name(), value)));
         cluster.admin.createTopics(List.of(new NewTopic(topic, topics.get(topic), (short) 2).configs(Map.of(setting.name(), value.sent())))).all().get();
-        // The broker that is asked next must know it.
-        cluster.awaitFullIsrs();
         if (settings.containsKey("deleted " + topic)) moved.add(topic);
         return "topic " + topic + " created " + definition(topic);
     }
@@ -150,10 +148,12 @@ final class Mistakes {
     }
 
     private String move(String topic) throws Exception {
+        cluster.awaitBrokers();
         List<Integer> before = new ArrayList<>();
         Cluster.await(() -> before.addAll(Cluster.ids(cluster.describe(topic).partitions().get(0).replicas())) ? null : "no replicas");
         List<Integer> after = List.of(before.get(0), cluster.running.stream().filter(id -> !before.contains(id)).findFirst().orElseThrow());
         cluster.admin.alterPartitionReassignments(Map.of(new TopicPartition(topic, 0), Optional.of(new NewPartitionReassignment(after)))).all().get();
+        cluster.awaitBrokers();
         Cluster.await(() -> cluster.admin.listPartitionReassignments().reassignments().get().isEmpty() ? null : "the move has not ended");
         moved.add(topic);
         return String.format(Locale.ROOT, "topic %s: partition 0 has moved, replicas %d,%d -> %d,%d", topic, before.get(0), before.get(1), after.get(0), after.get(1));
@@ -181,7 +181,7 @@ final class Mistakes {
     private String set(String owner, String name, Word after, String absent) {
         Map<String, Word> values = settings.computeIfAbsent(owner, key -> new HashMap<>());
         Word before = after == null ? values.remove(name) : values.put(name, after);
-        if (java.util.Objects.equals(before, after)) return null;
+        if (Objects.equals(before, after)) return null;
         return owner + ": " + name + " " + (before == null ? absent : before.shown()) + " -> " + (after == null ? absent : after.shown());
     }
 
@@ -204,7 +204,7 @@ final class Mistakes {
             cluster.admin.alterUserScramCredentials(List.of(new UserScramCredentialDeletion(user, mechanism))).all().get();
             return "user " + user + " deleted (SCRAM-SHA-256)";
         }
-        cluster.admin.alterUserScramCredentials(Collections.singletonList(new UserScramCredentialUpsertion(user, new ScramCredentialInfo(mechanism, 4096), "secret"))).all().get();
+        cluster.admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion(user, new ScramCredentialInfo(mechanism, 4096), "secret"))).all().get();
         return "user " + user + (isNew ? " created" : " has a new password") + " (SCRAM-SHA-256)";
     }
 

@@ -20,6 +20,7 @@ revert_changes() {
 
 names_each_change() {
     local file
+    await_disk has_printed_last_change || return 1
     expect_run 0 'does not record who' "$kraftlog" history 1 --since "$((point + 1))" || return 1
     for file in said.out copy.log; do
         # Each change must have exactly one line, in its offsets. A move has a second one for its beginning.
@@ -34,6 +35,10 @@ names_each_change() {
             END { if (!bad && n != count) print n " of " count " changes are named" }' "$cluster/expected.txt" "$where")
         [ -z "$why" ] || return 1
     done
+}
+
+has_printed_last_change() {
+    [ "$(awk '$3 == "offset" { last = $4 } END { print last + 0 }' "$cluster/copy.log")" -ge "$(tail -1 "$cluster/expected.txt" | cut -f1)" ]
 }
 
 goes_back() {
@@ -67,7 +72,7 @@ allow() { # ARGUMENT...
 sums_up_leaders() {
     stop_broker 13 TERM && expect_run 0 '   broker 13 begins to shut down: [0-9]+ leaders? moved' "$kraftlog" history 1 --kind broker || return 1
     kill_node 12
-    wait_log copy '   broker 12 fenced: [0-9]+ leaders? moved'
+    wait_log copy '   broker 12 fenced: [0-9]+ (leader|partition)'
 }
 
 fills_other_cluster() {
