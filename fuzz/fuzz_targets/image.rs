@@ -30,9 +30,9 @@ fuzz_target!(|bytes: &[u8]| {
         let mut at_once = Replayer::default();
         at_once.apply_batch(&Batch::check(&log).expect("a batch")).expect("each record was accepted alone");
         assert_eq!(at_once.image(), replayer.image());
-let mut journal = Journal::new(Image::default());
-journal.tell(&Batch::check(&log).expect("a batch"), |_, _| {}).expect("the replayer has accepted it");
-assert_eq!(journal.image(), Ok(replayer.image()));
+        let mut journal = Journal::new(Image::default());
+        journal.tell(&Batch::check(&log).expect("a batch"), |_, _| {}).expect("the replayer has accepted it");
+        assert_eq!(journal.image(), Ok(replayer.image()));
     }
     for level in [7, 17, 33, MetadataVersion::WITH_CLUSTER_ID.0] {
         write_and_load(replayer.image(), MetadataVersion(level));

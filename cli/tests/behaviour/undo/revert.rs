@@ -444,7 +444,7 @@ fn a_source_without_the_state_a_silent_cluster_and_a_closed_output_change_nothin
 }
 
 #[test]
-fn the_state_before_is_durable_and_its_undo_is_printed_before_the_first_request_len() {
+fn the_state_before_is_durable_and_its_undo_is_printed_before_the_first_request() {
     let cluster = Cluster::with_every_mistake();
     if cluster.place.shell("strace true").code != 0 {
         return println!("not run: strace is not available");
