@@ -17,7 +17,7 @@ const BROKER_ENDINGS: &str = "algorithm bytes class connections dir dirs enable 
 const BROKER_NAMES: &str = "config.providers errors.deadletterqueue.auto.create.topics.enable \
     errors.deadletterqueue.topic.name.prefix sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin ssl.client.auth \
     ssl.secure.random.implementation";
-const BROKER: i8 = 4;
+const BROKER: i8 = kraftlog_image::ConfigResource::BROKER;
 
 /// Whether secrets are printed.
 #[derive(Clone, Copy, PartialEq, Eq)]

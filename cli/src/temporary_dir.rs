@@ -40,6 +40,18 @@ impl TemporaryDir {
         TemporaryDir::without_signals(parent)
     }
 
+    /// The same for files with credentials. Its path has no link, so that it is the same in every message. `advice` says how to name another parent.
+    #[cfg(feature = "observe")]
+    pub(crate) fn for_copies(parent: &Path, advice: &str) -> Result<TemporaryDir, crate::exit::Failure> {
+        parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
+            let sentence = format!(
+                "could not create a directory in {}: {error}; {advice}",
+                crate::state::names::printable(&parent.to_string_lossy())
+            );
+            crate::exit::Failure::new(crate::exit::Exit::IO, "IoError", sentence)
+        })
+    }
+
     /// The same for a command that handles signals itself.
     pub(crate) fn without_signals(parent: &Path) -> io::Result<TemporaryDir> {
         remove_left_overs(parent);

@@ -1,6 +1,6 @@
 //! The temporary directories of archives that are unpacked.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::Failure;
 use crate::output::alias;
 use crate::temporary_dir::TemporaryDir;
 use kraftlog_backup::BackupError;
@@ -20,14 +20,6 @@ pub(super) fn unpack_as(
     Ok(())
 }
 
-/// For files with credentials. Its path has no link, so that it is the same in every message.
 pub(crate) fn temporary_dir() -> Result<TemporaryDir, Failure> {
-    let parent = std::env::temp_dir();
-    parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
-        let sentence = format!(
-            "could not create a directory in {}: {error}; set TMPDIR to another place",
-            parent.display()
-        );
-        Failure::new(Exit::IO, "IoError", sentence)
-    })
+    TemporaryDir::for_copies(&std::env::temp_dir(), "set TMPDIR to another place")
 }

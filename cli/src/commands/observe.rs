@@ -38,9 +38,6 @@ struct End {
 }
 
 pub(crate) fn run(args: &ObserveArgs, out: &mut Output) -> Result<Exit, Failure> {
-    if cfg!(target_feature = "crt-static") {
-        kraftlog_replica::use_only_hosts_file_and_dns();
-    }
     if args.timestamps {
         add_time_to_messages();
     }

@@ -63,14 +63,7 @@ pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> 
 
 impl Cluster {
     fn read(args: &RevertArgs, mut config: ObserverConfig) -> Result<Cluster, Failure> {
-        if cfg!(target_feature = "crt-static") {
-            kraftlog_replica::use_only_hosts_file_and_dns();
-        }
-        let copy = if args.yes {
-            ClusterCopy::create_in(&args.keep_in, "name another one with --keep-in")?
-        } else {
-            ClusterCopy::create_in(&std::env::temp_dir(), "set TMPDIR to another place")?
-        };
+        let copy = ClusterCopy::create(args.yes.then_some(&args.keep_in))?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::of(Exit::IO, "IoError", &error))?;
         config.dir = copy.dir();

@@ -62,6 +62,7 @@ pub(crate) enum About<'a> {
     User(&'a str),
     Principal(&'a str),
     /// It has the names in the ACL.
+    #[cfg_attr(not(feature = "observe"), expect(dead_code, reason = "only a revert selects like this"))]
     Acl(&'a Acl),
     /// Also each name to which the ACL applies, by a prefix or by `*`.
     ReachOf(&'a Acl),

@@ -28,6 +28,9 @@ pub(crate) struct ConnectionArgs {
 impl ConnectionArgs {
     /// Also returns all settings of the file.
     pub(crate) fn read(&self) -> Result<(ConnectionConfig, Settings), Failure> {
+        if cfg!(target_feature = "crt-static") {
+            kraftlog_replica::use_only_hosts_file_and_dns();
+        }
         let file = self.config.as_ref().or(self.command_config.as_ref());
         let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
         let read = if self.config.is_some() {

@@ -1,7 +1,7 @@
 //! The copy from which a revert knows the cluster. It is temporary, until the revert is about to change something.
 
 use crate::exit::{Exit, Failure, next_step};
-use crate::state::names::printable;
+
 use crate::temporary_dir::{PREFIX, TemporaryDir};
 use jiff::Timestamp;
 use kraftlog_io::{PortableDisk, disk, rt};
@@ -14,17 +14,12 @@ pub(crate) struct ClusterCopy {
 }
 
 impl ClusterCopy {
-    /// `advice` says how to name another parent.
-    pub(crate) fn create_in(parent: &Path, advice: &str) -> Result<ClusterCopy, Failure> {
-        let temporary =
-            parent.canonicalize().and_then(|real| TemporaryDir::create_in(&real)).map_err(|error| {
-                let parent = printable(&parent.to_string_lossy());
-                Failure::new(
-                    Exit::IO,
-                    "IoError",
-                    format!("could not create a directory in {parent}: {error}; {advice}"),
-                )
-            })?;
+    /// `keep_in` is the directory in which it may be kept.
+    pub(crate) fn create(keep_in: Option<&Path>) -> Result<ClusterCopy, Failure> {
+        let temporary = match keep_in {
+            Some(parent) => TemporaryDir::for_copies(parent, "name another one with --keep-in")?,
+            None => TemporaryDir::for_copies(&std::env::temp_dir(), "set TMPDIR to another place")?,
+        };
         Ok(ClusterCopy { temporary })
     }
 

@@ -24,6 +24,7 @@ impl Pattern {
         }
     }
 
+    #[cfg(feature = "observe")]
     pub(crate) fn as_str(&self) -> &str {
         &self.text
     }
