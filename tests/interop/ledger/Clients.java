@@ -74,6 +74,7 @@ public final class Clients {
             case "delete-records" -> topics.deleteRecords(first);
 
             case "mistakes" -> mistakes.make(number(0, words), number(1, words), Path.of(words.get(2)));
+            case "allow-hostile-user" -> mistakes.allowHostileUser();
             case "create-many" -> mistakes.createMany(number(0, words));
             case "delete-many" -> mistakes.deleteMany(number(0, words));
             case "remember" -> description.remember(first);

@@ -20,6 +20,8 @@ import java.util.concurrent.ExecutionException;
 final class Cluster {
     /** The limit for each wait. */
     static final int WAIT_MS_MAX = Integer.getInteger("step.seconds.max", 600) * 1000;
+    /** The limit for each call of the admin client. */
+    private static final int CALL_MS_MAX = Integer.getInteger("call.seconds.max", 10) * 1000;
 
     Admin admin;
     Set<Integer> running = Set.of();
@@ -55,7 +57,7 @@ final class Cluster {
         if (admin != null) admin.close(Duration.ZERO);
         servers = addresses;
         running = new TreeSet<>(brokers);
-        admin = Admin.create(settings("request.timeout.ms", 10_000, "default.api.timeout.ms", 10_000));
+        admin = Admin.create(settings("request.timeout.ms", CALL_MS_MAX, "default.api.timeout.ms", CALL_MS_MAX));
     }
 
     TopicDescription describe(String topic) throws Exception { return admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic); }

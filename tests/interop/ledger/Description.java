@@ -75,11 +75,7 @@ final class Description {
                 facts.add(start + " on " + Cluster.ids(partition.replicas()));
             }
         }
-        // One request for 10,000 topics would not end in time.
-        Map<ConfigResource, Config> configs = new HashMap<>();
-        for (int start = 0; start < resources.size(); start += 500)
-            configs.putAll(cluster.admin.describeConfigs(resources.subList(start, Math.min(resources.size(), start + 500))).all().get());
-        for (Map.Entry<ConfigResource, Config> config : configs.entrySet()) {
+        for (Map.Entry<ConfigResource, Config> config : cluster.admin.describeConfigs(resources).all().get().entrySet()) {
             String owner = config.getKey().type().name().toLowerCase(Locale.ROOT) + " " + config.getKey().name();
             for (ConfigEntry entry : config.getValue().entries()) {
                 boolean isInherited = entry.source().name().contains("BROKER") && config.getKey().type() != ConfigResource.Type.BROKER;

@@ -89,6 +89,11 @@ final class Mistakes {
         Files.writeString(file, lines);
     }
 
+    void allowHostileUser() throws Exception {
+        AccessControlEntry entry = new AccessControlEntry("User:" + HOSTILE.sent(), "*", AclOperation.READ, AclPermissionType.ALLOW);
+        cluster.admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, "other", PatternType.LITERAL), entry))).all().get();
+    }
+
     void createMany(int count) throws Exception {
         for (int start = 0; start < count; start += 1000)
             cluster.admin.createTopics(names(start, count).stream().map(name -> new NewTopic(name, 1, (short) 1).configs(Map.of("retention.ms", "-1"))).toList()).all().get();

@@ -50,7 +50,7 @@ goes_back() {
     ask same-as before && facts=$answer && revert 0 '^Nothing to do' copy --at "$point" "${everything[@]}" --yes || return 1
     expect_run 0 '0 not done' sh -c "$undo --allow-record-loss" && ask same-as halfway || return 1
     # The printed command has a name with quotes, control characters, and a command in it.
-    revert 0 '^To apply' copy --at "$point" --principal $'it\'s "a b" $(touch hostile)\n\033[31m' --remove-acls --remove-configs &&
+    ask allow-hostile-user && revert 0 '^To apply' copy --at "$point" --principal $'it\'s "a b" $(touch hostile)\n\033[31m' --remove-acls --remove-configs &&
         expect_run 0 'done .*touch hostile' sh -c "$(printed_command 'To apply')"
 }
 

@@ -44,7 +44,7 @@ topic_count() { "$kraftlog" shell "$cluster/11" ls /image/topics/byName 2>/dev/n
 has_more_topics_than() { [ "$(topic_count)" -gt "$1" ]; } # COUNT
 
 revert_many_topics() {
-    local point began jvm=("${jvm[@]}" -Xmx2g)
+    local point began jvm=("${jvm[@]}" -Xmx2g "-Dcall.seconds.max=$step_seconds_max")
     ulimit -n "$(ulimit -Hn)"
     [ "$(ulimit -n)" -ge 15000 ] || { missing="a broker needs 15,000 file handles"; return 1; }
     begin_case && start_quorum "$cluster_id" 1 '11 12' broker.session.timeout.ms=60000 log.segment.delete.delay.ms=100 || return 1
