@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![deny(unsafe_code)]
 
+mod changed;
 mod checksums;
 mod config;
 mod copy;
@@ -23,6 +24,7 @@ mod simulation;
 mod status;
 mod wire;
 
+pub use changed::ChangeSteps;
 pub use config::ObserverConfig;
 pub use earlier::EARLIER_STATES;
 pub use error::{ControllerFault, Evidence, ObserveError};

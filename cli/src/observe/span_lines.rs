@@ -6,8 +6,9 @@ use crate::history::narrator::{At, Narrator};
 use crate::output::Output;
 use crate::secrets::Secrets;
 use crate::state::change::{locate, print_changes};
-use kraftlog_codecs::batch::{Batch, Batches};
-use kraftlog_image::{Image, Journal, Replayer};
+
+use kraftlog_image::Image;
+use kraftlog_replica::ChangeSteps;
 use std::collections::HashMap;
 
 /// As `history` does. True if there is a line.
@@ -17,19 +18,14 @@ pub(super) fn sentences(
     narrator: &mut Narrator,
     out: &mut Output,
 ) -> Result<bool, Failure> {
-    let (lines, end) = (narrator.lines, span.to.provenance().end_offset);
-    let (mut journal, mut told) = (Journal::new(before.clone()), Ok(()));
-    let has_all = batches(span).all(|batch| {
-        let time_ms = batch.header().max_timestamp;
-        let applied = journal.tell(&batch, |offset, event| {
-            if told.is_ok() && offset < end {
-                told = narrator.tell(At { offset, time_ms }, &event, out);
-            }
-        });
-        applied.is_ok()
+    let (lines, mut told) = (narrator.lines, Ok(()));
+    let has_all = ChangeSteps::new(before, &span.to, &span.batches).events(|offset, time_ms, event| {
+        if told.is_ok() {
+            told = narrator.tell(At { offset, time_ms }, &event, out);
+        }
     });
     told?;
-    if !has_all || journal.next_offset() < end {
+    if !has_all {
         narrator.tell_net(before, &span.to, out)?;
     }
     narrator.flush(out).map(|()| narrator.lines > lines)
@@ -56,27 +52,17 @@ pub(super) fn differences(
 
 /// For each path, the end of the last batch that has changed it. Empty if only the last batch of the span has changes.
 fn last_batches(before: &Image, span: &Span) -> HashMap<String, At> {
-    let (mut replayer, mut places) = (Replayer::new(before.clone()), HashMap::new());
-    for batch in
-        batches(span).take_while(|batch| batch.header().base_offset < span.to.provenance().end_offset)
-    {
-        let (earlier, is_last) =
-            (replayer.image().clone(), batch.header().next_offset() >= span.to.provenance().end_offset);
-        if (is_last && places.is_empty()) || replayer.apply_batch(&batch).is_err() {
-            return HashMap::new();
+    let mut places = HashMap::new();
+    ChangeSteps::new(before, &span.to, &span.batches).images(|earlier, later| {
+        if !places.is_empty() || later.provenance().end_offset < span.to.provenance().end_offset {
+            places.extend(
+                earlier
+                    .differences(later)
+                    .map(|difference| (locate(difference, Secrets::Hidden).0, end_of(later))),
+            );
         }
-        let later = replayer.image();
-        places.extend(
-            earlier
-                .differences(later)
-                .map(|difference| (locate(difference, Secrets::Hidden).0, end_of(later))),
-        );
-    }
+    });
     places
-}
-
-fn batches(span: &Span) -> impl Iterator<Item = Batch<'_>> {
-    Batches::new(&span.batches).map_while(|(_, batch)| batch.ok())
 }
 
 fn end_of(image: &Image) -> At {
