@@ -97,7 +97,7 @@ mod tests {
         for len in [0, 1, 3967, 3968, 3969, 7935, 7936, 7937, 11_904, 20_000] {
             for before in [0, 1, 0xe306_9283, u32::MAX] {
                 let Some((crc, rest)) = extend_wide(before, &bytes[..len]) else {
-                    return println!("not run: this processor has no VPCLMULQDQ");
+                    return kraftlog_not_run::not_run!("this processor has no VPCLMULQDQ");
                 };
                 assert_eq!(rest.len(), len % wide::BLOCK_BYTES);
                 let expected = ::crc32c::crc32c_append(before, &bytes[..len]);

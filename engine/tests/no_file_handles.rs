@@ -80,7 +80,7 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
     let _one_by_one = LIMIT.lock().unwrap();
     let root = tempfile::tempdir().unwrap();
     if let Err(error) = ThreadRt::open(root.path(), BackendChoice::Uring) {
-        return println!("not run: {error}");
+        return kraftlog_not_run::not_run!("{error}");
     }
     let dirs: Vec<String> = (0..DIRS).map(|dir| format!("{}/{dir}", root.path().display())).collect();
     let properties = [

@@ -80,7 +80,7 @@ fn an_open_writes_nothing_and_a_missing_directory_is_an_error_with_the_path() {
             Err(BackendError::Io(error)) => {
                 assert_eq!((error.kind(), &error.path), (crate::IoErrorKind::NotFound, &gone))
             }
-            Err(BackendError::Unsupported { reason }) => return println!("not run: {reason}"),
+            Err(BackendError::Unsupported { reason }) => return kraftlog_not_run::not_run!("{reason}"),
             other => panic!("{other:?}"),
         }
         crate::ThreadRt::open(dir.path(), choice).unwrap();

@@ -25,7 +25,7 @@ fn run(choice: BackendChoice, backend: &str) {
                 rt
             }
             Err(BackendError::Unsupported { reason }) => {
-                println!("not run: back end {backend}: {reason}");
+                kraftlog_not_run::not_run!("back end {backend}: {reason}");
                 return;
             }
             Err(error) => panic!("{backend}: {error:?}"),
@@ -48,7 +48,9 @@ fn run(choice: BackendChoice, backend: &str) {
                 assert_eq!(on, backend);
                 held += 1;
             }
-            Ok((_, Outcome::NotRun(reason))) => println!("not run: {backend}: {}: {reason}", behaviour.name),
+            Ok((_, Outcome::NotRun(reason))) => {
+                kraftlog_not_run::not_run!("{backend}: {}: {reason}", behaviour.name)
+            }
             Err(_) => panic!("{backend} does not hold: {} (its panic is above)", behaviour.name),
         }
     }
@@ -102,7 +104,7 @@ fn sim_has_every_behaviour() {
 fn report(name: &str, outcome: Outcome, held: &mut usize) {
     match outcome {
         Outcome::Held => *held += 1,
-        Outcome::NotRun(reason) => println!("not run: sim: {name}: {reason}"),
+        Outcome::NotRun(reason) => kraftlog_not_run::not_run!("sim: {name}: {reason}"),
     }
 }
 
@@ -154,6 +156,6 @@ fn every_behaviour_is_the_same_for_a_user_who_is_not_root() {
             assert!(!text.contains("no mode keeps root out"), "the child still is root");
             assert!(text.contains("3 passed"), "the child ran something else: {text}");
         }
-        Err(error) => println!("not run: the list as another user than root: {error}"),
+        Err(error) => kraftlog_not_run::not_run!("the list as another user than root: {error}"),
     }
 }

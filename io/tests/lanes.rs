@@ -22,7 +22,7 @@ fn on_each_back_end(test: impl Fn(&Arc<dyn Rt>, &Path)) {
         let dir = tempfile::tempdir().unwrap();
         match ThreadRt::open(dir.path(), choice) {
             Ok((rt, _)) => test(&rt, dir.path()),
-            Err(BackendError::Unsupported { reason }) => println!("not run: {choice:?}: {reason}"),
+            Err(BackendError::Unsupported { reason }) => kraftlog_not_run::not_run!("{choice:?}: {reason}"),
             Err(error) => panic!("{error:?}"),
         }
     }

@@ -46,7 +46,7 @@ fn a_waker_that_panics_does_not_affect_a_write_in_flight() {
     let dir = tempfile::tempdir().unwrap();
     let (rt, report) = ThreadRt::from_env_or_portable(dir.path(), BackendChoice::Uring).unwrap();
     if report.backend != "uring" || report.reason.is_some() {
-        return println!("not run: the back end is {report}");
+        return kraftlog_not_run::not_run!("the back end is {report}");
     }
     let (disk, path) = (rt.disk(), dir.path().join("file"));
     let file = block_on(disk.open(&path, OpenHow::CreateNew { mode: 0o600 })).unwrap();

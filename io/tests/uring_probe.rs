@@ -15,7 +15,7 @@ fn the_choice_of_a_back_end_does_not_interrupt_the_calling_thread() {
     // The kernel does not restart a read with a time limit.
     socket.set_read_timeout(Some(Duration::from_millis(500))).unwrap();
     if let Err(error) = ThreadRt::open(dir.path(), BackendChoice::Uring) {
-        return println!("not run: {error}");
+        return kraftlog_not_run::not_run!("{error}");
     }
     assert_eq!(socket.read(&mut [0]).unwrap_err().kind(), ErrorKind::WouldBlock);
 }

@@ -21,7 +21,7 @@ fn in_a_lane(test: impl FnOnce(Arc<dyn Disk>, PathBuf) -> LocalFuture<'static, (
     let rt = match ThreadRt::open(dir.path(), BackendChoice::Uring) {
         Ok((rt, _)) => rt,
         Err(BackendError::Unsupported { reason }) => {
-            println!("not run: {reason}");
+            kraftlog_not_run::not_run!("{reason}");
             return;
         }
         Err(error) => panic!("{error:?}"),

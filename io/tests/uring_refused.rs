@@ -26,5 +26,5 @@ fn a_process_without_free_descriptors_gets_an_error_and_leaks_none() {
     }
     let refused =
         ThreadRt::open(dir.path(), BackendChoice::Uring).err().expect("a ring needs fewer than 24 handles");
-    println!("not run: {refused:?}");
+    kraftlog_not_run::not_run!("{refused:?}");
 }

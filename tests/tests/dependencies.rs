@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 9] = [
+const ALLOWED: [(&str, &[&str]); 10] = [
+    ("kraftlog-not-run", &[]),
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
     ("kraftlog-io", &[]),

@@ -308,7 +308,7 @@ fn on_tmpfs(choice: BackendChoice) -> Result<(), NotRun> {
 
 fn run(test: fn(BackendChoice) -> Result<(), NotRun>, choice: BackendChoice) {
     if let Err(reason) = test(choice) {
-        println!("{reason} ({choice:?})");
+        kraftlog_not_run::not_run!("{reason} ({choice:?})");
     }
 }
 
@@ -344,7 +344,9 @@ fn meet_a_limit_on_the_size_of_files(backend: &str, choice: BackendChoice) {
     let mut node = match bash_is_there() {
         true => Node::start_with(bash, place.path(), backend),
         false => {
-            return println!("not run: a limit on the size of files is set with bash, which is not here");
+            return kraftlog_not_run::not_run!(
+                "a limit on the size of files is set with bash, which is not here"
+            );
         }
     };
     let mut acknowledged = Acknowledged::default();

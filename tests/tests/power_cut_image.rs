@@ -113,7 +113,7 @@ fn cut_again_and_again(backend: &str, choice: BackendChoice, options: &str, cuts
 
 fn run(backend: &str, choice: BackendChoice, options: &str, cuts: u64) {
     if let Err(reason) = cut_again_and_again(backend, choice, options, cuts) {
-        println!("{reason} ({backend} on ext4 {options})");
+        kraftlog_not_run::not_run!("{reason} ({backend} on ext4 {options})");
     }
 }
 

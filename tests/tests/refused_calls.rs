@@ -139,7 +139,7 @@ fn a_snapshot_is_written_with_plain_syncs() {
 fn a_disk_that_fails_to_write_a_piece_of_a_snapshot_fences_the_log() {
     let at = FileSystem::at(&std::env::temp_dir()).unwrap();
     if !["ext4", "xfs"].contains(&at.name) {
-        eprintln!("not run: on {}, snapshots are written with plain syncs", at.name);
+        kraftlog_not_run::not_run!("on {}, snapshots are written with plain syncs", at.name);
         return;
     }
     for errno in [Errno::IO, Errno::NOMEM] {
@@ -157,7 +157,7 @@ fn an_error_of_a_write_with_its_sync_is_a_failed_sync() {
     let (dir, disk) = (tempfile::tempdir().unwrap(), PortableDisk::new());
     let file = block_on(disk.open(&dir.path().join("file"), OpenHow::CreateNew { mode: 0o644 })).unwrap();
     if let Err(error) = block_on(file.allocate(Allocate::Zeros, 0, 4096)) {
-        return println!("not run: {error}");
+        return kraftlog_not_run::not_run!("{error}");
     }
     block_on(file.sync_data()).unwrap();
     for errno in [Errno::NOSPC, Errno::IO, Errno::INTR].into_iter().chain(REFUSALS) {
@@ -175,7 +175,7 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
     let dir = tempfile::tempdir().unwrap();
     let rt = match ThreadRt::open(dir.path(), BackendChoice::Uring) {
         Ok((rt, _)) => rt,
-        Err(error) => return println!("not run: {error}"),
+        Err(error) => return kraftlog_not_run::not_run!("{error}"),
     };
     let (path, (tell, told)) = (dir.path().join("file"), std::sync::mpsc::channel());
     let lane: LaneFn = Box::new(move |disk| {
@@ -214,7 +214,7 @@ fn auto_uses_the_ring_for_work_that_runs_together_and_for_nothing_else() {
     let has_filter = !std::fs::read_to_string("/proc/thread-self/status").unwrap().contains("Seccomp:\t0");
     let is_auto = BackendChoice::from_env_or(BackendChoice::Auto).unwrap() == BackendChoice::Auto;
     if !has_ring || has_filter || !is_auto || FileSystem::at(dir.path()).unwrap().name != "ext4" {
-        return println!("not run: the back end is {report}");
+        return kraftlog_not_run::not_run!("the back end is {report}");
     }
     let (disk, path) = (rt.disk(), dir.path().join("file"));
     let file = block_on(disk.open(&path, OpenHow::CreateNew { mode: 0o644 })).unwrap();

@@ -85,7 +85,7 @@ fn a_directory_in_memory_is_a_finding() {
     let place = Place::new("");
     let memory = "/dev/shm";
     if !Path::new(memory).is_dir() {
-        println!("not run: {memory} does not exist");
+        kraftlog_not_run::not_run!("{memory} does not exist");
         return;
     }
     let ran = place.run(&["bench", memory]);

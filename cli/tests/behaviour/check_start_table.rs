@@ -61,7 +61,7 @@ fn the_verdict_is_that_of_a_real_kafka() {
             Some(check(&place, &args))
         };
         let Some(ran) = ran else {
-            println!("not run: {name} (permissions do not apply to this process)");
+            kraftlog_not_run::not_run!("{name} (permissions do not apply to this process)");
             continue;
         };
         let report: Value = serde_json::from_str(&ran.out).unwrap_or_default();
@@ -159,7 +159,7 @@ fn a_node_with_other_voters_can_fetch_its_lost_log() {
 fn root_is_told_about_files_that_the_owner_of_the_directory_cannot_use() {
     let place = prepared(":");
     if !rustix::process::getuid().is_root() || place.shell("chown -R 1234:1234 d").code != 0 {
-        return println!("not run: needs root");
+        return kraftlog_not_run::not_run!("needs root");
     }
     assert!(!check(&place, &[]).out.contains("Warning"));
     place.shell("chown 0:0 d/orders-0/*.log");

@@ -16,7 +16,7 @@ fn all_checks_pass_with_every_back_end() {
             .unwrap()
             .into();
         if backend == "uring" && ran.err.contains("io_uring") && ran.code == 3 {
-            println!("not run: {}", ran.err);
+            kraftlog_not_run::not_run!("{}", ran.err);
             continue;
         }
         assert_eq!(ran.code, 0, "{backend}: {}{}", ran.out, ran.err);

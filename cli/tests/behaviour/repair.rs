@@ -89,7 +89,7 @@ fn the_copy_of_an_observer_is_fetched_again() {
 #[test]
 fn root_keeps_the_owner_of_changed_and_new_files() {
     if !rustix::process::geteuid().is_root() {
-        return println!("not run: only root can give files to another user");
+        return kraftlog_not_run::not_run!("only root can give files to another user");
     }
     let place = prepared(
         "three_runs; damage $FIRST 600; rm $MIDDLE $M/*070.index; chmod 640 $FIRST; chown -R 1234:4321 d",

@@ -114,7 +114,7 @@ fn on_a_full_disk(place: &Place, script: &str) -> Option<String> {
     place.write("script", format!("{fill}\n{script}"));
     let ran = place.shell(&format!("unshare -rm sh -c \"$(cat script)\" {}", env!("CARGO_BIN_EXE_kraftlog")));
     let Some(out) = ran.out.strip_prefix("full\n") else {
-        println!("not run: no tmpfs can be mounted here");
+        kraftlog_not_run::not_run!("no tmpfs can be mounted here");
         return None;
     };
     assert_eq!(ran.code, 0, "{out}{}", ran.err);

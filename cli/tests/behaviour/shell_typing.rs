@@ -51,7 +51,7 @@ fn a_zone_in_brackets_counts() {
     if jiff::tz::TimeZone::get("Europe/Berlin").is_ok() {
         times.push("2026-11-30T23:06:05.637[Europe/Berlin]");
     } else {
-        println!("not run: a zone with a name (this machine has no database of zones)");
+        kraftlog_not_run::not_run!("a zone with a name (this machine has no database of zones)");
     }
     for time in times {
         let ran = at(&place, "UTC", time);

@@ -224,7 +224,7 @@ pub(crate) fn ending_signals() -> Vec<Signal> {
         .into_iter()
         .partition(|signal| ignored >> (signal.as_raw() - 1) & 1 == 1);
     if !ignored.is_empty() {
-        println!("not run: {ignored:?} (ignored here)");
+        kraftlog_not_run::not_run!("{ignored:?} (ignored here)");
     }
     wanted
 }

@@ -10,7 +10,7 @@ const FILE_CALLS: &str = "write,writev,pwrite64,pwritev,pwritev2,fsync,fdatasync
 /// The result of the demo and its calls; `None` if this machine has no strace or not this back end.
 fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
     if !Command::new("strace").arg("true").output().is_ok_and(|output| output.status.success()) {
-        println!("not run: strace is not available");
+        kraftlog_not_run::not_run!("strace is not available");
         return None;
     }
     let place = Place::new("");
@@ -20,7 +20,7 @@ fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
         kraftlog_io::BackendChoice::Portable
     };
     if let Err(error) = kraftlog_io::BackendReport::expected(place.root.path(), choice) {
-        println!("not run: {error}");
+        kraftlog_not_run::not_run!("{error}");
         return None;
     }
     let output = Command::new("strace")

@@ -274,7 +274,7 @@ fn a_snapshot_that_cannot_be_read_is_an_io_error_and_no_verdict() {
     {
         let place = with_log(&[]);
         if place.shell(&format!("{change} && {as_user} sh -c '! cat {path}'")).code != 0 {
-            println!("not run: {change} (permissions do not apply to this process)");
+            kraftlog_not_run::not_run!("{change} (permissions do not apply to this process)");
             continue;
         }
         let ran = place.shell(&format!("{as_user} {} verify d1", env!("CARGO_BIN_EXE_kraftlog")));

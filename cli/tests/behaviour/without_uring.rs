@@ -25,7 +25,7 @@ fn child_process() {
     let mut command = kraftlog();
     command.args(arguments.lines()).env_remove(OBSTACLE).env_remove(ARGUMENTS);
     let error = exec(Obstacle::named(&name).unwrap(), &mut command).unwrap_err();
-    eprintln!("not run: {name}: {error}");
+    eprintln!("{name}: {error}");
     std::process::exit(NOT_RUN);
 }
 
@@ -42,7 +42,7 @@ fn run(place: &Place, obstacle: Obstacle, backend: &str, args: &[&str]) -> Optio
         .unwrap()
         .into();
     if ran.code == NOT_RUN {
-        println!("{}", ran.err);
+        kraftlog_not_run::not_run!("{}", ran.err);
         return None;
     }
     ran.out = ran.out.split_once(BEGIN).unwrap().1.to_owned();

@@ -219,7 +219,7 @@ on_every_backend! {
         assert_eq!(log.delete_before_blocking(id(10)).unwrap(), Offset(10));
         let dir = place.part().to_string_lossy().into_owned();
         if !cfg!(target_os = "linux") {
-            return println!("not run: only Linux lists the open files in /proc");
+            return kraftlog_not_run::not_run!("only Linux lists the open files in /proc");
         }
         let keeps_a_file = || {
             let open = std::fs::read_dir("/proc/self/fd").unwrap();

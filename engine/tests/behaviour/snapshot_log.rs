@@ -406,7 +406,7 @@ on_every_backend! {
         log.update_high_watermark(Offset(7));
         write_least(&log, id(7, 2));
         if !cfg!(target_os = "linux") {
-            return println!("not run: only Linux lists the open files in /proc");
+            return kraftlog_not_run::not_run!("only Linux lists the open files in /proc");
         }
         let open_files = fs::read_dir("/proc/self/fd").unwrap();
         let snapshots = open_files.filter_map(|fd| fs::read_link(fd.unwrap().path()).ok());

@@ -79,7 +79,7 @@ mod tests {
     fn the_mixed_routes_have_every_behaviour() {
         let ring = match crate::uring::shared() {
             Ok((ring, _)) => ring,
-            Err(reason) => return println!("not run: {reason}"),
+            Err(reason) => return kraftlog_not_run::not_run!("{reason}"),
         };
         for route in [Route::RingIfTogether(Arc::clone(&ring)), Route::RingForReads(ring)] {
             for behaviour in behaviours() {
@@ -88,7 +88,7 @@ mod tests {
                     .iter()
                     .map(|dir| (behaviour.run)(SystemDisk::with(route.clone()), dir.path().into()));
                 if let Outcome::NotRun(reason) = &crate::rt::block_on(crate::together(runs.collect()))[0] {
-                    println!("not run: {}: {reason}", behaviour.name);
+                    kraftlog_not_run::not_run!("{}: {reason}", behaviour.name);
                 }
             }
         }

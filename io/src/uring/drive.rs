@@ -176,7 +176,9 @@ mod tests {
 
     #[test]
     fn a_panic_of_the_driver_frees_no_buffer_that_is_in_the_ring() {
-        let Ok(driver) = Driver::new() else { return println!("not run: io_uring is not available") };
+        let Ok(driver) = Driver::new() else {
+            return kraftlog_not_run::not_run!("io_uring is not available");
+        };
         let (ring, buf) = (driver.ring(), Bytes::from(vec![1; 100]));
         let file = Arc::new(tempfile::tempfile().unwrap());
         drop(ring.call(Call::Write { file, position: 0, bufs: vec![buf.clone()], is_synced: false }));

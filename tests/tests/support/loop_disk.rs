@@ -19,7 +19,7 @@ pub(crate) struct NotRun(String);
 
 impl fmt::Display for NotRun {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "not run: {}", self.0)
+        f.write_str(&self.0)
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) fn can_be_had(choice: BackendChoice, dir: &Path) -> bool {
     match ThreadRt::open(dir, choice) {
         Ok(_) => true,
         Err(BackendError::Unsupported { reason }) => {
-            println!("not run: {choice:?} is not available: {reason}");
+            kraftlog_not_run::not_run!("{choice:?} is not available: {reason}");
             false
         }
         Err(error) => panic!("{}", chain(&error)),

@@ -49,7 +49,7 @@ fn a_store_a_backup_and_an_archive_of_tar_have_the_state_of_their_directory() {
 fn the_program_age_decrypts_a_backup_and_encrypts_one_that_can_be_read() {
     let place = place();
     if place.shell("command -v age").code != 0 {
-        return println!("not run: the program age is missing");
+        return kraftlog_not_run::not_run!("the program age is missing");
     }
     back_up(&place, &format!("late --to b.tar.gz.age --recipient {RECIPIENT}"));
     expect(place.shell("mkdir dir && age -d -i key b.tar.gz.age | tar xzf - -C dir"), 0, "");

@@ -447,7 +447,7 @@ fn a_source_without_the_state_a_silent_cluster_and_a_closed_output_change_nothin
 fn the_state_before_is_durable_and_its_undo_is_printed_before_the_first_request() {
     let cluster = Cluster::with_every_mistake();
     if cluster.place.shell("strace true").code != 0 {
-        return println!("not run: strace is not available");
+        return kraftlog_not_run::not_run!("strace is not available");
     }
     let (program, at) = (env!("CARGO_BIN_EXE_kraftlog"), cluster.earlier.provenance().end_offset - 1);
     let trace = "KRAFTLOG_IO=portable strace -f -y -s 4000 -o calls -e 'trace=?rename,?renameat,renameat2,fsync,write,sendto'";

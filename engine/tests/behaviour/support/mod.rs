@@ -72,12 +72,11 @@ pub(crate) fn broker_config(log_dirs: &str, metadata_log_dir: &str) -> NodeConfi
     NodeConfig::from_properties(&properties).unwrap()
 }
 
-/// Runs a test on a back end of this machine. If the machine does not have it, this prints "not run: ", which
-/// `tests/backends` searches for, because the test harness reports such a test as passed.
+/// Runs a test on a back end, if this machine has it.
 pub(crate) fn run_on(choice: BackendChoice, test: fn(&Place)) {
     match Place::new(choice) {
         Ok(place) => test(&place),
-        Err(reason) => println!("not run: {choice:?} is not available: {reason}"),
+        Err(reason) => kraftlog_not_run::not_run!("{choice:?} is not available: {reason}"),
     }
 }
 

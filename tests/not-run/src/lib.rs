@@ -1,0 +1,47 @@
+//! Names the tests that this machine cannot run.
+//!
+//! A Rust test cannot become "ignored" while it runs. If it returns early, the harness says `ok` and hides what it printed. So a test
+//! calls [`not_run!`], and its program lists these tests on standard error, below the result of the harness. `tests/all` collects the lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Arguments;
+use std::io::Write;
+use std::sync::{Mutex, PoisonError};
+
+/// The reasons of each test.
+static NOT_RUN: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
+
+unsafe extern "C" {
+    safe fn atexit(function: extern "C" fn()) -> std::ffi::c_int;
+}
+
+/// Says why this test, or a part of it, cannot run here. Takes the arguments of `format!`. Call it on the thread of the test, whose name
+/// is that of the test.
+#[macro_export]
+macro_rules! not_run {
+    ($($reason:tt)+) => {
+        $crate::record(format_args!($($reason)+))
+    };
+}
+
+/// The work of [`not_run!`].
+pub fn record(reason: Arguments<'_>) {
+    let reason = reason.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
+    let test = std::thread::current().name().unwrap_or("(unnamed)").to_owned();
+    let mut tests = NOT_RUN.lock().unwrap_or_else(PoisonError::into_inner);
+    if tests.is_empty() {
+        assert_eq!(atexit(print_list), 0, "the list of tests that did not run cannot be registered");
+    }
+    tests.entry(test).or_default().insert(reason);
+}
+
+extern "C" fn print_list() {
+    let tests = NOT_RUN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut text = format!("{} of these tests did not run, or only in part:\n", tests.len());
+    for (test, reasons) in tests.iter() {
+        text +=
+            &format!("not run: {test}: {}\n", Vec::from_iter(reasons.iter().map(String::as_str)).join("; "));
+    }
+    // At the exit, nobody is left to hear of an error.
+    let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
+}
