@@ -49,6 +49,9 @@ impl fmt::Debug for Activation {
 }
 
 /// Why a leader cannot become active. There is nothing to append.
+///
+/// The function [`activate`] returns it, which only decides and does no I/O. [`MetadataLog::activate`] also reads and appends, and
+/// returns it inside an [`ActivateError`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ActivationError {
@@ -230,6 +233,8 @@ pub struct Activated {
 }
 
 /// Why [`MetadataLog::activate`] failed. The leader must resign.
+///
+/// It covers all steps: read, decide, and append. [`ActivationError`] is only the refusal of the second one.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ActivateError {

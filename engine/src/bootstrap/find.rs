@@ -110,7 +110,9 @@ impl fmt::Debug for Bootstrap {
     }
 }
 
-/// The problem of an invalid file of bootstrap records.
+/// The problem of an invalid file of bootstrap records. It is part of a [`BootstrapError`].
+///
+/// [`settings::FileFault`](crate::settings::FileFault), in contrast, says why a file of settings cannot be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]

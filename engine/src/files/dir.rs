@@ -20,6 +20,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Poll, Waker};
 
 /// Why a directory could not be locked. Nothing was changed in it.
+///
+/// [`LogDirError`](crate::node::LogDirError), in contrast, says why one of the `log.dirs` of a node is not usable.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DirError {

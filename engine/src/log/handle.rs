@@ -18,6 +18,23 @@ use std::sync::Arc;
 
 /// The metadata log of one open directory. Clones share it. Dropping the last one finishes what is queued and frees the
 /// directory.
+///
+/// # Which append?
+///
+/// Each call appends after all earlier ones. A [`Ticket`](crate::Ticket) has the offsets at once, and tells when the batch is durable.
+///
+/// | method | use it when | it takes | if the queue is full |
+/// | --- | --- | --- | --- |
+/// | [`append_records`](Self::append_records) | you lead; **begin with this one** | encoded records | it fails |
+/// | [`append_records_when_possible`](Self::append_records_when_possible) | you lead, and tasks may write faster than the disk | encoded records | the task waits |
+/// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
+/// | [`append_as_leader`](Self::append_as_leader) | you lead, and build your own batches | one batch | it fails |
+/// | [`try_append`](Self::try_append) | you lead, and have called [`reserve`](Self::reserve), to append under a lock of your own | one batch | it uses the permit |
+/// | [`append_and_wait`](Self::append_and_wait) | you lead, on a thread that may block until it is durable | one batch | the thread waits |
+/// | `append_and_wait_as_task` | you test `append_and_wait` on a simulated machine (feature `sim`) | one batch | the task waits |
+/// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
+/// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
+/// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 #[derive(Clone)]
 pub struct MetadataLog {
     handle: Arc<Handle>,

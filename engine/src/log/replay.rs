@@ -128,6 +128,8 @@ impl ReplayBatch {
 }
 
 /// Why a replay cannot continue.
+///
+/// It is about reading the records. The `ReplayError` of `kraftlog-image` is about a record that does not fit the state of the cluster.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplayError {

@@ -19,7 +19,9 @@ pub struct FileError {
     pub fault: FileFault,
 }
 
-/// Why a file cannot be read.
+/// Why a file of settings cannot be read, such as `server.properties`. It is part of a [`FileError`].
+///
+/// [`bootstrap::FileFault`](crate::bootstrap::FileFault), in contrast, is about the content of a file of bootstrap records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the messages describe the variants")]

@@ -138,6 +138,8 @@ impl Default for LogConfig {
 }
 
 /// A value of [`LogConfig`] outside its limits.
+///
+/// [`ConfigError`](crate::node::ConfigError), in contrast, is about the `server.properties` of a node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("option {option} is {given}, allowed is {lowest} to {highest}")]
 #[non_exhaustive]

@@ -28,6 +28,8 @@ impl Appended {
 }
 
 /// Why an append failed. Unless [`kind`](AppendError::kind) is `Fenced`, nothing of it is in the log.
+///
+/// [`batch::AppendError`](kraftlog_codecs::batch::AppendError), in contrast, is about one record that a batch in memory does not take.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum AppendError {

@@ -8,6 +8,8 @@ use crate::values::outcome::vote::QuorumWriteError;
 use kraftlog_io::IoError;
 
 /// Why an epoch was not begun. The log is unchanged.
+///
+/// [`EpochsError`](kraftlog_codecs::epochs::EpochsError), in contrast, is about the text of the file `leader-epoch-checkpoint`.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum EpochError {
@@ -77,6 +79,9 @@ impl From<QueueClosed> for EpochError {
 }
 
 /// Why this node did not become leader. Nothing was appended.
+///
+/// [`become_leader`](crate::MetadataLog::become_leader) returns it for all of its steps: vote, epoch, and first batch.
+/// [`LeaderChangeError`] is only about the last one.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum LeadError {
@@ -112,6 +117,9 @@ impl LeadError {
 }
 
 /// Why the first batch of an epoch was not appended. The log is unchanged.
+///
+/// [`append_leader_change`](crate::MetadataLog::append_leader_change) returns it. [`become_leader`](crate::MetadataLog::become_leader)
+/// has more steps, and returns it inside a [`LeadError`].
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum LeaderChangeError {
