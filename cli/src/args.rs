@@ -8,6 +8,7 @@
 
 mod files;
 mod kafka_usage;
+mod overview;
 mod restore_usage;
 
 use crate::backup::sources::PickArgs;
@@ -30,7 +31,7 @@ use restore_usage::restore_sentence;
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 
-/// Formats, inspects, copies, and repairs the metadata directory of a Kafka node. Needs no JVM.
+/// Inspects, backs up, and rescues the metadata of an Apache Kafka cluster in KRaft mode. Needs no JVM.
 #[derive(Parser)]
 #[command(name = "kraftlog", version, args_override_self = true)]
 #[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring")]
@@ -273,7 +274,7 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
         say(format_args!("could not read the argument file {error}"));
         Exit::FINDINGS
     })?;
-    let mut command = Cli::command().infer_long_args(of_kafka);
+    let mut command = overview::by_task(Cli::command()).infer_long_args(of_kafka);
     let parsed = command.try_get_matches_from_mut(&args.values).and_then(|m| Cli::from_arg_matches(&m));
     let cli = parsed.map_err(|error| {
         if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
