@@ -91,7 +91,7 @@ fn partition(f: &mut Formatter<'_>, before: &Partition<'_>, after: &Partition<'_
         return if !after.adding_replicas.is_empty() || !after.removing_replicas.is_empty() {
             write!(f, " begins to move, replicas {old} -> {new}")
         } else if old == new {
-            write!(f, " no longer sum, replicas {new}")
+            write!(f, " no longer moves, replicas {new}")
         } else {
             write!(f, " has moved, replicas {old} -> {new}")
         };
