@@ -98,8 +98,14 @@ fn codecs_do_no_io_and_io_does_not_depend_on_kafka() {
 #[test]
 fn the_documents_name_only_files_that_exist() {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let documents =
-        ["README.md", "ARCHITECTURE.md", "docs/durability.md", "docs/differences.md", "docs/format.md"];
+    let documents = [
+        "README.md",
+        "ARCHITECTURE.md",
+        "docs/durability.md",
+        "docs/write-order.md",
+        "docs/differences.md",
+        "docs/format.md",
+    ];
     let mut missing = Vec::new();
     for document in documents {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");

@@ -12,7 +12,7 @@
 //! 4. Rename `kraftlog.format` to `meta.properties`. Now the directory is formatted. The metadata directory is last.
 //!
 //! A failure before the fourth step removes all new files; an old `bootstrap.checkpoint` may be gone. A crash leaves directories with `kraftlog.format`, which no node
-//! uses. The same format continues them, and one with other ids is refused. `docs/durability.md` has the details.
+//! uses. The same format continues them, and one with other ids is refused. `docs/write-order.md` has the details.
 //!
 //! This module refuses some cases that Kafka accepts: a cluster id with blanks at its ends or control
 //! characters, a `meta.properties` without content, a metadata directory that cannot be used, and a directory

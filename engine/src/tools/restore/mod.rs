@@ -20,7 +20,7 @@
 //! - `broker/`: what each broker does before its start (`BrokerJoin`).
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
-//! The steps and their order are in `docs/durability.md`.
+//! The steps and their order are in `docs/write-order.md`.
 //!
 //! ```no_run
 //! use kraftlog::codecs::properties::Properties;
