@@ -30,6 +30,8 @@ mod identity_warnings;
 mod info;
 mod kafka_storage_texts;
 mod manual;
+#[cfg(feature = "backup")]
+mod manual_commands;
 #[cfg(feature = "observe")]
 mod observe;
 mod one_verdict;
