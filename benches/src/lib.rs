@@ -10,7 +10,7 @@
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
 //! - [`place`]: the directory of the files; [`clock`]: the only module that reads the time;
 //! - [`process`]: the bytes that this process reads, and its memory;
-//! - [`page`]: the sections of `docs/performance.md`.
+//! - [`page`]: the table and the picture of `docs/performance.md`.
 //!
 //! `benches/README.md` explains the results.
 #![forbid(unsafe_code)]

@@ -1,4 +1,4 @@
-//! Compares kraftlog with other logs, and writes the result to `docs/performance.md`.
+//! Compares kraftlog with other logs. A run of all crates and Kafka updates its rows of `docs/performance.md`.
 //!
 //! ```text
 //! cargo run --release                       all crates
@@ -46,17 +46,12 @@ fn main() -> ExitCode {
             rows::files(&mut table, base, our_dir.path(), name, open);
         }
     }
-    // A run without Kafka would remove its column from the page.
     let has_kafka = options.kafka.is_some_and(|version| kafka::compare(&mut table, base, &version));
-    let markdown = table.markdown();
+    println!("\n{}", table.markdown());
     if table.invalid() > 0 {
         println!("{} rows are not valid, because the speed of the disk changed; run again", table.invalid());
-    } else if options.is_quick
-        || !options.rivals.is_empty()
-        || !has_kafka
-        || !page::write_section("compare", &markdown)
-    {
-        println!("\n{markdown}");
+    } else if !options.is_quick && options.rivals.is_empty() && has_kafka {
+        page::publish("compare", &table.figures());
     }
     ExitCode::SUCCESS
 }

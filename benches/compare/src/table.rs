@@ -3,6 +3,7 @@
 use crate::logs::version;
 use kraftlog_benches::clock::Spent;
 use kraftlog_benches::guard::{Guard, MOVED};
+use kraftlog_benches::page::Figure;
 use kraftlog_benches::pairs::Pairs;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -17,10 +18,7 @@ pub(crate) enum Unit {
 }
 
 struct Row {
-    what: String,
-    rival: String,
-    /// Our speed relative to that of the other log.
-    ratio: f64,
+    figure: Figure,
     is_valid: bool,
 }
 
@@ -46,16 +44,19 @@ impl Table {
     pub(crate) fn add(&mut self, what: &str, rival: &str, unit: Unit, measure: impl FnMut() -> Pairs) {
         let (pairs, moved) = self.guard.watch_until_valid(measure);
         let rival = format!("{rival} {}", version(rival)).trim_end().to_owned();
-        let row = Row { what: what.to_owned(), rival, ratio: 1.0 / pairs.ratio, is_valid: moved <= MOVED };
+        let work = if let Unit::MiB = unit { f64::from(1 << 20) } else { 1.0 };
+        let seconds = [pairs.ours, pairs.theirs].map(|side| side.wall.as_secs_f64());
+        let figure = Figure { ratio: 1.0 / pairs.ratio, ..Figure::of_costs(what, &rival, work, seconds) };
+        let row = Row { figure, is_valid: moved <= MOVED };
         let note =
             if row.is_valid { String::new() } else { format!(" (not valid: the disk changed {moved:.1}x)") };
         println!(
             "{:<28} {:<18} {:>14} {:>14} {:>7.2}{note}",
-            row.what,
-            row.rival,
+            what,
+            rival,
             shown(pairs.ours, unit),
             shown(pairs.theirs, unit),
-            row.ratio
+            row.figure.ratio
         );
         self.rows.push(row);
     }
@@ -65,19 +66,23 @@ impl Table {
         self.rows.iter().filter(|row| !row.is_valid).count()
     }
 
+    pub(crate) fn figures(&self) -> Vec<Figure> {
+        self.rows.iter().map(|row| row.figure.clone()).collect()
+    }
+
     /// The ratios, with one line for each measurement and one column for each log.
     pub(crate) fn markdown(&self) -> String {
         let (mut whats, mut rivals) = (Vec::new(), Vec::new());
-        for row in &self.rows {
-            if !whats.contains(&&row.what) {
-                whats.push(&row.what);
+        let figures = self.figures();
+        for Figure { name, peer, .. } in &figures {
+            if !whats.contains(&name) {
+                whats.push(name);
             }
-            if !rivals.contains(&&row.rival) {
-                rivals.push(&row.rival);
+            if !rivals.contains(&peer) {
+                rivals.push(peer);
             }
         }
-        let mut text = "2.00 means that kraftlog is twice as fast; `-`: not measured. \
-                        [benches/compare/README.md](../benches/compare/README.md) explains the rows, and what differs between the logs.\n\n\
+        let mut text = "2.00 means that kraftlog is twice as fast; `-`: not measured.\n\n\
                         | speed of kraftlog relative to |"
             .to_owned();
         rivals.iter().for_each(|rival| text += &format!(" {rival} |"));
@@ -85,7 +90,7 @@ impl Table {
         for what in whats {
             let _ = write!(text, "| {what} |");
             for rival in &rivals {
-                let row = self.rows.iter().find(|row| row.what == *what && row.rival == **rival);
+                let row = figures.iter().find(|row| row.name == *what && row.peer == **rival);
                 text += &row.map_or(" - |".to_owned(), |row| format!(" {:.2} |", row.ratio));
             }
             text.push('\n');

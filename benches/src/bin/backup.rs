@@ -1,12 +1,14 @@
 //! `backup KRAFTLOG`: measures the command `backup` of that program beside `tar czf`, and the size of a day of backups. It needs GNU time.
+//! It updates its rows of `docs/performance.md`.
 
 use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, SnapshotId};
+use kraftlog_benches::cluster;
 use kraftlog_benches::input::TIMESTAMP;
+use kraftlog_benches::page::{self, Figure};
 use kraftlog_benches::pairs::median;
 use kraftlog_benches::place::{self, must};
 use kraftlog_benches::process::run_timed;
 use kraftlog_benches::subject::Subject;
-use kraftlog_benches::{cluster, page};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
 use kraftlog_io::{BackendChoice, rt};
@@ -20,16 +22,13 @@ fn main() {
     let program = std::env::args().nth(1).expect("name the program, as in target/release/kraftlog");
     let program = must(Path::new(&program).canonicalize(), Path::new(&program)).display().to_string();
     let dir = place::fresh(place::beside_program());
-    let markdown = format!(
-        "Command: `cargo build --release && cargo run --release -p kraftlog-benches --bin backup -- target/release/kraftlog`.\n\n{}\n{}\n",
-        large(&program, dir.path()),
-        idle(&program, dir.path())
-    );
-    println!("{markdown}");
-    page::write_section("backup", &markdown);
+    let figures = large(&program, dir.path());
+    println!("{}", idle(&program, dir.path()));
+    page::publish("backup", &figures);
 }
 
-fn large(program: &str, base: &Path) -> String {
+/// Prints the table of a large cluster.
+fn large(program: &str, base: &Path) -> [Figure; 2] {
     node(base, "large", 1_000_000).close();
     let commands = [
         (
@@ -49,16 +48,26 @@ fn large(program: &str, base: &Path) -> String {
             must(std::fs::remove_dir_all(&store), &store);
         }
     }
-    let row = |((name, _), runs): (&(&str, _), &Vec<[f64; 3]>)| {
-        let [seconds, memory, size] = [0, 1, 2].map(|at| median(runs.iter().map(|run| run[at]).collect()));
+    let medians = runs.map(|runs| [0, 1, 2].map(|at| median(runs.iter().map(|run| run[at]).collect())));
+    let row = |((name, _), [seconds, memory, size]): (&(&str, _), [f64; 3])| {
         format!("| {name} | {seconds:.2} s | {memory:.0} MiB | {size:.0} MiB |\n")
     };
-    format!(
-        "A snapshot of the mixed cluster with one million partitions ({:.0} MiB), in the page cache; medians of {ROUNDS} runs of each process.\n\n\
+    let input_mib = mib(&base.join("large"));
+    println!(
+        "A snapshot of the mixed cluster with one million partitions ({input_mib:.0} MiB), in the page cache; medians of {ROUNDS} runs of each process.\n\n\
         | command | time | peak memory | stored |\n| --- | ---: | ---: | ---: |\n{}",
-        mib(&base.join("large")),
-        String::from_iter(commands.iter().zip(&runs).map(row))
-    )
+        String::from_iter(commands.iter().zip(medians).map(row))
+    );
+    let [[our_seconds, _, our_mib], [tar_seconds, _, tar_mib], _] = medians;
+    [
+        Figure::of_costs(
+            "bytes per second",
+            "`tar czf`",
+            input_mib * f64::from(1 << 20),
+            [our_seconds, tar_seconds],
+        ),
+        Figure::of_costs("backups per GiB", "`tar czf`", 1024.0, [our_mib, tar_mib]),
+    ]
 }
 
 /// As in Kafka, an empty record comes each 500 ms, and a snapshot each hour. Each backup comes just before a snapshot, so it has two hours.

@@ -1,11 +1,11 @@
 //! `history KRAFTLOG`: measures the command `history` of that program beside `shell`, on three logs of 1 GiB. It needs GNU time.
 
 use kraftlog::image::{Image, Replayer};
+use kraftlog_benches::cluster;
 use kraftlog_benches::input::TIMESTAMP;
 use kraftlog_benches::pairs::median;
 use kraftlog_benches::place::{self, must};
 use kraftlog_benches::process::run_timed;
-use kraftlog_benches::{cluster, page};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions, Batches};
 use kraftlog_codecs::metadata::*;
 use kraftlog_codecs::names::segment_name;
@@ -39,15 +39,12 @@ fn main() {
             log.add_changes(0)
         }),
     ];
-    let markdown = format!(
-        "Command: `cargo build --release && cargo run --release -p kraftlog-benches --bin history -- target/release/kraftlog`.\n\n\
-        Generated logs of 1 GiB without a snapshot, of the mixed cluster with 100,000 partitions, in the page cache. The text goes to `/dev/null`. \
+    println!(
+        "Generated logs of 1 GiB without a snapshot, of the mixed cluster with 100,000 partitions, in the page cache. The text goes to `/dev/null`. \
         Medians of {ROUNDS} runs of each process. The memory is the peak of `history` for the first quarter of the log, and for all of it; the difference is the index of its one segment.\n\n\
         | log | `shell` | `history` | ratio | with `--topic` | memory |\n| --- | ---: | ---: | ---: | ---: | ---: |\n{}",
         rows.concat()
     );
-    println!("{markdown}");
-    page::write_section("history", &markdown);
 }
 
 fn row(program: &str, base: &Path, name: &str, fill: impl Fn(&mut Log)) -> String {

@@ -1,12 +1,13 @@
-//! Measures `verify` on a log of 1 GiB with a snapshot of 1 GiB, and writes the result to `docs/performance.md`.
+//! Measures `verify` on a log of 1 GiB with a snapshot of 1 GiB, and updates its row of `docs/performance.md`.
 
 use kraftlog::verify::{Target, Verdict, VerifyOptions, verify};
 use kraftlog_benches::clock::Spent;
 use kraftlog_benches::input::Records;
+use kraftlog_benches::page::{self, Figure};
 use kraftlog_benches::pairs::{self, Pairs};
 use kraftlog_benches::place::{self, must};
 use kraftlog_benches::subject::Subject;
-use kraftlog_benches::{bare, clock, page, process};
+use kraftlog_benches::{bare, clock, process};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::{BackendChoice, PortableDisk, ThreadRt, rt};
 use std::path::{Path, PathBuf};
@@ -28,28 +29,29 @@ fn main() {
     let files = Vec::from_iter(
         must(std::fs::read_dir(&part_dir), &part_dir).map(|entry| must(entry, &part_dir).path()),
     );
-    let rows = [("on the disk", true), ("in the page cache", false)].map(|(place, is_cold)| {
+    let figures = [("on the disk", true), ("in the page cache", false)].map(|(place, is_cold)| {
         eprintln!("reading them {place}");
-        row(place, &part_dir, &files, is_cold)
+        figure(place, &part_dir, &files, is_cold)
     });
     // This process has used memory for the input.
     let output =
         must(Command::new(must(std::env::current_exe(), &part_dir)).arg(&part_dir).output(), &part_dir);
     let memory: u64 = must(String::from_utf8_lossy(&output.stdout).trim().parse(), &part_dir);
-    let markdown = format!(
+    let rows = figures.each_ref().map(|Figure { name, ours, theirs, ratio, .. }| {
+        format!("| {name} | {:.0} MB/s | {:.0} MB/s | {ratio:.2} |\n", ours / 1e6, theirs / 1e6)
+    });
+    println!(
         "`verify` without `--deep`, on a log of 1 GiB (one topic with ten partitions in each batch) and a snapshot of 1 GiB; medians of {ROUNDS} pairs.\n\
-         It checks every CRC and decodes every record, the log on one thread and the snapshot on another. On the disk, the goal is a ratio of at least 0.6, and better 0.9.\n\
-         Command: `cargo run --release -p kraftlog-benches --bin verify`.\n\n\
+         It checks every CRC and decodes every record, the log on one thread and the snapshot on another. On the disk, the goal is a ratio of at least 0.6, and better 0.9.\n\n\
          | files | `verify` | plain read | ratio |\n| --- | ---: | ---: | ---: |\n{}\n\
-         The process needs at most {} MiB of memory.\n",
+         The process needs at most {} MiB of memory.",
         rows.concat(),
         memory >> 20,
     );
-    println!("{markdown}");
-    page::write_section("verify", &markdown);
+    page::publish("verify", &figures);
 }
 
-fn row(place: &str, part_dir: &Path, files: &[PathBuf], is_cold: bool) -> String {
+fn figure(place: &str, part_dir: &Path, files: &[PathBuf], is_cold: bool) -> Figure {
     let bytes: u64 = files.iter().map(|file| must(file.metadata(), file).len()).sum();
     let measure = |work: &dyn Fn()| -> Spent {
         files.iter().filter(|_| is_cold).for_each(|file| bare::forget(file));
@@ -62,8 +64,8 @@ fn row(place: &str, part_dir: &Path, files: &[PathBuf], is_cold: bool) -> String
         || assert_eq!(files.iter().map(|file| bare::read(file, &mut Vec::new())).sum::<u64>(), bytes);
     let times = pairs::in_turn(ROUNDS, || measure(&|| verify_all(part_dir)), || measure(&read_all));
     let Pairs { ours, theirs, ratio, .. } = Pairs::of(&times);
-    let [ours, theirs] = [ours, theirs].map(|spent| bytes as f64 / spent.wall.as_secs_f64() / 1e6);
-    format!("| {place} | {ours:.0} MB/s | {theirs:.0} MB/s | {:.2} |\n", 1.0 / ratio)
+    let seconds = [ours, theirs].map(|spent| spent.wall.as_secs_f64());
+    Figure { ratio: 1.0 / ratio, ..Figure::of_costs(place, "plain read", bytes as f64, seconds) }
 }
 
 fn verify_all(part_dir: &Path) {

@@ -1,4 +1,4 @@
-//! Compares the metadata image with Kafka's and with that of the released commit, and writes the result to `docs/performance.md`.
+//! Compares the metadata image with Kafka's and with that of the released commit, and updates its rows of `docs/performance.md`.
 //! `README.md` explains the rows.
 #![forbid(unsafe_code)]
 
@@ -51,11 +51,9 @@ fn main() -> ExitCode {
         eprintln!("not run: the Kafka process has ended");
         return ExitCode::FAILURE;
     };
-    let markdown = results.markdown(KAFKA);
-    println!("\n{markdown}");
-    if !is_quick && !page::write_section("image", &markdown) {
-        eprintln!("docs/performance.md has no section for the image");
-        return ExitCode::FAILURE;
+    println!("\n{}", results.markdown(KAFKA));
+    if !is_quick {
+        page::publish("image", &results.figures(KAFKA));
     }
     ExitCode::SUCCESS
 }

@@ -1,6 +1,8 @@
-//! The section of `docs/performance.md`.
+//! The printed tables, and the figures for `docs/performance.md`. A *floor* is the worst result that we accept, and an *aim* what we
+//! work toward.
 
 use crate::run::Run;
+use kraftlog_benches::page::Figure;
 
 /// The medians for one checkpoint.
 pub(crate) struct Measured {
@@ -21,6 +23,17 @@ pub(crate) struct Results {
 }
 
 impl Results {
+    pub(crate) fn figures(&self, kafka_version: &str) -> [Figure; 3] {
+        let sides = [&self.mixed.ours, self.mixed.kafka.as_ref().expect("Kafka has run")];
+        let (peer, partitions) = (format!("Kafka {kafka_version}"), f64::from(self.mixed.partitions));
+        [
+            ("partitions per second", "load", partitions),
+            ("partitions per MiB", "bytes", partitions * f64::from(1 << 20)),
+            ("changes per second", "replay", crate::LOG_CHANGES as f64),
+        ]
+        .map(|(name, cost, work)| Figure::of_costs(name, &peer, work, sides.map(|side| side.get(cost))))
+    }
+
     pub(crate) fn markdown(&self, kafka_version: &str) -> String {
         let Results { mixed, uniform, tenfold, rounds, .. } = self;
         let (ours, kafka) = (&mixed.ours, &*format!("Kafka {kafka_version}, warm"));
@@ -59,8 +72,7 @@ impl Results {
         ];
         let growth = |name| tenfold.ours.get(name) / ours.get(name);
         format!(
-            "One million partitions of the mixed input; medians of {rounds} runs. Inputs, command, and method:\n\
-             [benches/compare](../benches/compare/README.md#the-metadata-image).\n\n\
+            "One million partitions of the mixed input; medians of {rounds} runs.\n\n\
              | what | kraftlog | compared with | its result | ratio | floor | aim |\n\
              | --- | ---: | --- | ---: | ---: | ---: | ---: |\n{}\n\
              During the load, the process needs up to {:.0} MiB. Ten million partitions take {:.1} times the time and {:.1} times the memory; the limit is 13.\n\

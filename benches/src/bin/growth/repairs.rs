@@ -33,6 +33,7 @@ const DAMAGES: [(Damage, [&str; 2]); 2] = [
 
 pub(crate) fn measure(guard: &mut Guard, base: &Path, is_quick: bool) -> Grid {
     let mut grid = Grid::new("segments");
+    println!("  goal: a factor of at most 13 for ten times the segments");
     let sizes =
         if is_quick { [("100", 100), ("1,000", 1000)] } else { [("1,000", 1000), ("10,000", 10_000)] };
     for (damage, rows) in DAMAGES {

@@ -1,4 +1,4 @@
-//! Compares kraftlog with the plain system calls that do the same work, and writes `docs/performance.md`.
+//! Compares kraftlog with the plain system calls that do the same work.
 //!
 //! ```text
 //! cargo run --release -p kraftlog-benches --bin ratios                 everything, about 15 minutes
@@ -6,19 +6,17 @@
 //! cargo run --release -p kraftlog-benches --bin ratios -- appends      some parts only
 //! ```
 //!
-//! Only a complete run writes the documents. `benches/README.md` explains the rows.
+//! Only a complete run with all back ends updates `docs/performance.md`. `benches/README.md` explains the rows.
 
 mod back_ends;
-mod report;
 mod rows;
 mod table;
 
-use kraftlog_benches::place;
 use kraftlog_benches::subject::{self, BACKENDS};
+use kraftlog_benches::{page, place};
 use kraftlog_io::BackendChoice;
-use std::path::Path;
 use std::process::ExitCode;
-use table::{Other, Table};
+use table::{Other, Row, Table};
 
 /// The parts of the tables.
 const PARTS: [(&str, rows::Measure, Other); 7] = [
@@ -73,10 +71,8 @@ fn main() -> ExitCode {
     let invalid = table.rows().iter().filter(|row| !row.is_valid()).count();
     if invalid > 0 {
         println!("{invalid} rows are not valid, because the speed of the disk changed too often; run again");
-    } else if parts.is_empty() && !is_quick && has_portable {
-        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-        report::write(&docs, base, table.rows());
-        println!("written: {0}/performance.md, {0}/performance.json, {0}/performance.svg", docs.display());
+    } else if parts.is_empty() && !is_quick && backends.len() == BACKENDS.len() {
+        page::publish("ratios", &Vec::from_iter(table.rows().iter().map(Row::figure)));
     }
     ExitCode::SUCCESS
 }

@@ -2,6 +2,7 @@
 
 use kraftlog_benches::clock::Spent;
 use kraftlog_benches::guard::{Guard, MOVED};
+use kraftlog_benches::page::Figure;
 use kraftlog_benches::pairs::Pairs;
 use std::path::Path;
 use std::time::Duration;
@@ -58,16 +59,23 @@ impl Row {
         self.moved <= MOVED
     }
 
-    pub(crate) fn ratio(&self) -> f64 {
+    pub(crate) fn figure(&self) -> Figure {
+        let name = format!("{}: {}", self.backend, self.what);
+        let work = if let Unit::Bytes(bytes) = self.unit { bytes as f64 } else { 1.0 };
+        let seconds = [self.pairs.ours, self.pairs.theirs].map(|side| side.wall.as_secs_f64());
+        Figure { ratio: self.speed(), ..Figure::of_costs(&name, self.other.name(), work, seconds) }
+    }
+
+    fn ratio(&self) -> f64 {
         if let Unit::Time = self.unit { self.pairs.ratio } else { self.speed() }
     }
 
     /// Our speed relative to that of the bare calls.
-    pub(crate) fn speed(&self) -> f64 {
+    fn speed(&self) -> f64 {
         1.0 / self.pairs.ratio
     }
 
-    pub(crate) fn shown(&self, side: Spent) -> String {
+    fn shown(&self, side: Spent) -> String {
         let seconds = side.wall.as_secs_f64();
         match self.unit {
             Unit::Time => time(side.wall),
@@ -77,13 +85,13 @@ impl Row {
     }
 
     /// Our CPU time relative to that of the bare calls.
-    pub(crate) fn cpu(&self) -> String {
+    fn cpu(&self) -> String {
         let (ours, bare) = (self.pairs.ours.cpu, self.pairs.theirs.cpu);
         if bare.is_zero() { "-".to_owned() } else { format!("{:.2}", ours.div_duration_f64(bare)) }
     }
 
     /// The goal, and whether it is met.
-    pub(crate) fn verdict(&self) -> (String, &'static str) {
+    fn verdict(&self) -> (String, &'static str) {
         let (goal, is_met) = match self.goal {
             Goal::AtMost(goal) => (format!("<= {goal}"), self.ratio() <= goal),
             Goal::AtLeast(goal) => (format!(">= {goal}"), self.ratio() >= goal),
