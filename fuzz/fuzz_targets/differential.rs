@@ -5,7 +5,7 @@ use arbitrary::{Arbitrary, Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
 use std::collections::BTreeMap;
 
-#[path = "../../tests/tests/differential/batch.rs"]
+#[path = "../../tests/tests/across/differential_batch.rs"]
 #[allow(dead_code)]
 mod batch;
 

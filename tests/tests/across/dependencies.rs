@@ -1,8 +1,5 @@
 //! Which crate may depend on which, read from `cargo metadata`; and whether the documents follow the files.
 
-#[path = "dependencies/layers.rs"]
-mod layers;
-
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -72,12 +69,36 @@ fn crates_of_the_workspace_depend_only_on_the_allowed_ones() {
 
 #[test]
 fn architecture_md_gives_a_reason_for_each_dependency() {
-    let map = include_str!("../../ARCHITECTURE.md");
+    let map = include_str!("../../../ARCHITECTURE.md");
     let found = dependencies();
     let ours: BTreeSet<&String> = found.keys().collect();
     let outside: BTreeSet<&String> = found.values().flatten().filter(|d| !ours.contains(d)).collect();
     let missing: Vec<_> = outside.iter().filter(|name| !map.contains(&format!("`{name}`"))).collect();
     assert!(missing.is_empty(), "ARCHITECTURE.md gives no reason for {missing:?}");
+}
+
+/// The crates from the registry that `cargo tree` shows with these arguments, each with its features.
+fn crates_with_features(arguments: &[&str]) -> BTreeSet<String> {
+    let out = Command::new(env!("CARGO"))
+        .args(["tree", "--offline", "--prefix", "none", "--format", "{p} [{f}]"])
+        .args(arguments)
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .expect("cargo tree runs");
+    assert!(out.status.success(), "cargo tree: {}", String::from_utf8_lossy(&out.stderr));
+    let text = String::from_utf8_lossy(&out.stdout);
+    let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with("kraftlog"));
+    lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+/// One other feature of a small crate is enough to build all that depends on it again, even OpenSSL.
+#[test]
+fn the_tests_build_no_dependency_of_the_program_a_second_time() {
+    let program = crates_with_features(&["-p", "kraftlog-cli", "--edges", "no-dev"]);
+    let tests = crates_with_features(&["--workspace"]);
+    assert!(program.len() > 100, "{program:?}");
+    let again: Vec<_> = program.difference(&tests).collect();
+    assert!(again.is_empty(), "the tests use other features of {again:?}; align them in Cargo.toml");
 }
 
 #[test]

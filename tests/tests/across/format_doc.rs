@@ -15,7 +15,7 @@ use kraftlog_io::BackendChoice;
 use kraftlog_tests::fixtures::{PART_DIR, capture};
 use std::collections::BTreeMap;
 
-const DOCUMENT: &str = include_str!("../../docs/format.md");
+const DOCUMENT: &str = include_str!("../../../docs/format.md");
 
 /// A fenced block of the kind `hex`.
 struct Hex<'a> {

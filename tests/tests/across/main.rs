@@ -1,0 +1,11 @@
+//! The tests across crates that can share a process. Each program beside this folder needs one of its own.
+
+mod bounded;
+mod dependencies;
+mod differential_batch;
+mod differential_batches;
+mod fixtures_codecs;
+mod format_doc;
+mod hostile_codecs;
+mod layers;
+mod not_run;
