@@ -25,6 +25,22 @@ need_program() {
         not_run "$0 ($1 is missing; install ${*:2})"
 }
 
+# `need_target TRIPLE` installs Rust's standard library for it.
+need_target() {
+    [ -d "$(rustc --print target-libdir --target "$1")" ] || rustup target add "$1" ||
+        not_run "$0 (the standard library for $1 is missing)"
+}
+
+# `need_cargo_tool CRATE VERSION [OPTION]...` builds a tool once for all checkouts of this user, and puts it on the PATH.
+need_cargo_tool() {
+    local root=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog/$1-$2
+    # Optimization takes longer than it saves. `--debug` would not help: that profile of a tool may optimize all dependencies.
+    [ -x "$root/bin/$1" ] ||
+        CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 CARGO_PROFILE_RELEASE_DEBUG=0 \
+            env -u CARGO_TARGET_DIR -u CARGO_BUILD_BUILD_DIR cargo install --quiet --locked --root "$root" "$1@$2" "${@:3}"
+    PATH=$root/bin:$PATH
+}
+
 # Sets WEED to the S3 server SeaweedFS. If it is missing, micromamba installs it from conda-forge.
 need_weed() {
     local prefix=${CARGO_TARGET_DIR:-$PWD/target}/seaweedfs
@@ -43,12 +59,12 @@ need_released() {
     done
 }
 
-# Builds the OpenSSL of Cargo.lock once, without optimization, for all later calls of cargo. Otherwise each build directory, platform, and
+# Builds the OpenSSL of Cargo.lock once, in the dev profile, for all later calls of cargo. Otherwise each build directory, platform, and
 # set of features would build it again, for minutes.
 share_openssl() {
     [ -z "${OPENSSL_DIR:-}" ] || return 0
     local built
-    built=$(CFLAGS=-O0 CARGO_PROFILE_DEV_DEBUG=0 cargo build --locked -p openssl-sys --target-dir "${CARGO_TARGET_DIR:-$PWD/target}/openssl" \
+    built=$(cargo build --locked -p openssl-sys --target-dir "${CARGO_TARGET_DIR:-$PWD/target}/openssl" \
         --message-format json-render-diagnostics)
     OPENSSL_DIR=$(sed -n 's|.*"native=\([^"]*/openssl-build/[^"]*\)/lib".*|\1|p' <<<"$built")
     [ -f "$OPENSSL_DIR/lib/libssl.a" ] || { echo "failed: the build of OpenSSL has no libssl.a" >&2 && return 1; }

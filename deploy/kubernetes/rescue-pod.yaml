@@ -1,0 +1,55 @@
+# Runs one command on the volume of a stopped Kafka node. This example was only written, and not run in a cluster.
+# "In Kubernetes" in docs/restore.md has the steps. Change the lines with a comment, and for each command:
+#
+#   kubectl create configmap kraftlog-rescue --from-file=server.properties      (again for each node)
+#   kubectl apply -f rescue-pod.yaml
+#   kubectl logs -f kraftlog-rescue
+#   kubectl delete pod kraftlog-rescue
+#
+# Do not use `kubectl delete -f`: it also removes the claim with your copies.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: kraftlog-rescue
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 10Gi }
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: kraftlog-rescue
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  securityContext:
+    runAsNonRoot: true
+    # The ids in the pod of Kafka, so that it can use the new files. With another fsGroup, Kubernetes changes the group of all its files.
+    runAsUser: 1001
+    fsGroup: 0
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile: { type: RuntimeDefault }
+  containers:
+    - name: kraftlog
+      # The image of the release, in your registry.
+      image: registry.example/kraftlog:0.1.1
+      # The command. This one writes nothing.
+      args: [verify, --config=/config/server.properties]
+      workingDir: /work
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        # The path in the pod of Kafka, on which `log.dirs` depends. Strimzi uses /var/lib/kafka/data or /var/lib/kafka/data-0.
+        - { name: kafka, mountPath: /var/lib/kafka }
+        - { name: config, mountPath: /config }
+        - { name: work, mountPath: /work }
+        - { name: tmp, mountPath: /tmp }
+  volumes:
+    # The claim of the stopped node.
+    - { name: kafka, persistentVolumeClaim: { claimName: data-controller-0 } }
+    - { name: config, configMap: { name: kraftlog-rescue } }
+    - { name: work, persistentVolumeClaim: { claimName: kraftlog-rescue } }
+    - { name: tmp, emptyDir: {} }

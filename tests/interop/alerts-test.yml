@@ -1,0 +1,29 @@
+# For `promtool test rules`: each condition of deploy/alerts.yml fires, and a sound observer causes no alert.
+rule_files: [../../deploy/alerts.yml]
+tests:
+  - input_series:
+      - { series: 'up{job="kraftlog",instance="sound"}', values: 1x20 }
+      - { series: 'kraftlog_observer_ready{instance="sound"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_age_seconds{instance="sound"}', values: 3600x20 }
+      - { series: 'kraftlog_observer_backup_failures_in_a_row{instance="sound"}', values: 0x20 }
+      - { series: 'kraftlog_observer_last_backup_unsound{instance="sound"}', values: 0x20 }
+      - { series: 'up{job="kraftlog",instance="down"}', values: 0x20 }
+      - { series: 'kraftlog_observer_ready{instance="behind"}', values: 0x20 }
+      - { series: 'kraftlog_observer_last_backup_age_seconds{instance="old"}', values: 3601x20 }
+      - { series: 'kraftlog_observer_backup_failures_in_a_row{instance="failing"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_unsound{instance="unsound"}', values: 1x20 }
+    promql_expr_test:
+      - expr: sum by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="KafkaMetadataCopyIsOld",instance="down"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataCopyIsOld",instance="behind"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="old"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="failing"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="unsound"}', value: 1 }
+  - input_series: []
+    promql_expr_test:
+      - expr: sum by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="KafkaMetadataCopyIsOld"}', value: 1 }
