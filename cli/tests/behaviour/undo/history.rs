@@ -47,6 +47,22 @@ fn mistakes() -> Place {
 }
 
 #[test]
+fn a_move_of_replicas_is_told_when_it_begins_and_when_it_is_cancelled_or_done() {
+    let (begin, cancel) =
+        (move_replicas(1, &[12, 13, 11], &[13], &[11]), move_replicas(1, &[12, 11], &[], &[]));
+    let done = move_replicas(1, &[12, 13], &[], &[]);
+    let place = log(&[topic(1, 1, &[]), vec![begin.clone()], vec![cancel], vec![begin], vec![done]]);
+    let out = run(&place, "history log --since 5", 0, "").out;
+    let moves = Vec::from_iter(out.lines().filter_map(|line| Some(line.split_once("partition 0 ")?.1)));
+    let begins = "begins to move, replicas 12,11 -> 12,13";
+    assert_eq!(
+        moves,
+        [begins, "no longer moves, replicas 12,11", begins, "has moved, replicas 12,11 -> 12,13"],
+        "{out}"
+    );
+}
+
+#[test]
 fn each_change_has_its_time_and_offset_also_if_it_was_undone_in_the_same_batch() {
     let ran = run(&mistakes(), "history log --since 3", 0, "Kafka does not record who made a change");
     let expected = "\

@@ -61,6 +61,14 @@ pub(super) fn lead(topic: u64, partition_id: i32, leader: i32, isr: &[i32]) -> V
     record!(PartitionChangeRecord, topic_id: id(topic), partition_id, leader, isr: Some(isr.array()))
 }
 
+/// Of partition 0.
+pub(super) fn move_replicas(topic: u64, replicas: &[i32], adding: &[i32], removing: &[i32]) -> Vec<u8> {
+    let [replicas, adding, removing] =
+        [replicas, adding, removing].map(|ids| ArrayBuf::of(ids.iter().copied()).unwrap());
+    record!(PartitionChangeRecord, topic_id: id(topic), leader: -2, replicas: Some(replicas.array()),
+        adding_replicas: Some(adding.array()), removing_replicas: Some(removing.array()))
+}
+
 pub(super) fn config(resource_type: i8, resource_name: &str, name: &str, value: Option<&str>) -> Vec<u8> {
     record!(ConfigRecord, resource_type, resource_name, name, value)
 }
