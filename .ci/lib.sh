@@ -18,6 +18,18 @@ may_skip() {
     "$@" || [ "$?" -eq "$NOT_RUN" ]
 }
 
+# `with_summary SCRIPT` runs the calling script again, and then names each of its checks that did not run.
+with_summary() {
+    [ -z "${HAS_SUMMARY:-}" ] || return 0
+    local log code=0 skipped
+    log=$(mktemp)
+    HAS_SUMMARY=1 bash "$1" 2>&1 | tee "$log" || code=$?
+    skipped=$(grep -aE '^(not run:|skip [^ ]+: not run:) ' "$log" | sort -u) || true
+    rm -f "$log"
+    [ -z "$skipped" ] || printf '\n=== not run (%s)\n%s\n' "$(wc -l <<<"$skipped")" "$skipped"
+    exit "$code"
+}
+
 # `need_program PROGRAM PACKAGE...` installs Debian's packages if the program is missing and this user may do it.
 need_program() {
     command -v "$1" >/dev/null ||

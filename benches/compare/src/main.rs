@@ -52,6 +52,8 @@ fn main() -> ExitCode {
         println!("{} rows are not valid, because the speed of the disk changed; run again", table.invalid());
     } else if !options.is_quick && options.rivals.is_empty() && has_kafka {
         page::publish("compare", &table.figures());
+    } else {
+        println!("docs/performance.md is not updated: that needs a complete run with --kafka");
     }
     ExitCode::SUCCESS
 }

@@ -142,6 +142,22 @@ mod tests {
     }
 
     #[test]
+    fn the_readme_repeats_only_ratios_that_are_recorded_for_their_peers() {
+        let (runs, readme) = (read_runs(), read("../README.md"));
+        let rows = Vec::from_iter(list(&runs).iter().flat_map(|run| list(&run["rows"])));
+        let claims = readme.replace('*', "");
+        let parts = Vec::from_iter(claims.split(" times as fast as "));
+        assert!(parts.len() > 3, "the README has no figures");
+        for pair in parts.windows(2) {
+            let (figure, peer) = (pair[0].rsplit(' ').next(), pair[1].split([',', '\n']).next().unwrap());
+            let is_recorded = |row: &&Value| {
+                peer.contains(text(row, "peer").split(' ').next().unwrap()) && figure == Some(&ratio(row).1)
+            };
+            assert!(rows.iter().any(is_recorded), "README.md: {figure:?} times as fast as {peer}");
+        }
+    }
+
+    #[test]
     fn a_run_updates_its_own_rows_and_the_version_of_the_peer() {
         let run = |program| json!({ "program": program, "rows": [{ "name": "open", "peer": "redb 1" }] });
         let mut runs = json!([run("one"), run("two")]);

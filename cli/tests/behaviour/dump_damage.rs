@@ -335,8 +335,7 @@ fn the_other_files_of_a_directory_are_dumped_if_one_cannot_be_read() {
     let place = Place::empty();
     let unreadable = Path::new("/proc/sys/vm/compact_memory");
     if !unreadable.exists() {
-        println!("skipped: {} does not exist", unreadable.display());
-        return;
+        return kraftlog_not_run::not_run!("{} does not exist", unreadable.display());
     }
     let (first, last) = ("d/00000000000000000000.log", "d/00000000000000000009.log");
     fs::create_dir(place.path("d")).unwrap();

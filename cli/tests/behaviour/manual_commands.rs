@@ -180,6 +180,13 @@ fn the_commands_of_the_pages_run_or_need_a_cluster_and_have_known_options() {
 }
 
 #[test]
+fn the_readme_saves_a_deleted_topic_with_the_command_of_the_manual() {
+    let read = |page| std::fs::read_to_string(format!("{}/../{page}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let command = examples(&read("docs/undo.md")).remove(0).remove(0);
+    assert!(command.contains("-delete") && read("README.md").contains(&format!("`{command}`")), "{command}");
+}
+
+#[test]
 fn a_command_is_found_in_each_form_of_an_example() {
     let page = "Run `kraftlog dump` or `kraftlog man m`.\n| a | `kraftlog info d` |\n  ```sh\n  cargo run --release -- demo\n\
         cd d && sudo -u kraftlog ./kraftlog verify \\\n d  # kraftlog comment\ninstall kraftlog /usr/bin\n```\n```text\nkraftlog no\n```";

@@ -251,8 +251,7 @@ fn what_an_interrupted_copy_has_left_is_reported_and_not_formatted() {
 fn as_root_new_files_belong_to_the_owner_of_the_directory() {
     use std::os::unix::fs::{MetadataExt, chown, symlink};
     if !rustix::process::geteuid().is_root() {
-        eprintln!("skipped: this test needs root");
-        return;
+        return kraftlog_not_run::not_run!("this test needs root");
     }
     let owner = |path: std::path::PathBuf| {
         let about = std::fs::symlink_metadata(path).unwrap();

@@ -147,8 +147,7 @@ fn a_link_to_another_file_system_is_replaced_by_a_directory() {
         let device = |path: &std::path::Path| path.metadata().unwrap().dev();
         let mut others = ["/dev/shm", env!("CARGO_TARGET_TMPDIR")].into_iter().flat_map(tempfile::tempdir_in);
         let Some(other) = others.find(|other| device(other.path()) != device(place.root.path())) else {
-            eprintln!("skipped: this test needs two file systems");
-            return;
+            return kraftlog_not_run::not_run!("this test needs two file systems");
         };
         let (log, other) = ("d1/__cluster_metadata-0", other.path().display());
         does(&place, &format!("mv {log} '{other}/log' && ln -s '{other}/log' {log}"));
@@ -249,8 +248,7 @@ fn the_longer_log_of_a_broker_replaces_a_restored_backup() {
 #[test]
 fn the_command_of_the_manual_gives_every_new_file_to_the_user_of_kafka() {
     if !rustix::process::geteuid().is_root() {
-        eprintln!("skipped: this test needs root");
-        return;
+        return kraftlog_not_run::not_run!("this test needs root");
     }
     let place = lost_controller();
     assert!(restore(&place, &["--from", "broker", "--yes"]).out.contains("belong to root"));

@@ -71,8 +71,16 @@ fn main() -> ExitCode {
     let invalid = table.rows().iter().filter(|row| !row.is_valid()).count();
     if invalid > 0 {
         println!("{invalid} rows are not valid, because the speed of the disk changed too often; run again");
-    } else if parts.is_empty() && !is_quick && backends.len() == BACKENDS.len() {
+    } else if parts.is_empty()
+        && !is_quick
+        && backends.len() == BACKENDS.len()
+        && std::env::var_os(kraftlog_benches::input::CHECKPOINT_MIB_ENV).is_none()
+    {
         page::publish("ratios", &Vec::from_iter(table.rows().iter().map(Row::figure)));
+    } else {
+        println!(
+            "docs/performance.md is not updated: that needs all rows, all back ends, and the default sizes"
+        );
     }
     ExitCode::SUCCESS
 }
