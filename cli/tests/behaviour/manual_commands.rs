@@ -199,7 +199,9 @@ fn examples(page: &str) -> Vec<Vec<String>> {
     let mut examples = Vec::new();
     for (at, part) in page.split("```").enumerate() {
         if at % 2 == 0 {
-            let spans = part.split('`').skip(1).step_by(2).filter(|span| span.starts_with("kraftlog "));
+            let spans = part.split('`').skip(1).step_by(2);
+            // `kraftlog = ...` is a line of a manifest.
+            let spans = spans.filter(|span| span.starts_with("kraftlog ") && !span.starts_with("kraftlog ="));
             // A name alone and a synopsis such as `kraftlog COMMAND --help` are no examples, except in a table.
             let is_example = |span: &&str| {
                 let is_in_row = |line: &str| line.starts_with('|') && line.contains(&format!("| `{span}`"));

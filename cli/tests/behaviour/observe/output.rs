@@ -1,7 +1,7 @@
 //! A reader that stalls holds up nothing, and no change is skipped without a notice.
 
 use super::quorum::{Observing, get, once, quorum, until};
-use crate::support::{Place, Ran};
+use crate::support::{Place, Ran, ending_signals};
 use kraftlog_codecs::metadata::{RemoveTopicRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_tests::leader::OnlyVoter;
@@ -40,6 +40,9 @@ fn a_full_pipe_holds_up_neither_the_copy_nor_a_signal_and_the_next_run_prints_th
     for (signal, code, format) in
         [(Signal::TERM, Some(0), "human"), (Signal::HUP, Some(0), "json"), (Signal::KILL, None, "human")]
     {
+        if signal == Signal::HUP && !ending_signals().contains(&signal) {
+            continue;
+        }
         let place = Place::empty();
         let leader = quorum(&place, "leader");
         let (mut observer, status) = stalled(&place, &leader, &["--output", format]);

@@ -65,7 +65,7 @@ pub(super) fn lead(topic: u64, partition_id: i32, leader: i32, isr: &[i32]) -> V
 pub(super) fn move_replicas(topic: u64, replicas: &[i32], adding: &[i32], removing: &[i32]) -> Vec<u8> {
     let [replicas, adding, removing] =
         [replicas, adding, removing].map(|ids| ArrayBuf::of(ids.iter().copied()).unwrap());
-    record!(PartitionChangeRecord, topic_id: id(topic), leader: -2, replicas: Some(replicas.array()),
+    record!(PartitionChangeRecord, topic_id: id(topic), partition_id: 0, leader: -2, replicas: Some(replicas.array()),
         adding_replicas: Some(adding.array()), removing_replicas: Some(removing.array()))
 }
 
