@@ -1,7 +1,8 @@
 # For `promtool test rules`: each condition of deploy/alerts.yml fires, and a sound observer causes no alert.
 rule_files: [../../deploy/alerts.yml]
 tests:
-  - input_series:
+  - interval: 1m
+    input_series:
       - { series: 'up{job="kraftlog",instance="sound"}', values: 1x20 }
       - { series: 'kraftlog_observer_ready{instance="sound"}', values: 1x20 }
       - { series: 'kraftlog_observer_last_backup_age_seconds{instance="sound"}', values: 3600x20 }
@@ -21,7 +22,8 @@ tests:
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="old"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="failing"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="unsound"}', value: 1 }
-  - input_series: []
+  - interval: 1m
+    input_series: []
     promql_expr_test:
       - expr: sum by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
