@@ -16,8 +16,8 @@ pub const BATCH_BYTES_MAX: usize = 8 << 20;
 /// First byte that the CRC covers.
 pub const CRC_FROM: usize = 21;
 
-const MAGIC: u8 = 2;
-const MAGIC_AT: usize = 16;
+pub(super) const MAGIC: u8 = 2;
+pub(super) const MAGIC_AT: usize = 16;
 const BATCH_LENGTH_MIN: i32 = 49;
 const _: () = assert!(BATCH_LENGTH_MIN as usize + LENGTH_OVERHEAD == HEADER_BYTES);
 const _: () = assert!(CRC_FROM < HEADER_BYTES);

@@ -4,7 +4,7 @@
 //! many headers of batches that do not exist, so the CRC computations have a budget. The search reads the
 //! bytes at most twice and does not allocate.
 
-use super::header::{BatchHeader, HEADER_BYTES};
+use super::header::{BatchHeader, HEADER_BYTES, MAGIC, MAGIC_AT};
 use super::view::Batch;
 use std::ops::Range;
 
@@ -72,12 +72,13 @@ fn search(
 ) -> Found {
     let mut budget = crc_budget_bytes;
     let mut passed_over = false;
+    let end = (bytes.len() + 1).saturating_sub(HEADER_BYTES);
     let mut position = from;
-    while let Some(rest) = bytes.get(position..) {
-        if rest.len() < HEADER_BYTES {
-            break;
-        }
-        if let Some(batch) = candidate(rest, least, &accept) {
+    while position < end {
+        // Most positions fail at the magic byte.
+        if bytes[position + MAGIC_AT] == MAGIC
+            && let Some(batch) = candidate(&bytes[position..], least, &accept)
+        {
             match budget.checked_sub(batch.bytes().len() as u64) {
                 None => passed_over = true,
                 Some(left) => {
@@ -100,7 +101,6 @@ fn candidate<'a>(
     least: Least,
     accept: impl Fn(&BatchHeader, &[u8]) -> bool,
 ) -> Option<Batch<'a>> {
-    // Most positions fail here, because `parse` checks the magic byte early.
     let header = BatchHeader::parse(bytes).ok()?;
     if header.base_offset < least.base_offset || header.leader_epoch < least.epoch || !accept(&header, bytes)
     {

@@ -10,3 +10,4 @@ pub(crate) mod read_groups;
 pub(crate) mod segment_walk;
 pub(crate) mod snapshot;
 pub(crate) mod steps;
+pub(crate) mod zeros;

@@ -3,6 +3,7 @@
 //! Work is linear in the bytes that were written: holes of a sparse file are not read.
 
 use crate::files::steps::SECTOR_BYTES;
+use crate::files::zeros::{is_zero, len_before_zeros};
 use crate::values::ids::{Epoch, Offset};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches, CRC_FROM, Found, HEADER_BYTES, find_valid_batch};
@@ -178,8 +179,8 @@ pub(crate) async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Resul
         while end > data.start {
             let at = end.saturating_sub(CHUNK_BYTES).max(data.start);
             let buf = file.read_at(at, to_usize(end - at), BytesMut::new()).await?;
-            if let Some(last) = buf.iter().rposition(|byte| *byte != 0) {
-                let last_byte = at + last as u64 + 1;
+            if let len @ 1.. = len_before_zeros(&buf) {
+                let last_byte = at + len as u64;
                 let last_sector = last_byte.next_multiple_of(SECTOR_BYTES).min(file_len);
                 return Ok(DataEnd { last_byte, last_sector });
             }
@@ -188,10 +189,6 @@ pub(crate) async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Resul
     }
     let last_sector = if file_len.is_multiple_of(SECTOR_BYTES) { from } else { file_len };
     Ok(DataEnd { last_byte: from, last_sector })
-}
-
-fn is_zero(bytes: &[u8]) -> bool {
-    bytes.iter().all(|byte| *byte == 0)
 }
 
 fn to_usize(n: u64) -> usize {

@@ -88,15 +88,13 @@ impl FileNode {
 
     pub(super) fn read(&self, position: u64, len: usize) -> Vec<u8> {
         let end = position.saturating_add(len as u64).min(*self.len.live());
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(clamp(end.saturating_sub(position)));
         let mut at = position;
         while at < end {
             let (index, within) = locate(at);
             let take = (SECTOR_BYTES - within).min(clamp(end - at));
-            match self.sectors.get(&index).and_then(|sector| sector.live().as_ref()) {
-                Some(sector) => bytes.extend_from_slice(&sector[within..within + take]),
-                None => bytes.resize(bytes.len() + take, 0),
-            }
+            let sector = self.sectors.get(&index).and_then(|sector| sector.live().as_deref());
+            bytes.extend_from_slice(&sector.unwrap_or(&[0; SECTOR_BYTES])[within..within + take]);
             at += take as u64;
         }
         bytes
@@ -122,7 +120,7 @@ impl FileNode {
         let versions = self.sectors.entry(index).or_insert_with(|| Versions::settled(None));
         let mut sector = versions.live().as_ref().map_or([0; SECTOR_BYTES], |sector| **sector);
         sector[within..within + bytes.len()].copy_from_slice(bytes);
-        let zero = sector.iter().all(|byte| *byte == 0);
+        let zero = sector == [0; SECTOR_BYTES];
         versions.set(moment, (!zero).then(|| Arc::new(sector)));
         self.settle(index);
     }

@@ -4,6 +4,7 @@
 //! may be committed. A node removes it, as Kafka does. A repair must not.
 
 use crate::files::steps::SECTOR_BYTES;
+use crate::files::zeros::is_zero;
 use crate::recover::following::DataEnd;
 use crate::recover::foreign_bytes::{MAGIC, MAGIC_AT};
 use crate::values::ids::Offset;
@@ -30,7 +31,6 @@ pub(super) async fn was_complete(
     }
     let has_base = (&bytes[..]).get_i64() == offset.0;
     let first_sector = SECTOR - (position % SECTOR_BYTES) as usize;
-    let is_zero = |bytes: &[u8]| bytes.iter().all(|byte| *byte == 0);
     if is_zero(&bytes[..first_sector.min(bytes.len())]) && (!has_base || first_sector >= LENGTH_OVERHEAD) {
         return Ok(false);
     }

@@ -1,6 +1,7 @@
 //! The batches of one segment of a topic: finds one by the index, or checks all as Kafka's recovery does.
 
 use crate::files::steps::list_through_links;
+use crate::files::zeros::is_zero;
 use crate::recover::batch_reader::BatchReader;
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{Batch, BatchHeader, HEADER_BYTES, LENGTH_OVERHEAD};
@@ -127,7 +128,7 @@ impl OpenSegment {
         {
             position = position.max(data.start);
             let bytes = self.log.read_at(position, CHUNK_BYTES, BytesMut::new()).await?;
-            if bytes.iter().any(|byte| *byte != 0) {
+            if !is_zero(&bytes) {
                 return Ok(false);
             }
             position += bytes.len().max(1) as u64;

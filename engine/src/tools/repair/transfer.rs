@@ -3,6 +3,7 @@
 use super::error::RepairError;
 use super::view::Pieces;
 use crate::files::steps::remove_if_exists;
+use crate::files::zeros::len_before_zeros;
 use crate::offline::progress::{OnProgress, Progress};
 use crate::offline::walk::changed;
 use crate::recover::full_disk::BLOCK_BYTES;
@@ -115,7 +116,6 @@ impl Transfer<'_> {
         content: &Pieces,
         to: Option<(&dyn File, u64)>,
     ) -> Result<Fingerprint, IoError> {
-        const ZEROS: [u8; BLOCK_BYTES as usize] = [0; _];
         let (source, len) = (content.open(self.disk).await?, content.len());
         let (mut hasher, mut stored, mut buf) = (XxHash64::with_seed(0), 0, BytesMut::new());
         for at in (0..len).step_by(CHUNK_BYTES) {
@@ -123,12 +123,13 @@ impl Transfer<'_> {
             buf = source.read_at(at, (len - at).min(CHUNK_BYTES as u64) as usize, buf).await?;
             hasher.write(&buf);
             (self.progress)(Progress::Bytes(buf.len() as u64));
-            let Some(last) = buf.chunks(ZEROS.len()).rposition(|block| !ZEROS.starts_with(block)) else {
+            let used = len_before_zeros(&buf).next_multiple_of(BLOCK_BYTES as usize);
+            if used == 0 {
                 continue;
-            };
-            stored += (last as u64 + 1) * BLOCK_BYTES;
+            }
+            stored += used as u64;
             if let Some((file, position)) = to {
-                buf.truncate((last + 1) * ZEROS.len());
+                buf.truncate(used);
                 file.write_at(position + at, vec![buf.split().freeze()]).await?;
             }
         }

@@ -6,6 +6,7 @@
 //!   it reads the log.
 
 use crate::files::steps::{FILE_MODE, list_through_links, remove_if_exists};
+use crate::files::zeros::is_zero;
 use bytes::BytesMut;
 use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
 use kraftlog_codecs::names::{self, Name};
@@ -53,12 +54,8 @@ impl Closing {
             let (mut low, mut high) = (0, len_before / size);
             while low < high {
                 let middle = low + (high - low) / 2;
-                let is_zero = file
-                    .read_at(middle * size, entry_bytes, BytesMut::new())
-                    .await?
-                    .iter()
-                    .all(|byte| *byte == 0);
-                (low, high) = if is_zero { (low, middle) } else { (middle + 1, high) };
+                let entry = file.read_at(middle * size, entry_bytes, BytesMut::new()).await?;
+                (low, high) = if is_zero(&entry) { (low, middle) } else { (middle + 1, high) };
             }
             all.extend((low < len_before / size).then_some(Closing::Trim {
                 base,

@@ -1,0 +1,35 @@
+//! Finds where the zeros at the end of some bytes begin. Reserved space and Kafka's index files have megabytes of them.
+
+/// Whole blocks are compared with this, which is many times as fast as a loop over the bytes.
+const ZEROS: [u8; 256] = [0; _];
+
+/// The number of bytes up to the last one that is not zero.
+pub(crate) fn len_before_zeros(bytes: &[u8]) -> usize {
+    let Some(block) = bytes.chunks(ZEROS.len()).rposition(|block| !ZEROS.starts_with(block)) else {
+        return 0;
+    };
+    let data = &bytes[..bytes.len().min((block + 1) * ZEROS.len())];
+    data.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
+}
+
+pub(crate) fn is_zero(bytes: &[u8]) -> bool {
+    len_before_zeros(bytes) == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_byte_that_is_not_zero_is_found_at_each_position() {
+        for len in [0, 1, 255, 256, 257, 512, 700] {
+            assert!(is_zero(&vec![0; len]));
+            for last in 0..len {
+                let mut bytes = vec![0; len];
+                (bytes[last / 2], bytes[last]) = (7, 1);
+                assert_eq!(len_before_zeros(&bytes), last + 1, "of {len}");
+                assert!(!is_zero(&bytes));
+            }
+        }
+    }
+}
