@@ -11,6 +11,7 @@ groups:
           summary: The observer does not run, or does not follow the controllers.
           description: Read its messages, and keep its copy. If the controllers are lost, see docs/restore.md.
       - alert: KafkaMetadataBackupIsOld
+        # These metrics exist only with --backup-to.
         expr: >-
           kraftlog_observer_last_backup_age_seconds > 3600
           or kraftlog_observer_backup_failures_in_a_row > 0

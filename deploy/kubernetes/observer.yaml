@@ -28,7 +28,7 @@ spec:
       labels: { app.kubernetes.io/name: kraftlog }
     spec:
       automountServiceAccountToken: false
-      # The last backup at a stop takes up to 20 seconds.
+      # With --backup-to, the last backup at a stop takes up to 20 seconds.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -46,6 +46,7 @@ spec:
             - --bootstrap-controller=controller-0.kafka:9093,controller-1.kafka:9093,controller-2.kafka:9093
             - --status-listener=0.0.0.0:9404
             - --timestamps
+            # For backups, add --backup-to and --recipient, and the keys of S3 from a Secret; see docs/backup.md.
           ports:
             - { name: status, containerPort: 9404 }
           # The start checks every byte of the copy.

@@ -1,9 +1,11 @@
 # Runs one command on the volume of a stopped Kafka node. This example was only written, and not run in a cluster.
 # "In Kubernetes" in docs/restore.md has the steps. Change the lines with a comment, and for each command:
 #
-#   kubectl create configmap kraftlog-rescue --from-file=server.properties      (again for each node)
+#   kubectl delete configmap kraftlog-rescue --ignore-not-found
+#   kubectl create configmap kraftlog-rescue --from-file=server.properties      (of the node whose claim is named below)
 #   kubectl apply -f rescue-pod.yaml
-#   kubectl logs -f kraftlog-rescue
+#   kubectl logs -f kraftlog-rescue                                             (repeat it until the container has started)
+#   kubectl get pod kraftlog-rescue                                             ("Completed" means exit status 0)
 #   kubectl delete pod kraftlog-rescue
 #
 # Do not use `kubectl delete -f`: it also removes the claim with your copies.
