@@ -76,8 +76,8 @@ fn search(
     let mut position = from;
     while position < end {
         // Most positions fail at the magic byte.
-        if bytes[position + MAGIC_AT] == MAGIC
-            && let Some(batch) = candidate(&bytes[position..], least, &accept)
+        if bytes.get(position + MAGIC_AT) == Some(&MAGIC)
+            && let Some(batch) = candidate(bytes.get(position..).unwrap_or_default(), least, &accept)
         {
             match budget.checked_sub(batch.bytes().len() as u64) {
                 None => passed_over = true,
