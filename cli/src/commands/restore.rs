@@ -11,6 +11,7 @@ use crate::restore::copies::Copies;
 use crate::restore::ends;
 use crate::restore::failure::failure;
 use crate::restore::loss::{lost_by_join, missing_json};
+use crate::restore::new_dir;
 use crate::restore::owner::Owner;
 use crate::restore::progress::Watch;
 use crate::restore::report::{Report, print_copies, print_steps};
@@ -161,7 +162,7 @@ fn join(
     args: &RestoreArgs,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    if let Some(warning) = lost_by_join(request, plan) {
+    for warning in [lost_by_join(request, plan), new_dir::warning(plan)].into_iter().flatten() {
         say(format_args!("warning: {warning}"));
     }
     first_ones(plan.doubts().iter().map(fact)).iter().for_each(|doubt| say(format_args!("warning: {doubt}")));

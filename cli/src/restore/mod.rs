@@ -9,7 +9,7 @@
 //! - `broker`: `--join` on a broker; `ends`: `--compare-ends`;
 //! - `report`: the complete result, as text or as JSON;
 //! - `progress`: what happens while the engine writes;
-//! - `owner`: gives new files to the user who runs Kafka;
+//! - `owner`: gives new files to the user who runs Kafka; `new_dir`: warns of a log directory that does not exist;
 //! - `shell`: commands that can be copied into a shell; `keep`: those that keep files.
 
 pub(crate) mod args;
@@ -25,6 +25,7 @@ mod join;
 mod keep;
 pub(crate) mod loss;
 pub(crate) mod names;
+pub(crate) mod new_dir;
 mod outlook;
 pub(crate) mod owner;
 pub(crate) mod progress;

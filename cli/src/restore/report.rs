@@ -5,6 +5,7 @@ use super::copies::{Copies, KnownCopy};
 use super::first_screen;
 use super::loss::{missing_json, missing_lines};
 use super::names::list;
+use super::new_dir;
 use super::outlook::{self, COSTS_OF_AGE};
 use super::shell::{program, quote_absolute};
 use super::situation::Situation;
@@ -31,6 +32,8 @@ pub(crate) struct Report<'a> {
     copies: &'a Copies,
     args: &'a RestoreArgs,
     steps: Vec<Step>,
+    /// The warning about a missing log directory, from the time of the plan.
+    new_dir: Option<String>,
     now_ms: i64,
 }
 
@@ -42,7 +45,7 @@ impl<'a> Report<'a> {
         args: &'a RestoreArgs,
         now_ms: i64,
     ) -> Report<'a> {
-        Report { plan, about, copies, args, steps: steps(about), now_ms }
+        Report { plan, about, copies, args, steps: steps(about), new_dir: new_dir::warning(plan), now_ms }
     }
 
     /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
@@ -62,6 +65,9 @@ impl<'a> Report<'a> {
         let warnings = self.warnings();
         if !is_final && !warnings.is_empty() {
             print_section("Before you continue:", &warnings, out)?;
+        } else if let Some(warning) = &self.new_dir {
+            print_wrapped("Warning: ", warning, out)?;
+            out.line("")?;
         }
         Ok(())
     }
@@ -294,6 +300,7 @@ impl<'a> Report<'a> {
                 nodes("controller", old.keys())
             ));
         }
+        warnings.extend(self.new_dir.clone());
         warnings
     }
 

@@ -1,7 +1,7 @@
 //! The plan of `kraftlog restore` fits the release of the cluster, its configuration file, and the age of the copy.
 
 use super::check_start_table::prepared;
-use super::restore::{BROKER, json, log_of, restore, survivor, titles};
+use super::restore::{BROKER, json, log_of, lost_controller, restore, survivor, titles};
 use super::support::{DYNAMIC, Place, STATIC};
 use kraftlog_codecs::properties::Properties;
 use serde_json::Value;
@@ -98,7 +98,11 @@ fn a_join_loses_newer_records_only_on_request() {
     // A log that equals the copy needs no option.
     assert_eq!(place.shell("rm -r d2/__cluster* && cp -r copy/__cluster* d2").code, 0);
     let ran = place.run(&["restore", "-c", "G", "--from", "d1", "--join", "--yes"]);
-    assert!(ran.code == 0 && !ran.err.contains("newer"), "{}", ran.err);
+    assert!(ran.code == 0 && !ran.err.contains("newer") && !ran.err.contains("creates it"), "{}", ran.err);
+    assert_eq!(place.shell("rm -r d2").code, 0);
+    place
+        .run(&["restore", "-c", "G", "--from", "d1", "--join"])
+        .expect(0, "d2 does not exist, so the restore creates it");
 }
 
 #[test]
@@ -284,5 +288,22 @@ fn every_plan_begins_and_ends_with_the_command_that_shows_a_leader() {
         let lines = Vec::from_iter(text.lines().map(str::trim));
         let end = lines[lines.len() - 7..].join(" ");
         assert!(end.contains("still leads") && end.contains(stop) && end.contains(command), "{end}");
+    }
+}
+
+#[test]
+fn a_log_directory_that_the_restore_creates_gets_a_warning() {
+    let warns = |place: &Place, more: &[&str]| {
+        let ran = place.run(&[&["restore", "-c", "F", "--from", "broker"], more].concat());
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        Vec::from_iter(ran.out.split_whitespace())
+            .join(" ")
+            .contains("d1 does not exist, so the restore creates it")
+    };
+    for more in [&[][..], &["--yes"], &["--output", "json"], &["--output", "json", "--yes"]] {
+        assert!(warns(&lost_controller(), more), "{more:?}");
+        let mounted = lost_controller();
+        std::fs::create_dir(mounted.path("d1")).unwrap();
+        assert!(!warns(&mounted, more), "{more:?}");
     }
 }
