@@ -173,6 +173,9 @@ fn an_only_voter_without_a_copy_keeps_the_records_before_its_damage() {
         "printf xxxx | dd of=$M/00000000000000000760.log bs=1 seek=27500 conv=notrunc",
     );
     all_say(&place, "CorruptBatch");
+    for command in ["check-start", "info"] {
+        place.run(&[command, "-c", "F"]).expect(1, "`kraftlog verify` shows how");
+    }
     let (_, report) = unchanged_json(&place, &["verify", "d1"]);
     let first_lost = report["directories"][0]["findings"][0]["offset"].as_i64().unwrap();
     follow(&place, &refused(&place, &["restore"], &[]), "--older-copy");

@@ -75,7 +75,7 @@ pub enum OpenError {
     },
     /// A batch is damaged, and the damage does not look like an interrupted write: acknowledged records may
     /// be lost.
-    #[error("{} is corrupt at byte {position}, offset {offset}: {cause}{}{}; nothing was changed; inspect the file with `kraftlog dump`, and restore it from a copy or from another voter", path.display(), crcs(*stored_crc, *computed_crc), after(*valid_after))]
+    #[error("{} is corrupt at byte {position}, offset {offset}: {cause}{}{}; nothing was changed; inspect the file with `kraftlog dump`, and restore it from a copy or from another voter; `kraftlog verify` shows how", path.display(), crcs(*stored_crc, *computed_crc), after(*valid_after))]
     CorruptBatch {
         /// The segment.
         path: PathBuf,
@@ -94,7 +94,7 @@ pub enum OpenError {
         valid_after: Option<ValidAfter>,
     },
     /// A complete batch does not begin at the end of the batch before it.
-    #[error("{} has a batch with base offset {found} at byte {position}, where offset {expected} belongs; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    #[error("{} has a batch with base offset {found} at byte {position}, where offset {expected} belongs; nothing was changed; restore the file from a copy or from another voter; `kraftlog verify` shows how", path.display())]
     MisplacedBatch {
         /// The segment.
         path: PathBuf,
@@ -106,7 +106,7 @@ pub enum OpenError {
         found: Offset,
     },
     /// A complete batch has a lower leader epoch than the batch before it.
-    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, after a batch of epoch {last}; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, after a batch of epoch {last}; nothing was changed; restore the file from a copy or from another voter; `kraftlog verify` shows how", path.display())]
     EpochGoesDown {
         /// The segment.
         path: PathBuf,
@@ -121,7 +121,7 @@ pub enum OpenError {
     },
     /// The leader epoch of a batch, which its CRC does not cover, is not the one that was recorded for its
     /// offset.
-    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, but epoch {expected} was recorded for this offset; nothing was changed; restore the file from a copy or from another voter", path.display())]
+    #[error("{} has a batch of leader epoch {found} at byte {position}, offset {offset}, but epoch {expected} was recorded for this offset; nothing was changed; restore the file from a copy or from another voter; `kraftlog verify` shows how", path.display())]
     WrongEpoch {
         /// The segment.
         path: PathBuf,
@@ -145,7 +145,7 @@ pub enum OpenError {
         found: Offset,
     },
     /// The log ends before an offset that was durable or committed.
-    #[error("the log ends at offset {end} ({} byte {position}), but its {evidence} was {offset}: acknowledged records are missing; restore the file from a copy or from another voter", path.display())]
+    #[error("the log ends at offset {end} ({} byte {position}), but its {evidence} was {offset}: acknowledged records are missing; restore the file from a copy or from another voter; `kraftlog verify` shows how", path.display())]
     LostRecords {
         /// What proves it.
         evidence: Evidence,
