@@ -19,8 +19,8 @@ use crate::commands::manual::{CompletionsArgs, ManArgs};
 use crate::commands::repair::RepairArgs;
 use crate::commands::shell::ShellArgs;
 use crate::commands::verify::VerifyArgs;
-use crate::exit::Exit;
-use crate::output::{OutputFormat, say};
+use crate::exit::{Exit, Failure};
+use crate::output::{OutputFormat, report, say};
 use crate::restore::args::RestoreArgs;
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
@@ -34,7 +34,8 @@ use std::path::PathBuf;
 /// Inspects, backs up, and rescues the metadata of an Apache Kafka cluster in KRaft mode. Needs no JVM.
 #[derive(Parser)]
 #[command(name = "kraftlog", version, args_override_self = true)]
-#[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring")]
+#[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring\n\n\
+                        The manual begins with README.md, in the archive or in /usr/share/doc/kraftlog.")]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -278,8 +279,9 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
     let parsed = command.try_get_matches_from_mut(&args.values).and_then(|m| Cli::from_arg_matches(&m));
     let cli = parsed.map_err(|error| {
         if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
-            let _ = error.print();
-            return Exit::SOUND;
+            let Err(failure) = error.print().map_err(Failure::from) else { return Exit::SOUND };
+            report(&failure, false);
+            return if of_kafka && failure.exit != Exit::SOUND { Exit::FINDINGS } else { failure.exit };
         }
         let name =
             args.values.iter().find_map(|arg| KAFKA_COMMANDS.iter().find(|known| OsStr::new(known) == arg));

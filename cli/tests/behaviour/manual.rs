@@ -47,3 +47,12 @@ fn every_command_has_a_man_page() {
     assert!(!place.path("man/man1/kraftlog-demo-child.1").exists());
     assert_eq!(place.run(&["man", "F"]).code, 3);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_help_that_cannot_be_written_is_a_failure() {
+    for (args, code) in [("--help", 3), ("--version", 3), ("verify --help", 3), ("format --help", 1)] {
+        let line = format!("'{}' {args} >/dev/full", env!("CARGO_BIN_EXE_kraftlog"));
+        Place::empty().shell(&line).expect(code, "could not write to standard output");
+    }
+}
