@@ -73,8 +73,7 @@ fn search(
     let mut budget = crc_budget_bytes;
     let mut passed_over = false;
     let end = (bytes.len() + 1).saturating_sub(HEADER_BYTES);
-    let mut position = from;
-    while position < end {
+    for position in from..end {
         // Most positions fail at the magic byte.
         if bytes.get(position + MAGIC_AT) == Some(&MAGIC)
             && let Some(batch) = candidate(bytes.get(position..).unwrap_or_default(), least, &accept)
@@ -89,7 +88,6 @@ fn search(
                 }
             }
         }
-        position += 1;
     }
     if passed_over { Found::GaveUp } else { Found::None }
 }

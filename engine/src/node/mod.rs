@@ -62,7 +62,7 @@ pub(crate) use ensemble::{FORMAT_MARKER, META_PROPERTIES_BYTES_MAX};
 pub(crate) use ensemble::{JOIN_INTERRUPTED, JOIN_JOURNAL, JOINING_IDENTITY};
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
-#[cfg(feature = "loader")]
+#[cfg(feature = "image")]
 pub(crate) use listeners::{list, parse as parse_listener};
 pub(crate) use survey::{DirSurvey, survey};
 
