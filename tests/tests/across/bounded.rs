@@ -40,7 +40,8 @@ fn record(zeros: usize) -> Vec<u8> {
         left >>= 7;
     }
     record.push(left as u8);
-    record.resize(record.len() + zeros, 0);
+    // Without optimization, `resize` writes byte by byte.
+    record.append(&mut vec![0; zeros]);
     record
 }
 
