@@ -32,6 +32,8 @@ fn with_script(cluster: &Cluster, name: &str, body: &str, line: &str) -> crate::
 fn the_first_screen_says_what_comes_back_and_what_does_not() {
     let cluster = history();
     cluster.survey_all();
+    // The manual has this step for a new disk. Without it, the plan also has a warning.
+    std::fs::create_dir(cluster.place.path("d1")).unwrap();
     let before = cluster.place.tree();
     let plan = succeeded(cluster.run("--from backup"));
     assert!(cluster.place.tree() == before);
