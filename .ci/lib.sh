@@ -2,7 +2,9 @@
 # What the checks in this folder share.
 
 # The newest released commit. Its public API must stay. It has that of the earlier releases, unless `docs/upgrading.md` says otherwise.
-export RELEASED=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
+export RELEASED=461a6c0fb31108e4afb556780c60ce47251a8f8e
+# The last release with the number 0.1.0. A benchmark and a part of `long` compare with it.
+export RELEASED_0_1_0=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
 # `lint-scripts` leaves out the scripts of this release.
 export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
 NOT_RUN=125
@@ -61,10 +63,10 @@ need_weed() {
     [ -x "$WEED" ] || ! command -v micromamba >/dev/null || micromamba create -q -y -p "$prefix" -c conda-forge seaweedfs
 }
 
-# Fetches the released commits if this checkout does not have them.
-need_released() {
+# `need_commits COMMIT...` fetches those that this checkout does not have.
+need_commits() {
     local commit
-    for commit in "$RELEASED" "$RELEASED_BEFORE_SHELLCHECK"; do
+    for commit in "$@"; do
         git cat-file -e "$commit^{tree}" 2>/dev/null ||
             GIT_TERMINAL_PROMPT=0 git fetch --quiet origin "$commit" ||
             not_run "$0 (commit $commit is not in this checkout and cannot be fetched)"
