@@ -19,6 +19,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="KafkaMetadataCopyIsOld",instance="down"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataCopyIsOld",instance="behind"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataHasNoBackups",instance="behind"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="old"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="failing"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="unsound"}', value: 1 }
@@ -29,3 +30,28 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="KafkaMetadataCopyIsOld"}', value: 1 }
+  # These observers die every four minutes. The last one has only restarted once.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="kraftlog",instance="old"}'
+        values: 1 1 1 0 1 1 1 0 1 1 1 0 1 1 1 0 1 1 1 0 1 1 1 0
+      - series: 'kraftlog_observer_ready{job="kraftlog",instance="old"}'
+        values: 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale
+      - series: 'kraftlog_observer_last_backup_age_seconds{job="kraftlog",instance="old"}'
+        values: Inf Inf Inf stale Inf Inf Inf stale Inf Inf Inf stale Inf Inf Inf stale Inf Inf Inf stale Inf Inf Inf stale
+      - series: 'kraftlog_observer_backup_failures_in_a_row{job="kraftlog",instance="failing"}'
+        values: 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale
+      - series: 'kraftlog_observer_last_backup_unsound{job="kraftlog",instance="unsound"}'
+        values: 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale
+      - series: 'kraftlog_observer_ready{job="kraftlog",instance="no-backups"}'
+        values: 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale
+      - series: 'kraftlog_observer_last_backup_age_seconds{job="kraftlog",instance="restarted"}'
+        values: 60 stale Inf 60x20
+    promql_expr_test:
+      - expr: sum by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="old"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="failing"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="unsound"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataHasNoBackups",instance="no-backups"}', value: 1 }

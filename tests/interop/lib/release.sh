@@ -131,5 +131,9 @@ check_alerts() {
     }
     [ -x "$promtool" ] || { missing="no promtool"; return 1; }
     prints SUCCESS "$promtool" test rules "$here/alerts-test.yml" || return 1
+    # As the comment in the rules says.
+    sed 's/ < 1$/ < 2/' "$root/deploy/alerts.yml" >"$work/alerts.yml"
+    cp "$here/alerts-two-observers-test.yml" "$work/"
+    prints SUCCESS "$promtool" test rules "$work/alerts-two-observers-test.yml" || return 1
     said="each condition of the rules fires in promtool"
 }

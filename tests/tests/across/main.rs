@@ -2,6 +2,7 @@
 
 mod bounded;
 mod dependencies;
+mod deploy;
 mod differential_batch;
 mod differential_batches;
 mod fixtures_codecs;
