@@ -10,6 +10,7 @@ use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
 use crate::store::Store;
 use crate::writer::Backup;
 use kraftlog::ErrorKind;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 impl Store {
@@ -27,9 +28,26 @@ impl Store {
         now: Duration,
         progress: OnProgress<'_>,
     ) -> Result<usize, BackupError> {
+        self.remove_old_within(newest, keep..=Duration::MAX, now, progress)
+    }
+
+    /// Like [`remove_old`](Store::remove_old) with the start of `ages`, but a backup that is older than the end of `ages` stays. So do
+    /// all later ones of its line, which would otherwise get a gap. This limits the harm of an age that may be a mistake.
+    ///
+    /// # Errors
+    /// Those of the store. The next call continues.
+    pub fn remove_old_within(
+        &self,
+        newest: &Backup,
+        ages: RangeInclusive<Duration>,
+        now: Duration,
+        progress: OnProgress<'_>,
+    ) -> Result<usize, BackupError> {
         let seconds = |time: Duration| i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
-        let limit = seconds(now).min(newest.name.time_s).saturating_sub(seconds(keep));
-        let is_old = |one: &BackupName| one.cluster == newest.name.cluster && one.time_s < limit;
+        let time_at = |age: Duration| seconds(now).min(newest.name.time_s).saturating_sub(seconds(age));
+        let times = time_at(*ages.end())..time_at(*ages.start());
+        let is_old = |one: &BackupName| one.cluster == newest.name.cluster && times.contains(&one.time_s);
+
         let mut removed = 0;
         for line in self.lines()? {
             let has_old = line.backups.len() > 1 && line.backups.first().is_some_and(is_old);

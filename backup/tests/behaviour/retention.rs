@@ -55,3 +55,17 @@ fn each_line_keeps_its_newest_backup_that_was_sound_and_is_not_damaged() {
     );
     assert_eq!(keys(&folder), keys_of(old[1..].iter().chain(&sound[1..]).chain(&unsound)));
 }
+
+#[test]
+fn a_backup_that_is_older_than_the_range_of_ages_stays_with_all_after_it() {
+    let mut node = Node::formatted(1);
+    let folder = Folder::new();
+    let backups = daily(&mut node, &folder, 5);
+    let remove = |ages| folder.store.remove_old_within(&backups[4], ages, Duration::MAX, &|_| {}).unwrap();
+
+    assert_eq!(remove(DAY * 3 / 2..=DAY * 7 / 2), 0);
+    assert_eq!(keys(&folder), keys_of(&backups));
+
+    assert_eq!(remove(DAY * 3 / 2..=DAY * 9 / 2), 3);
+    assert_eq!(keys(&folder), keys_of(&backups[3..]));
+}

@@ -1,17 +1,17 @@
 //! What `backup` and `observe` share: the options of a writer, and what it says about a backup.
 
 use super::failure::failure;
+use super::keep::Keep;
 use super::sources::HEADING;
 use crate::exit::{Exit, Failure};
 use crate::restore::shell::quote;
-use crate::state::point::{duration, utc};
+use crate::state::point::utc;
 use crate::verify::findings::{fact, first_ones};
 use clap::Args;
 use indicatif::HumanBytes;
 use kraftlog::verify::Finding;
 use kraftlog_backup::{Backup, BackupName, Location, Recipient};
 use serde_json::{Value, json};
-use std::time::Duration;
 
 #[derive(Args)]
 pub(crate) struct TargetArgs {
@@ -22,9 +22,9 @@ pub(crate) struct TargetArgs {
     /// Send backups to S3 without encryption, although they contain credentials.
     #[arg(long, conflicts_with = "recipient", help_heading = HEADING)]
     no_encryption: bool,
-    /// Remove older backups of this cluster from the store, for example 30d. The newest sound one of each line stays.
-    #[arg(long, value_name = "AGE", value_parser = duration, help_heading = HEADING)]
-    pub(crate) keep: Option<Duration>,
+    /// Remove older backups of this cluster from the store, for example 30d, 12h, or 90min. The newest sound one of each line stays.
+    #[arg(long, value_name = "AGE", help_heading = HEADING)]
+    pub(crate) keep: Option<Keep>,
 }
 
 impl TargetArgs {
@@ -71,7 +71,7 @@ pub(crate) fn describe(file: &str, name: &BackupName, bytes: u64, is_new: bool) 
     (text, object)
 }
 
-pub(crate) fn warnings(backup: &Backup) -> Vec<String> {
+pub(crate) fn warnings(backup: &Backup, keep: Option<Keep>) -> Vec<String> {
     let line = (!backup.other_lines.is_empty()).then(|| {
         format!(
             "this log continues no backup in the store, as after a restore or a new format, so a new line begins. The other lines stay: {}",
@@ -85,7 +85,8 @@ pub(crate) fn warnings(backup: &Backup) -> Vec<String> {
             gap.end - 1
         )
     });
-    line.into_iter().chain(gap).chain(finding_warnings(&backup.findings)).collect()
+    let unit = keep.and_then(Keep::warning);
+    line.into_iter().chain(gap).chain(finding_warnings(&backup.findings)).chain(unit).collect()
 }
 
 pub(crate) fn finding_warnings(findings: &[Finding]) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 use super::machine;
 use crate::backup::failure::failure;
+use crate::backup::keep::Keep;
 use crate::backup::sources::PickArgs;
 use crate::backup::target::{TargetArgs, describe, finding_warnings, warnings};
 use crate::backup::unpacked::temporary_dir;
@@ -65,11 +66,12 @@ fn to_store(
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let backup = with_bar(|bar| store.back_up(dir, options, bar)).map_err(failure)?;
-    let (file, warnings) = (store.location().name_of(&backup.key), warnings(&backup));
+    let (file, warnings) = (store.location().name_of(&backup.key), warnings(&backup, args.target.keep));
     let (text, mut object) = describe(&file, &backup.name, backup.manifest.bytes, backup.is_new);
     let now = machine()?.now();
+    let ages = args.target.keep.map(Keep::ages_to_remove);
     let removed =
-        args.target.keep.map(|keep| with_bar(|bar| store.remove_old(&backup, keep, now, bar))).transpose();
+        ages.map(|ages| with_bar(|bar| store.remove_old_within(&backup, ages, now, bar))).transpose();
     object["removed"] = removed.as_ref().ok().copied().flatten().into();
     let exit = if backup.manifest.is_sound { Exit::SOUND } else { Exit::FINDINGS };
     let printed = print(text, object, warnings, out);

@@ -1,6 +1,7 @@
 //! The options of `observe` for backups.
 
 use crate::backup::failure::failure;
+use crate::backup::keep::Keep;
 use crate::backup::sources::{HEADING, StoreArgs};
 use crate::backup::target::TargetArgs;
 use crate::exit::{Exit, Failure};
@@ -33,7 +34,7 @@ pub(crate) struct ObserveBackupArgs {
 pub(crate) struct BackupPlan {
     pub(super) store: Store,
     pub(super) recipients: Vec<Recipient>,
-    pub(super) keep: Option<Duration>,
+    pub(super) keep: Option<Keep>,
     pub(super) schedule: Schedule,
 }
 

@@ -10,6 +10,7 @@ use super::event::Event;
 use super::health::{BackupHealth, Health};
 use super::printer::Events;
 use crate::backup::failure::failure;
+use crate::backup::keep::Keep;
 use crate::backup::target::{describe, warnings};
 use crate::exit::{Exit, Failure};
 use crate::temporary_dir::TemporaryDir;
@@ -271,8 +272,10 @@ impl Writer {
             backup.manifest.bytes,
             backup.is_new,
         );
-        let mut warnings = warnings(backup);
-        match self.plan.keep.map(|keep| store.remove_old(backup, keep, self.clock.now(), &|_| {})) {
+        let mut warnings = warnings(backup, self.plan.keep);
+
+        let ages = self.plan.keep.map(Keep::ages_to_remove);
+        match ages.map(|ages| store.remove_old_within(backup, ages, self.clock.now(), &|_| {})) {
             None | Some(Ok(0)) => {}
             Some(Ok(count)) => {
                 (text, object["removed"]) = (format!("{text}; removed {count} old backup(s)"), count.into())

@@ -2,6 +2,7 @@
 
 mod commands;
 mod damage;
+mod keep;
 mod observer;
 mod proxy;
 mod s3;

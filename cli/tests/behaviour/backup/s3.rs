@@ -103,7 +103,7 @@ fn sound_end(place: &Place, server: &Server, prefix: &str) -> i64 {
 
 /// One server serves all cases.
 #[test]
-#[ignore = "needs SeaweedFS and curl; .ci/run has it"]
+#[ignore = "needs SeaweedFS and curl; `.ci/long s3` runs it"]
 fn with_a_real_server() {
     let server = &Server::start();
     let cases = [
