@@ -40,6 +40,13 @@ survey() {
     kraftlog info -c broker-2.properties --partitions --output json >broker-2.json
     [ -e broker-1.json ] || kraftlog info -c broker.properties --partitions --output json >broker-1.json
 }
+delete_payments() {
+    deleted=var/lib/kafka/payments-${DELETED#*-}
+    cp -r copy/orders-0 $deleted
+    printf 'version: 0\ntopic_id: UxKV8_q9Td6gUtqlso_yHw' >$deleted/partition.metadata
+    cp -r $LOG controller/
+    sed s/node.id=1/node.id=100/ copy/meta.properties >controller/meta.properties
+}
 restore() { kraftlog restore --yes "$@"; cp -rp controller restored-log; }
 restore_other_voter() {
     lose
@@ -100,6 +107,8 @@ const CASES: &[Case] = &[
     case(&["kraftlog info", "--partitions", "> broker-1.json"], "").after("grep -q orders broker-1.json"),
     case(&["kraftlog info", "> broker-1.json"], "").after("grep -q endOffset broker-1.json"),
     case(&["kraftlog info"], "end offset: 195"),
+    // This log has no such topic. The drill `undelete` has one.
+    case(&["kraftlog shell", "TOPIC:payments"], "No such file").codes(&[1]),
     case(&["kraftlog shell", " cat "], "replicas=[1]"),
     case(&["kraftlog shell", "> state.jsonl"], "").after("grep -q byName/orders state.jsonl"),
     case(&["kraftlog shell"], ""),
@@ -130,6 +139,7 @@ const CASES: &[Case] = &[
         .after("! ls -d $LOG/kraftlog.*/"),
     case(&["kraftlog restore", "--older-copy"], "--yes").before("rm $LOG/*142.log"),
     case(&["kraftlog restore", "--at 174"], "up to 3 records").before("survey"),
+    case(&["kraftlog restore", "--undelete"], "6 topics (last, orders, payments").before("delete_payments; survey"),
     case(&["kraftlog restore", "--rebuild"], PLAN).before("survey"),
     case(&["kraftlog restore", "/backups", ".json"], PLAN).before("back_up; survey"),
     case(&["kraftlog restore", ".json"], "5 topics").before("report"),

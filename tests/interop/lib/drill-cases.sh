@@ -146,8 +146,7 @@ earlier_state() { # --at before a deletion, and before a record on which the con
     add_topic payments 11:13,13:12 retention.ms=-1 && ask age payments 30 && produce && ask metadata-offset || return 1
     at=$answer
     drop_topic payments && add_topic aged 12:11 retention.ms=-1 && ask age aged 30 && produce || return 1
-    mkdir "$cluster/saved"
-    (cd "$cluster" && cp -a --parents 1?/?/payments-*-delete saved/) || { why="the brokers have no *-delete directories" where=$cluster; return 1; }
+    save_deleted_payments || return 1
     kill_cluster
     rm -rf "$cluster"/1?/?/payments-*-delete
 
@@ -159,6 +158,41 @@ earlier_state() { # --at before a deletion, and before a record on which the con
     ask expect-undeleted payments && topics+=(payments)
     restore_with_surveys --at "$at" && start_restored && check_restored && ask await-setting payments retention.ms=-1 &&
         conclude "the controller that died runs again, the deleted topic is back from saved directories, and a newer topic was adopted"
+}
+
+save_deleted_payments() {
+    mkdir "$cluster/saved"
+    (cd "$cluster" && cp -a --parents 1?/?/payments-*-delete saved/) || { why="the brokers have no *-delete directories" where=$cluster; return 1; }
+}
+
+# Follows the row "saved directories of a deleted topic".
+undelete() { # "Bring the records back" of docs/undo.md, after a retention was raised
+    local at reset
+    start_cluster undelete separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
+    add_topic payments 11:13,13:12 retention.ms=3456000000 && ask age payments 30 && add_topic audit 12:11 retention.ms=86400000 || return 1
+    produce && ask metadata-offset || return 1
+    at=$answer
+
+    # The retention from before the deletion would remove these records.
+    drop_topic payments && ask configure TOPIC audit retention.ms=2592000000 && ask await-setting audit retention.ms=2592000000 || return 1
+    ask delete-records audit && ask age audit 3 && produce && save_deleted_payments || return 1
+
+    where=$cluster/configs
+    "$kraftlog" shell "$cluster/1/a" --at "$at" tree /image/configs/TOPIC:payments >"$where" 2>&1
+    grep -q 3456000000 "$where" || { why="shell does not show the last configs of the topic"; return 1; }
+
+    stop_brokers && kill_cluster || return 1
+    rm -rf "$cluster"/1?/?/payments-*-delete
+    cp -a "$cluster"/saved/* "$cluster/"
+    ask expect-undeleted payments && topics+=(payments)
+    restore_with_surveys --undelete payments && start_restored && check_restored || return 1
+    ask await-setting payments retention.ms=-1 && ask await-setting audit retention.ms=2592000000 || return 1
+
+    where=$cluster/group-offsets
+    read -ra reset < <(sed -n "s/^ *kafka-consumer-groups.sh \(.*\)broker:9092/\1$servers/p" "$root/docs/undo.md")
+    kafka-consumer-groups.sh "${reset[@]}" >"$where" || return 1
+    [ "$(grep -cE '^billing +payments +[01] +0 *$' "$where")" -eq 2 ] || { why="the group does not begin at the first records"; return 1; }
+    conclude "the deleted topic is back, a later retention has stayed, and a group begins at the first records"
 }
 
 has_no_path() { ! compgen -G "$1" >/dev/null; } # PATTERN

@@ -169,6 +169,12 @@ kafka-server-start.sh() { # -daemon PROPERTIES
 
 kafka-storage.sh() { run_tool kafka.tools.StorageTool "$@"; }
 
+kafka-consumer-groups.sh() { # ARGUMENT...
+    local class=org.apache.kafka.tools.consumer.group.ConsumerGroupCommand
+    [ "$version" != 3.7.2 ] || class=kafka.admin.ConsumerGroupCommand
+    run_tool "$class" "$@"
+}
+
 kafka-get-offsets.sh() { run_tool org.apache.kafka.tools.GetOffsetShell "$@"; }
 
 kafka-metadata-quorum.sh() { # ARGUMENT...

@@ -55,7 +55,6 @@ fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
     assert!(succeeded(cluster.run(&format!("--from backup {at} --yes"))).starts_with("Nothing to restore"));
 }
 
-/// Follows the row "saved directories of a deleted topic".
 #[test]
 fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
     let mut cluster = Cluster::new();
