@@ -18,7 +18,7 @@ use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 7] = [
+const FIXTURES: [&str; 8] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -26,6 +26,7 @@ const FIXTURES: [&str; 7] = [
     "d5ff223-closed",
     "d5ff223-killed",
     "d5ff223-damaged",
+    "461a6c0-killed",
 ];
 
 /// Epoch and value of records, by offset.

@@ -7,7 +7,7 @@ use kraftlog::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_tests::fixtures;
 
-fn unpacked(name: &str) -> Place {
+pub(crate) fn unpacked(name: &str) -> Place {
     let place = Place::empty();
     fixtures::capture(&format!("earlier-versions/{name}")).unpack_into(place.root.path()).unwrap();
     place
@@ -20,7 +20,7 @@ fn succeeds(place: &Place, args: &[&str]) -> String {
 }
 
 /// Everything below `dir`, with permissions and bytes.
-fn files(place: &Place, dir: &str) -> Vec<(String, u32, Option<Vec<u8>>)> {
+pub(crate) fn files(place: &Place, dir: &str) -> Vec<(String, u32, Option<Vec<u8>>)> {
     let (prefix, tree) = (format!("{dir}/"), place.tree().into_iter());
     let tree = tree.filter(|(path, _)| !path.ends_with(".lock"));
     tree.filter_map(|(path, (mode, bytes))| Some((path.strip_prefix(&prefix)?.to_owned(), mode, bytes)))

@@ -22,6 +22,8 @@ mod dump_damage;
 mod dump_of_kafka;
 mod dump_options;
 mod dump_running;
+#[cfg(feature = "backup")]
+mod earlier_rescues;
 mod earlier_versions;
 mod fit;
 mod format;

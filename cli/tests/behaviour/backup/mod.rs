@@ -10,9 +10,9 @@ mod s3;
 use crate::support::{DYNAMIC, Place, Ran};
 use serde_json::Value;
 
-/// Made with `age-keygen` 1.1.1, only for these tests.
-const SECRET: &str = "AGE-SECRET-KEY-1WQ0LXN2HCNEK2KDKD5ENRX8W0CY76UAWPQXSQY4WN49PCWGX6XMQ3SU74D";
-const RECIPIENT: &str = "age1kdeft5gvqw2t7h9e63l2ewldw3eq959clpsg9mf338c0hcrwuctqejhd9h";
+/// Made with `age-keygen` 1.1.1, only for tests. The encrypted store in `tests/fixtures/earlier-versions` needs it.
+pub(crate) const SECRET: &str = "AGE-SECRET-KEY-1WQ0LXN2HCNEK2KDKD5ENRX8W0CY76UAWPQXSQY4WN49PCWGX6XMQ3SU74D";
+pub(crate) const RECIPIENT: &str = "age1kdeft5gvqw2t7h9e63l2ewldw3eq959clpsg9mf338c0hcrwuctqejhd9h";
 const OTHER_SECRET: &str = "AGE-SECRET-KEY-18XFY7MKVM050L0G5WUXKLXTVPJ7S2RNUKH6QQMY3MLSHSUULAVXQTVFHUF";
 
 /// Two directories of one real quorum: `early` ends at offset 438 with records that were replaced later, and `late` at 1134.
@@ -32,13 +32,13 @@ fn expect(ran: Ran, code: i32, text: &str) -> Ran {
 
 /// The words of `line` are the arguments.
 #[track_caller]
-fn run(place: &Place, line: &str, code: i32, text: &str) -> Ran {
+pub(crate) fn run(place: &Place, line: &str, code: i32, text: &str) -> Ran {
     expect(place.run(&Vec::from_iter(line.split(' '))), code, text)
 }
 
 /// Returns the file.
 #[track_caller]
-fn back_up(place: &Place, line: &str) -> String {
+pub(crate) fn back_up(place: &Place, line: &str) -> String {
     let ran = run(place, &format!("backup --output json {line}"), 0, "");
     serde_json::from_str::<Value>(&ran.out).unwrap()["file"].as_str().unwrap().to_owned()
 }

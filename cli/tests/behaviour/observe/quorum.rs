@@ -36,6 +36,37 @@ pub(crate) fn quorum_behind(place: &Place, advertised: &str) -> (OnlyVoter, Stri
     (start(place, "leader", &[], ID, (listener, advertised.to_owned())), address)
 }
 
+/// Starts the stored quorum in `dir` on a new port. The file `F` is its configuration.
+#[cfg(feature = "backup")]
+pub(crate) fn resume(place: &Place, dir: &str) -> OnlyVoter {
+    use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+    use kraftlog_codecs::control::ControlRecord;
+
+    // The fixtures get older, and that must cause neither a deletion nor a snapshot.
+    let timeless = "metadata.max.retention.ms=-1\nmetadata.log.max.snapshot.interval.ms=0\n";
+    let (listener, address) = listen();
+    let config = configure(place, dir, &address, timeless);
+
+    // A leader advertises the port that its log has at its start, so a first epoch only records the new one.
+    let first = OnlyVoter::start(config.clone()).unwrap();
+    let mut voters = first.log().voters().unwrap();
+    voters.voters[0].endpoints[0].port = listener.local_addr().unwrap().port();
+
+    let end = first.image().unwrap().provenance();
+    let mut batch = Vec::new();
+    let mut builder = BatchBuilder::new(&mut batch, BatchOptions::control(0, end.epoch, end.timestamp_ms));
+    builder.append_control(&ControlRecord::Voters(voters)).unwrap();
+    builder.finish();
+
+    first.append(batch).unwrap();
+    first.log().clone().close_blocking().unwrap();
+    drop(first);
+
+    let leader = OnlyVoter::start(config).unwrap();
+    leader.serve(listener);
+    leader
+}
+
 fn start(
     place: &Place,
     dir: &str,
@@ -43,20 +74,26 @@ fn start(
     cluster_id: &str,
     (listener, address): (TcpListener, String),
 ) -> OnlyVoter {
-    let config = format!(
-        "process.roles=controller\nnode.id=1\nlisteners=C://{address}\ncontroller.listener.names=C\n\
-        controller.quorum.bootstrap.servers={address}\nlog.dirs={}\n",
-        place.path(dir).display()
-    );
-    place.write("F", &config);
+    let config = configure(place, dir, &address, "");
     assert_eq!(place.format(&[&["--standalone"], more].concat()).code, 0);
     let meta = format!("{dir}/meta.properties");
     place.write(&meta, String::from_utf8(place.read(&meta)).unwrap().replace(ID, cluster_id));
-    let config = NodeConfig::from_properties(&Properties::parse(config.as_bytes()).unwrap()).unwrap();
     let leader = OnlyVoter::start(config).unwrap();
     leader.create_topic(dir).unwrap();
     leader.serve(listener);
     leader
+}
+
+/// Writes the file `F`, with the lines of `more` at its end.
+fn configure(place: &Place, dir: &str, address: &str, more: &str) -> NodeConfig {
+    let config = format!(
+        "process.roles=controller\nnode.id=1\nlisteners=C://{address}\ncontroller.listener.names=C\n\
+        controller.quorum.bootstrap.servers={address}\nlog.dirs={}\n{more}",
+        place.path(dir).display()
+    );
+    place.write("F", &config);
+
+    NodeConfig::from_properties(&Properties::parse(config.as_bytes()).unwrap()).unwrap()
 }
 
 pub(crate) fn once(place: &Place, more: &[&str]) -> Ran {

@@ -1,0 +1,238 @@
+//! The backups of 0.1.1 are read whole, and a restore, a revert, or an observer that it began can be continued.
+//!
+//! `tests/fixtures/earlier-versions/ORIGIN.md` describes the files.
+
+use super::backup::{RECIPIENT, SECRET, back_up, run};
+use super::earlier_versions::{files, unpacked};
+use super::observe::quorum::resume;
+use super::support::Place;
+use kraftlog_tests::fixtures::PART_DIR;
+use serde_json::Value;
+use std::path::Path;
+
+const BROKERS: [i32; 3] = [11, 12, 13];
+
+#[test]
+fn each_backup_has_all_records_of_its_directory() {
+    let place = stores();
+
+    // Each backup with its directory and its first offset.
+    let mut pairs = vec![("one.tar.gz".to_owned(), ("three-runs", 0))];
+
+    for store in ["plain", "encrypted"] {
+        let found = backups(&place, store);
+        assert_eq!(found.len(), 2, "{found:?}");
+        pairs.extend(found.into_iter().zip([("two-runs", 0), ("three-runs", 115)]));
+
+        run(&place, &format!("verify {store} --deep --identity key"), 0, "Verdict: sound");
+    }
+
+    for (backup, (dir, start)) in pairs {
+        run(&place, &format!("verify {backup} --deep --identity key"), 0, "Verdict: sound");
+        run(&place, &format!("diff {backup} {dir} --identity key"), 0, "");
+
+        let [stored, original] = [&backup, dir].map(|source| {
+            run(&place, &format!("history {source} --since {start} --identity key"), 0, " created").out
+        });
+        assert_eq!(stored, original, "{backup}");
+    }
+}
+
+#[test]
+fn a_new_backup_continues_the_line_of_each_store() {
+    let place = stores();
+
+    for (store, options) in
+        [("plain", "--no-encryption".to_owned()), ("encrypted", format!("--recipient {RECIPIENT}"))]
+    {
+        // Without the second backup, the store lacks the third run.
+        let old = backups(&place, store);
+        let second = old[1].split_once(".tar.gz").unwrap().0;
+        place.shell(&format!("rm {second}.*")).expect(0, "");
+        run(&place, &format!("diff {store} three-runs --identity key"), 1, "topic-3");
+
+        let new = back_up(&place, &format!("three-runs --to {store} {options}"));
+
+        let line = Path::new(&old[0]).parent().unwrap();
+        assert!(Path::new(&new).parent().unwrap().ends_with(line), "{new} is not in {line:?}");
+        run(&place, &format!("verify {store} --deep --identity key"), 0, "Verdict: sound");
+        run(&place, &format!("diff {store} three-runs --identity key"), 0, "");
+    }
+}
+
+#[test]
+fn a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks() {
+    let place = unpacked("461a6c0-surveys");
+    let released = unpacked("461a6c0-restored");
+
+    run(
+        &place,
+        "restore -c F --from backup --from 11.json --from 12.json --from 13.json --yes",
+        0,
+        "Restored",
+    );
+
+    for id in BROKERS {
+        let [new, old] = [&place, &released].map(|place| {
+            serde_json::from_slice::<Value>(&place.read(&format!("d1/{PART_DIR}/kraftlog.fit-{id}"))).unwrap()
+        });
+        assert_has(&new["tasks"], &old["tasks"]);
+        assert_has(&new["survey"], &old["survey"]);
+
+        run(&place, &format!("restore -c {id}.properties --join --from d1 --yes"), 0, "");
+    }
+}
+
+/// The brokers of one cluster may have different releases.
+#[test]
+fn the_sums_of_compared_surveys_are_those_of_today() {
+    let place = unpacked("461a6c0-surveys");
+    let survey = "info -c 11.properties --partitions --output json --compare-with 11.json 12.json 13.json";
+    place.write("new-11.json", run(&place, survey, 0, "sums").out);
+
+    let [new, old] = ["new-11.json", "compared-11.json"].map(|name| {
+        let mut report: Value = serde_json::from_slice(&place.read(name)).unwrap();
+        report["survey"]["directories"][0]["replicas"].take()
+    });
+    assert!(old.to_string().contains("sums"), "{old}");
+    assert_has(&new, &old);
+
+    let surveys = "--from new-11.json --from compared-12.json --from compared-13.json";
+    let restore = format!("restore -c F --from backup {surveys} --choose-replica 12 --yes --output json");
+    run(&place, &restore, 0, r#""isCompared":true"#);
+}
+
+#[test]
+fn brokers_join_a_restored_log_with_the_same_result() {
+    let place = unpacked("461a6c0-surveys");
+    place.unpack("earlier-versions/461a6c0-restored", "restored");
+
+    for id in BROKERS {
+        run(&place, &format!("restore -c {id}.properties --join --from restored/d1 --yes"), 0, "");
+    }
+
+    // A later release may write more into its journal.
+    let joined = unpacked("461a6c0-joined");
+    for place in [&place, &joined] {
+        place.shell("rm 1?a/kraftlog.join").expect(0, "");
+    }
+    assert_same_brokers(&place, &joined);
+}
+
+#[test]
+fn a_restored_log_is_whole_and_knows_its_surveys() {
+    let place = unpacked("461a6c0-surveys");
+    place.unpack("earlier-versions/461a6c0-restored", "restored");
+    std::fs::rename(place.path("restored/d1"), place.path("d1")).unwrap();
+
+    run(&place, "verify d1 --deep", 0, "Verdict: sound");
+    run(&place, "check-start -c F", 0, "would start");
+    assert_eq!(run(&place, "shell d1 ls /image/topics/byName", 0, "").out, "late\norders\npayments\n");
+
+    let again = "restore -c F --from backup --from 11.json --from 12.json --from 13.json --yes";
+    run(&place, again, 0, "Nothing to restore");
+
+    for (end, code, text) in [(15, 0, "3 partitions"), (14, 1, "payments-0")] {
+        place.write("ends", format!("late:0:6\norders:0:10\npayments:0:{end}\n"));
+        run(&place, "restore -c F --compare-ends ends", code, text);
+    }
+}
+
+#[test]
+fn a_join_is_recognized_and_undone_byte_for_byte() {
+    let place = unpacked("461a6c0-joined");
+    place.unpack("earlier-versions/461a6c0-restored", "restored");
+
+    for id in BROKERS {
+        run(
+            &place,
+            &format!("restore -c {id}.properties --join --from restored/d1 --yes"),
+            0,
+            "already joined",
+        );
+        run(&place, &format!("restore -c {id}.properties --join --undo --yes"), 0, "");
+    }
+
+    assert_same_brokers(&place, &unpacked("461a6c0-surveys"));
+}
+
+#[test]
+fn the_copy_of_a_revert_undoes_it() {
+    let place = unpacked("461a6c0-revert");
+    let copy = place.tree().into_keys().find(|name| name.starts_with("kraftlog.before-revert-")).unwrap();
+    let _leader = resume(&place, "leader");
+
+    run(&place, &format!("verify {copy} --deep"), 0, "Verdict: sound");
+    run(&place, &format!("diff {copy} copy"), 0, "");
+
+    let undo = format!("revert {copy} -c F --all --remove-acls --allow-record-loss --yes");
+    run(&place, &undo, 0, "3 changes done and read back, 0 not done");
+
+    // A revert never deletes a topic.
+    let left = run(&place, &format!("diff {copy} leader"), 1, "t2").out;
+    assert!(left.lines().all(|line| line.starts_with("+ /image/topics/") && line.contains("t2")), "{left}");
+}
+
+#[test]
+fn an_observer_continues_after_what_it_has_printed_and_backed_up() {
+    let place = unpacked("461a6c0-revert");
+    let _leader = resume(&place, "leader");
+    let observe = "observe -c F --dir copy --once --print-changes --sentences";
+
+    let printed = run(&place, &format!("{observe} --backup-to store"), 0, "topic t2 created").out;
+
+    // The stored copy has the mistakes already, so only `kraftlog.printed` tells that they come next.
+    assert!(printed.lines().next().unwrap().contains("offsets 23 to 26   topic t2 deleted"), "{printed}");
+    assert_eq!(run(&place, observe, 0, "").out, "");
+
+    let [old, new] = backups(&place, "store").try_into().unwrap();
+    assert_eq!(Path::new(&old).parent(), Path::new(&new).parent());
+    run(&place, "diff store leader", 0, "");
+}
+
+/// The stores, their key, and the directories of which they have backups.
+fn stores() -> Place {
+    let place = unpacked("461a6c0-stores");
+    place.write("key", SECRET);
+
+    for dir in ["two-runs", "three-runs"] {
+        place.unpack(&format!("single-node-4.4.0/{dir}"), dir);
+    }
+    place
+}
+
+/// The archives of a store, in the order of their names.
+fn backups(place: &Place, store: &str) -> Vec<String> {
+    let is_archive = |path: &str| path.ends_with(".tar.gz") || path.ends_with(".age");
+
+    place.tree().into_keys().filter(|path| Path::new(path).starts_with(store) && is_archive(path)).collect()
+}
+
+/// Compares names and bytes. The modes of new files depend on the umask.
+#[track_caller]
+fn assert_same_brokers(found: &Place, expected: &Place) {
+    for dir in BROKERS.iter().flat_map(|id| [format!("{id}a"), format!("{id}b")]) {
+        let [found, expected] = [found, expected].map(|place| files(place, &dir));
+
+        let [found_names, expected_names] =
+            [&found, &expected].map(|all| Vec::from_iter(all.iter().map(|(name, ..)| name)));
+        assert_eq!(found_names, expected_names, "{dir}");
+
+        for ((name, _, found), (_, _, expected)) in found.iter().zip(&expected) {
+            assert!(found == expected, "{dir}/{name} has other bytes");
+        }
+    }
+}
+
+/// Asserts equality, except that the objects in `new` may have more keys.
+fn assert_has(new: &Value, old: &Value) {
+    match (new, old) {
+        (Value::Object(_), Value::Object(old)) => {
+            old.iter().for_each(|(key, old)| assert_has(&new[key], old))
+        }
+        (Value::Array(new), Value::Array(old)) if new.len() == old.len() => {
+            new.iter().zip(old).for_each(|(new, old)| assert_has(new, old));
+        }
+        _ => assert_eq!(new, old),
+    }
+}
