@@ -37,6 +37,8 @@ mod manual_commands;
 #[cfg(feature = "observe")]
 mod observe;
 mod one_verdict;
+#[cfg(all(feature = "backup", target_os = "linux"))]
+mod released_output;
 mod repair;
 mod repair_identity;
 mod repair_keep_in;

@@ -2,7 +2,7 @@
 
 use super::support::Place;
 
-fn commands() -> Vec<String> {
+pub(crate) fn commands() -> Vec<String> {
     let help = Place::empty().run(&["--help"]).out;
     let lines = help.lines().skip_while(|line| *line != "Commands:").take_while(|line| !line.is_empty());
     let names = lines.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());

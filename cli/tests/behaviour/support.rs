@@ -63,6 +63,12 @@ pub(crate) fn kraftlog() -> Command {
     Command::new(env!("CARGO_BIN_EXE_kraftlog"))
 }
 
+/// The binary in `KRAFTLOG_BIN`, or that of this build. For tests that can also judge another release.
+pub(crate) fn binary() -> PathBuf {
+    let path = std::env::var_os("KRAFTLOG_BIN").unwrap_or(env!("CARGO_BIN_EXE_kraftlog").into());
+    std::path::absolute(path).unwrap()
+}
+
 /// A temporary directory in which the binary runs.
 pub(crate) struct Place {
     pub(crate) root: tempfile::TempDir,

@@ -75,12 +75,13 @@ mod statements;
 mod steps;
 mod truth;
 
+use crate::support::binary;
 use advice::Rescued;
 use round::{COPY, NODE, Round, Story};
 use statements::{Report, Statements, has_warning};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const QUICK_SEEDS: Range<u64> = 0..200;
@@ -148,11 +149,6 @@ fn seeds() -> Range<u64> {
     let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
     text.split_once("..")
         .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
-}
-
-fn binary() -> PathBuf {
-    let path = std::env::var_os("KRAFTLOG_BIN").unwrap_or(env!("CARGO_BIN_EXE_kraftlog").into());
-    std::path::absolute(path).unwrap()
 }
 
 /// Returns the first command that broke each rule.

@@ -1,0 +1,85 @@
+//! Scripts that were written for 0.1.1 keep working: each command prints what it printed then, and has the same exit status.
+//!
+//! `transcripts/NAME.txt` has commands and their output; `transcript.rs` describes its lines. `NAME.json.txt` has the output of
+//! the same commands with `--output json`. `options.txt` has the options of each command.
+//!
+//! # Renew a snapshot
+//!
+//! To add a run, write its line into `NAME.txt`, and let the released binary record it:
+//!
+//! ```sh
+//! KRAFTLOG_BIN=/path/to/kraftlog SNAPSHOTS=overwrite cargo test --workspace --test behaviour -- released_output
+//! ```
+//!
+//! Without `SNAPSHOTS`, this compares that binary with the files. Without `KRAFTLOG_BIN`, it records the binary of this build. Do that
+//! only for a new command, or for an intended change that breaks no script, such as a new key in JSON or a clearer message. Read the
+//! difference, and give its reason in the commit. An exit status, a key in JSON, and an option never change or disappear. A commit that
+//! only restructures code renews nothing.
+
+mod options;
+mod redaction;
+mod scene;
+mod transcript;
+
+use crate::manual::commands;
+use std::path::{Path, PathBuf};
+
+/// One test for each transcript.
+macro_rules! transcripts {
+    ($($name:ident),* $(,)?) => {
+        const TRANSCRIPTS: &[&str] = &[$(stringify!($name)),*];
+
+        mod is_unchanged_for {
+            $(#[test]
+            fn $name() {
+                super::transcript::check(stringify!($name));
+            })*
+        }
+    };
+}
+
+transcripts![
+    backup,
+    bench,
+    check_start,
+    demo,
+    diff,
+    dump,
+    format,
+    history,
+    info,
+    observe,
+    repair,
+    restore,
+    restore_join,
+    restore_surveys,
+    revert,
+    shell,
+    small_commands,
+    verify,
+];
+
+#[test]
+fn every_command_has_a_snapshot() {
+    let read = |name| std::fs::read_to_string(file(&format!("transcripts/{name}.txt"))).unwrap();
+    let all = String::from_iter(TRANSCRIPTS.iter().map(read));
+    let recorded =
+        Vec::from_iter(all.lines().filter_map(|line| line.strip_prefix("$ kraftlog ")?.split(' ').next()));
+
+    for command in commands() {
+        assert!(recorded.contains(&command.as_str()), "no transcript runs {command}");
+    }
+}
+
+#[test]
+fn every_transcript_has_a_test() {
+    for entry in std::fs::read_dir(file("transcripts")).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        assert!(TRANSCRIPTS.contains(&name.split('.').next().unwrap()), "no test reads {name}");
+    }
+}
+
+/// A file beside this one.
+fn file(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/behaviour/released_output").join(name)
+}
