@@ -1,4 +1,5 @@
-//! `demo`: runs the storage of one controller from `format` to a recovery after SIGKILL.
+//! `demo`: runs the storage of one controller from `format` to a recovery after SIGKILL. Then it shows a start without a
+//! format, a large bootstrap, and the load of a checkpoint.
 //!
 //! Every step checks its result and is printed when it ends; `--output json` prints one object at the
 //! end instead. The exit status is 0 only if every check passed. The steps are in `demo/steps.rs`.

@@ -1,6 +1,8 @@
 //! The parts of `kraftlog demo`. `steps` runs them in order; `commands/demo.rs` is the command.
 
+mod identity;
 pub(crate) mod kill;
+mod large_cluster;
 mod node;
 pub(crate) mod report;
 pub(crate) mod steps;

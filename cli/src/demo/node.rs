@@ -1,30 +1,39 @@
-//! The controller of the demo: formats, opens, and closes its directory, and becomes leader.
+//! The nodes of the demo: their configuration, and how a controller formats, opens, leads, reads, and closes.
 
 use super::Result;
 use kraftlog::bootstrap::ReplayedState;
 use kraftlog::format::{FormatRequest, QuorumArgument, format_blocking};
 use kraftlog::node::NodeConfig;
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog, NodeId, OpenReport, Voter};
+use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Voter};
+use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{BackendChoice, Rt};
 use std::path::Path;
 
 const NODE_ID: NodeId = NodeId(1);
+/// The address of the controller. Nothing listens there.
+pub(crate) const ADDRESS: &str = "localhost:9093";
+const READ_BYTES: usize = 4 << 20;
 
-/// The configuration of this node.
-fn config(dir: &Path) -> Result<NodeConfig> {
+fn controller_config(dir: &Path) -> Result<NodeConfig> {
+    let listener = format!("CONTROLLER://{ADDRESS}");
+    config(dir, &[("process.roles", "controller"), ("node.id", "1"), ("listeners", &listener)])
+}
+
+pub(crate) fn broker_config(dir: &Path) -> Result<NodeConfig> {
+    config(dir, &[("process.roles", "broker"), ("node.id", "2"), ("listeners", "PLAINTEXT://localhost:9092")])
+}
+
+fn config(dir: &Path, of_role: &[(&str, &str)]) -> Result<NodeConfig> {
     let dir = dir.to_str().ok_or("the name of the directory is not UTF-8")?;
-    let properties: Properties = [
-        ("process.roles", "controller"),
-        ("node.id", "1"),
-        ("listeners", "CONTROLLER://localhost:9093"),
+    let of_all = [
         ("controller.listener.names", "CONTROLLER"),
-        ("controller.quorum.bootstrap.servers", "localhost:9093"),
+        ("controller.quorum.bootstrap.servers", ADDRESS),
         ("log.dirs", dir),
-    ]
-    .into_iter()
-    .collect();
+    ];
+
+    let properties: Properties = of_role.iter().copied().chain(of_all).collect();
     Ok(NodeConfig::from_properties(&properties)?)
 }
 
@@ -37,10 +46,11 @@ pub(crate) struct Formatted {
 }
 
 /// Formats the directory for the only voter of a new cluster.
-pub(crate) fn format(dir: &Path, rt: &dyn Rt) -> Result<Formatted> {
+pub(crate) fn format(dir: &Path, scram_users: Vec<String>, rt: &dyn Rt) -> Result<Formatted> {
     let cluster_id = Uuid::random(|| rt.random()).to_string();
-    let mut request = FormatRequest::new(config(dir)?, &cluster_id);
+    let mut request = FormatRequest::new(controller_config(dir)?, &cluster_id);
     request.quorum = QuorumArgument::Standalone;
+    request.scram = scram_users;
     let plan = format_blocking(&request)?;
     let voter = plan.voters().and_then(|voters| voters.voters.first()).cloned();
     Ok(Formatted {
@@ -73,8 +83,25 @@ pub(crate) fn lead(log: &MetadataLog, epoch: Epoch, voter: &Voter) -> Result<()>
 
 /// Writes the bootstrap records of a new cluster. Returns the message about them.
 pub(crate) fn bootstrap(log: &MetadataLog, epoch: Epoch, dir: &Path) -> Result<String> {
-    let min_insync_replicas = config(dir)?.min_insync_replicas();
+    let min_insync_replicas = controller_config(dir)?.min_insync_replicas();
     let activated = log.activate_blocking(epoch, &ReplayedState::new(), min_insync_replicas)?;
     log.update_high_watermark(activated.end_offset);
     Ok(activated.message)
+}
+
+/// Reads the log from `first` to its end.
+pub(crate) fn for_each_batch(
+    log: &MetadataLog,
+    first: Offset,
+    mut visit: impl FnMut(Batch<'_>) -> Result<()>,
+) -> Result<()> {
+    let mut next = first;
+    while next < log.end_offset() {
+        let fetched = log.read_blocking(next, Isolation::Uncommitted, READ_BYTES)?;
+        for (_, batch) in Batches::new(&fetched.bytes) {
+            visit(batch?)?;
+        }
+        next = fetched.next;
+    }
+    Ok(())
 }

@@ -1,13 +1,15 @@
-//! The steps of the demo: the storage of one controller from `format` to the last restart.
+//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of two other nodes.
 //!
 //! Each step does one thing, checks the result, and reports it.
 
+use super::node::Formatted;
 use super::report::Report;
 use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
-use super::{Result, kill, node};
+use super::{Result, identity, kill, large_cluster, node};
 use crate::args::DemoArgs;
 use crate::output::say;
 use crate::output::time::{latency, per_mille};
+use crate::temporary_dir::TemporaryDir;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use kraftlog::loader::Loader;
 use kraftlog::{Epoch, MetadataLog, SnapshotId, Voter};
@@ -34,7 +36,7 @@ struct Steps<'a, 'o> {
 pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Result<()> {
     let (machine, _) = ThreadRt::open(dir, BackendChoice::Portable)?;
     let mut steps = Steps { args, dir, machine, report };
-    let voter = steps.format()?;
+    let Formatted { voter, cluster_id, .. } = steps.format()?;
     let log = steps.open()?;
     steps.lead(&log, &voter)?;
     let mut acks = steps.append(&log)?;
@@ -42,13 +44,21 @@ pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Resul
     acks.extend(steps.kill(log, &voter, &acks)?);
     let log = steps.recover(&acks)?;
     steps.load(&log, &voter, snapshot, &acks)?;
-    steps.close(log)
+    steps.close(log)?;
+
+    // The other nodes use the same disk. Their files never stay, because Kafka refuses a log directory with foreign folders.
+    let others = TemporaryDir::create_in(dir)?;
+    identity::learn_cluster_id(&others.path().join("broker"), &cluster_id, steps.report)?;
+
+    let large = others.path().join("controller");
+    let log = large_cluster::bootstrap(&large, &*steps.machine, steps.report)?;
+    large_cluster::load_checkpoint(log, &large, steps.report)
 }
 
 impl Steps<'_, '_> {
-    fn format(&mut self) -> Result<Voter> {
-        let formatted = node::format(self.dir, &*self.machine)?;
-        let voter = formatted.voter;
+    fn format(&mut self) -> Result<Formatted> {
+        let formatted = node::format(self.dir, Vec::new(), &*self.machine)?;
+        let voter = &formatted.voter;
         self.report.step(
             "format",
             format!(
@@ -60,7 +70,7 @@ impl Steps<'_, '_> {
             json!({ "clusterId": formatted.cluster_id, "directoryId": voter.directory_id.to_string() }),
             &[("meta.properties exists", self.dir.join("meta.properties").is_file())],
         )?;
-        Ok(voter)
+        Ok(formatted)
     }
 
     fn open(&mut self) -> Result<MetadataLog> {

@@ -4,9 +4,8 @@
 //! configuration. All bytes follow from (epoch, task, number), so the check can create the records of
 //! every acknowledged append again and compare them.
 
-use super::Result;
-use kraftlog::{Epoch, Isolation, MetadataLog};
-use kraftlog_codecs::batch::Batches;
+use super::{Result, node};
+use kraftlog::{Epoch, MetadataLog};
 use kraftlog_codecs::error::EncodeError;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
@@ -20,7 +19,6 @@ pub(crate) const RECORDS_PER_APPEND: u64 = 10;
 const PARTITIONS: i32 = 8;
 /// `ConfigResource.Type.TOPIC`.
 const TOPIC_RESOURCE: i8 = 2;
-const READ_BYTES: usize = 4 << 20;
 
 /// One acknowledged append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -152,22 +150,19 @@ fn run_task(
 pub(crate) fn missing(log: &MetadataLog, acks: &[Ack]) -> Result<u64> {
     let mut open = acks.iter().peekable();
     let mut found = 0u64;
-    let mut at = log.start_offset();
-    while at < log.end_offset() {
-        let fetched = log.read_blocking(at, Isolation::Uncommitted, READ_BYTES)?;
-        for (_, batch) in Batches::new(&fetched.bytes) {
-            let batch = batch?;
-            let base = batch.header().base_offset;
-            while open.next_if(|ack| ack.offset < base).is_some() {}
-            let Some(ack) = open.next_if(|ack| ack.offset == base) else { continue };
-            let expected = records(ack.epoch, ack.task, ack.number)?;
-            let mut same = batch.header().records_count as usize == expected.len();
-            for (record, expected) in batch.records()?.zip(&expected) {
-                same &= record?.value == Some(expected.as_slice());
-            }
-            found += u64::from(same && batch.header().leader_epoch == ack.epoch);
+
+    node::for_each_batch(log, log.start_offset(), |batch| {
+        let base = batch.header().base_offset;
+        while open.next_if(|ack| ack.offset < base).is_some() {}
+        let Some(ack) = open.next_if(|ack| ack.offset == base) else { return Ok(()) };
+
+        let expected = records(ack.epoch, ack.task, ack.number)?;
+        let mut same = batch.header().records_count as usize == expected.len();
+        for (record, expected) in batch.records()?.zip(&expected) {
+            same &= record?.value == Some(expected.as_slice());
         }
-        at = fetched.next;
-    }
+        found += u64::from(same && batch.header().leader_epoch == ack.epoch);
+        Ok(())
+    })?;
     Ok(acks.len() as u64 - found)
 }

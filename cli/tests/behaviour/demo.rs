@@ -4,6 +4,8 @@ use super::support::{Place, Ran, Running, kraftlog, left_overs};
 use rustix::process::Signal;
 use std::process::Command;
 
+const KAFKA_BATCH_BYTES_MAX: u64 = 8 * 1024 * 1024;
+
 #[test]
 fn all_checks_pass_with_every_back_end() {
     for backend in ["portable", "uring", "auto"] {
@@ -24,9 +26,19 @@ fn all_checks_pass_with_every_back_end() {
         assert_eq!(report["ok"], true, "{report}");
         let names: Vec<&str> =
             report["steps"].as_array().unwrap().iter().map(|step| step["name"].as_str().unwrap()).collect();
-        assert_eq!(names, ["format", "open", "lead", "append", "freeze", "kill", "recover", "load", "close"]);
+        assert_eq!(
+            names[..9],
+            ["format", "open", "lead", "append", "freeze", "kill", "recover", "load", "close"]
+        );
+        assert_eq!(names[9..], ["identity", "bootstrap", "image"]);
         assert!(report["steps"][5]["acknowledged"].as_u64().unwrap() >= 100, "{report}");
         assert_eq!(report["steps"][6]["missing"], 0, "{report}");
+        assert_eq!(report["steps"][9]["clusterId"], report["steps"][0]["clusterId"], "{report}");
+        assert_eq!(report["steps"][11]["users"], 12_000, "{report}");
+
+        let batches: Vec<u64> = serde_json::from_value(report["steps"][10]["batchBytes"].clone()).unwrap();
+        assert!(batches.iter().sum::<u64>() > KAFKA_BATCH_BYTES_MAX, "{batches:?}");
+        assert!(batches.iter().all(|bytes| *bytes <= KAFKA_BATCH_BYTES_MAX), "{batches:?}");
         assert!(left_overs(place.root.path()).is_empty(), "the demo left files");
     }
 }
@@ -49,6 +61,7 @@ fn a_named_directory_is_kept_and_one_with_files_is_refused() {
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
     assert!(ran.out.ends_with("run `kraftlog dump here`.\n"), "{}", ran.out);
     assert!(place.path("here/__cluster_metadata-0/00000000000000000000.log").exists());
+    assert!(left_overs(&place.path("here")).is_empty(), "the other nodes left files");
     let before = place.tree();
     let ran = place.run(&args);
     assert_eq!(ran.code, 5, "{}", ran.err);

@@ -47,12 +47,15 @@ fn with_uring_no_plain_call_uses_a_file_of_the_node() {
 
     let Some((ran, calls)) = traced("uring", &["-e", &trace]) else { return };
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
-    let plain: Vec<&str> =
-        calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock")).collect();
+    // The command itself removes the temporary directory of the other nodes.
+    let is_removal = |call: &str| call.contains("unlinkat(") && call.contains("kraftlog.tmp-");
+    let of_nodes = calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock"));
+    let plain: Vec<&str> = of_nodes.filter(|call| !is_removal(call)).collect();
     assert!(plain.is_empty(), "{plain:#?}");
-    // Two for each of two processes and of four opens, and one for each snapshot that is written or read.
+    // Two for each of two processes and of four opens, and one for each snapshot that is written or read: 15.
+    // The second cluster needs 8 more.
     let rings = calls.matches("io_uring_setup(").count();
-    assert!((1..=15).contains(&rings), "{rings} rings in two processes");
+    assert!((1..=15 + 8).contains(&rings), "{rings} rings in two processes");
 }
 
 /// A read waited for ever after one submission had failed.
