@@ -20,6 +20,7 @@ use crate::commands::repair::RepairArgs;
 use crate::commands::shell::ShellArgs;
 use crate::commands::verify::VerifyArgs;
 use crate::exit::{Exit, Failure};
+use crate::left_out;
 use crate::output::{OutputFormat, report, say};
 use crate::restore::args::RestoreArgs;
 use clap::builder::ValueParser;
@@ -305,6 +306,9 @@ pub(crate) fn parse(args: impl Iterator<Item = OsString>) -> Result<Cli, Exit> {
             },
             None => error.print(),
         };
+        if let Some(note) = left_out::note_for_error(&error) {
+            say(note);
+        }
         args.suspects().iter().for_each(say);
         status
     })?;

@@ -11,6 +11,7 @@ mod dump;
 mod exit;
 mod history;
 mod input;
+mod left_out;
 mod log_report;
 mod log_section;
 #[cfg(feature = "observe")]

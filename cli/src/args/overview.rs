@@ -1,5 +1,6 @@
 //! The help of the program itself, with its commands in groups by task. clap has only one list of commands.
 
+use crate::left_out;
 use clap::Command;
 use clap::builder::StyledStr;
 use std::fmt::Write;
@@ -33,6 +34,9 @@ pub(super) fn by_task(program: Command) -> Command {
             writeln!(template, " {header}{task}{header:#}\n{}", list(commands).ansi().to_string().trim_end());
     }
     let _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
+    if let Some(note) = left_out::note_for_help() {
+        let _ = write!(template, "\n\n{note}");
+    }
     program.help_template(template)
 }
 
