@@ -7,7 +7,24 @@ export RELEASED=461a6c0fb31108e4afb556780c60ce47251a8f8e
 export RELEASED_0_1_0=d5ff22324b25f45b1a9713ab89591f79fa3bb9fe
 # `lint-scripts` leaves out the scripts of this release.
 export RELEASED_BEFORE_SHELLCHECK=20c419b5bc393cd1144b3102570425141c86491c
+# The exit status of a check that this machine cannot do, and what it prints.
 NOT_RUN=125
+NOT_RUN_LINE='^(not run:|skip [^ ]+: not run:) '
+# The build directory of the README's commands. A check with other flags or variables uses a folder in it, so that it replaces nothing.
+TARGET_DIR=${CARGO_TARGET_DIR:-target}
+[[ $TARGET_DIR == /* ]] || TARGET_DIR=$PWD/$TARGET_DIR
+# Tools are installed once for all checkouts of this user.
+TOOLS_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog
+# The workspaces beside the main one.
+OTHER_WORKSPACES=(fuzz benches/compare)
+
+step() { printf '\n=== %s (%ss)\n' "$*" "$SECONDS"; }
+
+# Ends a check that has found a fault.
+failed() {
+    echo "failed: $*" >&2
+    exit 1
+}
 
 # Ends a check that this machine cannot do.
 not_run() {
@@ -20,13 +37,13 @@ may_skip() {
     "$@" || [ "$?" -eq "$NOT_RUN" ]
 }
 
-# `with_summary SCRIPT` runs the calling script again, and then names each of its checks that did not run.
+# `with_summary SCRIPT [ARGUMENT]...` runs the calling script again, and then names each of its checks that did not run.
 with_summary() {
     [ -z "${HAS_SUMMARY:-}" ] || return 0
     local log code=0 skipped
     log=$(mktemp)
-    HAS_SUMMARY=1 bash "$1" 2>&1 | tee "$log" || code=$?
-    skipped=$(grep -aE '^(not run:|skip [^ ]+: not run:) ' "$log" | sort -u) || true
+    HAS_SUMMARY=1 bash "$@" 2>&1 | tee "$log" || code=$?
+    skipped=$(grep -aE "$NOT_RUN_LINE" "$log" | sort -u) || true
     rm -f "$log"
     [ -z "$skipped" ] || printf '\n=== not run (%s)\n%s\n' "$(wc -l <<<"$skipped")" "$skipped"
     exit "$code"
@@ -45,22 +62,36 @@ need_target() {
         not_run "$0 (the standard library for $1 is missing)"
 }
 
-# `need_cargo_tool CRATE VERSION [OPTION]...` builds a tool once for all checkouts of this user, and puts it on the PATH.
+# `need_cargo_tool CRATE VERSION [OPTION]...` builds a tool, and puts it on the PATH.
 need_cargo_tool() {
-    local root=${XDG_CACHE_HOME:-$HOME/.cache}/kraftlog/$1-$2
-    # Optimization takes longer than it saves. `--debug` would not help: that profile of a tool may optimize all dependencies.
+    local root=$TOOLS_DIR/$1-$2
+    # For most tools, optimization takes longer than it saves. `--debug` would not help: that profile may optimize all dependencies.
     [ -x "$root/bin/$1" ] ||
-        CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 CARGO_PROFILE_RELEASE_DEBUG=0 \
+        CARGO_PROFILE_RELEASE_OPT_LEVEL=${TOOL_OPT_LEVEL:-0} CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 \
+            CARGO_PROFILE_RELEASE_DEBUG=0 \
             env -u CARGO_TARGET_DIR -u CARGO_BUILD_BUILD_DIR cargo install --quiet --locked --root "$root" "$1@$2" "${@:3}"
     PATH=$root/bin:$PATH
 }
 
-# Sets WEED to the S3 server SeaweedFS. If it is missing, micromamba installs it from conda-forge.
-need_weed() {
-    local prefix=${CARGO_TARGET_DIR:-$PWD/target}/seaweedfs
-    WEED=${WEED:-$(command -v weed || echo "$prefix/bin/weed")}
-    export WEED
-    [ -x "$WEED" ] || ! command -v micromamba >/dev/null || micromamba create -q -y -p "$prefix" -c conda-forge seaweedfs
+# `try_conda_tool PROGRAM PACKAGE` installs a missing program from conda-forge, and puts it on the PATH. Fails without micromamba.
+try_conda_tool() {
+    local prefix=$TOOLS_DIR/conda-${2/=/-}
+    PATH=$PATH:$prefix/bin
+    command -v "$1" >/dev/null || { command -v micromamba >/dev/null && micromamba create -q -y -p "$prefix" -c conda-forge "$2"; }
+}
+
+# Sets WEED to the S3 server SeaweedFS, or fails.
+try_weed() {
+    [ -n "${WEED:-}" ] || { try_conda_tool weed seaweedfs && WEED=$(command -v weed) && export WEED; }
+}
+
+# Installs what the linters and the tests use. A test whose program stays missing says "not run".
+install_basics() {
+    local program
+    cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
+    cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
+    for program in age curl strace; do (need_program "$program" "$program") || true; done
+    cargo fetch --locked
 }
 
 # `need_commits COMMIT...` fetches those that this checkout does not have.
@@ -73,14 +104,50 @@ need_commits() {
     done
 }
 
-# Builds the OpenSSL of Cargo.lock once, in the dev profile, for all later calls of cargo. Otherwise each build directory, platform, and
-# set of features would build it again, for minutes.
+# Gives the OpenSSL of TARGET_DIR to all later calls of cargo, which must use another build directory. Otherwise each directory and
+# platform would build it again, for minutes. Call it before you change the variables of cargo or of the C compiler.
 share_openssl() {
     [ -z "${OPENSSL_DIR:-}" ] || return 0
     local built
-    built=$(cargo build --locked -p openssl-sys --target-dir "${CARGO_TARGET_DIR:-$PWD/target}/openssl" \
-        --message-format json-render-diagnostics)
+    built=$(cargo build --locked -p openssl-sys --target-dir "$TARGET_DIR" --message-format json-render-diagnostics)
     OPENSSL_DIR=$(sed -n 's|.*"native=\([^"]*/openssl-build/[^"]*\)/lib".*|\1|p' <<<"$built")
     [ -f "$OPENSSL_DIR/lib/libssl.a" ] || { echo "failed: the build of OpenSSL has no libssl.a" >&2 && return 1; }
     export OPENSSL_DIR OPENSSL_NO_VENDOR=1 OPENSSL_STATIC=1
+}
+
+check_format() {
+    local folder
+    cargo fmt --all --check
+    for folder in "${OTHER_WORKSPACES[@]}"; do cargo fmt --manifest-path "$folder/Cargo.toml" --check; done
+}
+
+lint_workspace() {
+    cargo clippy --locked --workspace --all-targets -- -D warnings
+}
+
+# `lint_other_workspace FOLDER`. A check links nothing, so it needs no C compiler.
+lint_other_workspace() (
+    share_openssl
+    CC=$PWD/.ci/preprocess-only CXX=true AR=true RUSTFLAGS="--cfg fuzzing" CARGO_PROFILE_DEV_DEBUG=0 \
+        cargo clippy --locked --manifest-path "$1/Cargo.toml" --target-dir "$TARGET_DIR/lint" --bins -- -D warnings
+)
+
+# `cargo_test ARGUMENT...` also fails if no test has run, as after the renaming of one that a filter names.
+cargo_test() {
+    cargo test --locked --no-fail-fast "$@" | awk '
+        { print; fflush() }
+        /^test result: / { count += $4 + $6 }
+        END { if (count == 0) { print "failed: no test has run"; exit 1 } }'
+}
+
+# `test_crates 'CRATE...' ARGUMENT...` runs tests of these crates from the build of the whole workspace. With `-p`, cargo would choose
+# other features, and build the dependencies again.
+test_crates() {
+    CHOSEN_CRATES=$1 cargo_test --workspace --config 'target."cfg(all())".runner = ".ci/run-if-chosen"' "${@:2}"
+}
+
+# Gives the programs of the tests to the scripts in tests/interop, which would otherwise make a release build.
+use_debug_programs() {
+    cargo test --locked --quiet --workspace --no-run
+    export KRAFTLOG_BIN=$TARGET_DIR/debug/kraftlog INTEROP_NODE_BIN=$TARGET_DIR/debug/interop-node
 }

@@ -1,4 +1,4 @@
-//! The part of the crash exploration that `cargo test` runs: every operation alone, every step of it failed in
+//! The short crash exploration of `.ci/run`: every operation alone, every step of it failed in
 //! every way, every story of an identity, and a few random histories of one log and of three. The binary `crash`
 //! also explores pairs, triples, and injected mistakes.
 
@@ -31,6 +31,7 @@ fn a_group_survives_a_power_cut_at_every_position_in_a_sector() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `.ci/run` runs it"]
 fn every_operation_survives_the_failure_of_every_step() {
     let mut tally = Tally::default();
     let violation = Scenario::all(1).iter().find_map(|scenario| faults::explore(scenario, &mut tally));
@@ -45,6 +46,7 @@ fn an_identity_is_complete_or_missing_and_never_changes() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `.ci/run` runs it"]
 fn random_histories_keep_what_was_acknowledged() {
     let seed = std::env::var("KRAFTLOG_SEED").ok().and_then(|text| text.parse().ok());
     let seed = seed.unwrap_or_else(|| u64::from(std::process::id()));

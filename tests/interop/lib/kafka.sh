@@ -5,8 +5,7 @@
 step_seconds_max=600
 
 # Small heaps that start quickly. `-Duser.language`: Kafka formats file names in the locale of the JVM.
-jvm=(-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
-    -Duser.language=en)
+jvm=(-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -Duser.language=en)
 declare -A node_pid=() node_log=()
 cluster_id=Q3Bu0TqZTxKyZfXkL9b2Hg
 

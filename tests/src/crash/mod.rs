@@ -91,7 +91,7 @@ fn record(bytes: usize) -> Vec<u8> {
     let low = u8::try_from(len & 0x7f).expect("seven bits");
     let high = u8::try_from(len >> 7).expect("seven bits");
     let mut value = vec![1, 20, 0, 1, 100, low | 0x80, high];
-    value.append(&mut vec![0x5a; len]);
+    value.resize(value.len() + len, 0x5a);
     value
 }
 

@@ -40,8 +40,7 @@ fn record(zeros: usize) -> Vec<u8> {
         left >>= 7;
     }
     record.push(left as u8);
-    // Without optimization, `resize` writes byte by byte.
-    record.append(&mut vec![0; zeros]);
+    record.resize(record.len() + zeros, 0);
     record
 }
 

@@ -91,13 +91,19 @@ fn crates_with_features(arguments: &[&str]) -> BTreeSet<String> {
     lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
-/// One other feature of a small crate is enough to build all that depends on it again, even OpenSSL.
+/// One other feature of a small crate is enough to build all that depends on it again, even OpenSSL. This test names that crate.
+/// `.ci/builds` compares what Cargo compiles, and so also finds the other causes.
 #[test]
-fn the_tests_build_no_dependency_of_the_program_a_second_time() {
-    let program = crates_with_features(&["-p", "kraftlog-cli", "--edges", "no-dev"]);
+fn the_tests_use_the_same_features_as_the_program_and_the_demo() {
+    let of_cli = ["-p", "kraftlog-cli", "--edges", "no-dev"];
+    let program = crates_with_features(&of_cli);
+    let demo =
+        crates_with_features(&[&of_cli[..], &["--no-default-features", "--features", "uring"]].concat());
     let tests = crates_with_features(&["--workspace"]);
     assert!(program.len() > 100, "{program:?}");
-    let again: Vec<_> = program.difference(&tests).collect();
+    assert!(demo.len() > 50 && demo.len() < program.len(), "{demo:?}");
+
+    let again: Vec<_> = program.union(&demo).filter(|line| !tests.contains(*line)).collect();
     assert!(again.is_empty(), "the tests use other features of {again:?}; align them in Cargo.toml");
 }
 
@@ -122,6 +128,8 @@ fn the_documents_name_only_files_that_exist() {
     let documents = [
         "README.md",
         "ARCHITECTURE.md",
+        "CONTRIBUTING.md",
+        "SECURITY.md",
         "docs/durability.md",
         "docs/write-order.md",
         "docs/differences.md",
@@ -132,13 +140,13 @@ fn the_documents_name_only_files_that_exist() {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
         let folders = [
             "backup/", "cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/",
-            "release/", "deploy/",
+            "release/", "deploy/", ".ci/",
         ];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])
             .filter(|name| folders.iter().any(|f| name.starts_with(f)))
         {
-            let name = name.trim_end_matches(['.', ':']);
+            let name = name.split('#').next().unwrap_or(name).trim_end_matches(['.', ':']);
             let is_pattern = name.contains(['*', '<', '[', '|']);
             if !is_pattern && !root.join(name).exists() {
                 missing.push(format!("{document}: {name}"));

@@ -10,7 +10,8 @@ fn each_example_in_the_settings_of_the_service_counts_without_its_comment_sign()
     assert!(examples.iter().any(|(_, value)| value.contains("--backup-to")), "{examples:?}");
 
     // As in systemd, the last assignment of a name counts.
-    let settings: BTreeMap<_, _> = lines.filter_map(|line| assignment(line.trim_start_matches("# "))).collect();
+    let settings: BTreeMap<_, _> =
+        lines.filter_map(|line| assignment(line.trim_start_matches("# "))).collect();
     for (name, value) in examples {
         assert_eq!(settings[name], value, "a later line sets {name} again");
     }

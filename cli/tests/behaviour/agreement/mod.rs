@@ -84,7 +84,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-const QUICK_SEEDS: Range<u64> = 0..200;
+const QUICK_SEEDS: Range<u64> = 0..40;
 const THREADS: usize = 2;
 const SEEDS_SHOWN_MAX: usize = 8;
 

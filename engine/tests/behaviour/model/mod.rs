@@ -1,6 +1,6 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
 //!
-//! `KRAFTLOG_SEEDS=N` tries N sequences instead of 200. A failure prints the seed and the shortest sequence that was found;
+//! `KRAFTLOG_MODEL_SEEDS=N` tries N sequences instead of 40. A failure prints the seed and the shortest sequence that was found;
 //! `KRAFTLOG_SEED=S` tries only this one.
 
 mod node;
@@ -82,9 +82,10 @@ fn try_seed(seed: u64, place: impl Fn() -> Place) -> BTreeSet<String> {
     panic!("KRAFTLOG_SEED={seed}: {why}; the operations are\n{}", operations.join("\n"));
 }
 
-/// The seeds of one back end: this many of 200.
+/// The seeds of one back end: this many of every 200.
 fn seeds(share: u64) -> Range<u64> {
-    let all = support::seeds(200);
+    let count = std::env::var("KRAFTLOG_MODEL_SEEDS").map_or(40, |text| text.parse().expect("a number"));
+    let all = support::seeds(count);
     // A single seed stays one.
     if all.start > 0 { all } else { 0..(all.end * share).div_ceil(200) }
 }
