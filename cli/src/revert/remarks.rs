@@ -20,7 +20,7 @@ const DELETED: Section = Section(
     &[
         "Such a topic returns empty. It gets a new id, which saved directories do not have.",
         "A broker keeps its *-delete directories for only 60 seconds. If they still exist, copy them now.",
-        "With them, `kraftlog restore --at` brings the records back. Do that instead of this revert: see docs/undo.md.",
+        "With them, `kraftlog restore --undelete NAME` brings the records back. Do that instead of this revert: see docs/undo.md.",
     ],
 );
 const NOT_COPIED: Section = Section(
@@ -33,7 +33,7 @@ const REPLACED: Section = Section(
     "The records and the group offsets of topics that were deleted and created again",
     &[
         "The changes below go to the newer topic with that name. It keeps its records.",
-        "The *-delete directories of the old one last only 60 seconds. With them, `kraftlog restore --at` brings it back: see docs/undo.md.",
+        "The *-delete directories of the old one last only 60 seconds. With them, `kraftlog restore --undelete NAME` brings it back: see docs/undo.md.",
     ],
 );
 const PASSWORDS: Section =

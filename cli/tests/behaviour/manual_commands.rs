@@ -196,6 +196,24 @@ fn the_readme_saves_a_deleted_topic_with_the_command_of_the_manual() {
     assert!(command.contains("-delete") && read("README.md").contains(&format!("`{command}`")), "{command}");
 }
 
+/// An operator saw: "I stopped the broker within the minute. Later it cut the topic, and my saved files were empty, too."
+#[test]
+fn the_saved_files_of_a_deleted_topic_stay_when_the_broker_cuts_its_own() {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/undo.md")).unwrap();
+    let mut commands = examples(&page).concat();
+    commands.retain(|command| command.contains("-delete"));
+    assert_eq!(commands.len(), 2, "one saves, and one copies back: {commands:?}");
+
+    let place = scene();
+    shell(&place, "mv var/lib/kafka/orders-0 var/lib/kafka/$DELETED").expect(0, "");
+    for command in commands {
+        shell(&place, &command.replace("/var/lib/", "var/lib/")).expect(0, "");
+    }
+
+    shell(&place, "truncate -s 1 var/lib/kafka/$DELETED/*.log").expect(0, "");
+    shell(&place, "diff -r copy/orders-0 var/lib/saved/$DELETED").expect(0, "");
+}
+
 #[test]
 fn a_command_is_found_in_each_form_of_an_example() {
     let page = "Run `kraftlog dump` or `kraftlog man m`.\n| a | `kraftlog info d` |\n  ```sh\n  cargo run --release -- demo\n\

@@ -167,9 +167,9 @@ save_deleted_payments() {
 
 # Follows the row "saved directories of a deleted topic".
 undelete() { # "Bring the records back" of docs/undo.md, after a retention was raised
-    local at reset
+    local at
     start_cluster undelete separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
-    add_topic payments 11:13,13:12 retention.ms=3456000000 && ask age payments 30 && add_topic audit 12:11 retention.ms=86400000 || return 1
+    add_topic payments 11:13,13:12 retention.ms=2592000000 && ask age payments 20 && add_topic audit 12:11 retention.ms=86400000 || return 1
     produce && ask metadata-offset || return 1
     at=$answer
 
@@ -179,7 +179,7 @@ undelete() { # "Bring the records back" of docs/undo.md, after a retention was r
 
     where=$cluster/configs
     "$kraftlog" shell "$cluster/1/a" --at "$at" tree /image/configs/TOPIC:payments >"$where" 2>&1
-    grep -q 3456000000 "$where" || { why="shell does not show the last configs of the topic"; return 1; }
+    grep -q 2592000000 "$where" || { why="shell does not show the last configs of the topic"; return 1; }
 
     stop_brokers && kill_cluster || return 1
     rm -rf "$cluster"/1?/?/payments-*-delete
@@ -188,11 +188,16 @@ undelete() { # "Bring the records back" of docs/undo.md, after a retention was r
     restore_with_surveys --undelete payments && start_restored && check_restored || return 1
     ask await-setting payments retention.ms=-1 && ask await-setting audit retention.ms=2592000000 || return 1
 
-    where=$cluster/group-offsets
-    read -ra reset < <(sed -n "s/^ *kafka-consumer-groups.sh \(.*\)broker:9092/\1$servers/p" "$root/docs/undo.md")
-    kafka-consumer-groups.sh "${reset[@]}" >"$where" || return 1
+    as_in_undo_md kafka-consumer-groups.sh || return 1
     [ "$(grep -cE '^billing +payments +[01] +0 *$' "$where")" -eq 2 ] || { why="the group does not begin at the first records"; return 1; }
+    as_in_undo_md kafka-configs.sh && ask await-setting payments retention.ms=2592000000 && await_cleaning && check_records || return 1
     conclude "the deleted topic is back, a later retention has stayed, and a group begins at the first records"
+}
+
+as_in_undo_md() { # SCRIPT: runs the command of that page with this script of Kafka; its output is in `where`
+    local words
+    where=$cluster/$1.out why="the command $1 of docs/undo.md has failed"
+    read -ra words < <(sed -n "/^ *$1 /s/broker:9092/$servers/p" "$root/docs/undo.md") && PATH=$cluster/bin:$PATH "${words[@]}" >"$where"
 }
 
 has_no_path() { ! compgen -G "$1" >/dev/null; } # PATTERN

@@ -159,7 +159,7 @@ fn a_plan_says_first_what_cannot_return_and_changes_nothing() {
     assert_eq!(items, expected);
     for text in [
         "60 seconds",
-        "restore --at",
+        "restore --undelete NAME",
         "new id",
         "created again: t2",
         "passwords of: bob",
