@@ -46,17 +46,19 @@ impl Store {
         let seconds = |time: Duration| i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
         let time_at = |age: Duration| seconds(now).min(newest.name.time_s).saturating_sub(seconds(age));
         let times = time_at(*ages.end())..time_at(*ages.start());
-        let is_old = |one: &BackupName| one.cluster == newest.name.cluster && times.contains(&one.time_s);
+        let is_in_range =
+            |one: &BackupName| one.cluster == newest.name.cluster && times.contains(&one.time_s);
 
         let mut removed = 0;
         for line in self.lines()? {
-            let has_old = line.backups.len() > 1 && line.backups.first().is_some_and(is_old);
-            if !has_old && !line.unfinished.iter().filter_map(|file| owner(file)).any(|one| is_old(&one)) {
+            let has_old = line.backups.len() > 1 && line.backups.first().is_some_and(is_in_range);
+            if !has_old && !line.unfinished.iter().filter_map(|file| owner(file)).any(|one| is_in_range(&one))
+            {
                 continue;
             }
             let Some(kept) = self.newest_sound(&line, newest, progress)? else { continue };
             self.sync(&line)?;
-            let can_go = |one: &BackupName| is_old(one) && one < kept;
+            let can_go = |one: &BackupName| is_in_range(one) && one < kept;
             for backup in line.backups.iter().take_while(|one| can_go(one)) {
                 // Without its manifest, a backup does not count. So an interruption leaves none whose archive is missing.
                 self.remove(&line.key(format_args!("{backup}{MANIFEST_SUFFIX}")))?;

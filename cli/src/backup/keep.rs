@@ -39,7 +39,7 @@ impl Keep {
 
     pub(crate) fn warning(self) -> Option<String> {
         let text = "in --keep, m means minutes, not months. Write min for minutes, as in 6min, or days for months, as in 180d. \
-                    Until then, a backup that is more than a day older than this limit stays, and so do all after it";
+                    With m, a backup that is more than a day older than --keep stays, and so do all after it";
         self.may_mean_months.then(|| text.to_owned())
     }
 }

@@ -71,7 +71,7 @@ pub(crate) fn describe(file: &str, name: &BackupName, bytes: u64, is_new: bool) 
     (text, object)
 }
 
-pub(crate) fn warnings(backup: &Backup, keep: Option<Keep>) -> Vec<String> {
+pub(crate) fn warnings(backup: &Backup) -> Vec<String> {
     let line = (!backup.other_lines.is_empty()).then(|| {
         format!(
             "this log continues no backup in the store, as after a restore or a new format, so a new line begins. The other lines stay: {}",
@@ -85,8 +85,7 @@ pub(crate) fn warnings(backup: &Backup, keep: Option<Keep>) -> Vec<String> {
             gap.end - 1
         )
     });
-    let unit = keep.and_then(Keep::warning);
-    line.into_iter().chain(gap).chain(finding_warnings(&backup.findings)).chain(unit).collect()
+    line.into_iter().chain(gap).chain(finding_warnings(&backup.findings)).collect()
 }
 
 pub(crate) fn finding_warnings(findings: &[Finding]) -> Vec<String> {

@@ -66,7 +66,10 @@ fn to_store(
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let backup = with_bar(|bar| store.back_up(dir, options, bar)).map_err(failure)?;
-    let (file, warnings) = (store.location().name_of(&backup.key), warnings(&backup, args.target.keep));
+    let file = store.location().name_of(&backup.key);
+    let mut warnings = warnings(&backup);
+    warnings.extend(args.target.keep.and_then(Keep::warning));
+
     let (text, mut object) = describe(&file, &backup.name, backup.manifest.bytes, backup.is_new);
     let now = machine()?.now();
     let ages = args.target.keep.map(Keep::ages_to_remove);

@@ -102,6 +102,10 @@ impl Backups {
         clock: &Arc<dyn Rt>,
     ) -> Result<Option<Backups>, Failure> {
         let Some(plan) = args.backup.plan(&args.dir)? else { return Ok(None) };
+        if let Some(text) = plan.keep.and_then(Keep::warning) {
+            events.send(Event::warning(&text));
+        }
+
         let (dir, hold) = (args.dir.clone(), log.retention_hold.insert(hold(&args.dir)).clone());
         let writer = Writer {
             plan,
@@ -272,7 +276,7 @@ impl Writer {
             backup.manifest.bytes,
             backup.is_new,
         );
-        let mut warnings = warnings(backup, self.plan.keep);
+        let mut warnings = warnings(backup);
 
         let ages = self.plan.keep.map(Keep::ages_to_remove);
         match ages.map(|ages| store.remove_old_within(backup, ages, self.clock.now(), &|_| {})) {
