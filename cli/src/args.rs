@@ -107,6 +107,9 @@ pub(crate) enum Command {
     #[command(after_long_help = crate::bench::help())]
     Bench(BenchArgs),
     /// Run a controller's storage in a temporary directory, kill it, recover it, and check the result.
+    #[command(
+        after_help = "Then it shows a start without `format`, a large bootstrap, and the load of a checkpoint."
+    )]
     Demo(DemoArgs),
     /// Print a script with which a shell completes commands and options.
     Completions(CompletionsArgs),
@@ -235,7 +238,7 @@ pub(crate) struct BenchArgs {
 
 #[derive(Args)]
 pub(crate) struct DemoArgs {
-    /// Use this directory and keep the files. It must be empty or new.
+    /// Use this directory and keep the files of the first controller. It must be empty or new.
     #[arg(long, value_name = "DIR", value_parser = ValueParser::path_buf())]
     pub(crate) dir: Option<PathBuf>,
     /// Number of metadata records to append.

@@ -66,6 +66,8 @@ pub(crate) fn open(dir: &Path) -> Result<(MetadataLog, OpenReport)> {
     let dir = MetadataDir::open_blocking(dir, choice)?;
     let mut config = LogConfig::default();
     config.node_id = Some(NODE_ID);
+    // A real node keeps space for later appends. The demo must also run in a small /tmp.
+    config.disk_free_bytes_min = 0;
     Ok(MetadataLog::open_blocking(dir, config)?)
 }
 

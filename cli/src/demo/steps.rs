@@ -46,7 +46,7 @@ pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Resul
     steps.load(&log, &voter, snapshot, &acks)?;
     steps.close(log)?;
 
-    // The other nodes use the same disk. Their files never stay, because Kafka refuses a log directory with foreign folders.
+    // The other nodes use the same disk. Their files are removed, because Kafka refuses a log directory with foreign folders.
     let others = TemporaryDir::create_in(dir)?;
     identity::learn_cluster_id(&others.path().join("broker"), &cluster_id, steps.report)?;
 
