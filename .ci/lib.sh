@@ -20,6 +20,9 @@ OTHER_WORKSPACES=(fuzz benches/compare)
 
 step() { printf '\n=== %s (%ss)\n' "$*" "$SECONDS"; }
 
+# `print_help SCRIPT` prints the comment at its top.
+print_help() { sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$1"; }
+
 # Ends a check that has found a fault.
 failed() {
     echo "failed: $*" >&2

@@ -2,11 +2,12 @@
 # The parts of `.ci/long`. Each one runs in a shell of its own, and ends at its first failure. Split a part that needs more than 30
 # minutes on two cores, with its builds.
 
-LOG="codecs io engine"
-TOOLS="engine/src/offline engine/src/tools cli"
-RESTORE="engine/src/offline engine/src/tools/restore cli/src/restore"
-OBSERVER="replica cli/src/observe"
-PRODUCT="codecs io image engine replica backup cli"
+LOG_CODE="codecs io engine"
+TOOLS_CODE="engine/src/offline engine/src/tools cli"
+RESTORE_CODE="engine/src/offline engine/src/tools/restore cli/src/restore cli/src/commands/restore.rs"
+OBSERVER_CODE="replica cli/src/observe cli/src/commands/observe.rs"
+PRODUCT_CODE="codecs io image engine replica backup cli"
+MANIFESTS="Cargo.toml Cargo.lock .cargo"
 
 parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
     parts_with_random_tests "$1"
@@ -16,8 +17,8 @@ parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
 
 parts_with_random_tests() {
     local part=$1 number
-    $part crash "$LOG tests/src/crash" "Power cuts in pairs of operations; injected mistakes; every changed bit" crashes
-    $part quorums "$LOG tests/src/crash" "5,000 histories of three logs" crash --quorums 5000
+    $part crash "$LOG_CODE tests/src/crash" "Power cuts in pairs of operations; injected mistakes; every changed bit" crashes
+    $part quorums "$LOG_CODE tests/src/crash" "5,000 histories of three logs" crash --quorums 5000
     $part mistakes-log "engine tests/src/crash tests/mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
     $part mistakes-quorum "engine tests/src/crash tests/mistakes" "The histories of three logs find each planted mistake" \
@@ -28,83 +29,85 @@ parts_with_random_tests() {
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
     $part without-uring "io engine" "The tests of the engine with each obstacle to io_uring" \
         with KRAFTLOG_MODEL_SEEDS=200 tests/without-uring
-    $part fit "$RESTORE tests/src/fit" "50,000 histories of the model of replication" \
+    $part fit "$RESTORE_CODE tests/src/fit" "50,000 histories of the model of replication" \
         with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
         with SEEDS=0..500 test_crates kraftlog-backup --test behaviour a_line_has
-    $part s3 "backup cli/src/backup" "Backups in a real S3 server" backups_in_s3
+    $part s3 "backup cli/src/backup cli/src/commands/backup.rs" "Backups in a real S3 server" backups_in_s3
     $part simulated-observers replica "1,000 histories of an observer, and its planted mistakes" simulated_observers
 
     for number in 1 2 3 4 5; do
-        $part "agreement-$number" "$TOOLS" "All commands agree about damage, in 2,000 of 10,000 rounds" \
+        $part "agreement-$number" "$TOOLS_CODE" "All commands agree about damage, in 2,000 of 10,000 rounds" \
             with "SEEDS=$((number * 2000 - 2000))..$((number * 2000))" optimized_test -p kraftlog-cli --test behaviour agreement::
     done
-    $part agreement-short "$TOOLS" "The first 200 of those rounds, with checks for overflows" \
+    $part agreement-short "$TOOLS_CODE" "All commands agree about damage, in 200 rounds with checks for overflows" \
         with SEEDS=0..200 test_crates kraftlog-cli --test behaviour agreement::
-    $part agreement-old-faults cli/tests/behaviour/agreement "Those 200 rounds find the faults of release 0.1.0" old_faults_are_found
+    $part agreement-old-faults cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
 
     for number in 1 2; do
-        $part "fuzz-$number" "$PRODUCT fuzz" "Half of the fuzz targets, for two minutes each" fuzz_half "$number"
+        $part "fuzz-$number" "$PRODUCT_CODE fuzz" "Half of the fuzz targets, for two minutes each" fuzz_half "$number"
     done
-    $part asan-tests "io codecs/src/crc replica/src/security replica/src/net" "The tests of unsafe code under AddressSanitizer" .ci/sanitize
+    $part asan-tests "io codecs/src/crc codecs/src/crc.rs replica/src/security" "The tests of unsafe code under AddressSanitizer" .ci/sanitize
     $part asan-fuzz "codecs io replica/src/security fuzz" "All fuzz targets under AddressSanitizer" fuzz_with_sanitizer
 }
 
 parts_with_kafka() {
     local part=$1 version seeds letters
-    $part live "$PRODUCT tests/interop" "The main cases of the parts with Kafka, with debug assertions" main_live_cases
+    $part live "$PRODUCT_CODE tests/interop" "The main cases of the parts with Kafka, with debug assertions" main_live_cases
 
     for version in 4.4.0 4.3.1 4.2.1 4.0.2; do
-        $part "round-trips-$version" "$LOG image" "Kafka and kraftlog use each other's files" tests/interop/run "$version"
+        $part "round-trips-$version" "$LOG_CODE image" "Kafka and kraftlog use each other's files" tests/interop/run "$version"
     done
 
     for version in 4.4.0 4.3.1 4.0.2 3.9.1 3.7.2; do
-        $part "restore-$version" "$RESTORE" "Every case of a restored quorum" tests/interop/restore "$version"
+        $part "restore-$version" "$RESTORE_CODE" "Every case of a restored quorum" tests/interop/restore "$version"
     done
     for seeds in 1..7 8..14 15..20; do
-        $part "drill-seeds-${seeds/../-}" "$RESTORE" "Seeded restores with surveys lose no record" with "DRILL_SEEDS=$seeds" drill 'seed/*' 4.4.0
+        $part "drill-seeds-${seeds/../-}" "$RESTORE_CODE" "Seeded restores with surveys lose no record" with "DRILL_SEEDS=$seeds" drill 'seed/*' 4.4.0
     done
     for letters in a-m n-r s-z; do
-        $part "drill-cases-$letters" "$RESTORE backup" "The drills whose names begin with these letters" drill "[$letters]*" 4.4.0
+        $part "drill-cases-$letters" "$RESTORE_CODE backup docs/undo.md tests/interop" "The drills whose names begin with $letters" \
+            drill "[$letters]*" 4.4.0
     done
     for version in 4.0.2 3.9.1 3.7.2; do
-        $part "drill-$version" "$RESTORE" "Three seeded drills with that Kafka" with DRILL_SEEDS=1..3 drill 'seed/*' "$version"
+        $part "drill-$version" "$RESTORE_CODE" "Three seeded drills with Kafka $version" with DRILL_SEEDS=1..3 drill 'seed/*' "$version"
     done
 
     for version in 4.4.0 3.9.1; do
-        $part "undo-$version" "image replica cli/src/history cli/src/revert" "History and revert" tests/interop/undo "$version"
+        $part "undo-$version" "image replica cli/src/history cli/src/revert cli/src/commands/history.rs cli/src/commands/revert.rs" \
+            "History and revert on real clusters" tests/interop/undo "$version"
     done
 
     for version in 4.4.0 4.3.1 4.0.2 3.9.1; do
-        $part "observe-$version" "$OBSERVER" "Every case of an observer" tests/interop/observe "$version"
+        $part "observe-$version" "$OBSERVER_CODE" "Every case of an observer" tests/interop/observe "$version"
     done
-    $part observe-ten-minutes "$OBSERVER" "Observers follow a quorum for ten minutes" \
+    $part observe-ten-minutes "$OBSERVER_CODE" "Observers follow a quorum for ten minutes" \
         with OBSERVE_SECONDS=600 INTEROP_ONLY=quorum tests/interop/observe 4.4.0
-    $part soak "$OBSERVER engine" "An observer runs for an hour beside a busy quorum" \
+    $part soak "$OBSERVER_CODE engine" "An observer runs for an hour beside a busy quorum" \
         with OBSERVE_SECONDS=3600 INTEROP_ONLY=long-run tests/interop/observe 4.4.0
 
     $part client-verdicts "replica/src/security tests/clients" "Renews Kafka's verdicts on client files" tests/clients/renew
-    $part start-verdicts "$TOOLS engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
-    $part repair "$TOOLS" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
-    $part rescued "$TOOLS" "Kafka starts on 30 results of repair and restore" tests/start/rescued
+    $part start-verdicts "$TOOLS_CODE engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
+    $part repair "$TOOLS_CODE" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
+    $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" tests/start/rescued
 }
 
 parts_with_builds() {
     local part=$1 platform
-    $part instructions "$LOG image benches" "Decode, encode, and append stay within their instructions" instructions
-    $part features "$PRODUCT" "Each crate compiles without features, and with each one alone" features
+    $part instructions "$LOG_CODE image benches" "Decode, encode, and append stay within their instructions" instructions
+    $part features "$PRODUCT_CODE $MANIFESTS" "Each crate compiles without features, and with each one alone" features
 
     for platform in macos freebsd musl-x86_64; do
-        $part "platform-$platform" "$PRODUCT tests benches" "It compiles, with tests and benches" .ci/platform "$platform" --tests
+        $part "platform-$platform" "$PRODUCT_CODE tests benches" "It compiles for $platform, with tests and benches" .ci/platform "$platform" --tests
     done
     for platform in musl-aarch64 windows oldest-rust aarch64 static; do
-        $part "platform-$platform" "$PRODUCT" "That row of docs/platforms.md" .ci/platform "$platform"
+        $part "platform-$platform" "$PRODUCT_CODE $MANIFESTS" "The row $platform of docs/platforms.md" .ci/platform "$platform"
     done
 
-    $part packages "$PRODUCT" "Installs the last commit from its packages and from git" .ci/packages
+    $part packages "$PRODUCT_CODE $MANIFESTS" "Installs the last commit from its packages and from git" .ci/packages
     $part alerts deploy "The alert rules, in promtool" with INTEROP_ONLY=alerts tests/interop/release 4.4.0
     $part release-x86_64 "release deploy" "Makes and uses the archive, the Debian package, and the image" release x86_64 archive package container
-    $part release-aarch64 release "Makes these files, and uses the archive under qemu" release aarch64 aarch64
+    $part release-aarch64 release "Makes the release for ARM, and uses the archive under qemu" release aarch64 aarch64
 }
 
 with() { # NAME=VALUE... COMMAND...: as `env`, but also for functions
@@ -181,7 +184,7 @@ drill() { # CASES VERSION
 
 main_live_cases() {
     use_debug_programs
-    INTEROP_SKIP='image/* fit/* bootstrap/* boot/quorum log/judge diverge/we-truncate lock/combined-late' tests/interop/run 4.4.0
+    INTEROP_ONLY='format/* boot/[!q]* join/* loader/* diverge/kafka-truncates' tests/interop/run 4.4.0
     # The case `store` is a seeded drill with another source.
     if try_weed; then drill store 4.4.0; else drill 'seed/*' 4.4.0; fi
     INTEROP_ONLY=quorum tests/interop/observe 4.4.0
@@ -208,7 +211,8 @@ features() {
 }
 
 release() { # ARCHITECTURE CASE...
-    local name
+    # `release/make` replaces the files of its last run, and those in target/dist may be a real release.
+    export CARGO_TARGET_DIR=$TARGET_DIR/release-$1
     release/make "$1"
-    for name in "${@:2}"; do INTEROP_ONLY=$name tests/interop/release 4.4.0; done
+    INTEROP_ONLY="${*:2}" tests/interop/release 4.4.0
 }

@@ -4,7 +4,7 @@ groups:
   - name: kraftlog
     rules:
       - alert: KafkaMetadataCopyIsOld
-        # A pod that is gone has no `up` series. If the job has several observers, replace the last 1 with their number.
+        # A pod that is gone has no `up` series. To notice the loss of one of several observers, write their number in `< 1`.
         expr: >-
           kraftlog_observer_ready == 0
           or up{job="kraftlog"} == 0

@@ -2,7 +2,7 @@
 
 use clap::error::{ContextKind, ErrorKind};
 
-/// The commands that a build can lack, and the first options for backups: the name, its feature, and whether this build has it.
+/// The commands that a build can lack, and two options for backups: the name, its feature, and whether this build has it.
 const OPTIONAL: [(&str, &str, bool); 5] = [
     ("observe", "observe", cfg!(feature = "observe")),
     ("revert", "observe", cfg!(feature = "observe")),

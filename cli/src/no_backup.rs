@@ -1,4 +1,4 @@
-//! Stands for `backup` in a build without that feature: each path is a directory.
+//! Stands for `backup` in a build without that feature: each path is a directory. One that looks like a backup gets a note.
 
 pub(crate) mod sources {
     use crate::exit::Failure;

@@ -1,6 +1,6 @@
 //! The short crash exploration of `.ci/run`: every operation alone, every step of it failed in
 //! every way, every story of an identity, and a few random histories of one log and of three. The binary `crash`
-//! also explores pairs, triples, and injected mistakes.
+//! also explores pairs, triples, and injected mistakes. A plain `cargo test` leaves out the two slowest tests.
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};

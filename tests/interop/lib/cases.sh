@@ -21,14 +21,14 @@ ok() { echo "ok $1: $2"; passed=$((passed + 1)); }
 fail() { echo "FAIL $1: $2 (log: $3)"; failed=$((failed + 1)); }
 skip() { echo "skip $1: not run: $2"; skipped=$((skipped + 1)); }
 
-is_selected() { # CASE
-    case $1 in ${INTEROP_ONLY:-*}) ;; *) return 1 ;; esac
-}
+is_selected() { matches "$1" "${INTEROP_ONLY:-*}"; } # CASE
 
-is_left_out() { # CASE
+is_left_out() { matches "$1" "${INTEROP_SKIP:-}"; } # CASE
+
+matches() { # CASE PATTERNS
     local - pattern
     set -f # The patterns are not for file names.
-    for pattern in ${INTEROP_SKIP:-}; do
+    for pattern in $2; do
         case $1 in $pattern) return 0 ;; esac
     done
     return 1
@@ -56,7 +56,17 @@ leave() {
     fi
 }
 
+check_selection() { # a pattern without a case would pass without a check, as after the renaming of that case
+    local - only
+    set -f
+    name_if_matching() { ! matches "$1" "$only" || echo "$1"; }
+    for only in ${INTEROP_ONLY:-}; do
+        [ -n "$(cases name_if_matching)" ] || { echo "INTEROP_ONLY: no case of Kafka $version matches '$only'" >&2; exit 2; }
+    done
+}
+
 run_cases() { # [PREPARE]: runs `cases try`, after the function PREPARE; without Java or Maven, every case is reported as not run
+    check_selection
     [ -z "${JAVA_HOME:-}" ] || PATH=$JAVA_HOME/bin:$PATH
     local missing= program
     for program in java javac mvn; do
@@ -64,7 +74,7 @@ run_cases() { # [PREPARE]: runs `cases try`, after the function PREPARE; without
     done
     if [ -n "$missing" ]; then
         case $missing in mvn) reason="no Maven" ;; *) reason="no Java" ;; esac
-        skip_one() { skip "$1" "$reason"; }
+        skip_one() { ! is_selected "$1" || skip "$1" "$reason"; }
         cases skip_one
         finish
         exit 0

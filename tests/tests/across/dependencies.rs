@@ -92,7 +92,7 @@ fn crates_with_features(arguments: &[&str]) -> BTreeSet<String> {
 }
 
 /// One other feature of a small crate is enough to build all that depends on it again, even OpenSSL. This test names that crate.
-/// `.ci/builds` compares what Cargo compiles, and so also finds the other causes.
+/// `.ci/built-once` compares what Cargo compiles, and so also finds the other causes.
 #[test]
 fn the_tests_use_the_same_features_as_the_program_and_the_demo() {
     let of_cli = ["-p", "kraftlog-cli", "--edges", "no-dev"];

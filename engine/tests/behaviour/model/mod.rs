@@ -1,7 +1,7 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
 //!
 //! `KRAFTLOG_MODEL_SEEDS=N` tries N sequences instead of 40. A failure prints the seed and the shortest sequence that was found;
-//! `KRAFTLOG_SEED=S` tries only this one.
+//! `KRAFTLOG_SEED=S` tries only this one. `KRAFTLOG_SEEDS=N` sets the count of all such tests, and has priority.
 
 mod node;
 mod operation;
