@@ -18,6 +18,8 @@ parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
 parts_with_random_tests() {
     local part=$1 number
     $part crash "$LOG_CODE tests/src/crash" "Power cuts in pairs of operations; injected mistakes; every changed bit" crashes
+    $part crash-short "$LOG_CODE tests/src/crash" "Every case of tests/tests/crash.rs, with checks for overflows" \
+        with KRAFTLOG_CRASHES=all test_crates kraftlog-tests --test crash
     $part quorums "$LOG_CODE tests/src/crash" "5,000 histories of three logs" crash --quorums 5000
     $part mistakes-log "engine tests/src/crash tests/mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch

@@ -1,10 +1,17 @@
-//! The short crash exploration of `.ci/run`: every operation alone, every step of it failed in
+//! The part of the crash exploration that `cargo test` runs: every operation alone, every step of it failed in
 //! every way, every story of an identity, and a few random histories of one log and of three. The binary `crash`
-//! also explores pairs, triples, and injected mistakes. A plain `cargo test` leaves out the two slowest tests.
+//! also explores pairs, triples, and injected mistakes.
+//!
+//! Without `KRAFTLOG_CRASHES=all`, the two slowest tests take only a sample of their cases.
 
 use kraftlog_tests::crash::exhaustive::{self, Bounds, Scenario};
 use kraftlog_tests::crash::identity::{self, STORIES};
 use kraftlog_tests::crash::{Tally, Violation, faults, quorum, random};
+
+fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    let is_all = std::env::var("KRAFTLOG_CRASHES").is_ok_and(|value| value == "all");
+    cases.into_iter().step_by(if is_all { 1 } else { 7 })
+}
 
 fn expect_none(what: &str, tally: &Tally, violation: Option<Violation>) {
     println!("{what}: {tally}");
@@ -31,10 +38,9 @@ fn a_group_survives_a_power_cut_at_every_position_in_a_sector() {
 }
 
 #[test]
-#[ignore = "slow without optimization; `.ci/run` runs it"]
 fn every_operation_survives_the_failure_of_every_step() {
     let mut tally = Tally::default();
-    let violation = Scenario::all(1).iter().find_map(|scenario| faults::explore(scenario, &mut tally));
+    let violation = sample(&Scenario::all(1)).find_map(|scenario| faults::explore(scenario, &mut tally));
     expect_none("failed steps", &tally, violation);
 }
 
@@ -46,13 +52,12 @@ fn an_identity_is_complete_or_missing_and_never_changes() {
 }
 
 #[test]
-#[ignore = "slow without optimization; `.ci/run` runs it"]
 fn random_histories_keep_what_was_acknowledged() {
     let seed = std::env::var("KRAFTLOG_SEED").ok().and_then(|text| text.parse().ok());
     let seed = seed.unwrap_or_else(|| u64::from(std::process::id()));
     println!("seed {seed} (set KRAFTLOG_SEED to repeat it)");
     let mut tally = Tally::default();
-    let violation = (0..20).find_map(|history| random::history(seed, history, &mut tally));
+    let violation = sample(0..20).find_map(|history| random::history(seed, history, &mut tally));
     expect_none("random histories", &tally, violation);
 }
 
