@@ -169,13 +169,13 @@ save_deleted_payments() {
 undelete() { # "Bring the records back" of docs/undo.md, after a retention was raised
     local at
     start_cluster undelete separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
-    add_topic payments 11:13,13:12 retention.ms=2592000000 && ask age payments 20 && add_topic audit 12:11 retention.ms=86400000 || return 1
-    produce && ask metadata-offset || return 1
+    add_topic payments 11:13,13:12 retention.ms=2592000000 && ask age payments 20 && produce || return 1
+    add_topic audit 12:11 retention.ms=86400000 && ask metadata-offset || return 1
     at=$answer
 
     # The retention from before the deletion would remove these records.
     drop_topic payments && ask configure TOPIC audit retention.ms=2592000000 && ask await-setting audit retention.ms=2592000000 || return 1
-    ask delete-records audit && ask age audit 3 && produce && save_deleted_payments || return 1
+    ask age audit 3 && produce && save_deleted_payments || return 1
 
     where=$cluster/configs
     "$kraftlog" shell "$cluster/1/a" --at "$at" tree /image/configs/TOPIC:payments >"$where" 2>&1
