@@ -66,8 +66,13 @@ pub(crate) fn continuation(
                 .or(of_snapshot)
                 .is_some_and(is_recent)
     } else {
+        // In one history, a record before the start of the backup is not much later than that start.
+        let times = log.end_time_ms.zip(backup.start_time_ms);
+        let is_set_back = log.end <= name.start
+            && times.is_some_and(|(end_ms, start_ms)| end_ms.saturating_sub(start_ms) > UNCOMMITTED_MS_MAX);
+
         // Where nothing was replaced, the newer log is the longer one.
-        is_newer == (log.end > name.end)
+        is_newer == (log.end > name.end) && !is_set_back
     };
     let evidence = if ours.starts.iter().any(|start| theirs.starts.contains(start)) {
         Some(Evidence::Epoch)

@@ -189,6 +189,23 @@ fn a_log_that_is_later_but_would_sort_before_a_line_begins_its_own() {
     assert_eq!(folder.back_up(second.path()).other_lines, [first.key.split('/').next().unwrap()]);
 }
 
+/// Disks from an hour ago started a moment after the last backup, and their backup went into the line of the lost history.
+#[test]
+fn a_log_that_ends_before_a_backup_begins_continues_its_line_only_if_it_is_not_much_later() {
+    let mut node = after_a_gap(Node::formatted(1), 5, 40);
+    node.now_ms += 3_600_000;
+    node.add_topics(1);
+    let folder = Folder::new();
+    folder.back_up(node.path());
+
+    let mut old_disk = node.copy_until(2);
+    assert_eq!(folder.back_up(old_disk.path()).other_lines.len(), 0, "it is only behind");
+
+    old_disk.elect(1);
+    old_disk.add_topics(1);
+    assert_eq!(folder.back_up(old_disk.path()).other_lines.len(), 1);
+}
+
 #[test]
 fn a_missing_archive_lets_no_fork_into_its_line_and_its_records_are_stored_again() {
     let (mut node, folder) = (Node::formatted(1), Folder::new());
