@@ -6,6 +6,9 @@ use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_image::{Difference, Image, Journal, Replayer, SnapshotLoader};
 use libfuzzer_sys::fuzz_target;
 
+const POST_MIGRATION: i8 = 3;
+const FIRST_OF_KAFKA_4: MetadataVersion = MetadataVersion(22);
+
 fuzz_target!(|bytes: &[u8]| {
     let (mut replayer, mut loader) = (Replayer::default(), SnapshotLoader::new(1, 1));
     let (mut rest, mut log) = (bytes, Vec::new());
@@ -45,7 +48,13 @@ fn write_and_load(image: &Image, version: MetadataVersion) {
     let mut loader = SnapshotLoader::new(1, 1);
     records.for_each(|record| loader.apply_record(&record).expect("what was written can be loaded"));
     let loaded = loader.finish().expect("no record was refused");
-    let is_equal =
-        image.differences(&loaded).all(|difference| matches!(difference, Difference::MetadataVersion(_)));
+
+    // The state of a finished migration ends with Kafka 4.0, which is no loss.
+    let ends_migration = image.zk_migration_state() == Some(POST_MIGRATION) && version >= FIRST_OF_KAFKA_4;
+    let is_equal = image.differences(&loaded).all(|difference| match difference {
+        Difference::MetadataVersion(_) => true,
+        Difference::ZkMigrationState(change) => ends_migration && change.after.is_none(),
+        _ => false,
+    });
     assert_eq!(is_equal, image.losses(version).is_empty());
 }
