@@ -26,11 +26,11 @@ parts_with_random_tests() {
     $part mistakes-quorum "engine tests/src/crash tests/mistakes" "The histories of three logs find each planted mistake" \
         tests/mistakes/run tests/mistakes/q*.patch
     $part model "io engine" "200 sequences of random operations agree with a plain list" \
-        with KRAFTLOG_MODEL_SEEDS=200 test_crates kraftlog --test behaviour model::
+        with KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
     $part kills "io engine" "1,000 kills on each back end" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
     $part without-uring "io engine" "The tests of the engine with each obstacle to io_uring" \
-        with KRAFTLOG_MODEL_SEEDS=200 tests/without-uring
+        with KRAFTLOG_SEEDS=200 tests/without-uring
     $part fit "$RESTORE_CODE tests/src/fit" "50,000 histories of the model of replication" \
         with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \

@@ -95,16 +95,30 @@ fn crates_with_features(arguments: &[&str]) -> BTreeSet<String> {
 /// `.ci/built-once` compares what Cargo compiles, and so also finds the other causes.
 #[test]
 fn the_tests_use_the_same_features_as_the_program_and_the_demo() {
-    let of_cli = ["-p", "kraftlog-cli", "--edges", "no-dev"];
-    let program = crates_with_features(&of_cli);
-    let demo =
-        crates_with_features(&[&of_cli[..], &["--no-default-features", "--features", "uring"]].concat());
+    let alias = value_of("demo", include_str!("../../../.cargo/config.toml"));
+    let demo_options = alias.split(' ').skip(1).take_while(|word| *word != "--");
+
+    let program = crates_with_features(&["-p", "kraftlog-cli", "--edges", "no-dev"]);
+    let demo = crates_with_features(&Vec::from_iter(demo_options.chain(["--edges", "no-dev"])));
     let tests = crates_with_features(&["--workspace"]);
     assert!(program.len() > 100, "{program:?}");
     assert!(demo.len() > 50 && demo.len() < program.len(), "{demo:?}");
 
     let again: Vec<_> = program.union(&demo).filter(|line| !tests.contains(*line)).collect();
     assert!(again.is_empty(), "the tests use other features of {again:?}; align them in Cargo.toml");
+}
+
+/// The text after `KEY = ` in a TOML file.
+fn value_of<'a>(key: &str, toml: &'a str) -> &'a str {
+    toml.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(" = ")).expect("the key exists")
+}
+
+/// The two tools cannot share a file.
+#[test]
+fn the_checks_and_the_release_allow_the_same_licenses() {
+    let of_checks = value_of("allow", include_str!("../../../deny.toml"));
+    let of_release = value_of("accepted", include_str!("../../../release/about.toml"));
+    assert_eq!(of_checks, of_release);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Random operations on a log and on a plain list of batches, which must agree after each operation and each restart.
 //!
-//! `KRAFTLOG_MODEL_SEEDS=N` tries N sequences instead of 40. A failure prints the seed and the shortest sequence that was found;
-//! `KRAFTLOG_SEED=S` tries only this one. `KRAFTLOG_SEEDS=N` sets the count of all such tests, and has priority.
+//! `KRAFTLOG_SEEDS=N` tries N sequences instead of 40. A failure prints the seed and the shortest sequence that was found;
+//! `KRAFTLOG_SEED=S` tries only this one.
 
 mod node;
 mod operation;
@@ -84,8 +84,7 @@ fn try_seed(seed: u64, place: impl Fn() -> Place) -> BTreeSet<String> {
 
 /// The seeds of one back end: this many of every 200.
 fn seeds(share: u64) -> Range<u64> {
-    let count = std::env::var("KRAFTLOG_MODEL_SEEDS").map_or(40, |text| text.parse().expect("a number"));
-    let all = support::seeds(count);
+    let all = support::seeds(40);
     // A single seed stays one.
     if all.start > 0 { all } else { 0..(all.end * share).div_ceil(200) }
 }
