@@ -32,6 +32,8 @@
 //! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has one. A function that takes
 //! a [`Disk`](io::Disk) makes the system calls of that disk in the task of its caller.
 //!
+//! `docs/embedding.md` in the repository has the life of a node in order, and what must be durable before which answer.
+//!
 //! # A leader
 //!
 //! Format a directory, open it, become leader, bootstrap the cluster, append, write a snapshot, restart

@@ -126,11 +126,13 @@ impl HeldLock for DirLock {
 /// The directories that this process holds. All code that opens or closes a `.lock` uses it.
 static HELD: LazyLock<Registry<Id>> = LazyLock::new(Registry::new);
 
-/// A lock on a directory. Dropping it deletes the lock file and releases the lock.
+/// A lock on a directory. Dropping it deletes the lock file and releases the lock, unless that belongs to the program
+/// ([`assume_held`](DirLock::assume_held)).
 #[derive(Debug)]
 pub struct DirLock {
-    /// The only descriptor of the lock file in this process; `None` only during the drop.
+    /// The only descriptor of the lock file in this process; `None` if the program has it.
     file: Option<File>,
+    file_id: Id,
     dir: PathBuf,
     dir_id: Id,
 }
@@ -150,11 +152,36 @@ impl DirLock {
 
     /// Tests use `opened`, which is called between opening and locking the file.
     fn acquire_with(dir: &Path, opened: impl FnMut()) -> std::result::Result<DirLock, LockError> {
+        DirLock::register(dir, || open_locked(dir, opened).map(|(file, file_id)| (Some(file), file_id)))
+    }
+
+    /// Stands for a lock on `DIR/.lock` that this program has taken in its own way, as a Kafka controller does. The program must keep
+    /// its lock until this value is dropped. **Nothing checks that it has one**: to open and close the file would release it.
+    ///
+    /// While the value exists, kraftlog does not open the file, and refuses a second lock in this process. Dropping the value
+    /// leaves file and lock as they are.
+    ///
+    /// # Errors
+    /// [`LockError::Locked`] if this process has another `DirLock` of the directory. [`LockError::Io`] if there is no `.lock`.
+    pub fn assume_held(dir: &Path) -> std::result::Result<DirLock, LockError> {
+        let path = dir.join(LOCK_FILE);
+
+        DirLock::register(dir, || {
+            let meta = fs::metadata(&path).map_err(|e| IoError::new(Op::Lock, &path, e))?;
+            Ok((None, id(&meta)))
+        })
+    }
+
+    /// Calls `take` for the lock file and its identity, unless this process holds the directory.
+    fn register(
+        dir: &Path,
+        take: impl FnOnce() -> std::result::Result<(Option<File>, Id), LockError>,
+    ) -> std::result::Result<DirLock, LockError> {
         let dir_id = dir_id(dir)?;
-        let file = HELD
-            .acquire(dir_id, || open_locked(dir, opened))
-            .unwrap_or_else(|| Err(locked(dir, Some(std::process::id()), true)))?;
-        Ok(DirLock { file: Some(file), dir: dir.to_path_buf(), dir_id })
+        let taken = HELD.acquire(dir_id, take);
+
+        let (file, file_id) = taken.unwrap_or_else(|| Err(locked(dir, Some(std::process::id()), true)))?;
+        Ok(DirLock { file, file_id, dir: dir.to_path_buf(), dir_id })
     }
 
     /// The holder of the lock on a directory, if it is locked. Writes nothing, and does not affect a lock of
@@ -177,7 +204,7 @@ impl DirLock {
         looked.unwrap_or(Ok(Some(LockHolder { pid: Some(std::process::id()), this_process: true })))
     }
 
-    /// The directory, as the caller of [`acquire`](DirLock::acquire) named it.
+    /// The directory, as the caller named it.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -185,26 +212,26 @@ impl DirLock {
     /// Whether the lock file still has its name. If it was deleted, another process can create and lock a new
     /// one. Check this before the first write to a directory.
     pub fn is_intact(&self) -> bool {
-        self.file.as_ref().is_some_and(|file| is_at(file, &self.dir.join(LOCK_FILE)).unwrap_or(false))
+        is_at(self.file_id, &self.dir.join(LOCK_FILE)).unwrap_or(false)
     }
 }
 
 impl Drop for DirLock {
     fn drop(&mut self) {
         HELD.release(self.dir_id, || {
+            let Some(file) = self.file.take() else { return };
+
             if self.is_intact() {
                 // If the file cannot be deleted, it stays, and blocks no other process.
                 let _ = fs::remove_file(self.dir.join(LOCK_FILE));
             }
-            if let Some(file) = self.file.take() {
-                sys::release(file);
-            }
+            sys::release(file);
         });
     }
 }
 
 /// Opens or creates the lock file of a directory, and locks it.
-fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<File, LockError> {
+fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(File, Id), LockError> {
     let path = dir.join(LOCK_FILE);
     for _ in 0..ATTEMPTS_MAX {
         let file = OpenOptions::new()
@@ -221,8 +248,10 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<File
             Err(Errno::INTR) => continue,
             Err(e) => return Err(IoError::new(Op::Lock, &path, e).into()),
         }
-        if is_at(&file, &path)? {
-            return Ok(file);
+
+        let file_id = id(&file.metadata().map_err(|e| IoError::new(Op::Lock, &path, e))?);
+        if is_at(file_id, &path)? {
+            return Ok((file, file_id));
         }
     }
     Err(locked(dir, None, false))
@@ -244,14 +273,12 @@ fn id(meta: &Metadata) -> Id {
     (meta.dev(), meta.ino())
 }
 
-/// Whether `path` still names the open file.
-fn is_at(file: &File, path: &Path) -> Result<bool> {
-    let failed = |e| IoError::new(Op::Lock, path, e);
-    let ours = file.metadata().map_err(failed)?;
+/// Whether `path` still names this file. The file is open, so no other one can have got its inode.
+fn is_at(file_id: Id, path: &Path) -> Result<bool> {
     match fs::metadata(path) {
-        Ok(there) => Ok(id(&there) == id(&ours)),
+        Ok(there) => Ok(id(&there) == file_id),
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(e) => Err(failed(e)),
+        Err(e) => Err(IoError::new(Op::Lock, path, e)),
     }
 }
 

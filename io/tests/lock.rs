@@ -271,3 +271,28 @@ fn a_lock_stays_when_other_code_of_the_process_reads_the_lock_file() {
     assert_eq!(locked(dir.path()), (Some(other.child.id()), false));
     other.kill();
 }
+
+#[test]
+fn a_lock_of_the_program_is_never_released_by_us() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(LOCK_FILE);
+    let mut other = Other::start(dir.path());
+    assert!(matches!(DirLock::assume_held(dir.path()), Err(LockError::Io(_))), "there is no lock file");
+
+    let file = std::fs::File::options().append(true).create(true).open(&path).unwrap();
+    rustix::fs::fcntl_lock(&file, rustix::fs::FlockOperation::NonBlockingLockExclusive).unwrap();
+    let lock = DirLock::assume_held(dir.path()).unwrap();
+    assert!(lock.is_intact());
+
+    // Each of these would release the lock if it opened the file.
+    assert_eq!(locked(dir.path()), (Some(std::process::id()), true));
+    assert!(matches!(DirLock::assume_held(dir.path()), Err(LockError::Locked { .. })));
+    assert!(DirLock::probe(dir.path()).unwrap().unwrap().this_process);
+    drop(lock);
+    assert_eq!(other.ask("lock as jvm"), "refused");
+
+    let again = DirLock::assume_held(dir.path()).unwrap();
+    std::fs::remove_file(&path).unwrap();
+    assert!(!again.is_intact());
+    other.kill();
+}

@@ -315,6 +315,7 @@ impl MetadataLog {
         };
         let mut end_offset = self.end_offset();
         let mut tickets = Vec::with_capacity(activation.writes.len());
+        let mut queued = Ok(());
         for records in &activation.writes {
             // Another call may have queued its records meanwhile, for example one that was dropped. A second Begin or Abort
             // record would make the log unreadable.
@@ -322,13 +323,23 @@ impl MetadataLog {
                 true => Ok(()),
                 false => Err(ActivateError::NotReplayed { offset: end }),
             };
-            let ticket = self.append_records_if(epoch, records, follows).await?;
-            end = ticket.appended.end();
-            tickets.push(ticket);
+            match self.append_records_if(epoch, records, follows).await {
+                Ok(ticket) => {
+                    end = ticket.appended.end();
+                    tickets.push(ticket);
+                }
+                Err(error) => {
+                    queued = Err(error);
+                    break;
+                }
+            }
         }
+
+        // A failed write, as on a full disk, takes its offsets back. Its error is then the cause of a later refusal.
         for ticket in tickets {
             end_offset = ticket.durable().await?.end();
         }
+        queued?;
         Ok(Activated { message: activation.message, end_offset, bootstrapped: activation.bootstraps })
     }
 

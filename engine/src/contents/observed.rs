@@ -5,6 +5,7 @@
 
 use crate::contents::log::{Contents, Ends};
 use crate::sync::{AtomicBool, AtomicU64, AtomicUsize, Mutex, Ordering, fence};
+use crate::values::ids::Offset;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
@@ -188,6 +189,11 @@ impl Watch {
         let ends = self.contents.wait(|ends| condition(&ends).then_some(ends)).await?;
         self.seen = ends;
         Some(ends)
+    }
+
+    /// Waits until the log ends at or after `end`. False if it is closed before.
+    pub(crate) async fn reaches(&self, end: Offset) -> bool {
+        self.contents.wait(|ends| (ends.end >= end).then_some(())).await.is_some()
     }
 }
 

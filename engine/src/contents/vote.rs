@@ -1,7 +1,7 @@
 //! The recorded vote of this node, and what may replace it. Without I/O.
 //!
-//! In one epoch a node votes for one candidate and follows one leader, also after a restart. So a state is refused that
-//! would forget the vote or the leader of its epoch.
+//! In one epoch a node votes for one candidate and follows one leader, also after a restart. So the file never forgets the
+//! leader of its epoch, and forgets the vote only when it has the leader.
 
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -11,7 +11,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// What a caller wants to record for an epoch.
 pub(crate) enum VoteChange {
-    /// Exactly this state.
+    /// This state. A candidate that does not name the leader of its epoch keeps it.
     State(QuorumState),
     /// Another node leads. As in Kafka, the vote of the same epoch stays.
     Follow(NodeId),
@@ -89,7 +89,7 @@ impl RecordedVote {
         let state =
             |leader_id, voted| Some(QuorumState { leader_id, leader_epoch: epoch.0, voted, version_data });
         let (candidate, position) = match change {
-            VoteChange::State(given) => return (Some(given.clone()), VoteOutcome::Granted),
+            VoteChange::State(given) => return (Some(self.with_known_leader(given)), VoteOutcome::Granted),
             VoteChange::Follow(leader) => return (state(Some(leader.0), voted), VoteOutcome::Granted),
             VoteChange::Lead(leader) => return (state(Some(leader.0), None), VoteOutcome::Granted),
             VoteChange::Request { candidate, position } => (*candidate, position),
@@ -107,6 +107,24 @@ impl RecordedVote {
             }
             _ => (state(None, Some(candidate)), VoteOutcome::Granted),
         }
+    }
+
+    /// A Kafka voter that has lost an election, and restarts in the same epoch, is a candidate again: it writes its own vote without
+    /// the leader. That is no new vote. The leader stays in the file, so that the epoch can never get another one.
+    fn with_known_leader(&self, given: &QuorumState) -> QuorumState {
+        let mut state = given.clone();
+
+        if let Some(stored) = self.state.as_ref().filter(|stored| stored.leader_epoch == given.leader_epoch)
+            && let (Some(old), Some(new)) = (stored.voted, given.voted)
+        {
+            let is_own = self.node.is_none_or(|node| node.0 == new.id);
+            let is_same =
+                old.id == new.id && (new.directory_id == Uuid::ZERO || !is_other_directory(old, new));
+            if is_own && is_same {
+                state.leader_id = given.leader_id.or(stored.leader_id);
+            }
+        }
+        state
     }
 
     /// Whether `given` may replace the recorded state.

@@ -167,6 +167,20 @@ impl MetadataDir {
         kraftlog_io::rt::block_on(MetadataDir::open(path, choice))
     }
 
+    /// As [`open`](MetadataDir::open), for a directory that this program has locked already: with [`DirLock::acquire`], or in its
+    /// own way, which it declares with [`DirLock::assume_held`]. The lock is dropped when the directory is free again.
+    ///
+    /// # Errors
+    /// Those of [`open`](MetadataDir::open). The lock is dropped.
+    pub fn with_lock(lock: DirLock, choice: BackendChoice) -> Result<MetadataDir, DirError> {
+        let path = real_path(lock.dir())?;
+        check_path(&path)?;
+        let id = DirId::of(&path).map_err(LockError::from)?;
+
+        let (rt, backend) = ThreadRt::open(&path, BackendChoice::from_env_or(choice)?)?;
+        Ok(MetadataDir::held(&path, rt, backend, Box::new(lock), id))
+    }
+
     /// Opens a directory on the caller's runtime, for example a simulated one. Takes the lock.
     ///
     /// # Errors

@@ -10,6 +10,7 @@ use crate::contents::epochs::epoch_at;
 use crate::contents::log::{NewEnd, Placed};
 use crate::contents::segment::Floor;
 use crate::contents::state::LastBatch;
+use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::read::{Fetched, ReadError, Wanted};
 use bytes::BytesMut;
@@ -22,8 +23,6 @@ use kraftlog_io::buf::for_read;
 const CHUNK_BYTES: u64 = 128 * 1024;
 /// More than the usual distance from an index entry to the wanted batch.
 const SEARCH_BYTES: u64 = 16 * 1024;
-/// The largest buffer that is allocated before its bytes are known to be needed.
-const PLANNED_BYTES_MAX: u64 = 8 << 20;
 
 /// A position at the start of a batch.
 pub(crate) struct Walk<'a> {
@@ -51,7 +50,7 @@ impl<'a> Walk<'a> {
 
     /// The size of the buffer for a read from this position on.
     pub(crate) fn planned_bytes(placed: &Placed, position: u64, bytes_max: usize) -> usize {
-        let wanted = (bytes_max as u64).saturating_add(SEARCH_BYTES).min(PLANNED_BYTES_MAX);
+        let wanted = bytes_max.min(ANSWER_BYTES_MAX) as u64 + SEARCH_BYTES;
         wanted.min(placed.bytes.saturating_sub(position)) as usize
     }
 

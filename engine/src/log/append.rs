@@ -14,7 +14,7 @@ use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
 use crate::sync::budget::Share;
 use crate::sync::oneshot::{Receiver, oneshot};
-use crate::values::config::SEGMENT_BYTES_MAX;
+use crate::values::config::{LogConfig, SEGMENT_BYTES_MAX};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::epoch::LeaderChangeError;
@@ -171,12 +171,10 @@ impl MetadataLog {
         let mut builder = BatchBuilder::new(&mut batch, options);
         for (index, record) in records.into_iter().enumerate() {
             builder.append(None, record.as_ref()).map_err(|error| match error {
-                BuildError::Full(full) => AppendError::BatchTooLarge {
-                    bytes: full.batch_bytes + full.record_bytes,
-                    bytes_max: full.bytes_max,
-                    records: i32::try_from(builder.count()).unwrap_or(i32::MAX),
-                    records_max: config.batch_records_max,
-                },
+                BuildError::Full(full) => {
+                    let records = i32::try_from(builder.count()).unwrap_or(i32::MAX);
+                    too_large(config, full.batch_bytes + full.record_bytes, records)
+                }
                 BuildError::Encode(_) => {
                     AppendError::BadRecord { index, cause: NotKnown::NotARecord(DecodeError::BadValue) }
                 }
@@ -185,7 +183,11 @@ impl MetadataLog {
         if builder.is_empty() {
             return Err(AppendError::Empty);
         }
-        builder.finish();
+
+        let records = builder.finish().records_count;
+        if records > config.batch_records_max {
+            return Err(too_large(config, batch.len(), records));
+        }
         Ok(batch)
     }
 
@@ -420,14 +422,8 @@ impl MetadataLog {
             return Err(AppendError::Empty);
         }
         let batch = Batch::parse(bytes).map_err(bad)?;
-        let records = batch.header().records_count;
-        if bytes.len() > config.batch_bytes_max || records > config.batch_records_max {
-            return Err(AppendError::BatchTooLarge {
-                bytes: bytes.len(),
-                bytes_max: config.batch_bytes_max,
-                records,
-                records_max: config.batch_records_max,
-            });
+        if bytes.len() > config.batch_bytes_max {
+            return Err(too_large(config, bytes.len(), batch.header().records_count));
         }
         check_fits_segment(bytes.len(), config.segment_bytes_max)?;
         if batch.bytes().len() != bytes.len() {
@@ -450,6 +446,15 @@ struct Refused<E>(E);
 impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E> {
     fn from(_: crate::values::error::QueueClosed) -> Refused<E> {
         Refused(AppendError::Closed.into())
+    }
+}
+
+fn too_large(config: &LogConfig, bytes: usize, records: i32) -> AppendError {
+    AppendError::BatchTooLarge {
+        bytes,
+        bytes_max: config.batch_bytes_max,
+        records,
+        records_max: config.batch_records_max,
     }
 }
 

@@ -82,6 +82,7 @@ impl FetchError {
 impl MetadataLog {
     /// Answers the fetch of a follower, whose log ends at `asked`: at most `bytes_max` bytes of records from there on, but at
     /// least one batch if there is one; or where the logs differ; or the snapshot that it has to fetch first.
+    /// A `bytes_max` above 8 MiB counts as 8 MiB, so the value of a request can be passed unchecked.
     /// As in Kafka, a fetch at offset 0 gets the newest snapshot, unless that is the zero checkpoint.
     ///
     /// The answer has a high watermark only after a record of the newest epoch of this log is committed. Until then, an

@@ -10,13 +10,15 @@ use crate::log::handle::MetadataLog;
 use crate::metrics::Metrics;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
+use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::Offset;
 use crate::values::outcome::read::{Fetched, Isolation, ReadError, Wanted};
 use bytes::BytesMut;
 
 impl MetadataLog {
     /// Reads complete batches, starting with the one that contains `from`. Returns at least that one, even if it is larger
-    /// than `bytes_max`; otherwise at most `bytes_max` bytes. A read from disk ends with its segment.
+    /// than `bytes_max`; otherwise at most `bytes_max` bytes, and at most 8 MiB. A read from disk ends with its segment. Continue at
+    /// [`Fetched::next`].
     ///
     /// # Errors
     /// [`ReadError::OutOfRange`] below the log start or above the log end. At the limit of the isolation the answer is
@@ -32,6 +34,8 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<Fetched, ReadError> {
         let shared = self.shared();
+        let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
+
         let (wanted, recent) = shared.contents.with(|contents| {
             let ends = contents.ends();
             if from < ends.start || from > ends.end {

@@ -1,11 +1,15 @@
-//! What an append returns at once, and the wait until it is durable.
+//! What an append returns at once, and the waits until it can be read and is durable.
 
+use crate::contents::observed::Watch;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::Receiver;
 use crate::values::outcome::append::{AppendError, Appended};
 use kraftlog_io::Rt;
 use std::fmt;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
 /// The offsets of an append, and the wait until they are durable.
 ///
@@ -45,6 +49,45 @@ impl Ticket {
     /// Inside an async context, if the runtime can detect it.
     pub fn durable_blocking(&self) -> Result<Appended, AppendError> {
         block_on(&*self.rt, self.durable())
+    }
+
+    /// Waits until the batch is written: then the log ends after it, and an uncommitted read returns it. Its sync may still run,
+    /// and may fail, so **acknowledge nothing** before [`durable`](Ticket::durable).
+    ///
+    /// `watch` must belong to the same log. Keep one while the log is open: a batch that is appended while there is no [`Watch`]
+    /// may become readable only when it is durable. A batch is written after the sync of the group before it.
+    ///
+    /// # Errors
+    /// Those of [`durable`](Ticket::durable).
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses nothing; call it again.
+    pub async fn readable(&self, watch: &Watch) -> Result<Appended, AppendError> {
+        let mut written = pin!(watch.reaches(self.appended.end()));
+        let mut durable = pin!(self.durable());
+
+        poll_fn(|context| {
+            // The ticket is asked last. If it has failed, a later append may have got its offsets.
+            let has_reached = written.as_mut().poll(context);
+            match (durable.as_mut().poll(context), has_reached) {
+                (Poll::Ready(answer), _) => Poll::Ready(answer),
+                (_, Poll::Ready(true)) => Poll::Ready(Ok(self.appended)),
+                (_, Poll::Ready(false)) => Poll::Ready(Err(AppendError::Closed)),
+                (_, Poll::Pending) => Poll::Pending,
+            }
+        })
+        .await
+    }
+
+    /// As [`readable`](Ticket::readable), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`durable`](Ticket::durable).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn readable_blocking(&self, watch: &Watch) -> Result<Appended, AppendError> {
+        block_on(&*self.rt, self.readable(watch))
     }
 
     /// True if [`durable`](Ticket::durable) would answer at once.

@@ -107,6 +107,9 @@ impl QuorumStateFile {
     /// Appends that were queued earlier are done before this returns. [`MetadataLog::position`] does not include them while they
     /// wait. So use [`MetadataLog::vote`] for a vote: it compares the logs in the same step.
     ///
+    /// If the state repeats this node's vote for itself without the leader that the epoch has, the file keeps that leader. Kafka
+    /// writes such a state when the loser of an election restarts.
+    ///
     /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
     ///
     /// # Errors

@@ -84,7 +84,8 @@ pub struct LogConfig {
     pub disk_free_bytes_min: u64,
     /// Largest batch that a leader may append. Followers and open accept larger ones.
     pub batch_bytes_max: usize,
-    /// Most records in one batch of a leader: Kafka's limit for an atomic append.
+    /// Most records in one call of [`append_records`](crate::MetadataLog::append_records) and its variants, as in one write of
+    /// Kafka's controller. A complete batch may have more, because a leader can join several writes.
     pub batch_records_max: i32,
     /// Most bytes in one group commit. A single larger batch is a group of its own.
     pub group_bytes_max: usize,
@@ -103,6 +104,8 @@ pub struct LogConfig {
     pub check_records: bool,
     /// The maximum number of threads on which a loader reads a snapshot. Each has a read buffer of up to 9 MiB. `None`: one for each
     /// [processor](kraftlog_io::Rt::parallelism).
+    ///
+    /// With glibc and more than one thread, each buffer takes 32 MiB of address space, and the loader calls `malloc_trim` after the load.
     pub load_threads: Option<NonZeroUsize>,
     /// Delays the retention until another part of the program has copied the records.
     pub retention_hold: Option<RetentionHold>,
@@ -156,6 +159,9 @@ pub struct LogConfigError {
 
 /// Positions and lengths have 31 bits in Kafka's files.
 pub(crate) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
+
+/// The most bytes that one read returns, unless a single batch is larger. A caller's own limit may come from the network.
+pub(crate) const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 impl LogConfig {
     /// Checks all options against their limits.

@@ -1,14 +1,15 @@
 //! `format` with many SCRAM users: what it refuses, and what the first leader writes.
 
-use crate::support::lead;
-use kraftlog::bootstrap::{BootstrapTooLarge, KafkaLimit, ReplayedState};
+use crate::support::{lead, sim_node};
+use kraftlog::bootstrap::{ActivateError, BootstrapTooLarge, KafkaLimit, ReplayedState};
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::NodeConfig;
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
+use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::properties::Properties;
+use kraftlog_io::sim::Latency;
 use kraftlog_io::{BackendChoice, PortableDisk, ThreadRt, rt};
 use std::path::Path;
 
@@ -199,4 +200,25 @@ fn the_experimental_level_is_written_only_on_request() {
     assert_eq!(plan.metadata_version(), MetadataVersion::WITH_CLUSTER_ID);
     let records = kinds(plan.records());
     assert_eq!(records[6..], ["CLUSTER_ID_RECORD"], "after the features");
+}
+
+// The leader was told that its state lacks records, although the disk was full.
+#[test]
+fn a_bootstrap_of_several_batches_reports_a_full_disk() {
+    const ZERO_CHECKPOINT: &str = "00000000000000000000-0000000000.checkpoint";
+    let place = Place::new();
+    place.format(&place.request(10_100, 5)).unwrap();
+    let checkpoint = std::fs::read(place.dir().join("__cluster_metadata-0").join(ZERO_CHECKPOINT)).unwrap();
+
+    let machine = sim_node::machine(Latency::None);
+    machine.disk().write(&sim_node::part(ZERO_CHECKPOINT), &checkpoint).unwrap();
+    // So the second batch is queued only after the first one has failed.
+    let mut config = LogConfig::default();
+    config.queue_bytes_max = 1;
+    let (log, _) = machine.block_on(sim_node::try_open(&machine, config)).unwrap();
+    lead(&log, 1, 0);
+
+    machine.disk().set_capacity(Some(sim_node::used_bytes(machine.disk())));
+    let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
+    assert!(matches!(error, ActivateError::Append(AppendError::NoSpace { .. })), "{error:?}");
 }

@@ -1,5 +1,6 @@
 //! `quorum-state` beside an open log.
 
+use crate::support::sim_node::node_1;
 use kraftlog::{Epoch, EpochError, ErrorKind, LogConfig, NodeId, QuorumWriteError};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
@@ -83,6 +84,49 @@ on_every_backend! {
             assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 7, stored: 2 }), "{error}");
         }
     }
+
+    // A Kafka controller ended at each start: it begins as candidate if it finds its own vote, also beside a leader.
+    fn the_loser_of_an_election_repeats_its_vote_after_a_restart(place: &Place) {
+        let follower = QuorumState { leader_id: Some(2), ..voted(5, Some(1)) };
+        let (log, _) = place.open_with(node_1());
+        log.quorum_state().write_blocking(&follower).unwrap();
+        drop(log);
+
+        let (log, _) = place.open_with(node_1());
+        log.quorum_state().write_blocking(&voted(5, Some(1))).unwrap();
+        drop(log);
+
+        let (log, _) = place.open_with(node_1());
+        let file = log.quorum_state();
+        assert_eq!(file.read_blocking().unwrap(), Some(follower));
+
+        let other_directory = Some(Vote { id: 1, directory_id: Uuid([8; 16]) });
+        let version_0 = VersionData::V0 { cluster_id: String::new(), applied_offset: 0, current_voters: vec![1, 2] };
+        for refused in [
+            voted(5, Some(3)),
+            voted(5, None),
+            QuorumState { leader_id: Some(1), ..voted(5, Some(1)) },
+            QuorumState { voted: other_directory, ..voted(5, None) },
+            QuorumState { voted: other_directory, version_data: version_0.clone(), ..voted(5, None) },
+        ] {
+            let error = file.write_blocking(&refused).unwrap_err();
+            assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+        }
+
+        // The leader may have truncated the upgrade of kraft.version.
+        file.write_blocking(&QuorumState { version_data: version_0, ..voted(5, Some(1)) }).unwrap();
+    }
+
+    // Version 0 forgets the directory, so this could be a vote for a second voter with the same id.
+    fn a_vote_for_another_node_is_not_repeated_without_the_leader(place: &Place) {
+        let (log, _) = place.open_with(node_1());
+        let file = log.quorum_state();
+        file.write_blocking(&QuorumState { leader_id: Some(2), ..voted(5, Some(3)) }).unwrap();
+
+        let error = file.write_blocking(&voted(5, Some(3))).unwrap_err();
+        assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+    }
+
     // Version 0 has no directory ids. After a state of this version and a restart, a node could vote for the same candidate with
     // another directory, which is another voter.
     fn a_vote_for_a_directory_cannot_be_recorded_in_version_0(place: &Place) {

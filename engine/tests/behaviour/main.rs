@@ -42,17 +42,20 @@ mod loader_threads;
 #[cfg(feature = "image")]
 mod loader_transactions;
 mod lock_lost;
+mod lock_of_program;
 mod log_again;
 mod log_append;
 mod log_epoch_order;
 mod log_failures;
 mod log_follower;
 mod log_full_disk;
+mod log_limits;
 mod log_lost_sector;
 mod log_of_kafka;
 mod log_properties;
 mod log_quorum_state;
 mod log_read;
+mod log_readable;
 mod log_recovery;
 mod log_retention;
 mod log_sparse_file;
@@ -89,5 +92,6 @@ mod snapshot_of_kafka;
 mod snapshot_order;
 mod snapshot_receive;
 mod snapshot_received_content;
+mod snapshot_streams;
 #[cfg(feature = "image")]
 mod start_check;

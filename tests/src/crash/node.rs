@@ -496,8 +496,13 @@ async fn received(
     let leader = Leader { node: NodeId(9), epoch };
     let mut receiver = log.store_snapshot(id, leader).await?;
     for (at, part) in [(0, &file[..700]), (700, &file[700..])] {
-        let part = SnapshotBytes::new(id, file.len() as u64, at, part.to_vec().into());
-        receiver.write(leader, part).await?;
+        let part = part.to_vec().into();
+        // Half of the transfers do not know the length of their file.
+        if id.end_offset.0 % 2 == 0 {
+            receiver.write(leader, SnapshotBytes::new(id, file.len() as u64, at, part)).await?;
+        } else {
+            receiver.write_at(leader, at, part).await?;
+        }
     }
     Ok(receiver)
 }
@@ -624,8 +629,12 @@ async fn snapshot(
     }
     change_shared(&expect, |expect| expect.snapshot(id, Snapshot::Begun));
     let mut writer = log.create_snapshot(id).await.map_err(|error| failed(&error))?;
-    for _ in 0..records {
-        writer.append(&[super::record(60)]).await.map_err(|error| failed(&error))?;
+    for index in 0..records {
+        let appended = match index {
+            0 => writer.append_batch(super::batch(id.epoch, 1, 60)).await,
+            _ => writer.append(&[super::record(60)]).await,
+        };
+        appended.map_err(|error| failed(&error))?;
     }
     if freeze {
         writer.freeze().await.map_err(|error| failed(&error))?;

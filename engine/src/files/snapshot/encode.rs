@@ -12,7 +12,7 @@ use crate::values::ids::{Epoch, VoterSet};
 use crate::values::snapshot::write_error::EncodeRefusal;
 use kraftlog_codecs::batch::{
     Attributes, BATCH_BYTES_MAX, BatchBuilder, BatchHeader, BatchOptions, CRC_FROM, HEADER_BYTES,
-    LENGTH_OVERHEAD,
+    LENGTH_OVERHEAD, patch_offset_and_epoch,
 };
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion, SnapshotFooter, SnapshotHeader};
 use kraftlog_codecs::cursor::{Put, Sizer};
@@ -112,6 +112,15 @@ impl SnapshotEncoder {
             complete.get_or_insert_default().extend(self.close_batch().unwrap_or_default());
         }
         Ok(complete)
+    }
+
+    /// Gives a caller's batch of `count` records the next offsets. Returns the batch that was incomplete, which comes before it.
+    pub(crate) fn place_batch(&mut self, batch: &mut [u8], count: usize) -> Option<Vec<u8>> {
+        let earlier = self.close_batch();
+
+        patch_offset_and_epoch(batch, self.next_offset, self.epoch.0);
+        self.next_offset += i64::from(length(count));
+        earlier
     }
 
     /// True if [`append`](Self::append) of these records would complete a batch.

@@ -10,6 +10,7 @@ use crate::log::snapshot::content::Content;
 use crate::log::snapshot::write::SnapshotWriter;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
+use crate::values::config::ANSWER_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::close::WaitError;
 use crate::values::outcome::read::Isolation;
@@ -45,27 +46,14 @@ impl MetadataLog {
             return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
         }
         check_is_newer(&shared.snapshots, id)?;
-        let ends = self.ends();
-        if id.end_offset <= ends.start {
-            return Err(SnapshotWriteError::BelowLogStart { id, log_start: ends.start });
-        }
-        if id.end_offset > ends.high_watermark {
-            let high_watermark = ends.high_watermark;
-            return Err(SnapshotWriteError::AboveHighWatermark { id, high_watermark });
-        }
-        self.wait_durable(id.end_offset).await?;
-        let last_contained_log_timestamp = self.check_end(id).await?;
-        let content = if shared.config.check_records {
-            self.check_outside_transaction(id).await?;
-            Some(Content::new(self.essentials_at(id).await?))
-        } else {
-            None
-        };
-        let head = self.head_of(id, last_contained_log_timestamp)?;
+
+        let planned = self.plan_snapshot(id).await;
+        // A snapshot from the leader may have replaced the records meanwhile. Then their absence is no fault.
+        check_is_newer(&shared.snapshots, id)?;
+        let (head, content) = planned?;
+
         let spawn = || bulk_lane::spawn(shared);
         shared.snapshots.start_bulk(spawn).map_err(SnapshotWriteError::Io)?;
-        // The lane checks the id again. Had a newer snapshot been published before `head_of`, the log might
-        // have forgotten the voters.
         SnapshotWriter::create(self.clone(), id, &head, content).await
     }
 
@@ -125,7 +113,7 @@ impl MetadataLog {
         block_on(&*self.shared().rt, self.open_snapshot(id))
     }
 
-    /// Reads up to `bytes_max` bytes of a snapshot file from `position` on, for a follower that fetches it.
+    /// Reads up to `bytes_max` bytes, and at most 8 MiB, of a snapshot file from `position` on, for a follower that fetches it.
     /// The position may be inside a batch. For 60 seconds, [`clean`](MetadataLog::clean) does not remove the snapshot, unless
     /// followers have fetched it for an hour although there is a newer one.
     ///
@@ -152,7 +140,7 @@ impl MetadataLog {
         }
         shared.snapshots.start_serving(|| shared.spawn_lane("kraftlog-serve", serving_lane::run))?;
         let (answer, read) = oneshot();
-        let want = bytes_max.min(usize::try_from(len - position).unwrap_or(usize::MAX));
+        let want = bytes_max.min(ANSWER_BYTES_MAX).min(usize::try_from(len - position).unwrap_or(usize::MAX));
         let op = ServeOp { id, position, len: want, answer };
         shared.snapshots.serve_queue().push(op).map_err(|_| SnapshotError::Closed)?;
         let bytes = read.into_answer().await.unwrap_or(Err(SnapshotError::Closed))?;
@@ -173,6 +161,29 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<SnapshotBytes, SnapshotError> {
         block_on(&*self.shared().rt, self.snapshot_bytes(id, position, bytes_max))
+    }
+
+    /// Checks the id against the log. Returns the header of the snapshot, and what its records must include.
+    async fn plan_snapshot(&self, id: SnapshotId) -> Result<(Head, Option<Content>), SnapshotWriteError> {
+        let ends = self.ends();
+        if id.end_offset <= ends.start {
+            return Err(SnapshotWriteError::BelowLogStart { id, log_start: ends.start });
+        }
+        if id.end_offset > ends.high_watermark {
+            let high_watermark = ends.high_watermark;
+            return Err(SnapshotWriteError::AboveHighWatermark { id, high_watermark });
+        }
+
+        self.wait_durable(id.end_offset).await?;
+        let last_contained_log_timestamp = self.check_end(id).await?;
+        let content = if self.shared().config.check_records {
+            self.check_outside_transaction(id).await?;
+            Some(Content::new(self.essentials_at(id).await?))
+        } else {
+            None
+        };
+        let head = self.head_of(id, last_contained_log_timestamp)?;
+        Ok((head, content))
     }
 
     /// Waits until everything below `end` is durable, or until the log is fenced or closed.

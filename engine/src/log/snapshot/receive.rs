@@ -19,6 +19,7 @@ use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::transfer::{SnapshotBytes, StoredSnapshot};
 use crate::values::snapshot::write_error::SnapshotWriteError;
+use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
 
@@ -33,7 +34,7 @@ pub struct SnapshotReceiver {
     leader: Leader,
     writer: WriterId,
     position: u64,
-    /// Length of the file, after the first part.
+    /// Length of the file, after the first part that has named it.
     len: Option<u64>,
     /// The answer to the last operation of the lane.
     written: Option<Receiver<Result<(), SnapshotWriteError>>>,
@@ -134,7 +135,7 @@ impl SnapshotReceiver {
         self.position
     }
 
-    /// True if all parts were received.
+    /// True if all parts were received. False while no part has named the length of the file.
     pub fn is_complete(&self) -> bool {
         self.len == Some(self.position)
     }
@@ -149,28 +150,11 @@ impl SnapshotReceiver {
     /// # Cancel safety
     /// If the future is dropped, the part may be written or not: [`position`](Self::position) says it.
     pub async fn write(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotReceiveError> {
-        let (id, position) = (self.id, self.position);
-        if leader != self.leader {
-            return Err(SnapshotReceiveError::OtherLeader { id, expected: self.leader, given: leader });
-        }
-        if part.id != id || part.position != position {
-            let (given, given_position) = (part.id, part.position);
-            return Err(SnapshotReceiveError::OtherPart { id, position, given, given_position });
-        }
-        let (bytes, len) = (part.bytes.len(), part.len);
-        let fits = bytes > 0 && len.checked_sub(position).is_some_and(|missing| bytes as u64 <= missing);
-        if !fits || self.len.is_some_and(|known| known != len) {
-            return Err(SnapshotReceiveError::BadPart { id, position, bytes, len });
-        }
-        check_received(self.log.shared(), id, leader.epoch)?;
-        self.wait().await?;
-        let (answer, written) = oneshot();
-        let write = BulkOp::Write { writer: self.writer, bytes: part.bytes, answer };
-        self.log.shared().snapshots.bulk_queue().push(write)?;
-        // The lane writes in order and repeats an earlier error, so only the last answer is needed.
-        self.written = Some(written);
-        self.position += bytes as u64;
-        self.len = Some(len);
+        self.check_next(leader, part.id, part.position)?;
+        self.check_fits(part.bytes.len(), part.len)?;
+
+        self.send(part.bytes).await?;
+        self.len = Some(part.len);
         Ok(())
     }
 
@@ -190,6 +174,45 @@ impl SnapshotReceiver {
         block_on(&*rt, self.write(leader, part))
     }
 
+    /// As [`write`](Self::write), for a caller that does not know the length of the file. Call [`finish`](Self::finish) after the
+    /// last part: it refuses a file that does not end with its footer.
+    ///
+    /// # Errors
+    /// Those of [`write`](Self::write).
+    ///
+    /// # Cancel safety
+    /// As [`write`](Self::write).
+    pub async fn write_at(
+        &mut self,
+        leader: Leader,
+        position: u64,
+        bytes: Bytes,
+    ) -> Result<(), SnapshotReceiveError> {
+        self.check_next(leader, self.id, position)?;
+        if let Some(len) = self.len {
+            self.check_fits(bytes.len(), len)?;
+        }
+
+        self.send(bytes).await
+    }
+
+    /// As [`write_at`](Self::write_at), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`write`](Self::write).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn write_at_blocking(
+        &mut self,
+        leader: Leader,
+        position: u64,
+        bytes: Bytes,
+    ) -> Result<(), SnapshotReceiveError> {
+        let rt = Arc::clone(&self.log.shared().rt);
+        block_on(&*rt, self.write_at(leader, position, bytes))
+    }
+
     /// Verifies the complete file, publishes it, and replaces the log by it if it is ahead of the log.
     ///
     /// On return, the snapshot is durable under its name. If it has replaced the log, the log is empty and starts at the end
@@ -207,7 +230,7 @@ impl SnapshotReceiver {
     /// snapshot is still stored.
     pub async fn finish(mut self) -> Result<StoredSnapshot, SnapshotReceiveError> {
         let (id, position, len) = (self.id, self.position, self.len);
-        if !self.is_complete() {
+        if position == 0 || len.is_some_and(|len| len != position) {
             return Err(SnapshotReceiveError::Incomplete { id, position, len });
         }
         let hold = Hold::if_ahead(self.log.shared(), id);
@@ -230,6 +253,51 @@ impl SnapshotReceiver {
     pub fn finish_blocking(self) -> Result<StoredSnapshot, SnapshotReceiveError> {
         let rt = Arc::clone(&self.log.shared().rt);
         block_on(&*rt, self.finish())
+    }
+
+    /// Refuses a part that does not continue this transfer.
+    fn check_next(
+        &self,
+        leader: Leader,
+        given: SnapshotId,
+        given_position: u64,
+    ) -> Result<(), SnapshotReceiveError> {
+        let SnapshotReceiver { id, position, .. } = *self;
+
+        if leader != self.leader {
+            return Err(SnapshotReceiveError::OtherLeader { id, expected: self.leader, given: leader });
+        }
+        if given != id || given_position != position {
+            return Err(SnapshotReceiveError::OtherPart { id, position, given, given_position });
+        }
+        Ok(())
+    }
+
+    /// Refuses a next part with this many bytes if a file of `len` bytes cannot have it.
+    fn check_fits(&self, bytes: usize, len: u64) -> Result<(), SnapshotReceiveError> {
+        let SnapshotReceiver { id, position, .. } = *self;
+
+        let fits = bytes > 0 && len.checked_sub(position).is_some_and(|missing| bytes as u64 <= missing);
+        if !fits || self.len.is_some_and(|known| known != len) {
+            return Err(SnapshotReceiveError::BadPart { id, position, bytes, len });
+        }
+        Ok(())
+    }
+
+    /// Gives the next part to the lane, when it has written the one before.
+    async fn send(&mut self, bytes: Bytes) -> Result<(), SnapshotReceiveError> {
+        check_received(self.log.shared(), self.id, self.leader.epoch)?;
+        self.wait().await?;
+
+        let end = self.position + bytes.len() as u64;
+        let (answer, written) = oneshot();
+        let write = BulkOp::Write { writer: self.writer, bytes, answer };
+        self.log.shared().snapshots.bulk_queue().push(write)?;
+
+        // The lane writes in order and repeats an earlier error, so only the last answer is needed.
+        self.written = Some(written);
+        self.position = end;
+        Ok(())
     }
 
     /// Waits until the lane has done everything.

@@ -14,8 +14,10 @@ use crate::log::snapshot::content::Content;
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::ids::SnapshotId;
-use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::snapshot::write_error::{EncodeRefusal, SnapshotWriteError};
 use bytes::Bytes;
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch};
+use kraftlog_codecs::error::DecodeError;
 use std::fmt;
 use std::sync::Arc;
 
@@ -131,6 +133,50 @@ impl SnapshotWriter {
         block_on(&*rt, self.append(records))
     }
 
+    /// As [`append`](Self::append), with the records in one complete data batch. It is checked, and written without a copy. Its
+    /// base offset and epoch are replaced. Pass no control batches: the writer makes header and footer itself.
+    ///
+    /// # Errors
+    /// Those of [`append`](Self::append). [`EncodeRefusal::BadBatch`] and [`EncodeRefusal::ControlBatch`] leave the writer usable.
+    ///
+    /// # Cancel safety
+    /// As [`append`](Self::append).
+    pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
+        self.check_failed()?;
+        let records = records_of(&batch)?;
+
+        let mut content = self.content;
+        let without_markers = match &mut content {
+            Some(content) => content.add(&records)?,
+            None => None,
+        };
+
+        if let Some(kept) = without_markers {
+            self.encode(&kept).await?;
+        } else {
+            let count = records.len();
+            self.wait().await?;
+            if let Some(earlier) = self.encoder().place_batch(&mut batch, count) {
+                self.send(earlier)?;
+            }
+            self.send(batch)?;
+        }
+        self.content = content;
+        Ok(())
+    }
+
+    /// As [`append_batch`](Self::append_batch), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`append_batch`](Self::append_batch).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn append_batch_blocking(&mut self, batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
+        let rt = Arc::clone(&self.log.shared().rt);
+        block_on(&*rt, self.append_batch(batch))
+    }
+
     /// Writes the footer, verifies the file, and publishes it under its name.
     ///
     /// On return, the bytes and the name are durable, the file is read-only, and the log lists the snapshot.
@@ -207,6 +253,24 @@ impl SnapshotWriter {
         self.failed = answer.err();
         self.check_failed()
     }
+}
+
+/// The records of a batch that every reader of a snapshot accepts.
+fn records_of(bytes: &[u8]) -> Result<Vec<&[u8]>, EncodeRefusal> {
+    let bad = |cause| EncodeRefusal::BadBatch { cause };
+    if bytes.len() > BATCH_BYTES_MAX {
+        return Err(EncodeRefusal::BatchTooLarge { bytes: bytes.len(), bytes_max: BATCH_BYTES_MAX });
+    }
+
+    let batch = Batch::check(bytes).map_err(bad)?;
+    if batch.bytes().len() != bytes.len() {
+        return Err(bad(DecodeError::TrailingBytes));
+    }
+    if batch.header().is_control() {
+        return Err(EncodeRefusal::ControlBatch);
+    }
+
+    batch.records().map_err(bad)?.map(|record| Ok(record.map_err(bad)?.payload())).collect()
 }
 
 impl fmt::Debug for SnapshotWriter {

@@ -6,6 +6,7 @@ use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::control::ControlError;
 use crate::values::outcome::read::ReadError;
 use crate::values::snapshot::fault::SnapshotFault;
+use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::NotKnown;
 use kraftlog_io::IoError;
 use std::path::PathBuf;
@@ -238,4 +239,16 @@ pub enum EncodeRefusal {
         /// Its index in the call, from 0.
         index: usize,
     },
+    /// The bytes are not one batch that KRaft can read.
+    #[error("the batch is not valid; pass exactly one complete batch without compression")]
+    BadBatch {
+        /// What is wrong with it.
+        #[source]
+        cause: DecodeError,
+    },
+    /// The batch has control records.
+    #[error(
+        "the batch has control records; leave it out, because the writer adds header, voters, and footer itself"
+    )]
+    ControlBatch,
 }

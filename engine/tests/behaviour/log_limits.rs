@@ -1,0 +1,54 @@
+//! How large a batch of a leader and the answer to a read may be.
+
+use crate::support::follower::id;
+use crate::support::{NO_OP, batch, big_batch, lead};
+use kraftlog::{AppendError, Epoch, EpochEnd, FetchAnswer, Isolation, LogConfig, Offset};
+
+const MIB: usize = 1 << 20;
+/// Kafka's Raft client reads with this limit.
+const NO_LIMIT: usize = i32::MAX as usize;
+
+on_every_backend! {
+    // A Kafka controller ended when a broker with 12,000 partitions shut down: its leader had joined two writes in one batch.
+    fn only_a_batch_that_the_log_builds_has_a_limit_for_its_records(place: &Place) {
+        let (log, _) = place.open();
+        lead(&log, 1, 0);
+
+        let joined = || batch(0, 1, 12_003);
+        drop(log.append_at(Offset(0), Epoch(1), joined()).unwrap());
+        drop(log.append_as_leader(Epoch(1), joined()).unwrap());
+        drop(log.try_append(log.reserve_blocking(1), Epoch(1), joined()).unwrap());
+        assert_eq!(log.append_and_wait(Epoch(1), joined()).unwrap().end(), Offset(4 * 12_003));
+
+        log.append_records_and_wait(Epoch(1), [NO_OP; 10_000]).unwrap();
+        let error = log.append_records(Epoch(1), [NO_OP; 10_001]).unwrap_err();
+        assert!(matches!(error, AppendError::BatchTooLarge { records: 10_001, records_max: 10_000, .. }), "{error}");
+    }
+
+    // One read of a segment of 210 MB took 391 MB of memory.
+    fn a_read_returns_at_most_8_mib_whatever_its_caller_allows(place: &Place) {
+        let mut config = LogConfig::default();
+        config.tail_cache_bytes_max = 64 * MIB;
+        let (log, _) = place.open_with(config);
+        lead(&log, 1, 0);
+        for _ in 0..3 {
+            log.append_and_wait(Epoch(1), big_batch(0, 1, 3 * MIB)).unwrap();
+        }
+
+        let from_memory = log.read_blocking(Offset(0), Isolation::Uncommitted, NO_LIMIT).unwrap();
+        assert_eq!(from_memory.next, Offset(2));
+        log.close_blocking().unwrap();
+
+        let (log, _) = place.open();
+        let from_disk = log.answer_fetch_blocking(EpochEnd { epoch: Epoch(0), end_offset: Offset(0) }, NO_LIMIT);
+        assert!(matches!(from_disk, Ok(FetchAnswer::Records { bytes, .. }) if bytes == from_memory.bytes));
+
+        log.update_high_watermark(Offset(3));
+        let mut writer = log.create_snapshot_blocking(id(3, 1)).unwrap();
+        for _ in 0..3 {
+            writer.append_batch_blocking(big_batch(0, 1, 3 * MIB)).unwrap();
+        }
+        writer.freeze_blocking().unwrap();
+        assert_eq!(log.snapshot_bytes_blocking(id(3, 1), 0, NO_LIMIT).unwrap().bytes.len(), 8 * MIB);
+    }
+}
