@@ -12,6 +12,7 @@ MANIFESTS="Cargo.toml Cargo.lock .cargo"
 parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
     parts_with_random_tests "$1"
     parts_with_kafka "$1"
+    parts_under_kafkas_raft "$1"
     parts_with_builds "$1"
 }
 
@@ -27,6 +28,8 @@ parts_with_random_tests() {
         tests/mistakes/run tests/mistakes/q*.patch
     $part model "io engine" "200 sequences of random operations agree with a plain list" \
         with KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
+    $part load-memory "io image engine" "Eight loads on 16 threads leave little more memory than on one" \
+        test_crates kraftlog --test behaviour -- --ignored --nocapture loader_memory
     $part kills "io engine" "1,000 kills on each back end" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
     $part without-uring "io engine" "The tests of the engine with each obstacle to io_uring" \
@@ -92,6 +95,16 @@ parts_with_kafka() {
     $part start-verdicts "$TOOLS_CODE engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
     $part repair "$TOOLS_CODE" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
     $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" tests/start/rescued
+}
+
+parts_under_kafkas_raft() {
+    local part=$1 code="$LOG_CODE tests/kafka-node" run=tests/kafka-node/run
+    $part raft-portable "$code" "150 seeds of Kafka's Raft simulation, with files in memory" \
+        with SEEDS=1..150 LOGS_IN=/dev/shm $run simulation/portable
+    $part raft-uring "$code" "The next 150 seeds, on io_uring" with SEEDS=151..300 LOGS_IN=/dev/shm $run simulation/uring
+    $part raft-disk "$code" "Ten more seeds on the disk, on each back end" with SEEDS=301..310 $run 'simulation/*'
+    $part raft-power-cuts "$code" "100 seeds with a power cut at each restart; it finds a missing sync" with SEEDS=1..100 $run 'power-cuts/*'
+    $part raft-live "$code" "Kafka's controllers run on the engine through 50 kills" $run live
 }
 
 parts_with_builds() {

@@ -37,10 +37,10 @@ fetch_kafka() { # sets classpath; fetches the jars once for each release and pom
     classpath="$driver/classes:$jars/*"
 }
 
-fetch_jars() { # FOLDER
+fetch_jars() { # FOLDER [POM]
     local tmp=$1.$$ attempt
     for attempt in 1 2 3; do
-        mvn -q -B -f "$here/pom.xml" "-Dkafka.version=$version" "-DoutputDirectory=$tmp" dependency:copy-dependencies >&2 &&
+        mvn -q -B -f "${2:-$here/pom.xml}" "-Dkafka.version=$version" "-DoutputDirectory=$tmp" dependency:copy-dependencies >&2 &&
             { publish "$tmp" "$1"; return 0; }
         rm -rf "$tmp"
         echo "attempt $attempt of 3 to fetch Kafka $version with Maven failed" >&2

@@ -1,0 +1,72 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
+# Sourced by ../run: the cases that are one Java program.
+
+on_backend() { # BACKEND FUNCTION [ARGUMENT]...
+    local -x KRAFTLOG_IO=$1
+    if ! program tests PanicCheck; then
+        missing=$(grep -om1 'io_uring is not available.*' "$where")
+        return 1
+    fi
+
+    grep -qx "kraftlog opens on $1" "$where" || { why="the engine does not use the back end $1"; return 1; }
+    "${@:2}"
+}
+
+program() { # tests|tools CLASS [ARGUMENT]...: sets output to the file of its output, said to its last line, and where to its errors
+    local name=$work/${case_name//\//-} logs code=0
+    output=$name.out where=$name.err
+    logs=$(mktemp -d "${LOGS_IN:-$work}/kraftlog-XXXXXX") || { why="cannot make a folder for the logs"; return 1; }
+
+    timeout --foreground 3600 java "${jvm[@]}" -Xms1g -Xmx1g "-Djava.library.path=$bridge" "-Djava.io.tmpdir=$logs" \
+        "-Dlog4j2.configurationFile=$work/tool.log4j.properties" -cp "$classes/$1:$classes/adapter:$classpath:$test_jars/*" \
+        "kraftlog.$2" "${@:3}" >"$output" 2>"$where" || code=$?
+    rm -rf "$logs"
+
+    said=$(tail -1 "$output")
+    [ "$code" -eq 0 ] || why="exit status $code: $(tail -4 "$output" | cut -c1-300 | paste -sd'|')"
+    return "$code"
+}
+
+has_no() { # PATTERN FILE...
+    local found
+    found=$(grep -EHm1 "$@") || return 0
+    why=$(head -1 <<<"$found" | cut -c1-600)
+    return 1
+}
+
+# Kafka catches some exceptions, and a panic on a thread of the engine reaches no caller.
+engine_was_quiet() { has_no 'kraftlog throws|panicked at' "$@"; } # FILE...
+
+panic_is_exception() { program tests PanicCheck; }
+
+unit_tests() { program tests Suite "$adapter/expected-failures.txt" && has_no 'panicked at' "$where"; }
+
+lost_election() { program tests Simulation lost-election && engine_was_quiet "$where"; }
+
+simulation() { # real|power-cuts
+    local bridge seeds=${SEEDS:-1..3} jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
+    optimize_bridge crash || return 1
+
+    program tests Simulation "$1" "${seeds%..*}" "${seeds#*..}" && engine_was_quiet "$where"
+}
+
+mistake_is_found() { # ENDING of the files that are not synced
+    local bridge loss
+    optimize_bridge crash || return 1
+
+    if program tests Simulation power-cuts 1 3 "$1"; then
+        why="the simulation passes without the syncs of *$1"
+        return 1
+    fi
+
+    # The next open may notice the loss before the simulation does.
+    loss=$(grep -Em1 ' fails with seed .*(a restart has lost|/node/__cluster_metadata-0)' "$output") || return 1
+    said="only $said; $(cut -c1-200 <<<"$loss")"
+}
+
+latency() {
+    local bridge jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
+    optimize_bridge release || return 1
+
+    program tools CommitLatency && engine_was_quiet "$where"
+}
