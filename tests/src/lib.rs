@@ -7,7 +7,12 @@ pub mod image;
 pub mod leader;
 pub mod without_uring;
 
-/// The examples of the README, so that they compile.
+/// The examples of the README, so that they run.
 #[cfg(doctest)]
 #[doc = include_str!("../../README.md")]
 struct Readme;
+
+/// The same for the page on embedding.
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/embedding.md")]
+struct Embedding;

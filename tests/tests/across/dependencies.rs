@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 10] = [
+const ALLOWED: [(&str, &[&str]); 11] = [
     ("kraftlog-not-run", &[]),
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
@@ -25,6 +25,7 @@ const ALLOWED: [(&str, &[&str]); 10] = [
         ],
     ),
     ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
+    ("kraftlog-kafka-node", &["kraftlog"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];
 
@@ -147,6 +148,7 @@ fn the_documents_name_only_files_that_exist() {
         "docs/durability.md",
         "docs/write-order.md",
         "docs/differences.md",
+        "docs/embedding.md",
         "docs/format.md",
     ];
     let mut missing = Vec::new();
