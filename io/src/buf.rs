@@ -64,6 +64,23 @@ pub fn for_read(mut old: BytesMut, len: usize, position: u64) -> BytesMut {
     buf
 }
 
+/// An empty buffer for [`for_read`] with room for `len` bytes, whose memory goes back to the system when it is dropped.
+///
+/// After glibc has freed one large block, it takes the next ones from the heap of the calling thread and keeps their memory there.
+/// That suits a single reader, which uses the memory again. But many threads would leave a buffer in each heap.
+pub fn for_short_use(len: usize) -> BytesMut {
+    /// The upper limit of glibc's `M_MMAP_THRESHOLD`. It maps a block of this size instead of extending a heap. The part that is
+    /// never written needs no pages.
+    const MAPPED_BYTES_MIN: usize = 32 << 20;
+
+    let len = len.saturating_add(PAGE_BYTES);
+    let capacity = if cfg!(target_env = "gnu") { len.max(MAPPED_BYTES_MIN) } else { len };
+
+    let mut buf = BytesMut::with_capacity(capacity);
+    ask_for_large_pages(buf.as_mut_ptr(), len);
+    buf
+}
+
 fn allocate(len: usize) -> BytesMut {
     let mut buf = BytesMut::with_capacity(len);
     ask_for_large_pages(buf.as_mut_ptr(), len);

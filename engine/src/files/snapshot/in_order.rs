@@ -15,7 +15,7 @@ use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, HEAD
 use kraftlog_codecs::compress::Compression;
 use kraftlog_codecs::crc;
 use kraftlog_io::File;
-use kraftlog_io::buf::{ROOM_STEP_BYTES, for_read};
+use kraftlog_io::buf::{ROOM_STEP_BYTES, for_read, for_short_use};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
@@ -52,6 +52,7 @@ pub(crate) struct InOrder<S, T> {
     outline: Outline,
     /// The batch that is taken first.
     first: usize,
+    workers: NonZeroUsize,
     queue: Mutex<Queue<S, T>>,
 }
 
@@ -99,7 +100,7 @@ impl<S, T> InOrder<S, T> {
             .map_or(0, |len| len.saturating_sub(TAIL_BYTES));
         let first = ends.partition_point(|end| *end <= tail);
         let queue = Queue { taken: 0, joined: 0, early: BTreeMap::new(), state: Some(state), stopped: None };
-        InOrder { outline, first, queue: Mutex::new(queue) }
+        InOrder { outline, first, workers, queue: Mutex::new(queue) }
     }
 
     /// The work of one worker: takes batches, including header and footer, until there are no more. `prepare` may get batches after
@@ -111,11 +112,21 @@ impl<S, T> InOrder<S, T> {
         join: impl Fn(&mut S, &BatchPlace, T) -> ControlFlow<()>,
     ) {
         let (ends, mut memory) = (&self.outline.found.ends, BytesMut::new());
+        let mut needs_own_memory = self.workers > NonZeroUsize::MIN;
+
         while let Some(index) = self.take() {
             let position = index.checked_sub(1).map_or(0, |before| ends[before]);
-            let batch = read_checked(file, position, (ends[index] - position) as usize, &mut memory).await;
+            let size = (ends[index] - position) as usize;
+            if needs_own_memory && size >= READ_BYTES {
+                // With room for any batch, so that no later read replaces it.
+                memory = for_short_use(BATCH_BYTES_MAX);
+                needs_own_memory = false;
+            }
+
+            let batch = read_checked(file, position, size, &mut memory).await;
             let prepared =
                 batch.map(|batch| (BatchPlace { position, header: *batch.header() }, prepare(&batch)));
+
             let mut queue = self.queue.lock();
             let Queue { joined, early, state, stopped, .. } = &mut *queue;
             early.insert(index, prepared);
