@@ -54,6 +54,8 @@ pub mod disk;
 #[cfg(unix)]
 pub mod error;
 #[cfg(unix)]
+pub mod heap;
+#[cfg(unix)]
 pub mod lock;
 #[cfg(unix)]
 pub mod probe;

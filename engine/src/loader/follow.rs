@@ -16,6 +16,7 @@ use crate::values::conflict::ReplayConflict;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset};
 use futures_util::future::{Either, select};
+use kraftlog_io::heap;
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
@@ -86,6 +87,11 @@ impl LoaderLane {
             goal = self.log.high_watermark();
             self.publish(&state);
             snapshots::begin_if_due(&self.log, &self.published);
+
+            // Earlier images have left free memory in the heaps of many threads. The last one was dropped only by `publish`.
+            if std::mem::take(&mut state.needs_trim) {
+                heap::trim();
+            }
         }
     }
 

@@ -20,12 +20,15 @@ pub(super) struct State {
     broken_rule: Option<HistoryError>,
     /// The snapshot on which the image is built.
     pub(super) snapshot: Option<SnapshotId>,
+    /// True from a load on several threads until the loader has trimmed their heaps.
+    pub(super) needs_trim: bool,
 }
 
 impl State {
     /// The state at the begin of a snapshot.
     pub(super) fn loading(id: SnapshotId, loader: SnapshotLoader, threads: NonZeroUsize) -> State {
-        State { loading: Some((loader, threads)), snapshot: Some(id), ..State::default() }
+        let needs_trim = threads > NonZeroUsize::MIN;
+        State { loading: Some((loader, threads)), snapshot: Some(id), needs_trim, ..State::default() }
     }
 
     /// Applies the next batch of the snapshot.

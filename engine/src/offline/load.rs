@@ -9,7 +9,7 @@ use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotError;
 use kraftlog_image::{BatchPacker, Image, PackedBatch, ReplayError, SnapshotLoader};
 use kraftlog_io::rt::block_on;
-use kraftlog_io::{Disk, OpenHow};
+use kraftlog_io::{Disk, OpenHow, heap};
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -70,6 +70,12 @@ impl<'a> Load<'a> {
         // Nothing is left if a thread could be started.
         serve(packer).await;
         let (loader, _, applied) = reading.finish().map_err(stop)?;
-        applied.map(|()| loader.finish_with_threads(workers)).map_err(Stop::Visitor)
+        let image = applied.map(|()| loader.finish_with_threads(workers)).map_err(Stop::Visitor);
+
+        // Earlier images have left free memory in the heaps of many threads.
+        if workers > NonZeroUsize::MIN {
+            heap::trim();
+        }
+        image
     }
 }

@@ -37,6 +37,8 @@ mod loader;
 #[cfg(feature = "image")]
 mod loader_faults;
 #[cfg(feature = "image")]
+mod loader_memory;
+#[cfg(feature = "image")]
 mod loader_status;
 mod loader_threads;
 #[cfg(feature = "image")]
