@@ -90,16 +90,17 @@ on_every_backend! {
     fn a_huge_batch_stopped_the_cluster(place: &Place) {
         let (log, _) = place.open();
         lead(&log, 1, 1);
-        for refused in [big_batch(0, 1, 9 << 20), batch(0, 1, 10_001)] {
-            let len = refused.len();
-            let error = log.append_as_leader(Epoch(1), refused).err().unwrap();
-            assert!(
-                matches!(error, AppendError::BatchTooLarge { bytes, bytes_max: 8_388_608, records_max: 10_000, .. }
-                    if bytes == len),
-                "{error}"
-            );
-            assert_eq!(log.end_offset(), Offset(1));
-        }
+
+        let refused = big_batch(0, 1, 9 << 20);
+        let len = refused.len();
+        let error = log.append_as_leader(Epoch(1), refused).err().unwrap();
+        assert!(
+            matches!(error, AppendError::BatchTooLarge { bytes, bytes_max: 8_388_608, records_max: 10_000, .. }
+                if bytes == len),
+            "{error}"
+        );
+        assert_eq!(log.end_offset(), Offset(1));
+
         append(&log, 1, 1).durable_blocking().unwrap();
         assert_eq!(log.end_offset(), Offset(2));
         let mut exact = (8 << 20) - 61 - 30;

@@ -1,13 +1,15 @@
 package kraftlog;
 
+import org.apache.kafka.common.message.VotersRecord;
+import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.record.internal.Records;
-import org.apache.kafka.common.utils.Utils;
+import org.apache.kafka.raft.ControlRecord;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.HexFormat;
+import java.util.Comparator;
 import java.util.List;
 
 /** A snapshot of this node's state. Each part is one batch. The control batches are only compared with those of the engine. */
@@ -41,13 +43,19 @@ final class OwnSnapshot extends UnfinishedSnapshot {
         List<String> found = new ArrayList<>();
         for (RecordBatch batch : records.batches()) {
             if (batch.isControlBatch()) {
-                batch.forEach(record -> found.add(hex(record.key()) + "=" + hex(record.value())));
+                batch.forEach(record -> found.add(describe(record.key(), record.value())));
             }
         }
         return found;
     }
 
-    private static String hex(ByteBuffer bytes) {
-        return HexFormat.of().formatHex(Utils.toArray(bytes));
+    private static String describe(ByteBuffer key, ByteBuffer value) {
+        ApiMessage message = ControlRecord.of(key, value).message();
+
+        // Kafka writes them in hash order, which differs from one JVM to the next.
+        if (message instanceof VotersRecord record) {
+            record.voters().sort(Comparator.comparingInt(VotersRecord.Voter::voterId));
+        }
+        return message.toString();
     }
 }
