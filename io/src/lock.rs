@@ -155,8 +155,11 @@ impl DirLock {
         DirLock::register(dir, || open_locked(dir, opened).map(|(file, file_id)| (Some(file), file_id)))
     }
 
-    /// Stands for a lock on `DIR/.lock` that this program has taken in its own way, as a Kafka controller does. The program must keep
+    /// Stands for a lock on `DIR/.lock` that this program has taken itself, as a Kafka controller does. The program must keep
     /// its lock until this value is dropped. **Nothing checks that it has one**: to open and close the file would release it.
+    ///
+    /// It must be a write lock by `fcntl` on the whole file, as Java's `FileChannel.tryLock` takes. `flock` and Rust's `File::lock`
+    /// keep out neither Kafka nor kraftlog.
     ///
     /// While the value exists, kraftlog does not open the file, and refuses a second lock in this process. Dropping the value
     /// leaves file and lock as they are.

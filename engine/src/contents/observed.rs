@@ -25,6 +25,10 @@ impl View for Contents {
     }
 }
 
+/// Differs for two values that exist at the same time, and keeps neither of them alive.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Identity(usize);
+
 /// A value that tasks can wait for.
 pub(crate) struct Observed<T> {
     value: Mutex<T>,
@@ -47,6 +51,10 @@ impl<T: View> Observed<T> {
             watches: AtomicUsize::new(0),
             closed: AtomicBool::new(false),
         }
+    }
+
+    pub(crate) fn identity(self: &Arc<Self>) -> Identity {
+        Identity(Arc::as_ptr(self).addr())
     }
 
     /// Reads the value.
@@ -189,6 +197,10 @@ impl Watch {
         let ends = self.contents.wait(|ends| condition(&ends).then_some(ends)).await?;
         self.seen = ends;
         Some(ends)
+    }
+
+    pub(crate) fn log(&self) -> Identity {
+        self.contents.identity()
     }
 
     /// Waits until the log ends at or after `end`. False if it is closed before.

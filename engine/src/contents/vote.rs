@@ -117,10 +117,13 @@ impl RecordedVote {
         if let Some(stored) = self.state.as_ref().filter(|stored| stored.leader_epoch == given.leader_epoch)
             && let (Some(old), Some(new)) = (stored.voted, given.voted)
         {
-            let is_own = self.node.is_none_or(|node| node.0 == new.id);
-            let is_same =
-                old.id == new.id && (new.directory_id == Uuid::ZERO || !is_other_directory(old, new));
-            if is_own && is_same {
+            let keeps_directory = new.directory_id == Uuid::ZERO || !is_other_directory(old, new);
+            let is_repeated = match self.node {
+                Some(node) => node.0 == old.id && node.0 == new.id && keeps_directory,
+                // The vote may be for another node, and version 0 may have forgotten for which of its directories.
+                None => old == new,
+            };
+            if is_repeated {
                 state.leader_id = given.leader_id.or(stored.leader_id);
             }
         }

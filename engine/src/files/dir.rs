@@ -167,8 +167,8 @@ impl MetadataDir {
         kraftlog_io::rt::block_on(MetadataDir::open(path, choice))
     }
 
-    /// As [`open`](MetadataDir::open), for a directory that this program has locked already: with [`DirLock::acquire`], or in its
-    /// own way, which it declares with [`DirLock::assume_held`]. The lock is dropped when the directory is free again.
+    /// As [`open`](MetadataDir::open), for a directory that this program has locked already: with [`DirLock::acquire`], or with its
+    /// own `fcntl`, which it declares with [`DirLock::assume_held`]. The lock is dropped when the directory is free again.
     ///
     /// # Errors
     /// Those of [`open`](MetadataDir::open). The lock is dropped.

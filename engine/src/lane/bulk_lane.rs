@@ -19,6 +19,7 @@ use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::pace::{PIECE_BYTES_MAX, Pace};
 use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
 use crate::lane::shared::order::Hold;
+use crate::lane::shared::received::is_ahead;
 use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
 use crate::lane::shared::snapshots::check_is_newer;
 use crate::lane::shared::state::Shared;
@@ -204,7 +205,12 @@ impl BulkLane {
         if self.space < bytes {
             let part = self.part(writer);
             let (id, len) = (part.id, part.len);
-            let covered = self.shared.contents.with(|log| bytes_freed_after(log, id));
+            let (covered, replaces_log) = self.shared.contents.with(|log| {
+                (bytes_freed_after(log, id), is_ahead(id, log.last_written_epoch(), log.ends().end))
+            });
+            // A follower cannot append before it has this snapshot, so space for appends would not help it.
+            let reserved = if replaces_log { reserved.min(SMALL_FILES_BYTES) } else { reserved };
+
             let path = &self.shared.part_dir;
             let free = self.disk.free_bytes(path).await.map_err(SnapshotWriteError::Io)?;
             let given_back = covered.saturating_sub(len).min(free.saturating_sub(SMALL_FILES_BYTES));
@@ -334,9 +340,7 @@ impl BulkLane {
 /// Bytes of the log that can be removed after this snapshot, but not already after an older one.
 fn bytes_freed_after(log: &Contents, id: SnapshotId) -> u64 {
     let ends = log.ends();
-    // A snapshot that is ahead of the log replaces all of it.
-    let older = log.snapshots().latest().filter(|_| id.end_offset <= ends.end);
-    let from = older.map_or(ends.start, |older| older.end_offset.max(ends.start));
+    let from = log.snapshots().latest().map_or(ends.start, |older| older.end_offset.max(ends.start));
     log.bytes_between(from, id.end_offset)
 }
 

@@ -373,7 +373,8 @@ impl MetadataLog {
     }
 
     fn ticket(&self, appended: Appended, receiver: Receiver<Result<Appended, AppendError>>) -> Ticket {
-        Ticket { appended, answer: receiver, rt: Arc::clone(&self.shared().rt) }
+        let shared = self.shared();
+        Ticket { appended, answer: receiver, rt: Arc::clone(&shared.rt), log: shared.contents.identity() }
     }
 
     /// The step in which batches get their offsets and are queued.

@@ -140,7 +140,8 @@ impl MetadataLog {
         })
     }
 
-    /// Waits until everything below `offset` is committed.
+    /// Waits until everything below `offset` is committed. That may be records of a newer leader, which have replaced those of the
+    /// caller. So a leader answers its client only if it still leads the epoch of the append.
     ///
     /// # Errors
     /// [`WaitError`].

@@ -1,6 +1,6 @@
 //! What an append returns at once, and the waits until it can be read and is durable.
 
-use crate::contents::observed::Watch;
+use crate::contents::observed::{Identity, Watch};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::Receiver;
 use crate::values::outcome::append::{AppendError, Appended};
@@ -19,6 +19,7 @@ pub struct Ticket {
     pub(crate) appended: Appended,
     pub(crate) answer: Receiver<Result<Appended, AppendError>>,
     pub(crate) rt: Arc<dyn Rt>,
+    pub(crate) log: Identity,
 }
 
 impl Ticket {
@@ -54,15 +55,20 @@ impl Ticket {
     /// Waits until the batch is written: then the log ends after it, and an uncommitted read returns it. Its sync may still run,
     /// and may fail, so **acknowledge nothing** before [`durable`](Ticket::durable).
     ///
-    /// `watch` must belong to the same log. Keep one while the log is open: a batch that is appended while there is no [`Watch`]
+    /// Keep one `watch` while the log is open: a batch that is appended while there is no [`Watch`]
     /// may become readable only when it is durable. A batch is written after the sync of the group before it.
     ///
     /// # Errors
     /// Those of [`durable`](Ticket::durable).
     ///
+    /// # Panics
+    /// If `watch` belongs to another log, or to an earlier open of this one.
+    ///
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again.
     pub async fn readable(&self, watch: &Watch) -> Result<Appended, AppendError> {
+        assert!(watch.log() == self.log, "the ticket and the watch belong to different logs");
+
         let mut written = pin!(watch.reaches(self.appended.end()));
         let mut durable = pin!(self.durable());
 
@@ -85,7 +91,7 @@ impl Ticket {
     /// Those of [`durable`](Ticket::durable).
     ///
     /// # Panics
-    /// Inside an async context, if the runtime can detect it.
+    /// Inside an async context, if the runtime can detect it; and as [`readable`](Ticket::readable).
     pub fn readable_blocking(&self, watch: &Watch) -> Result<Appended, AppendError> {
         block_on(&*self.rt, self.readable(watch))
     }

@@ -27,6 +27,8 @@ impl MetadataLog {
     /// Removes what diverges from the leader's log. `end` is its answer to a fetch: where the epoch of this log's last
     /// record, or the one before it, ends in the leader's log. Returns the new log end, from which to fetch again.
     ///
+    /// The caller must check that the answer comes from the current leader. [`apply_fetch`](MetadataLog::apply_fetch) does that itself.
+    ///
     /// # Errors
     /// Those of [`truncate_to`](MetadataLog::truncate_to).
     ///

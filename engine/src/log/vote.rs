@@ -102,7 +102,8 @@ impl QuorumStateFile {
     /// Replaces the state. On return it is durable; act on it only then.
     ///
     /// A newer epoch ends the older ones from the first poll on: this log appends nothing more as their leader, and accepts no
-    /// records, truncations, or snapshots from their leaders. If the write fails, it continues as before.
+    /// records, truncations, or snapshots from their leaders. If the write fails, it continues as before. Of the calls that
+    /// truncate, only [`MetadataLog::apply_fetch`] knows the leader, and so only it can refuse an older one.
     ///
     /// Appends that were queued earlier are done before this returns. [`MetadataLog::position`] does not include them while they
     /// wait. So use [`MetadataLog::vote`] for a vote: it compares the logs in the same step.

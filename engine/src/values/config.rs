@@ -81,6 +81,7 @@ pub struct LogConfig {
     /// Time between two [cleanings](crate::MetadataLog::clean) that the log does itself. 0: it does none.
     pub clean_every_ms: u64,
     /// Free space that snapshots leave on the disk, so that the log can still append: a snapshot that would need it fails.
+    /// A received snapshot that replaces the log leaves only 1 MiB, because the node cannot append without it.
     pub disk_free_bytes_min: u64,
     /// Largest batch that a leader may append. Followers and open accept larger ones.
     pub batch_bytes_max: usize,

@@ -127,6 +127,19 @@ on_every_backend! {
         assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
     }
 
+    fn without_a_node_id_only_the_very_same_vote_is_repeated(place: &Place) {
+        let (log, _) = place.open();
+        let file = log.quorum_state();
+        file.write_blocking(&QuorumState { leader_id: Some(2), ..voted(5, Some(3)) }).unwrap();
+
+        let version_0 = VersionData::V0 { cluster_id: String::new(), applied_offset: 0, current_voters: vec![2, 3] };
+        file.write_blocking(&QuorumState { version_data: version_0, ..voted(5, Some(3)) }).unwrap();
+
+        let other_directory = Some(Vote { id: 3, directory_id: Uuid([8; 16]) });
+        let error = file.write_blocking(&QuorumState { voted: other_directory, ..voted(5, None) }).unwrap_err();
+        assert!(matches!(error, QuorumWriteError::LeaderKnown { epoch: 5, stored: 2 }), "{error}");
+    }
+
     // Version 0 has no directory ids. After a state of this version and a restart, a node could vote for the same candidate with
     // another directory, which is another voter.
     fn a_vote_for_a_directory_cannot_be_recorded_in_version_0(place: &Place) {

@@ -24,6 +24,15 @@ fn a_batch_is_readable_while_its_sync_runs() {
     });
 }
 
+#[test]
+#[should_panic(expected = "different logs")]
+fn the_watch_of_another_log_is_a_bug() {
+    let machines = [machine(Latency::None), machine(Latency::None)];
+    let [log, other] = machines.each_ref().map(|machine| machine.block_on(leader(machine)));
+
+    let _ = append(&log, 1, 1).readable_blocking(&other.watch());
+}
+
 on_every_backend! {
     fn a_failed_append_is_not_readable_although_another_has_got_its_offsets(place: &Place) {
         let (place, faults) = place.faulty();

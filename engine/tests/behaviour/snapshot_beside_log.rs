@@ -57,7 +57,7 @@ fn snapshots_fail_while_the_log_still_has_space() {
         write(&log, 5000).await.unwrap();
         append(&log, 4).await;
 
-        machine.disk().set_capacity(Some(used_bytes(machine.disk()) + RESERVED + 100));
+        machine.disk().set_capacity(Some(used_bytes(machine.disk()) + (1 << 20) + 100));
         let error = receive(&log, id(20, 3), &file(id(20, 3), 50)).await.unwrap_err();
         assert!(
             matches!(error, SnapshotReceiveError::Write(SnapshotWriteError::NoSpace { .. })),
@@ -66,6 +66,10 @@ fn snapshots_fail_while_the_log_still_has_space() {
         );
         assert_eq!(log.end_offset(), Offset(5));
         append(&log, 5).await;
+
+        // A follower with 60 MiB free could not store the small snapshot that it needed to continue.
+        machine.disk().set_capacity(Some(used_bytes(machine.disk()) + (60 << 20)));
+        assert!(receive(&log, id(20, 3), &file(id(20, 3), 50)).await.unwrap().has_replaced_log);
     });
 }
 

@@ -175,7 +175,7 @@ impl SnapshotReceiver {
     }
 
     /// As [`write`](Self::write), for a caller that does not know the length of the file. Call [`finish`](Self::finish) after the
-    /// last part: it refuses a file that does not end with its footer.
+    /// last part: it refuses a file that does not end with its footer. [`is_complete`](Self::is_complete) cannot tell the last part.
     ///
     /// # Errors
     /// Those of [`write`](Self::write).
