@@ -98,12 +98,13 @@ parts_with_kafka() {
 }
 
 parts_under_kafkas_raft() {
-    local part=$1 code="$LOG_CODE tests/kafka-node" run=tests/kafka-node/run
+    local part=$1 code="$LOG_CODE tests/kafka-node tests/interop/lib" run=tests/kafka-node/run
     $part raft-portable "$code" "150 seeds of Kafka's Raft simulation, with files in memory" \
         with SEEDS=1..150 LOGS_IN=/dev/shm $run simulation/portable
     $part raft-uring "$code" "The next 150 seeds, on io_uring" with SEEDS=151..300 LOGS_IN=/dev/shm $run simulation/uring
     $part raft-disk "$code" "Ten more seeds on the disk, on each back end" with SEEDS=301..310 $run 'simulation/*'
     $part raft-power-cuts "$code" "100 seeds with a power cut at each restart; it finds a missing sync" with SEEDS=1..100 $run 'power-cuts/*'
+    $part raft-latency tests/kafka-node "Measures the commit latency of Kafka's Raft client on both logs" $run 'latency/*'
     $part raft-live "$code" "Kafka's controllers run on the engine through 50 kills" $run live
 }
 

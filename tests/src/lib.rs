@@ -12,7 +12,7 @@ pub mod without_uring;
 #[doc = include_str!("../../README.md")]
 struct Readme;
 
-/// The same for the page on embedding.
+/// The example of the page on embedding, so that it compiles.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/embedding.md")]
 struct Embedding;

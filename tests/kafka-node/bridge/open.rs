@@ -62,7 +62,7 @@ pub(crate) fn open_log(dir: MetadataDir, config: LogConfig) -> Result<i64> {
 /// Reads a `kraftlog.LogOptions`.
 pub(crate) fn config_of(env: &mut Env<'_>, options: &JObject<'_>) -> Result<LogConfig> {
     let mut config = LogConfig::default();
-    config.check_records = env.get_field(options, jni_str!("hasMetadata"), jni_sig!("Z"))?.z()?;
+    config.check_records = env.get_field(options, jni_str!("checkRecords"), jni_sig!("Z"))?.z()?;
 
     let node = env.get_field(options, jni_str!("nodeId"), jni_sig!("I"))?.i()?;
     config.node_id = (node >= 0).then_some(NodeId(node));

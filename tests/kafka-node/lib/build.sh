@@ -11,7 +11,7 @@ build_kraftlog() {
     bridge=$target/debug/examples
 }
 
-optimize_bridge() { # PROFILE: sets bridge, which the caller has made local
+build_bridge_with_profile() { # PROFILE: sets bridge, which the caller has made local
     (cd "$root" && cargo build --locked --quiet --profile "$1" -p kraftlog-kafka-node --examples) ||
         { why="cargo cannot build the bridge"; return 1; }
     bridge=$target/$1/examples
@@ -21,7 +21,7 @@ build_adapter() { # sets test_jars, and classes to a folder with one folder for 
     test_jars=$here/target/jars/tests-$version-$(checksum "$adapter/pom.xml")
     [ -d "$test_jars" ] || fetch_jars "$test_jars" "$adapter/pom.xml" || exit 1
 
-    classes=$here/target/kafka-node/$version-$(checksum "$adapter"/java/*/*.java)
+    classes=$here/target/kafka-node/$version-$(checksum "$adapter"/{pom.xml,java/*/*.java,java/tests/META-INF/*/*})
     [ -d "$classes" ] || compile_adapter || exit 1
 }
 

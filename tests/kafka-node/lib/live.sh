@@ -1,12 +1,14 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: controllers are killed again and again, while a client creates topics and writes records.
 
+snapshot_received='Fully truncated the log .* after downloading snapshot'
 truncations_min=5
-received_min=2
+# More than a segment gets in its five seconds.
+segment_records_max=200
 
 live_quorum() {
     local bridge id round kills=${KILLS:-50} voters=(1 2 3)
-    optimize_bridge crash && format_quorum || return 1
+    build_bridge_with_profile crash && format_quorum || return 1
 
     for id in "${voters[@]}"; do start_controller "$id" engine; done
     start_node "$broker" "$cluster/$broker.properties"
@@ -63,11 +65,12 @@ kill_and_restart() { # ROUND
     wait_controller "$victim"
 }
 
-# The leader appends at least twice in a second. While its followers are stopped, they get only the first of these batches.
+# A stopped follower has one open fetch, so it gets one more batch. Later batches stay only on the leader.
 kill_diverged_leader() {
     local id
     for id in $(followers); do signal_node "$id" STOP; done
     sleep 2
+    all_are_running || return 1
 
     kill_node "$leader"
     for id in $(followers); do signal_node "$id" CONT; done
@@ -77,7 +80,7 @@ kill_diverged_leader() {
 # Node 4 begins with a snapshot of the leader. Node 1 stays as an observer, and so must also get all topics.
 replace_voter() {
     start_controller 4 engine
-    wait_controller 4 || return 1
+    wait_controller 4 && wait_log 4 "$snapshot_received" || return 1
 
     wait_for "the new voter" change_voters 'already part of' --command-config "$cluster/4.properties" add-controller || return 1
     wait_for "the removal of a voter" change_voters 'VoterNotFound' remove-controller -i 1 -d "$(directory_id 1)" || return 1
@@ -95,7 +98,7 @@ fall_behind() {
     local away last id
     wait_for_progress || return 1
     away=$(followers | head -1)
-    stop_node "$away" || return 1
+    kill_node "$away"
 
     last=$(basename -a "$cluster/$away"/__cluster_metadata-0/*.log | tail -1)
     for id in "${voters[@]}"; do
@@ -103,40 +106,45 @@ fall_behind() {
     done
 
     start_controller "$away" engine
-    wait_controller "$away"
+    wait_controller "$away" && wait_log "$away" "$snapshot_received"
 }
 
 starts_far_after() { # ID OFFSET: by more than the records of one segment
     local segments=("$cluster/$1"/__cluster_metadata-0/*.log) first
     first=$(basename "${segments[0]}" .log)
-    ((10#$first > 10#$2 + 200))
+    ((10#$first > 10#$2 + segment_records_max))
 }
 
 stop_cluster() {
     local id
     client "$cluster/stable.log" "${address[$broker]}" stable-leader 5 && all_are_running || return 1
-    for id in "$broker" 1 2 3 4; do stop_node "$id" || return 1; done
-}
-
-judge_cluster() {
-    local id truncations received
     engine_was_quiet "$cluster"/start-*.log || return 1
     has_no 'Encountered .* fault' "$cluster"/start-*.log "$cluster/$broker.log" || return 1
 
+    for id in "$broker" 1 2 3 4; do stop_node "$id" || return 1; done
+    # Kafka closes the log before it ends the thread that writes snapshots.
+    engine_was_quiet <(grep -v "$thrown Closed" "$cluster"/start-*.log)
+}
+
+judge_cluster() {
+    local id truncations received leaderships written
     for id in 1 2 3 4 "$broker"; do has_all_topics "$id" || return 1; done
 
     where=$cluster/verify.log why="verify does not call the directories sound"
     "$kraftlog" verify --deep "$cluster"/[1-4] >"$where" 2>&1 && grep -qx 'Verdict: sound' "$where" || return 1
 
     truncations=$(count_on_engine 'kraftlog removed diverged records')
-    received=$(count_on_engine 'Fully truncated the log .* after downloading snapshot')
+    received=$(count_on_engine "$snapshot_received")
+    leaderships=$(count_on_engine 'Becoming the active controller')
+    written=$(count_on_engine 'Successfully wrote snapshot')
+
     said="$kills kills, $changes_of_log changes between the two logs, one voter added and one removed; on the engine: "
-    said+="$(count_on_engine 'Becoming the active controller') leaderships, $truncations diverged logs truncated, "
-    said+="$(count_on_engine 'Successfully wrote snapshot') snapshots written, $received received; "
+    said+="$leaderships leaderships, $truncations diverged logs truncated, "
+    said+="$written snapshots written, $received received; "
     said+="each node has all $(topic_count) topics, the broker has all records, and verify says sound"
 
-    where=$cluster why="too few truncations or received snapshots: $said"
-    ((truncations >= truncations_min && received >= received_min))
+    where=$cluster why="too little has happened: $said"
+    ((truncations >= truncations_min && leaderships > 0 && written > 0 && changes_of_log > 0))
 }
 
 has_all_topics() { # ID

@@ -1,6 +1,10 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # Variables are shared with the other files of ../run.
 # Sourced by ../run: the cases that are one Java program.
 
+# What the bridge prints for an exception, and Rust for a panic.
+thrown='kraftlog throws'
+panicked='panicked at'
+
 on_backend() { # BACKEND FUNCTION [ARGUMENT]...
     local -x KRAFTLOG_IO=$1
     if ! program tests PanicCheck; then
@@ -29,30 +33,36 @@ program() { # tests|tools CLASS [ARGUMENT]...: sets output to the file of its ou
 
 has_no() { # PATTERN FILE...
     local found
-    found=$(grep -EHm1 "$@") || return 0
+    found=$(grep -EHm1 "$@" 2>&1)
+    [ $? -ne 1 ] || return 0
     why=$(head -1 <<<"$found" | cut -c1-600)
     return 1
 }
 
 # Kafka catches some exceptions, and a panic on a thread of the engine reaches no caller.
-engine_was_quiet() { has_no 'kraftlog throws|panicked at' "$@"; } # FILE...
+engine_was_quiet() { has_no "$thrown|$panicked" "$@"; } # FILE...
 
-panic_is_exception() { program tests PanicCheck; }
+panic_is_exception() {
+    program tests PanicCheck || return 1
 
-unit_tests() { program tests Suite "$adapter/expected-failures.txt" && has_no 'panicked at' "$where"; }
+    why="the texts that the other cases search were not printed"
+    grep -q "$thrown" "$where" && grep -q "$panicked" "$where"
+}
+
+unit_tests() { program tests Suite "$adapter/expected-failures.txt" && has_no "$panicked" "$where"; }
 
 lost_election() { program tests Simulation lost-election && engine_was_quiet "$where"; }
 
 simulation() { # real|power-cuts
     local bridge seeds=${SEEDS:-1..3} jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
-    optimize_bridge crash || return 1
+    build_bridge_with_profile crash || return 1
 
     program tests Simulation "$1" "${seeds%..*}" "${seeds#*..}" && engine_was_quiet "$where"
 }
 
-mistake_is_found() { # ENDING of the files that are not synced
+mistake_is_found() { # ENDING PATTERN: of the files that are not synced, and of the failure
     local bridge loss
-    optimize_bridge crash || return 1
+    build_bridge_with_profile crash || return 1
 
     if program tests Simulation power-cuts 1 3 "$1"; then
         why="the simulation passes without the syncs of *$1"
@@ -60,13 +70,13 @@ mistake_is_found() { # ENDING of the files that are not synced
     fi
 
     # The next open may notice the loss before the simulation does.
-    loss=$(grep -Em1 ' fails with seed .*(a restart has lost|/node/__cluster_metadata-0)' "$output") || return 1
+    loss=$(grep -Em1 " fails with seed .*($2)" "$output") && has_no "$panicked" "$where" || return 1
     said="only $said; $(cut -c1-200 <<<"$loss")"
 }
 
 latency() {
     local bridge jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)
-    optimize_bridge release || return 1
+    build_bridge_with_profile release || return 1
 
     program tools CommitLatency && engine_was_quiet "$where"
 }

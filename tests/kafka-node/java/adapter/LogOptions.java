@@ -7,14 +7,14 @@ import java.util.Objects;
 
 /** The values of `LogConfig` that Kafka decides; `bridge/open.rs` reads the fields. A negative retention is none. */
 public record LogOptions(
-    int nodeId, boolean hasMetadata, long segmentBytes, long segmentMs, long batchBytes, long retentionBytes, long retentionMs
+    int nodeId, boolean checkRecords, long segmentBytes, long segmentMs, long batchBytes, long retentionBytes, long retentionMs
 ) {
     public static final int NO_NODE_ID = -1;
 
-    public static LogOptions of(int nodeId, boolean hasMetadata, MetadataLogConfig config) {
+    public static LogOptions of(int nodeId, boolean checkRecords, MetadataLogConfig config) {
         int segmentBytes = Objects.requireNonNullElse(config.internalSegmentBytes(), config.logSegmentBytes());
 
-        return new LogOptions(nodeId, hasMetadata, segmentBytes, config.logSegmentMillis(), config.internalMaxBatchSizeInBytes(),
+        return new LogOptions(nodeId, checkRecords, segmentBytes, config.logSegmentMillis(), config.internalMaxBatchSizeInBytes(),
             config.retentionMaxBytes(), config.retentionMillis());
     }
 

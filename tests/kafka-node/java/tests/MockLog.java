@@ -71,7 +71,9 @@ public class MockLog extends TestLog {
     public void flush(boolean force) {
         super.flush(force);
         hasFlushed = true;
-        flushedEnd = durableEnd();
+        flushedEnd = endOffset().offset();
+
+        Assertions.assertEquals(flushedEnd, durableEnd(), "flush has returned before the sync");
     }
 
     public long firstUnflushedOffset() {

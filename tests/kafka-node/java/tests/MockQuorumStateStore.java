@@ -3,7 +3,9 @@ package org.apache.kafka.raft;
 import kraftlog.EngineVotes;
 import kraftlog.LogOptions;
 import kraftlog.TestStorages;
+import org.apache.kafka.raft.generated.QuorumStateData;
 import org.apache.kafka.server.common.KRaftVersion;
+import org.junit.jupiter.api.Assertions;
 
 import java.nio.file.Path;
 import java.util.Optional;
@@ -14,11 +16,17 @@ import java.util.Optional;
  */
 public final class MockQuorumStateStore implements QuorumStateStore {
     private static MockQuorumStateStore newest;
+    private static int keptLeaders;
 
     private EngineVotes votes;
 
     public MockQuorumStateStore() {
         newest = this;
+    }
+
+    /** How often the engine has kept a leader that Kafka's state did not name. */
+    public static int keptLeaders() {
+        return keptLeaders;
     }
 
     static void connectNewest(EngineVotes votes) {
@@ -35,6 +43,14 @@ public final class MockQuorumStateStore implements QuorumStateStore {
     @Override
     public void writeElectionState(ElectionState state, KRaftVersion version) {
         votes().writeElectionState(state, version);
+
+        QuorumStateData given = state.toQuorumStateData(version.quorumStateVersion());
+        ElectionState stored = readElectionState().orElseThrow();
+        if (stored.hasLeader() && !state.hasLeader()) {
+            given.setLeaderId(stored.leaderId());
+            keptLeaders++;
+        }
+        Assertions.assertEquals(ElectionState.fromQuorumStateData(given), stored, "the engine has stored another vote");
     }
 
     @Override

@@ -1,6 +1,8 @@
 package kraftlog;
 
+import org.apache.kafka.raft.MockQuorumStateStore;
 import org.apache.kafka.raft.RaftEventSimulationTest;
+import org.junit.jupiter.api.Assertions;
 import org.mockito.Mockito;
 
 import java.lang.reflect.InvocationTargetException;
@@ -47,12 +49,17 @@ public final class Simulation {
             default -> throw new IllegalArgumentException("unknown mode " + args[0]);
         };
 
+        TestStorages.requireNodeIds();
         int passed = 0;
         for (Run run : runs) {
             if (args[0].equals("power-cuts")) {
                 TestStorages.simulate(run.seed, args.length > 3 ? args[3] : "");
             }
             passed += passes(run) ? 1 : 0;
+        }
+
+        if (args[0].equals("lost-election") && passed == runs.size()) {
+            Assertions.assertTrue(MockQuorumStateStore.keptLeaders() >= passed, "no loser restarts with these seeds; find new ones");
         }
 
         System.out.printf("%d of %d runs pass%n", passed, runs.size());

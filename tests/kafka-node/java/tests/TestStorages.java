@@ -1,6 +1,7 @@
 package kraftlog;
 
 import org.apache.kafka.common.utils.Utils;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
@@ -18,6 +19,7 @@ public final class TestStorages implements AfterTestExecutionCallback {
     private static final List<Storage> STORAGES = new ArrayList<>();
     private static final List<Path> TEMPORARY_DIRS = new ArrayList<>();
     private static Function<LogOptions, Storage> opener = options -> new RealDisk(temporaryDir(), false, options);
+    private static boolean needsNodeIds;
 
     /** JUnit calls this before a test removes its directory. */
     @Override
@@ -26,11 +28,16 @@ public final class TestStorages implements AfterTestExecutionCallback {
     }
 
     public static Storage openNew(int nodeId) {
+        Assertions.assertFalse(needsNodeIds && nodeId == LogOptions.NO_NODE_ID, "a log without a node id has fewer checks");
         return keep(opener.apply(LogOptions.withoutLimits(nodeId)));
     }
 
     public static Storage openIn(Path dir, LogOptions options) {
         return keep(new RealDisk(dir, false, options));
+    }
+
+    static void requireNodeIds() {
+        needsNodeIds = true;
     }
 
     /** From now on, new logs are on simulated disks. */
