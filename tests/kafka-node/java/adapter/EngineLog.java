@@ -219,11 +219,11 @@ public class EngineLog implements RaftLog {
         return handle == Bridge.NO_HANDLE ? Optional.empty() : Optional.of(handle);
     }
 
-    static byte[] bytesOf(Records records) {
+    protected static byte[] bytesOf(Records records) {
         return Utils.toArray(((MemoryRecords) records).buffer());
     }
 
-    static MemoryRecords recordsOf(byte[] bytes) {
+    protected static MemoryRecords recordsOf(byte[] bytes) {
         return MemoryRecords.readableRecords(ByteBuffer.wrap(bytes));
     }
 

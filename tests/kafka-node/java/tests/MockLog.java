@@ -54,7 +54,9 @@ public class MockLog extends TestLog {
         for (int count = 0; count < READ_BATCHES_MAX && batches.hasNext(); count++) {
             bytes += batches.next().sizeInBytes();
         }
-        return new LogFetchInfo(all.records.slice(0, bytes), all.startOffsetMetadata);
+
+        // A copy, because the simulation keeps many answers, and a slice would keep all that was read.
+        return new LogFetchInfo(recordsOf(bytesOf(all.records.slice(0, bytes))), all.startOffsetMetadata);
     }
 
     /** The engine ignores a value below its high watermark or above its end. Kafka's client must never give one. */
