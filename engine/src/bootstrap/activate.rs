@@ -5,11 +5,15 @@
 //! 4.4.0 cannot start on such a log.
 
 use super::cluster_id::{ClusterIdError, same_cluster};
-use super::find::{Bootstrap, BootstrapError, feature_level};
+use super::error::BootstrapError;
+use super::find::{Bootstrap, BootstrapSource, Found, feature_level};
 use super::replayed::ReplayedState;
-use super::writes::{BootstrapTooLarge, bootstrap_writes, value};
+use super::stream::Stream;
+use super::summary::{ELIGIBLE_LEADER_REPLICAS, Summary};
+use super::writes::{BootstrapTooLarge, Packer, abort_record, value};
 use crate::lane::shared::order::Order;
 use crate::log::handle::MetadataLog;
+use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset};
@@ -17,15 +21,17 @@ use crate::values::outcome::append::AppendError;
 use crate::values::outcome::read::{Isolation, ReadError};
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::features::MetadataVersion;
-use kraftlog_codecs::metadata::{AbortTransactionRecord, ConfigRecord};
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::uuid::Uuid;
+use std::collections::VecDeque;
 use std::fmt;
 
-const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 /// `ConfigResource.Type.BROKER` in Kafka.
 pub(crate) const BROKER_RESOURCE: i8 = 4;
 /// The length of one read from the beginning of the log.
 const READ_BYTES_MAX: usize = 64 << 10;
+/// A bootstrap waits for the disk while more bytes than this are not durable. It is what one sync takes by default.
+const PENDING_BYTES_MAX: usize = 8 << 20;
 
 /// The first writes of a new leader.
 #[derive(Clone, PartialEq, Eq)]
@@ -114,11 +120,32 @@ pub fn activate(
     if replayed.metadata_version().is_some() {
         return abort_open_transaction(replayed);
     }
-    let version = bootstrap.metadata_version();
+
+    let Plan { packer, added, message } =
+        plan(replayed, bootstrap.source(), bootstrap.summary(), min_insync_replicas)?;
+    let writes = packer.pack_all(bootstrap.records().iter().chain(&added));
+    Ok(Activation { writes, message, bootstraps: true })
+}
+
+/// How the bootstrap records are written.
+struct Plan {
+    packer: Packer,
+    /// The record that the leader adds after them.
+    added: Option<Vec<u8>>,
+    message: String,
+}
+
+fn plan(
+    replayed: &ReplayedState,
+    source: &BootstrapSource,
+    summary: &Summary,
+    min_insync_replicas: i32,
+) -> Result<Plan, ActivationError> {
+    let version = summary.metadata_version;
     if !version.is_supported() {
         return Err(ActivationError::UnsupportedMetadataVersion {
             level: version.0,
-            source_name: bootstrap.source().to_string(),
+            source_name: source.to_string(),
             lowest: MetadataVersion::MINIMUM.0,
             highest: MetadataVersion::LATEST_TESTING.0,
         });
@@ -129,32 +156,32 @@ pub fn activate(
     {
         return Err(ActivationError::PartialBootstrapWithoutSupport { offset, version });
     }
-    match (bootstrap.cluster_id(), replayed.cluster_id_in_any_record()) {
+    match (summary.cluster_id.as_deref(), replayed.cluster_id_in_any_record()) {
         (None, _) if version.has_cluster_id_record() => {
             return Err(ClusterIdError::Missing { version }.into());
         }
         (Some(id), Some(in_log)) => same_cluster(id, in_log)?,
         _ => {}
     }
-    let records = records_of_leader(bootstrap.records(), min_insync_replicas);
-    let mut writes = bootstrap_writes(&records, version)?;
-    if open.is_some() {
-        // Kafka puts this record into the batch of the Begin record. So does this code, if the batch has
-        // enough space.
-        match writes.first_mut() {
-            Some(first) if first.len() < super::writes::WRITE_RECORDS_MAX && is_small(first) => {
-                first.insert(0, abort_record());
-            }
-            _ => writes.insert(0, vec![abort_record()]),
-        }
+
+    let added = summary.has_eligible_leaders.then(|| min_insync_replicas_record(min_insync_replicas));
+    let mut sizes = summary.sizes.clone();
+    if let Some(record) = &added {
+        sizes.add(record);
     }
-    let message = bootstrap_message(bootstrap, open);
+
+    let mut packer = Packer::new(sizes, version, Some(summary.version_at))?;
+    if open.is_some() {
+        packer.abort_first();
+    }
+
+    let message = bootstrap_message(source, summary, open);
     tracing::warn!("{message}");
-    Ok(Activation { writes, message, bootstraps: true })
+    Ok(Plan { packer, added, message })
 }
 
-fn bootstrap_message(bootstrap: &Bootstrap, open: Option<Offset>) -> String {
-    let (count, version) = (bootstrap.records().len(), bootstrap.metadata_version());
+fn bootstrap_message(source: &BootstrapSource, summary: &Summary, open: Option<Offset>) -> String {
+    let (count, version) = (summary.sizes.records(), summary.metadata_version);
     let writes = match open {
         Some(offset) => format!(
             "Aborting partial bootstrap records transaction at offset {offset}. Re-appending {count} bootstrap \
@@ -167,8 +194,7 @@ fn bootstrap_message(bootstrap: &Bootstrap, open: Option<Offset>) -> String {
     };
     format!(
         "Performing controller activation. The metadata log appears to be empty. {writes} at metadata.version \
-         {version} from bootstrap source '{}'.",
-        bootstrap.source()
+         {version} from bootstrap source '{source}'."
     )
 }
 
@@ -209,17 +235,6 @@ fn min_insync_replicas_record(min_insync_replicas: i32) -> Vec<u8> {
     value(record.into())
 }
 
-fn abort_record() -> Vec<u8> {
-    let record =
-        AbortTransactionRecord { reason: Some("Controller failover"), ..AbortTransactionRecord::default() };
-    value(record.into())
-}
-
-/// Returns true if one more small record certainly fits into the batch.
-fn is_small(batch: &[Vec<u8>]) -> bool {
-    batch.iter().map(Vec::len).sum::<usize>() < (1 << 20)
-}
-
 /// The result of [`MetadataLog::activate`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -249,7 +264,8 @@ pub enum ActivateError {
     /// The log could not be read. Nothing was appended.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The bootstrap records were not found. Nothing was appended.
+    /// The bootstrap records were not found. Nothing was appended, unless their file failed or changed after it was checked. Then the
+    /// next leader aborts the earlier batches and writes all again.
     #[error(transparent)]
     Bootstrap(#[from] BootstrapError),
     /// The leader cannot become active. Nothing was appended.
@@ -284,6 +300,8 @@ impl MetadataLog {
     /// Call it when the leader change record is committed and `replayed` has all records before it. On
     /// return, the writes are durable, but not yet committed.
     ///
+    /// The file is read twice: first to check every record, then to append. Only a few batches are in memory at a time.
+    ///
     /// If the metadata.version of the bootstrap records needs the cluster id in the log, the leader writes
     /// [`LogConfig::cluster_id`](crate::LogConfig::cluster_id). A leader that does not know its cluster uses the id in the
     /// bootstrap records or in any ClusterIdRecord of the log. Only if there is none, it creates one. It must not store this id
@@ -303,44 +321,66 @@ impl MetadataLog {
         min_insync_replicas: i32,
     ) -> Result<Activated, ActivateError> {
         // A log that has a metadata.version does not need the files, which may be damaged.
-        let (activation, mut end) = if replayed.metadata_version().is_some() {
+        if replayed.metadata_version().is_some() {
             let end = self.check_replayed(replayed.end()).await?;
-            (abort_open_transaction(replayed)?, end)
-        } else {
-            // The log has little more than the records of interrupted activations.
-            let (replayed, end) = self.replay_before_bootstrap().await?;
-            let found = Bootstrap::find_in(self.rt(), self.path()).await?;
-            let bootstrap = self.add_cluster_id(found, &replayed).map_err(ActivationError::from)?;
-            (activate(&replayed, &bootstrap, min_insync_replicas)?, end)
-        };
-        let mut end_offset = self.end_offset();
-        let mut tickets = Vec::with_capacity(activation.writes.len());
-        let mut queued = Ok(());
-        for records in &activation.writes {
-            // Another call may have queued its records meanwhile, for example one that was dropped. A second Begin or Abort
-            // record would make the log unreadable.
-            let follows = |order: &Order| match order.next == end {
-                true => Ok(()),
-                false => Err(ActivateError::NotReplayed { offset: end }),
+            let Activation { writes, message, .. } = abort_open_transaction(replayed)?;
+
+            let end_offset = match writes.as_slice() {
+                [] => self.end_offset(),
+                [abort] => self.append_records_if(epoch, abort, follows(end)).await?.durable().await?.end(),
+                _ => unreachable!("an abort is one batch, not {}", writes.len()),
             };
-            match self.append_records_if(epoch, records, follows).await {
-                Ok(ticket) => {
-                    end = ticket.appended.end();
-                    tickets.push(ticket);
-                }
-                Err(error) => {
-                    queued = Err(error);
-                    break;
-                }
-            }
+            return Ok(Activated { message, end_offset, bootstrapped: false });
         }
 
+        // The log has little more than the records of interrupted activations.
+        let (replayed, end) = self.replay_before_bootstrap().await?;
+        let mut found = Found::in_dir(&**self.rt(), self.path()).await?;
+        self.add_cluster_id(&mut found, &replayed).map_err(ActivationError::from)?;
+
+        let Plan { packer, added, message } =
+            plan(&replayed, &found.source, &found.summary, min_insync_replicas)?;
+        found.added.extend(added);
+        let batches = Stream::start(&**self.rt(), self.path(), found.file, found.added, packer)?;
+
+        let end_offset = self.append_bootstrap(epoch, end, batches).await?;
+        Ok(Activated { message, end_offset, bootstrapped: true })
+    }
+
+    /// Appends the batches from the offset `end` on. Returns their end when all are durable.
+    async fn append_bootstrap(
+        &self,
+        epoch: Epoch,
+        mut end: Offset,
+        mut batches: Stream,
+    ) -> Result<Offset, ActivateError> {
+        let mut pending: VecDeque<(Ticket, usize)> = VecDeque::new();
+
+        let queued = loop {
+            let batch = match batches.next().await {
+                Ok(Some(batch)) => batch,
+                Ok(None) => break Ok(end),
+                Err(error) => break Err(error.into()),
+            };
+            let ticket = match self.append_records_if(epoch, batch.iter(), follows(end)).await {
+                Ok(ticket) => ticket,
+                Err(error) => break Err(error),
+            };
+            end = ticket.appended.end();
+            pending.push_back((ticket, batch.bytes()));
+
+            while pending.iter().map(|(_, bytes)| bytes).sum::<usize>() > PENDING_BYTES_MAX
+                && let Some((oldest, _)) = pending.pop_front()
+            {
+                oldest.durable().await?;
+            }
+        };
+
         // A failed write, as on a full disk, takes its offsets back. Its error is then the cause of a later refusal.
-        for ticket in tickets {
-            end_offset = ticket.durable().await?.end();
+        for (ticket, _) in pending {
+            ticket.durable().await?;
         }
-        queued?;
-        Ok(Activated { message: activation.message, end_offset, bootstrapped: activation.bootstraps })
+        queued
     }
 
     /// Refuses a log with metadata records at or after `offset`: if the loader has not seen them, it may miss an open
@@ -364,18 +404,16 @@ impl MetadataLog {
     }
 
     /// Adds the cluster id to the bootstrap records, if they need it.
-    fn add_cluster_id(
-        &self,
-        bootstrap: Bootstrap,
-        replayed: &ReplayedState,
-    ) -> Result<Bootstrap, ClusterIdError> {
-        if !bootstrap.metadata_version().has_cluster_id_record() {
-            return Ok(bootstrap);
+    fn add_cluster_id(&self, found: &mut Found, replayed: &ReplayedState) -> Result<(), ClusterIdError> {
+        if !found.summary.metadata_version.has_cluster_id_record() {
+            return Ok(());
         }
+
         let own = self.shared().config.cluster_id.as_deref();
-        let known = own.or(bootstrap.cluster_id()).or(replayed.cluster_id_in_any_record());
+        let known = own.or(found.summary.cluster_id.as_deref()).or(replayed.cluster_id_in_any_record());
         let id = known.map_or_else(|| Uuid::random(|| self.rt().random()).to_string(), str::to_owned);
-        bootstrap.with_cluster_id(&id)
+        found.added.extend(found.summary.add_cluster_id(&id)?);
+        Ok(())
     }
 
     /// Replays the log, which must not have a metadata.version: a second bootstrap after it would reset the cluster's
@@ -428,6 +466,12 @@ impl MetadataLog {
         let rt = std::sync::Arc::clone(self.rt());
         block_on(&*rt, self.activate(epoch, replayed, min_insync_replicas))
     }
+}
+
+/// Allows an append only at the offset `end`. Another call may have queued its records meanwhile, for example one that was dropped. A
+/// second Begin or Abort record would make the log unreadable.
+fn follows(end: Offset) -> impl FnOnce(&Order) -> Result<(), ActivateError> {
+    move |order| if order.next == end { Ok(()) } else { Err(ActivateError::NotReplayed { offset: end }) }
 }
 
 #[cfg(test)]

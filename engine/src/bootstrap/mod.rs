@@ -12,21 +12,26 @@
 
 mod activate;
 mod cluster_id;
+mod error;
+mod file;
 mod find;
 mod kafka_split;
 mod replayed;
+mod stream;
+mod summary;
 mod upgrade;
 mod writes;
 
 #[cfg(feature = "image")]
 pub(crate) use activate::BROKER_RESOURCE;
 pub(crate) use activate::records_of_leader;
-pub(crate) use find::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
+pub(crate) use file::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
 pub(crate) use kafka_split::{arrange_for_kafka, check_kafka_limits};
 
 pub use activate::{ActivateError, Activated, Activation, ActivationError, activate};
 pub use cluster_id::ClusterIdError;
-pub use find::{Bootstrap, BootstrapError, BootstrapSource, BootstrapWarning, FileFault};
+pub use error::{BootstrapError, FileFault};
+pub use find::{Bootstrap, BootstrapSource, BootstrapWarning};
 pub use kafka_split::KafkaLimit;
 #[allow(deprecated, reason = "for programs of earlier releases")]
 pub use replayed::TransactionOrderError;

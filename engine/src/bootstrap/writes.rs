@@ -9,8 +9,11 @@
 
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, HEADER_BYTES, data_record_bytes};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord};
-use std::slice;
+use kraftlog_codecs::metadata::{
+    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord,
+};
+use std::collections::VecDeque;
+use std::ops::Range;
 
 /// The maximum number of records in one batch. A Kafka controller has the same limit.
 pub const WRITE_RECORDS_MAX: usize = 10_000;
@@ -56,41 +59,27 @@ pub fn bootstrap_writes(
     records: &[Vec<u8>],
     version: MetadataVersion,
 ) -> Result<Vec<Vec<Vec<u8>>>, BootstrapTooLarge> {
-    for (number, record) in records.iter().enumerate() {
-        let bytes = batch_bytes(0, slice::from_ref(record));
-        if bytes > BATCH_BYTES_MAX {
-            return Err(BootstrapTooLarge::Record { record: number, bytes });
-        }
-    }
     if records.is_empty() {
         return Ok(Vec::new());
     }
-    if !version.has_transactions() {
-        if fits(records) {
-            return Ok(vec![records.to_vec()]);
-        }
-        let bytes = batch_bytes(0, records);
-        return Err(BootstrapTooLarge::Atomic { records: records.len(), bytes, version });
-    }
-    let complete = transaction(records);
-    if fits(&complete) {
-        return Ok(vec![complete]);
-    }
+
+    let mut sizes = Sizes::default();
+    records.iter().for_each(|record| sizes.add(record));
 
     // If there are several, the last one counts, as in Kafka.
     let version_at = records.iter().rposition(|record| sets_version(record));
-    let mut packer = Packer::default();
-    packer.add(vec![begin()]);
-    for (_, record) in records.iter().enumerate().filter(|(at, _)| Some(*at) != version_at) {
-        packer.add(vec![record.clone()]);
-    }
-    packer.add(version_at.map(|at| records[at].clone()).into_iter().chain([end()]).collect());
-    Ok(packer.batches)
+    Ok(Packer::new(sizes, version, version_at)?.pack_all(records))
 }
 
 /// Returns the records between a Begin and an End record.
 pub(super) fn transaction(records: &[Vec<u8>]) -> Vec<Vec<u8>> {
     [&[begin()], records, &[end()]].concat()
+}
+
+pub(super) fn abort_record() -> Vec<u8> {
+    let record =
+        AbortTransactionRecord { reason: Some("Controller failover"), ..AbortTransactionRecord::default() };
+    value(record.into())
 }
 
 fn begin() -> Vec<u8> {
@@ -123,36 +112,184 @@ pub(super) fn batch_bytes(first: usize, records: &[Vec<u8>]) -> usize {
     HEADER_BYTES + records_bytes(first, records)
 }
 
-fn records_bytes(first: usize, records: &[Vec<u8>]) -> usize {
-    let delta = |at: usize| i32::try_from(first + at).unwrap_or(i32::MAX);
-    records.iter().enumerate().map(|(at, record)| data_record_bytes(delta(at), record.len())).sum()
+fn records_bytes(first: usize, records: &[impl AsRef<[u8]>]) -> usize {
+    (first..).zip(records).map(|(index, record)| record_bytes(index, record.as_ref())).sum()
 }
 
-fn fits(records: &[Vec<u8>]) -> bool {
-    records.len() <= WRITE_RECORDS_MAX && batch_bytes(0, records) <= BATCH_BYTES_MAX
+/// Returns the size of a record at this index of a batch.
+fn record_bytes(index: usize, record: &[u8]) -> usize {
+    data_record_bytes(i32::try_from(index).unwrap_or(i32::MAX), record.len())
 }
 
-/// Fills one batch after the other.
-#[derive(Default)]
-struct Packer {
-    batches: Vec<Vec<Vec<u8>>>,
-    /// The size of the last batch.
+/// Returns true if one batch can have this number of records with this total size.
+fn fits(records: usize, bytes: usize) -> bool {
+    records <= WRITE_RECORDS_MAX && HEADER_BYTES + bytes <= BATCH_BYTES_MAX
+}
+
+/// The sizes of all records, which a [`Packer`] needs before it gets the first one.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(super) struct Sizes {
+    records: usize,
+    /// Their size in one batch.
     bytes: usize,
+    /// Their size after a Begin record, where each one has a higher offset.
+    bytes_after_begin: usize,
+    /// The first record that fits into no batch.
+    too_large: Option<BootstrapTooLarge>,
+}
+
+impl Sizes {
+    pub(super) fn add(&mut self, record: &[u8]) {
+        let bytes = HEADER_BYTES + record_bytes(0, record);
+        if bytes > BATCH_BYTES_MAX && self.too_large.is_none() {
+            self.too_large = Some(BootstrapTooLarge::Record { record: self.records, bytes });
+        }
+
+        self.bytes += record_bytes(self.records, record);
+        self.bytes_after_begin += record_bytes(self.records + 1, record);
+        self.records += 1;
+    }
+
+    pub(super) fn records(&self) -> usize {
+        self.records
+    }
+}
+
+/// The encoded records of one batch, in one buffer.
+#[derive(Default)]
+pub(super) struct RecordList {
+    values: Vec<u8>,
+    ranges: Vec<Range<usize>>,
+}
+
+impl RecordList {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &[u8]> + Send {
+        self.ranges.iter().map(|range| &self.values[range.clone()])
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.values.len()
+    }
+
+    fn len(&self) -> usize {
+        self.ranges.len()
+    }
+
+    fn insert(&mut self, index: usize, record: &[u8]) {
+        let start = self.values.len();
+        self.values.extend_from_slice(record);
+        self.ranges.insert(index, start..self.values.len());
+    }
+}
+
+/// Fills one batch after the other. It must get exactly the records whose sizes it was given.
+#[derive(Default)]
+pub(super) struct Packer {
+    full: VecDeque<RecordList>,
+    open: RecordList,
+    /// The size of the records in the open batch.
+    open_bytes: usize,
+    records_added: usize,
+    records_expected: usize,
+    /// The index of the record that moves to the last batch.
+    moved: Option<usize>,
+    /// The records at the end, which must be in one batch.
+    last: Vec<Vec<u8>>,
+    must_abort: bool,
 }
 
 impl Packer {
+    /// `version_at` is the index of the record that sets `version`.
+    pub(super) fn new(
+        sizes: Sizes,
+        version: MetadataVersion,
+        version_at: Option<usize>,
+    ) -> Result<Packer, BootstrapTooLarge> {
+        let Sizes { records, bytes, bytes_after_begin, too_large } = sizes;
+        if let Some(error) = too_large {
+            return Err(error);
+        }
+
+        let mut packer = Packer { records_expected: records, ..Packer::default() };
+        if version.has_transactions() {
+            let bytes = record_bytes(0, &begin()) + bytes_after_begin + record_bytes(records + 1, &end());
+            packer.moved = if fits(records + 2, bytes) { None } else { version_at };
+            packer.put(&[begin()]);
+            packer.last.push(end());
+        } else if !fits(records, bytes) {
+            return Err(BootstrapTooLarge::Atomic { records, bytes: HEADER_BYTES + bytes, version });
+        }
+        Ok(packer)
+    }
+
+    /// Puts an Abort record before all others. Call it before the first record is added.
+    pub(super) fn abort_first(&mut self) {
+        self.must_abort = true;
+    }
+
+    pub(super) fn add(&mut self, record: &[u8]) {
+        if self.moved == Some(self.records_added) {
+            self.last.insert(0, record.to_vec());
+        } else {
+            self.put(&[record]);
+        }
+        self.records_added += 1;
+    }
+
+    /// Takes the next batch, if it is complete.
+    pub(super) fn take_full(&mut self) -> Option<RecordList> {
+        self.full.pop_front()
+    }
+
+    /// Returns the batches that were not taken.
+    pub(super) fn finish(mut self) -> VecDeque<RecordList> {
+        assert_eq!(self.records_added, self.records_expected, "the number of bootstrap records has changed");
+
+        let last = std::mem::take(&mut self.last);
+        self.put(&last);
+        self.close_batch();
+        self.full
+    }
+
+    /// Returns all batches at once.
+    pub(super) fn pack_all<'a>(
+        mut self,
+        records: impl IntoIterator<Item = &'a Vec<u8>>,
+    ) -> Vec<Vec<Vec<u8>>> {
+        records.into_iter().for_each(|record| self.add(record));
+        self.finish().into_iter().map(|batch| batch.iter().map(<[u8]>::to_vec).collect()).collect()
+    }
+
     /// Adds records that must be in the same batch.
-    fn add(&mut self, together: Vec<Vec<u8>>) {
-        if let Some(last) = self.batches.last_mut() {
-            let bytes = self.bytes + records_bytes(last.len(), &together);
-            if last.len() + together.len() <= WRITE_RECORDS_MAX && bytes <= BATCH_BYTES_MAX {
-                last.extend(together);
-                self.bytes = bytes;
-                return;
+    fn put(&mut self, together: &[impl AsRef<[u8]>]) {
+        self.open_bytes += records_bytes(self.open.len(), together);
+        if !fits(self.open.len() + together.len(), self.open_bytes) {
+            // The next batch probably has the same size.
+            let bytes = self.open.bytes();
+            self.close_batch();
+            self.open.values.reserve(bytes);
+            self.open_bytes = records_bytes(0, together);
+        }
+
+        for record in together {
+            self.open.insert(self.open.len(), record.as_ref());
+        }
+    }
+
+    fn close_batch(&mut self) {
+        let mut batch = std::mem::take(&mut self.open);
+
+        if std::mem::take(&mut self.must_abort) {
+            // Kafka puts this record into the batch of the Begin record. So does this code, if the batch certainly has space for it.
+            if batch.len() < WRITE_RECORDS_MAX && batch.bytes() < (1 << 20) {
+                batch.insert(0, &abort_record());
+            } else {
+                let mut alone = RecordList::default();
+                alone.insert(0, &abort_record());
+                self.full.push_back(alone);
             }
         }
-        self.bytes = batch_bytes(0, &together);
-        self.batches.push(together);
+        self.full.push_back(batch);
     }
 }
 

@@ -1,7 +1,9 @@
 //! `format` with many SCRAM users: what it refuses, and what the first leader writes.
 
 use crate::support::{lead, sim_node};
-use kraftlog::bootstrap::{ActivateError, BootstrapTooLarge, KafkaLimit, ReplayedState};
+use kraftlog::bootstrap::{
+    ActivateError, BootstrapError, BootstrapTooLarge, FileFault, KafkaLimit, ReplayedState,
+};
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::NodeConfig;
 use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
@@ -10,11 +12,12 @@ use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::properties::Properties;
 use kraftlog_io::sim::Latency;
-use kraftlog_io::{BackendChoice, PortableDisk, ThreadRt, rt};
+use kraftlog_io::{BackendChoice, Op, PortableDisk, ThreadRt, rt};
 use std::path::Path;
 
 /// What is in the transaction of the first leader beside the SCRAM users: Begin, 6 features, `min.insync.replicas`, End.
 const OTHERS: usize = 9;
+const ZERO_CHECKPOINT: &str = "00000000000000000000-0000000000.checkpoint";
 
 struct Place {
     root: tempfile::TempDir,
@@ -205,7 +208,6 @@ fn the_experimental_level_is_written_only_on_request() {
 // The leader was told that its state lacks records, although the disk was full.
 #[test]
 fn a_bootstrap_of_several_batches_reports_a_full_disk() {
-    const ZERO_CHECKPOINT: &str = "00000000000000000000-0000000000.checkpoint";
     let place = Place::new();
     place.format(&place.request(10_100, 5)).unwrap();
     let checkpoint = std::fs::read(place.dir().join("__cluster_metadata-0").join(ZERO_CHECKPOINT)).unwrap();
@@ -221,4 +223,34 @@ fn a_bootstrap_of_several_batches_reports_a_full_disk() {
     machine.disk().set_capacity(Some(sim_node::used_bytes(machine.disk())));
     let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
     assert!(matches!(error, ActivateError::Append(AppendError::NoSpace { .. })), "{error:?}");
+}
+
+#[test]
+fn a_checkpoint_that_changes_after_its_check_is_not_appended() {
+    let [checked, other] = [5, 6].map(|name_bytes| {
+        let place = Place::new();
+        place.format(&place.request(3, name_bytes)).unwrap();
+        std::fs::read(place.dir().join("__cluster_metadata-0").join(ZERO_CHECKPOINT)).unwrap()
+    });
+    let machine = sim_node::machine(Latency::None);
+    let path = sim_node::part(ZERO_CHECKPOINT);
+    machine.disk().write(&path, &checked).unwrap();
+    let (log, _) = machine.block_on(sim_node::try_open(&machine, LogConfig::default())).unwrap();
+    lead(&log, 1, 0);
+
+    let mut opens = 0;
+    machine.disk().on_step(move |disk, step| {
+        if step.op == Op::Open && step.path == path {
+            opens += 1;
+            if opens == 2 {
+                disk.write(&path, &other).unwrap();
+            }
+        }
+        None
+    });
+
+    let end = log.end_offset();
+    let error = log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap_err();
+    let ActivateError::Bootstrap(BootstrapError::Invalid { fault, .. }) = error else { panic!("{error:?}") };
+    assert_eq!((fault, log.end_offset()), (FileFault::Changed, end));
 }
