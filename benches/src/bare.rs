@@ -8,7 +8,7 @@ use crate::place::must;
 use kraftlog_io::buf::{PAGE_BYTES, skip_for};
 use rustix::fs::{FallocateFlags, fallocate, fsync};
 use std::fs::{File, OpenOptions};
-use std::io::Read;
+use std::io::{Read, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -130,6 +130,18 @@ fn write_paced<'a>(path: &Path, pieces: impl Iterator<Item = &'a [u8]>) {
         must(file.sync_data(), path);
         position += piece.len() as u64;
     }
+}
+
+/// Copies a file in pieces, and syncs the copy once.
+pub fn copy(from: &Path, to: &Path) {
+    let mut source = must(File::open(from), from);
+    let mut copy = create(to);
+    let mut piece = vec![0; PIECE_BYTES];
+
+    while let len @ 1.. = must(source.read(&mut piece), from) {
+        must(copy.write_all(&piece[..len]), to);
+    }
+    must(copy.sync_data(), to);
 }
 
 /// Replaces a small file: writes a temporary file, syncs it, renames it, and syncs the directory.

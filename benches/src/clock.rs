@@ -10,6 +10,8 @@ pub struct Spent {
     pub wall: Duration,
     /// CPU time of all threads of this process.
     pub cpu: Duration,
+    /// The time within which 99 of 100 operations ended, if each one was timed.
+    pub p99: Option<Duration>,
 }
 
 /// The time of the monotonic clock.
@@ -30,7 +32,27 @@ pub fn each(work: impl FnOnce() -> usize) -> Spent {
     let (cpu, from) = (cpu_time(), now());
     let operations = work() as f64;
     let (wall, cpu) = (from.elapsed(), cpu_time().saturating_sub(cpu));
-    Spent { wall: wall.div_f64(operations), cpu: cpu.div_f64(operations) }
+    Spent { wall: wall.div_f64(operations), cpu: cpu.div_f64(operations), p99: None }
+}
+
+/// What `work` took, and its result.
+pub fn once<T>(work: impl FnOnce() -> T) -> (Spent, T) {
+    let mut result = None;
+    let spent = each(|| {
+        result = Some(work());
+        1
+    });
+    (spent, result.expect("the work has run"))
+}
+
+/// A duration as the tables print it.
+pub fn shown(time: Duration) -> String {
+    let us = time.as_secs_f64() * 1e6;
+    match us {
+        ..100.0 => format!("{us:.1} us"),
+        100.0..10_000.0 => format!("{us:.0} us"),
+        _ => format!("{:.1} ms", us / 1000.0),
+    }
 }
 
 /// In this time, the log writes its zeros ahead (`PAUSE` in `engine/src/lane/log_lane/zeros.rs` is shorter), so that the other side does not

@@ -19,15 +19,23 @@ pub struct Guard {
     log: BareLog,
     block: Vec<u8>,
     last: Duration,
+    /// The time that is left for all repeated measurements.
+    repeat_time: Duration,
 }
 
 impl Guard {
     /// Creates the file in `dir` and takes the first reading.
     pub fn new(dir: &Path) -> Guard {
         let log = BareLog::create(&dir.join("guard"), Layout::Extended);
-        let mut guard = Guard { log, block: vec![0x6b; 4096], last: Duration::ZERO };
+        let mut guard =
+            Guard { log, block: vec![0x6b; 4096], last: Duration::ZERO, repeat_time: Duration::MAX };
         guard.last = guard.reading();
         guard
+    }
+
+    /// Repeats no more measurements after the repetitions have taken this time.
+    pub fn limit_repeats(&mut self, time: Duration) {
+        self.repeat_time = time;
     }
 
     /// The last reading: the median duration of one sync.
@@ -49,8 +57,9 @@ impl Guard {
     pub fn watch_until_valid<T>(&mut self, mut work: impl FnMut() -> T) -> (T, f64) {
         let mut watched = self.watch(&mut work);
         for _ in 1..TRIES {
-            if watched.1 > MOVED {
-                watched = self.watch(&mut work);
+            if watched.1 > MOVED && !self.repeat_time.is_zero() {
+                let took = clock::time(|| watched = self.watch(&mut work));
+                self.repeat_time = self.repeat_time.saturating_sub(took);
             }
         }
         watched

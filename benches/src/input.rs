@@ -13,6 +13,8 @@ const CHECKPOINT_MIB: u64 = 128;
 const PARTITIONS: u64 = 10;
 /// Number of topics in one of the [pieces](Records::pieces).
 const PIECE_TOPICS: usize = 1000;
+/// About the median size of the batches in the log of a real cluster.
+pub const SMALL_BATCH_BYTES: usize = 100;
 /// The timestamp of all batches. It is constant, so that the input does not depend on the clock.
 pub const TIMESTAMP: i64 = 1_700_000_000_000;
 
@@ -143,9 +145,9 @@ where
 /// shorter.
 ///
 /// # Panics
-/// If `bytes` is below 128 or above 8 MiB.
+/// If `bytes` is below [`SMALL_BATCH_BYTES`] or above 8 MiB.
 pub fn batch_of(bytes: usize) -> Vec<u8> {
-    assert!((128..=BATCH_BYTES_MAX).contains(&bytes), "a batch cannot have {bytes} bytes");
+    assert!((SMALL_BATCH_BYTES..=BATCH_BYTES_MAX).contains(&bytes), "a batch cannot have {bytes} bytes");
     // The names are so long that the largest batch has fewer records than Kafka's limit of 10,000.
     let name = "x".repeat((bytes / 4096).max(249));
     let mut out = Vec::with_capacity(bytes);
@@ -173,7 +175,7 @@ mod tests {
 
     #[test]
     fn batches_have_the_size_asked_for_and_are_valid() {
-        for bytes in [128, 512, 4096, 1 << 20, BATCH_BYTES_MAX] {
+        for bytes in [SMALL_BATCH_BYTES, 128, 512, 4096, 1 << 20, BATCH_BYTES_MAX] {
             let batch = batch_of(bytes);
             assert!(batch.len() <= bytes && batch.len() + 40 > bytes, "{} for {bytes}", batch.len());
             assert!(Batch::check(&batch).is_ok_and(|batch| batch.check_strict().is_ok()));

@@ -4,7 +4,8 @@
 //! - [`bare`]: the system calls; [`direct`]: appends that do not use the page cache;
 //! - [`subject`]: the log and the snapshots, used through the public API;
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
-//! - [`clients`]: many clients at the same time;
+//! - [`clients`]: many clients at the same time; [`sustained`]: appends without rests;
+//! - [`swap`], [`bootstrap`]: a new `meta.properties`, and the first transaction of a cluster;
 //! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
 //! - [`cluster`]: the snapshot and the log of a cluster with mixed topics;
 //! - [`one_thread`]: a log whose lanes run on one thread, to count instructions and allocations;
@@ -16,6 +17,7 @@
 #![forbid(unsafe_code)]
 
 pub mod bare;
+pub mod bootstrap;
 pub mod broker;
 pub mod clients;
 pub mod clock;
@@ -30,3 +32,5 @@ pub mod pairs;
 pub mod place;
 pub mod process;
 pub mod subject;
+pub mod sustained;
+pub mod swap;

@@ -68,15 +68,42 @@ pub fn in_turn(
     times
 }
 
+/// Gives each of our `sides` and the other side `rounds` turns, without rests. The side that starts changes from round to round.
+/// Returns one result for each of our sides.
+pub fn rotate<S>(
+    rounds: usize,
+    sides: &[S],
+    mut ours: impl FnMut(&S) -> Spent,
+    mut theirs: impl FnMut() -> Spent,
+) -> Vec<Pairs> {
+    let mut pairs = vec![Vec::new(); sides.len()];
+
+    for round in 0..rounds {
+        // The other side has the last place.
+        let mut turns = vec![Spent::default(); sides.len() + 1];
+        for place in (0..turns.len()).cycle().skip(round).take(turns.len()) {
+            turns[place] = sides.get(place).map_or_else(&mut theirs, &mut ours);
+        }
+
+        for (pairs, turn) in pairs.iter_mut().zip(&turns) {
+            pairs.push((*turn, turns[sides.len()]));
+        }
+    }
+    pairs.iter().map(|pairs| Pairs::of(pairs)).collect()
+}
+
+/// As [`rotate`], for two sides.
+pub fn without_rests(rounds: usize, mut ours: impl FnMut() -> Spent, theirs: impl FnMut() -> Spent) -> Pairs {
+    rotate(rounds, &[()], |()| ours(), theirs)[0]
+}
+
 impl Pairs {
     /// The medians of pairs: ours first, then theirs.
     pub fn of(times: &[(Spent, Spent)]) -> Pairs {
-        let all = |one: fn(&(Spent, Spent)) -> Duration| {
-            Duration::from_secs_f64(median(times.iter().map(|pair| one(pair).as_secs_f64()).collect()))
-        };
+        let (ours, theirs): (Vec<_>, Vec<_>) = times.iter().copied().unzip();
         Pairs {
-            ours: Spent { wall: all(|pair| pair.0.wall), cpu: all(|pair| pair.0.cpu) },
-            theirs: Spent { wall: all(|pair| pair.1.wall), cpu: all(|pair| pair.1.cpu) },
+            ours: medians(&ours),
+            theirs: medians(&theirs),
             ratio: median(
                 times.iter().map(|(ours, theirs)| ours.wall.div_duration_f64(theirs.wall)).collect(),
             ),
@@ -102,6 +129,17 @@ pub fn quantile(mut values: Vec<f64>, percent: usize) -> f64 {
     values.get(values.len() * percent / 100).copied().unwrap_or_default()
 }
 
+fn medians(turns: &[Spent]) -> Spent {
+    let of = |times: Vec<Duration>| {
+        Duration::from_secs_f64(median(times.iter().map(Duration::as_secs_f64).collect()))
+    };
+    Spent {
+        wall: of(turns.iter().map(|turn| turn.wall).collect()),
+        cpu: of(turns.iter().map(|turn| turn.cpu).collect()),
+        p99: turns.iter().map(|turn| turn.p99).collect::<Option<_>>().map(of),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -112,6 +150,19 @@ mod tests {
         assert_eq!(median(vec![2.0, 0.5, 2.0, 0.5]), 1.0);
         assert_eq!(median(vec![]), 0.0);
         assert_eq!(quantile((0..1000).map(f64::from).collect(), 99), 990.0);
+    }
+
+    #[test]
+    fn each_side_starts_one_round_and_is_compared_with_the_other_side() {
+        let order = RefCell::new(Vec::new());
+        let turn = |seconds| {
+            order.borrow_mut().push(seconds);
+            Spent { wall: Duration::from_secs(seconds), ..Spent::default() }
+        };
+
+        let pairs = rotate(3, &[1, 2], |seconds| turn(*seconds), || turn(4));
+        assert_eq!(*order.borrow(), [1, 2, 4, 2, 4, 1, 4, 1, 2]);
+        assert_eq!([pairs[0].ratio, pairs[1].ratio], [0.25, 0.5]);
     }
 
     #[test]

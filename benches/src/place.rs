@@ -24,6 +24,19 @@ pub fn fresh(default: impl Into<PathBuf>) -> TempDir {
     must(tempfile::Builder::new().prefix("kraftlog-bench-").tempdir_in(&base), &base)
 }
 
+/// Runs `work` in a new directory in `base`. Then it removes the directory durably, so that the next measurement does not pay for that.
+///
+/// # Panics
+/// On any I/O error.
+pub fn in_new_dir<T>(base: &Path, work: impl FnOnce(&Path) -> T) -> T {
+    let dir = must(tempfile::tempdir_in(base), base);
+    let result = work(dir.path());
+
+    must(dir.close(), base);
+    must(std::fs::File::open(base).and_then(|base| base.sync_all()), base);
+    result
+}
+
 /// The directory of the running program, which is in the build's target directory.
 ///
 /// # Panics

@@ -30,12 +30,25 @@ pub fn refusal(dir: &Path, choice: BackendChoice) -> Option<String> {
     })
 }
 
+/// The back ends of this machine. It prints why another one is skipped.
+pub fn available_backends(dir: &Path) -> Vec<(&'static str, BackendChoice)> {
+    let mut available = Vec::new();
+    for (name, choice) in BACKENDS {
+        match refusal(dir, choice) {
+            None => available.push((name, choice)),
+            Some(reason) => println!("{name}: skipped, {reason}"),
+        }
+    }
+    available
+}
+
 /// Number of records in one call of a snapshot writer, as in Kafka.
 const RECORDS_AT_ONCE: usize = 1024;
 /// Size of one read of the log, as in a fetch of a follower.
 const READ_BYTES: usize = 1 << 20;
 
-/// A log in its own directory, with this process as leader.
+/// A log in its own directory, with this process as leader. Clones share it.
+#[derive(Clone)]
 pub struct Subject {
     path: PathBuf,
     log: MetadataLog,
@@ -109,6 +122,11 @@ impl Subject {
     /// The log itself.
     pub fn log(&self) -> &MetadataLog {
         &self.log
+    }
+
+    /// The epoch of this leader.
+    pub fn epoch(&self) -> Epoch {
+        self.epoch
     }
 
     /// Queues a batch.

@@ -5,7 +5,9 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use allocation_counter::measure;
+use kraftlog::bootstrap::ReplayedState;
 use kraftlog::{MetadataLog, Replayed, SnapshotId};
+use kraftlog_benches::bootstrap;
 use kraftlog_benches::input::{Records, batch_of};
 use kraftlog_benches::one_thread::{EPOCH, open_log};
 use kraftlog_codecs::batch::Batch;
@@ -144,4 +146,23 @@ fn a_replay_of_the_log_allocates_for_reads_and_not_for_records() {
     node.append(&batch_of(32_000), 64);
     node.log.update_high_watermark(node.log.end_offset());
     assert_eq!(node.replay(), APPENDS * 114);
+}
+
+// The leader kept four copies of the checkpoint, with an allocation for each record.
+#[test]
+fn a_bootstrap_needs_less_memory_than_its_checkpoint_has() {
+    const USERS: usize = 400_000;
+    let (input, dir) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let (checkpoint, bytes) = bootstrap::write_checkpoint(input.path(), USERS);
+    bootstrap::link_checkpoint(&checkpoint, dir.path());
+
+    let machine = Machine::new(1);
+    let log = open_log(&machine, dir.path());
+    let counted = measure(|| {
+        machine.block_on(log.activate(EPOCH, &ReplayedState::new(), 1)).unwrap();
+    });
+
+    assert_eq!(log.durable_end().0, USERS as i64 + 3);
+    assert!(counted.bytes_max < bytes, "{} bytes for {bytes}", counted.bytes_max);
+    assert!(counted.count_total < USERS as u64 / 20, "{} allocations", counted.count_total);
 }

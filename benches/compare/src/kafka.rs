@@ -1,77 +1,74 @@
-//! Kafka's own classes, which run in a process of their own and get each burst as a line on their standard input.
+//! Kafka's own classes, which run in a process of their own and measure themselves. `kafka/KafkaPeer.java` has the commands.
 
-use crate::logs::OURS;
 use crate::peer::Peer;
-use crate::rows::{BURST, alternate, burst, new_dir};
-use crate::table::{Table, Unit};
 use kraftlog_benches::clock::{self, Spent};
-use kraftlog_benches::input::{self, Records};
-use kraftlog_benches::place::must;
-use kraftlog_benches::subject::{self, Subject};
-use kraftlog_io::BackendChoice;
-use std::ffi::OsStr;
-use std::path::Path;
+use kraftlog_benches::place::in_new_dir;
+use kraftlog_benches::sustained;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Time in which the JVM compiles the code that is used most. It does not count.
-const WARM_UP: Duration = Duration::from_secs(4);
+/// Before its first turn, a command runs for this time, in which the JVM compiles the code that is used most.
+const WARM_UP: Duration = Duration::from_secs(5);
 
-struct Kafka(Peer);
-
-/// Adds the rows for a Kafka release. Returns false if it does not run here; the script has then printed the reason.
-pub(crate) fn compare(table: &mut Table, base: &Path, version: &str) -> bool {
-    let name = format!("Kafka {version}");
-    for (bytes, size) in [(512, "512 B"), (4096, "4 KiB")] {
-        let (our_dir, their_dir) = (new_dir(base), new_dir(base));
-        let batch = input::batch_of(bytes);
-        let (file, log_dir) = (their_dir.path().join("batch"), their_dir.path().join("__cluster_metadata-0"));
-        write(&file, &batch);
-        must(std::fs::create_dir(&log_dir), &log_dir);
-        let arguments = ["append".as_ref(), log_dir.as_os_str(), file.as_os_str()];
-        let Some(mut theirs) = Kafka::start(version, &arguments) else { return false };
-        let ours = OURS(our_dir.path());
-        let rounds = table.rounds(12);
-        table.add(&format!("append {size}, 1 client"), &name, Unit::Append, || {
-            alternate(rounds, || burst(&*ours, &batch, 1), || theirs.burst(BURST))
-        });
-        ours.close();
-    }
-    let dir = new_dir(base);
-    let log = Subject::create(dir.path(), "log", BackendChoice::Auto);
-    log.append_durably(input::batch_of(512));
-    let checkpoint = log.write_checkpoint(&Records::topics(input::checkpoint_bytes()));
-    let arguments = ["load".as_ref(), checkpoint.path.as_os_str()];
-    let Some(mut theirs) = Kafka::start(version, &arguments) else { return false };
-    let rounds = table.rounds(8);
-    table.add("load a snapshot", &name, Unit::Records, || {
-        let ours = || clock::each(|| subject::load(&checkpoint.path) as usize);
-        alternate(rounds, ours, || theirs.burst(Duration::ZERO))
-    });
-    log.close();
-    true
+/// Each method is one turn in a new directory.
+pub(crate) struct Kafka {
+    peer: Peer,
+    version: String,
+    base: PathBuf,
+    warm: HashSet<&'static str>,
 }
 
 impl Kafka {
-    /// Starts the process and waits until it is warm. `None` if it ends before.
-    fn start(version: &str, arguments: &[&OsStr]) -> Option<Kafka> {
-        let mut kafka = Kafka(Peer::start(version, arguments));
-        kafka.work(WARM_UP).map(|_| kafka)
+    /// Returns `None` if this release does not run here. The script has then printed the reason.
+    pub(crate) fn start(version: &str, base: &Path) -> Option<Kafka> {
+        let mut peer = Peer::start(version, &["log".as_ref()]);
+        peer.ask("ready")?;
+        Some(Kafka { peer, version: version.to_owned(), base: base.to_path_buf(), warm: HashSet::new() })
     }
 
-    fn burst(&mut self, duration: Duration) -> Spent {
-        clock::each(|| match self.work(duration) {
-            Some(done) => done,
-            None => panic!("the Kafka process has ended"),
-        })
+    pub(crate) fn name(&self) -> String {
+        format!("Kafka {}", self.version)
     }
 
-    /// Returns the number of operations, or `None` if the process has ended.
-    fn work(&mut self, duration: Duration) -> Option<usize> {
-        self.0.ask(&duration.as_millis().to_string())?.parse().ok()
+    pub(crate) fn append(&mut self, batch: &[u8]) -> Spent {
+        let hex = String::from_iter(batch.iter().map(|byte| format!("{byte:02x}")));
+        let [warm_up, measured] = [sustained::WARM_UP, sustained::MEASURED].map(|time| time.as_millis());
+        self.turn("append", &format!("{hex}\t{warm_up}\t{measured}"))
     }
-}
 
-#[expect(clippy::disallowed_methods, reason = "this file need not survive a power cut")]
-fn write(path: &Path, bytes: &[u8]) {
-    must(std::fs::write(path, bytes), path);
+    pub(crate) fn swap(&mut self, dirs: usize) -> Spent {
+        self.turn("swap", &dirs.to_string())
+    }
+
+    pub(crate) fn bootstrap(&mut self, checkpoint: &Path) -> Spent {
+        self.turn("bootstrap", &checkpoint.to_string_lossy())
+    }
+
+    pub(crate) fn load(&mut self, checkpoint: &Path) -> Spent {
+        self.turn("load", &checkpoint.to_string_lossy())
+    }
+
+    fn turn(&mut self, command: &'static str, arguments: &str) -> Spent {
+        if self.warm.insert(command) {
+            let begun = clock::now();
+            while begun.elapsed() < WARM_UP {
+                self.run(command, arguments);
+            }
+        }
+        self.run(command, arguments)
+    }
+
+    fn run(&mut self, command: &str, arguments: &str) -> Spent {
+        let answer = in_new_dir(&self.base, |dir| {
+            self.peer.ask(&format!("{command}\t{}\t{arguments}", dir.display()))
+        });
+        let answer = answer.expect("the Kafka process runs");
+
+        let mut times = answer.split(' ').map_while(|nanos| nanos.parse().ok()).map(Duration::from_nanos);
+        let (Some(wall), Some(cpu)) = (times.next(), times.next()) else {
+            panic!("Kafka has answered: {answer}")
+        };
+        Spent { wall, cpu, p99: times.next() }
+    }
 }

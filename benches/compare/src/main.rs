@@ -1,72 +1,81 @@
-//! Compares kraftlog with other logs. A run of all crates and Kafka updates its rows of `docs/performance.md`.
+//! Compares kraftlog with other logs.
 //!
 //! ```text
-//! cargo run --release                       all crates
-//! cargo run --release -- --kafka 4.4.0      also Kafka's own log and snapshot reader
-//! cargo run --release -- --quick redb       a first look at one of them
+//! cargo run --release                             all crates
+//! cargo run --release -- --kafka 4.4.0            also Kafka's own classes
+//! cargo run --release -- --kafka 4.4.0 --page     the rows of docs/performance.md, which it updates
+//! cargo run --release -- --quick redb             a first look at one crate
+//! cargo run --release -- 8x1x64                   one async row
 //! ```
 //!
 //! `README.md` explains the rows.
 #![forbid(unsafe_code)]
 
+mod blocking;
 mod kafka;
 mod logs;
+mod node;
+mod options;
 mod peer;
-mod rows;
+mod reads;
+mod shape;
 mod table;
+mod tasks;
 
-use kraftlog_benches::{page, place};
-use logs::{OURS, RIVALS};
+use kafka::Kafka;
+use kraftlog_benches::place;
+use options::Options;
+use std::path::Path;
 use std::process::ExitCode;
 use table::Table;
 
-/// What the command line asks for.
-#[derive(Default)]
-struct Options {
-    is_quick: bool,
-    kafka: Option<String>,
-    /// Names of crates. Empty: all.
-    rivals: Vec<String>,
-}
+/// Adds rows whose only other side is Kafka.
+type BesideKafka = fn(&mut Table<'_>, &Path, &mut Kafka);
+
+const BESIDE_KAFKA: [(&str, BesideKafka); 3] =
+    [("swap", node::swaps), ("bootstrap", node::bootstraps), ("snapshot", reads::snapshot)];
 
 fn main() -> ExitCode {
-    let Some(options) = options(std::env::args().skip(1)) else {
-        let names: Vec<&str> = RIVALS.iter().map(|(name, _)| *name).collect();
-        eprintln!("usage: compare [--quick] [--kafka VERSION] [{}]...", names.join("|"));
+    let words: Vec<String> = std::env::args().skip(1).collect();
+    if let [option, backend, checkpoint, dir] = &words[..]
+        && option == node::BOOTSTRAP_ONCE
+    {
+        node::bootstrap_once(backend, checkpoint.as_ref(), dir.as_ref());
+        return ExitCode::SUCCESS;
+    }
+    let Some(options) = Options::parse(&words) else {
+        eprintln!("{}", Options::usage());
         return ExitCode::from(2);
     };
+
     let dir = place::fresh(place::beside_program());
-    let base = dir.path();
-    let mut table = Table::new(base, options.is_quick);
-    let our_dir = rows::new_dir(base);
-    rows::fill(our_dir.path(), OURS);
-    for (name, open) in RIVALS {
-        if options.rivals.is_empty() || options.rivals.iter().any(|wanted| wanted == name) {
-            rows::appends(&mut table, base, name, open);
-            rows::files(&mut table, base, our_dir.path(), name, open);
-        }
+    let kafka = options.kafka.as_ref().and_then(|version| Kafka::start(version, dir.path()));
+    if options.kafka.is_some() && kafka.is_none() {
+        return ExitCode::FAILURE;
     }
-    let has_kafka = options.kafka.is_some_and(|version| kafka::compare(&mut table, base, &version));
-    println!("\n{}", table.markdown());
-    if table.invalid() > 0 {
-        println!("{} rows are not valid, because the speed of the disk changed; run again", table.invalid());
-    } else if !options.is_quick && options.rivals.is_empty() && has_kafka {
-        page::publish("compare", &table.figures());
-    } else {
-        println!("docs/performance.md is not updated: that needs a complete run with --kafka");
-    }
+
+    measure(&options, dir.path(), kafka);
     ExitCode::SUCCESS
 }
 
-fn options(mut words: impl Iterator<Item = String>) -> Option<Options> {
-    let mut options = Options::default();
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--quick" => options.is_quick = true,
-            "--kafka" => options.kafka = Some(words.next()?),
-            name if RIVALS.iter().any(|rival| rival.0 == name) => options.rivals.push(word),
-            _ => return None,
+fn measure(options: &Options, base: &Path, mut kafka: Option<Kafka>) {
+    let mut table = Table::new(base, options);
+
+    if options.has_part("async") {
+        tasks::compare(&mut table, base, &options.shapes());
+    }
+    if options.has_part("blocking") {
+        blocking::compare(&mut table, base, kafka.as_mut());
+    }
+    for (part, compare) in BESIDE_KAFKA.into_iter().filter(|(part, _)| options.has_part(part)) {
+        match &mut kafka {
+            Some(kafka) => compare(&mut table, base, kafka),
+            None => println!("{part}: skipped, it needs --kafka"),
         }
     }
-    Some(options)
+    if options.has_part("files") {
+        reads::files(&mut table, base);
+    }
+
+    table.publish();
 }

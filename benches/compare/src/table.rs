@@ -1,110 +1,135 @@
-//! The rows of the table: printed after each measurement, and together as Markdown.
+//! The rows of the table. Each one is printed after its measurement.
 
 use crate::logs::version;
-use kraftlog_benches::clock::Spent;
+use crate::options::Options;
+use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::guard::{Guard, MOVED};
-use kraftlog_benches::page::Figure;
+use kraftlog_benches::page::{Figure, Selection};
 use kraftlog_benches::pairs::Pairs;
-use std::fmt::Write as _;
 use std::path::Path;
+use std::time::Duration;
 
-/// What one operation of a row is.
+/// How a row shows the two sides.
 #[derive(Clone, Copy)]
 pub(crate) enum Unit {
-    Append,
-    MiB,
-    Records,
-    Open,
+    /// The duration of one operation.
+    Time,
+    /// Appends or records per second, with this many in each operation.
+    Rate(usize),
+    /// MB per second, with this many bytes in each operation.
+    Bytes(u64),
 }
 
-struct Row {
-    figure: Figure,
-    is_valid: bool,
+impl Unit {
+    fn work(self) -> f64 {
+        match self {
+            Unit::Time => 1.0,
+            Unit::Rate(items) => items as f64,
+            Unit::Bytes(bytes) => bytes as f64,
+        }
+    }
+
+    fn shown(self, each: Spent) -> String {
+        let rate = self.work() / each.wall.as_secs_f64();
+        match self {
+            Unit::Time => clock::shown(each.wall),
+            Unit::Rate(_) => format!("{rate:.0} /s"),
+            Unit::Bytes(_) => format!("{:.0} MB/s", rate / 1e6),
+        }
+    }
 }
 
-pub(crate) struct Table {
+pub(crate) struct Table<'a> {
+    options: &'a Options,
     guard: Guard,
-    rows: Vec<Row>,
-    is_quick: bool,
+    /// The results of the valid rows.
+    figures: Vec<Figure>,
 }
 
-impl Table {
-    pub(crate) fn new(base: &Path, is_quick: bool) -> Table {
-        println!("files in {}", base.display());
-        println!("{:<28} {:<18} {:>14} {:>14} {:>7}", "what", "other log", "kraftlog", "other log", "ratio");
-        Table { guard: Guard::new(base), rows: Vec::new(), is_quick }
-    }
+impl<'a> Table<'a> {
+    pub(crate) fn new(base: &Path, options: &'a Options) -> Table<'a> {
+        let mut guard = Guard::new(base);
+        if options.page.is_some() {
+            guard.limit_repeats(Selection::REPEAT_TIME);
+        }
 
-    /// The number of pairs for a row that has `rounds` in a complete run.
-    pub(crate) fn rounds(&self, rounds: usize) -> usize {
-        if self.is_quick { rounds.div_ceil(4) } else { rounds }
-    }
-
-    /// Measures a row and prints it.
-    pub(crate) fn add(&mut self, what: &str, rival: &str, unit: Unit, measure: impl FnMut() -> Pairs) {
-        let (pairs, moved) = self.guard.watch_until_valid(measure);
-        let rival = format!("{rival} {}", version(rival)).trim_end().to_owned();
-        let work = if let Unit::MiB = unit { f64::from(1 << 20) } else { 1.0 };
-        let seconds = [pairs.ours, pairs.theirs].map(|side| side.wall.as_secs_f64());
-        let figure = Figure { ratio: 1.0 / pairs.ratio, ..Figure::of_costs(what, &rival, work, seconds) };
-        let row = Row { figure, is_valid: moved <= MOVED };
-        let note =
-            if row.is_valid { String::new() } else { format!(" (not valid: the disk changed {moved:.1}x)") };
+        println!("files in {}; a ratio of 2.00 means that kraftlog is twice as fast", base.display());
         println!(
-            "{:<28} {:<18} {:>14} {:>14} {:>7.2}{note}",
-            what,
-            rival,
-            shown(pairs.ours, unit),
-            shown(pairs.theirs, unit),
-            row.figure.ratio
+            "{}",
+            line([
+                "what",
+                "other log",
+                "ratio",
+                "kraftlog",
+                "other log",
+                "p99",
+                "their p99",
+                "CPU",
+                "their CPU"
+            ])
         );
-        self.rows.push(row);
+        Table { options, guard, figures: Vec::new() }
     }
 
-    /// The number of rows during which the speed of the disk changed.
-    pub(crate) fn invalid(&self) -> usize {
-        self.rows.iter().filter(|row| !row.is_valid).count()
+    /// The number of rounds for a row that has `rounds` in a complete run.
+    pub(crate) fn rounds(&self, rounds: usize) -> usize {
+        if self.options.is_quick { rounds.div_ceil(5) } else { rounds }
     }
 
-    pub(crate) fn figures(&self) -> Vec<Figure> {
-        self.rows.iter().map(|row| row.figure.clone()).collect()
+    /// Measures a row and prints it, if the command line selects it.
+    pub(crate) fn add(&mut self, what: &str, rival: &str, unit: Unit, mut measure: impl FnMut() -> Pairs) {
+        self.add_sides(vec![(what.to_owned(), ())], rival, unit, |_| vec![measure()]);
     }
 
-    /// The ratios, with one line for each measurement and one column for each log.
-    pub(crate) fn markdown(&self) -> String {
-        let (mut whats, mut rivals) = (Vec::new(), Vec::new());
-        let figures = self.figures();
-        for Figure { name, peer, .. } in &figures {
-            if !whats.contains(&name) {
-                whats.push(name);
-            }
-            if !rivals.contains(&peer) {
-                rivals.push(peer);
+    /// As [`add`](Table::add), for several sides of ours with the names of their rows. All are measured if one is selected.
+    pub(crate) fn add_sides<S>(
+        &mut self,
+        sides: Vec<(String, S)>,
+        rival: &str,
+        unit: Unit,
+        mut measure: impl FnMut(&[S]) -> Vec<Pairs>,
+    ) {
+        let (whats, sides): (Vec<_>, Vec<_>) = sides.into_iter().unzip();
+        if !whats.iter().any(|what| self.options.has_row(what, rival)) {
+            return;
+        }
+
+        let (results, moved) = self.guard.watch_until_valid(|| measure(&sides));
+        let rival = format!("{rival} {}", version(rival));
+
+        for (what, pairs) in whats.iter().zip(&results) {
+            let figure = Figure::of_pairs(what, rival.trim_end(), unit.work(), pairs);
+            let row = row(&figure, pairs, unit);
+            if moved <= MOVED {
+                println!("{row}");
+                self.figures.push(figure);
+            } else {
+                println!("{row} (not valid: the disk changed {moved:.1}x)");
             }
         }
-        let mut text = "2.00 means that kraftlog is twice as fast; `-`: not measured.\n\n\
-                        | speed of kraftlog relative to |"
-            .to_owned();
-        rivals.iter().for_each(|rival| text += &format!(" {rival} |"));
-        text += &format!("\n| --- |{}\n", " ---: |".repeat(rivals.len()));
-        for what in whats {
-            let _ = write!(text, "| {what} |");
-            for rival in &rivals {
-                let row = figures.iter().find(|row| row.name == *what && row.peer == **rival);
-                text += &row.map_or(" - |".to_owned(), |row| format!(" {:.2} |", row.ratio));
-            }
-            text.push('\n');
+    }
+
+    /// Writes the valid rows to the page, if this run is for it.
+    pub(crate) fn publish(&self) {
+        match &self.options.page {
+            Some(page) => page.publish(&self.figures),
+            None => println!("docs/performance.md is not updated: that needs --page"),
         }
-        text
     }
 }
 
-fn shown(each: Spent, unit: Unit) -> String {
-    let seconds = each.wall.as_secs_f64();
-    match unit {
-        Unit::Append => format!("{:.0} /s", 1.0 / seconds),
-        Unit::MiB => format!("{:.0} MiB/s", 1.0 / seconds),
-        Unit::Records => format!("{:.2} M/s", 1e-6 / seconds),
-        Unit::Open => format!("{:.1} ms", 1e3 * seconds),
-    }
+fn row(figure: &Figure, pairs: &Pairs, unit: Unit) -> String {
+    let time = |time: Duration| if time.is_zero() { "-".to_owned() } else { clock::shown(time) };
+    let sides = [pairs.ours, pairs.theirs];
+
+    let ratio = format!("{:.2}", figure.ratio);
+    let [ours, theirs] = sides.map(|side| unit.shown(side));
+    let [p99, their_p99] = sides.map(|side| time(side.p99.unwrap_or_default()));
+    let [cpu, their_cpu] = sides.map(|side| time(side.cpu));
+    line([&figure.name, &figure.peer, &ratio, &ours, &theirs, &p99, &their_p99, &cpu, &their_cpu])
+}
+
+fn line([what, rival, ratio, ours, theirs, times @ ..]: [&str; 9]) -> String {
+    let times = times.map(|time| format!("{time:>10}")).concat();
+    format!("{what:<33} {rival:<17} {ratio:>6} {ours:>12} {theirs:>12}{times}")
 }

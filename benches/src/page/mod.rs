@@ -1,11 +1,15 @@
 //! The figures for users. `docs/performance.json` selects the rows and has their values; the table in `docs/performance.md` and
 //! `docs/performance.svg` are rendered from it.
 //!
-//! A complete run of a program updates its own rows only. Higher is better for each number of a row.
+//! A program updates its own rows only. Higher is better for each number of a row, except for the p99. A row without a ratio is not shown.
 
 mod picture;
+mod selection;
 mod table;
 
+pub use selection::Selection;
+
+use crate::pairs::Pairs;
 use crate::place::{self, must};
 use kraftlog_io::FileSystem;
 use serde_json::{Value, json};
@@ -27,13 +31,23 @@ pub struct Figure {
     pub theirs: f64,
     /// How many times better kraftlog is. A median over pairs is not the quotient of the two values.
     pub ratio: f64,
+    /// The seconds within which 99 of 100 operations ended, ours first.
+    pub p99: [Option<f64>; 2],
 }
 
 impl Figure {
     /// Both sides do the same `work` at these costs in time or space, ours first.
     pub fn of_costs(name: &str, peer: &str, work: f64, [ours, theirs]: [f64; 2]) -> Figure {
         let (name, peer) = (name.to_owned(), peer.to_owned());
-        Figure { name, peer, ours: work / ours, theirs: work / theirs, ratio: theirs / ours }
+        Figure { name, peer, ours: work / ours, theirs: work / theirs, ratio: theirs / ours, p99: [None; 2] }
+    }
+
+    /// Each operation of both sides does this `work`.
+    pub fn of_pairs(name: &str, peer: &str, work: f64, pairs: &Pairs) -> Figure {
+        let sides = [pairs.ours, pairs.theirs];
+        let seconds = sides.map(|side| side.wall.as_secs_f64());
+        let p99 = sides.map(|side| side.p99.map(|time| time.as_secs_f64()));
+        Figure { ratio: 1.0 / pairs.ratio, p99, ..Figure::of_costs(name, peer, work, seconds) }
     }
 }
 
@@ -48,19 +62,46 @@ pub fn publish(program: &str, figures: &[Figure]) {
 }
 
 fn update(runs: &mut Value, program: &str, machine: &str, figures: &[Figure]) {
-    let run = runs.as_array_mut().into_iter().flatten().find(|run| run["program"] == program);
-    let run = run.unwrap_or_else(|| panic!("performance.json has no program {program}"));
+    let run = run_of(runs, program);
     run["machine"] = json!(machine);
+
     for row in run["rows"].as_array_mut().into_iter().flatten() {
-        let (name, peer) = (text(row, "name"), text(row, "peer").split(' ').next());
-        let figure = figures.iter().find(|one| one.name == name && one.peer.split(' ').next() == peer);
-        let figure = figure.unwrap_or_else(|| panic!("{program} has not measured this row: {row}"));
-        row["peer"] = json!(figure.peer);
-        for (key, value) in [("ours", figure.ours), ("theirs", figure.theirs), ("ratio", figure.ratio)] {
+        let is_filled = fill(row, figures);
+        assert!(is_filled, "{program} has not measured this row: {row}");
+    }
+}
+
+fn run_of<'a>(runs: &'a mut Value, program: &str) -> &'a mut Value {
+    let run = runs.as_array_mut().into_iter().flatten().find(|run| run["program"] == program);
+    run.unwrap_or_else(|| panic!("performance.json has no program {program}"))
+}
+
+/// The version of the peer does not matter.
+fn is_row_of(row: &Value, name: &str, peer: &str) -> bool {
+    text(row, "name") == name && text(row, "peer").split(' ').next() == peer.split(' ').next()
+}
+
+/// Replaces the numbers of a row. If it has no figure, this removes them and returns false.
+fn fill(row: &mut Value, figures: &[Figure]) -> bool {
+    const KEYS: [&str; 5] = ["ours", "theirs", "ratio", "ours_p99", "theirs_p99"];
+    row.as_object_mut().expect("a row is an object").retain(|key, _| !KEYS.contains(&key.as_str()));
+
+    let Some(figure) = figures.iter().find(|one| is_row_of(row, &one.name, &one.peer)) else { return false };
+    row["peer"] = json!(figure.peer);
+
+    let values = [figure.ours, figure.theirs, figure.ratio].map(Some).into_iter().chain(figure.p99);
+    for (key, value) in KEYS.into_iter().zip(values) {
+        if let Some(value) = value {
             // With few digits, a number is read again exactly as it was written.
             row[key] = json!(format!("{value:.5e}").parse::<f64>().expect("a number"));
         }
     }
+    true
+}
+
+/// The rows of a run that have a figure.
+fn shown_rows(run: &Value) -> impl Iterator<Item = &Value> {
+    list(&run["rows"]).iter().filter(|row| !row["ratio"].is_null())
 }
 
 /// The name and the content of each file.
@@ -144,7 +185,7 @@ mod tests {
     #[test]
     fn the_readme_repeats_only_ratios_that_are_recorded_for_their_peers() {
         let (runs, readme) = (read_runs(), read("../README.md"));
-        let rows = Vec::from_iter(list(&runs).iter().flat_map(|run| list(&run["rows"])));
+        let rows = Vec::from_iter(list(&runs).iter().flat_map(shown_rows));
         let claims = readme.replace('*', "");
         let parts = Vec::from_iter(claims.split(" times as fast as "));
         assert!(parts.len() > 3, "the README has no figures");

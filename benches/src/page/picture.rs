@@ -2,13 +2,13 @@
 //!
 //! The picture has its own background, because it cannot know the colours of the page that shows it.
 
-use super::{list, ratio, text};
+use super::{list, ratio, shown_rows, text};
 use serde_json::Value;
 
 /// Positions and lengths in pixels.
 const LABELS_LEFT: f64 = 28.0;
-const PEERS_LEFT: f64 = 320.0;
-const BARS_LEFT: f64 = 500.0;
+const PEERS_LEFT: f64 = 360.0;
+const BARS_LEFT: f64 = 540.0;
 const BARS_TOP: usize = 56;
 const DOUBLING_WIDTH: f64 = 48.0;
 const LINE_HEIGHT: usize = 22;
@@ -17,14 +17,14 @@ const AHEAD: &str = "#2f6f9f";
 const BEHIND: &str = "#c2570c";
 
 pub(super) fn svg(runs: &Value) -> String {
-    let doublings = || list(runs).iter().flat_map(|run| list(&run["rows"])).map(|row| ratio(row).0.log2());
+    let doublings = || list(runs).iter().flat_map(shown_rows).map(|row| ratio(row).0.log2());
     let (first, last) = (doublings().fold(-1.0, f64::min).floor(), doublings().fold(1.0, f64::max).ceil());
     let x = |doublings: f64| (BARS_LEFT + (doublings - first) * DOUBLING_WIDTH).round();
     let (one, mut y, mut rows) = (x(0.0), BARS_TOP, String::new());
     for run in list(runs) {
         y += LINE_HEIGHT;
         rows += &format!("<text x=\"16\" y=\"{y}\" font-weight=\"bold\">{}</text>\n", plain(run, "title"));
-        for row in list(&run["rows"]) {
+        for row in shown_rows(run) {
             y += LINE_HEIGHT;
             let ((value, shown), label, peer) = (ratio(row), plain(row, "label"), plain(row, "peer"));
             let end = x(value.log2());

@@ -1,24 +1,43 @@
-//! The table of the page, and the machine of each run.
+//! The table of the page, the notes of its rows, and the machine of each run.
 
-use super::{list, ratio, text};
+use super::{list, ratio, shown_rows, text};
 use serde_json::Value;
 
+const HEADING: &str = "| work | peer | ratio | kraftlog | the peer | p99 | p99 of the peer |\n\
+                       | --- | --- | ---: | ---: | ---: | ---: | ---: |\n";
+
 pub(super) fn markdown(runs: &Value) -> String {
-    let mut table =
-        "| work | peer | ratio | kraftlog | the peer |\n| --- | --- | ---: | ---: | ---: |\n".to_owned();
+    let mut table = HEADING.to_owned();
+    let mut notes = String::new();
     let mut machines = String::new();
+
     for run in list(runs) {
         let title = text(run, "title");
         table += &format!("| **{title}** |\n");
         machines += &format!("- {title}: {}.\n", text(run, "machine"));
-        for row in list(&run["rows"]) {
-            let [label, peer, unit] = ["label", "peer", "unit"].map(|key| text(row, key));
-            let [ours, theirs] = ["ours", "theirs"]
-                .map(|side| row[side].as_f64().map_or("-".to_owned(), |value| rate(value, unit)));
-            table += &format!("| {label} | {peer} | {} | {ours} | {theirs} |\n", ratio(row).1);
+
+        for row in shown_rows(run) {
+            table += &line(row);
+            if let Some(note) = row["note"].as_str() {
+                notes += &format!("- {note}\n");
+            }
         }
     }
+
+    if !notes.is_empty() {
+        table += &format!("\n{notes}");
+    }
     format!("{table}\nMeasured on:\n\n{machines}")
+}
+
+fn line(row: &Value) -> String {
+    let [label, peer, unit] = ["label", "peer", "unit"].map(|key| text(row, key));
+    let [ours, theirs] =
+        ["ours", "theirs"].map(|side| row[side].as_f64().map_or("-".to_owned(), |value| rate(value, unit)));
+    let p99 = ["ours_p99", "theirs_p99"].into_iter().filter_map(|side| row[side].as_f64());
+    let p99 = String::from_iter(p99.map(|seconds| format!(" {:.2} ms |", seconds * 1e3)));
+
+    format!("| {label} | {peer} | {} | {ours} | {theirs} |{p99}\n", ratio(row).1)
 }
 
 /// `unit` is, for example, `/s` or `B/s`.

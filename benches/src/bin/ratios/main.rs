@@ -4,24 +4,27 @@
 //! cargo run --release -p kraftlog-benches --bin ratios                 everything, about 15 minutes
 //! cargo run --release -p kraftlog-benches --bin ratios -- --quick      a first look, about five minutes
 //! cargo run --release -p kraftlog-benches --bin ratios -- appends      some parts only
+//! cargo run --release -p kraftlog-benches --bin ratios -- --page       the rows of docs/performance.md, which it updates
+//! cargo run --release -p kraftlog-benches --bin ratios -- --missing    those of them that have no figure yet
 //! ```
 //!
-//! Only a complete run with all back ends updates `docs/performance.md`. `benches/README.md` explains the rows.
+//! `benches/README.md` explains the rows.
 
+mod appends;
 mod back_ends;
 mod rows;
 mod table;
 
-use kraftlog_benches::subject::{self, BACKENDS};
-use kraftlog_benches::{page, place};
+use kraftlog_benches::page::Selection;
+use kraftlog_benches::{place, subject};
 use kraftlog_io::BackendChoice;
 use std::process::ExitCode;
-use table::{Other, Row, Table};
+use table::{Other, Table};
 
 /// The parts of the tables.
 const PARTS: [(&str, rows::Measure, Other); 7] = [
-    ("appends", rows::one_client, Other::PlainCalls),
-    ("groups", rows::many_clients, Other::PlainCalls),
+    ("appends", appends::one_client, Other::PlainCalls),
+    ("groups", appends::many_clients, Other::PlainCalls),
     ("files", rows::small_files, Other::PlainCalls),
     ("beside", rows::beside_a_snapshot, Other::PlainCalls),
     ("snapshots", rows::snapshots, Other::PlainCalls),
@@ -30,27 +33,25 @@ const PARTS: [(&str, rows::Measure, Other); 7] = [
 ];
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    let is_for_page = words == ["--page"] || words == ["--missing"];
+    let page = is_for_page.then(|| Selection::new("ratios", words.remove(0) == "--missing"));
+
     let is_quick = words.iter().any(|word| word == "--quick");
     let parts: Vec<&str> = words.iter().map(String::as_str).filter(|word| *word != "--quick").collect();
     if parts.iter().any(|part| PARTS.iter().all(|(name, ..)| name != part)) {
-        eprintln!("usage: ratios [--quick] [{}]", PARTS.map(|(name, ..)| name).join("] ["));
+        eprintln!(
+            "usage: ratios --page | --missing | [--quick] [{}]",
+            PARTS.map(|(name, ..)| name).join("] [")
+        );
         return ExitCode::from(2);
     }
     let is_wanted = |part: &str| parts.is_empty() || parts.contains(&part);
     let dir = place::fresh(place::beside_program());
     let base = dir.path();
-    let mut table = Table::new(base, is_quick);
-    let backends: Vec<_> = BACKENDS
-        .into_iter()
-        .filter(|(name, choice)| match subject::refusal(base, *choice) {
-            None => true,
-            Some(reason) => {
-                println!("{name}: skipped, {reason}");
-                false
-            }
-        })
-        .collect();
+    let mut table = Table::new(base, is_quick, page);
+
+    let backends = subject::available_backends(base);
     let has_portable = backends.iter().any(|(_, choice)| *choice == BackendChoice::Portable);
     for (_, measure, other) in PARTS.into_iter().filter(|(part, ..)| is_wanted(part)) {
         table.compare_with(other);
@@ -68,19 +69,6 @@ fn main() -> ExitCode {
     println!(
         "Goals are for kraftlog, not for your disk. Ratio: lower is better for durations, higher is better for speeds."
     );
-    let invalid = table.rows().iter().filter(|row| !row.is_valid()).count();
-    if invalid > 0 {
-        println!("{invalid} rows are not valid, because the speed of the disk changed too often; run again");
-    } else if parts.is_empty()
-        && !is_quick
-        && backends.len() == BACKENDS.len()
-        && std::env::var_os(kraftlog_benches::input::CHECKPOINT_MIB_ENV).is_none()
-    {
-        page::publish("ratios", &Vec::from_iter(table.rows().iter().map(Row::figure)));
-    } else {
-        println!(
-            "docs/performance.md is not updated: that needs all rows, all back ends, and the default sizes"
-        );
-    }
+    table.publish();
     ExitCode::SUCCESS
 }

@@ -1,11 +1,10 @@
 //! The rows with their goals. Each one is printed after its measurement.
 
-use kraftlog_benches::clock::Spent;
+use kraftlog_benches::clock::{self, Spent};
 use kraftlog_benches::guard::{Guard, MOVED};
-use kraftlog_benches::page::Figure;
+use kraftlog_benches::page::{Figure, Selection};
 use kraftlog_benches::pairs::Pairs;
 use std::path::Path;
-use std::time::Duration;
 
 /// The goal for a ratio.
 #[derive(Clone, Copy)]
@@ -60,10 +59,9 @@ impl Row {
     }
 
     pub(crate) fn figure(&self) -> Figure {
-        let name = format!("{}: {}", self.backend, self.what);
+        let name = name_on_page(&self.backend, &self.what);
         let work = if let Unit::Bytes(bytes) = self.unit { bytes as f64 } else { 1.0 };
-        let seconds = [self.pairs.ours, self.pairs.theirs].map(|side| side.wall.as_secs_f64());
-        Figure { ratio: self.speed(), ..Figure::of_costs(&name, self.other.name(), work, seconds) }
+        Figure::of_pairs(&name, self.other.name(), work, &self.pairs)
     }
 
     fn ratio(&self) -> f64 {
@@ -78,7 +76,7 @@ impl Row {
     fn shown(&self, side: Spent) -> String {
         let seconds = side.wall.as_secs_f64();
         match self.unit {
-            Unit::Time => time(side.wall),
+            Unit::Time => clock::shown(side.wall),
             Unit::Rate => format!("{:.0} /s", 1.0 / seconds),
             Unit::Bytes(bytes) => format!("{:.0} MB/s", bytes as f64 / seconds / 1e6),
         }
@@ -105,33 +103,46 @@ pub(crate) struct Table {
     guard: Guard,
     rows: Vec<Row>,
     is_quick: bool,
+    /// If this is set, only these rows are measured.
+    page: Option<Selection>,
     other: Other,
 }
 
 impl Table {
-    pub(crate) fn new(base: &Path, is_quick: bool) -> Table {
-        let guard = Guard::new(base);
-        println!("files in {}; one bare 4 KiB sync takes {}", base.display(), time(guard.last()));
-        Table { guard, rows: Vec::new(), is_quick, other: Other::PlainCalls }
+    pub(crate) fn new(base: &Path, is_quick: bool, page: Option<Selection>) -> Table {
+        let mut guard = Guard::new(base);
+        if page.is_some() {
+            guard.limit_repeats(Selection::REPEAT_TIME);
+        }
+
+        println!("files in {}; one bare 4 KiB sync takes {}", base.display(), clock::shown(guard.last()));
+        Table { guard, rows: Vec::new(), is_quick, page, other: Other::PlainCalls }
     }
 
     /// Sets the other side of the next rows, and prints their heading.
     pub(crate) fn compare_with(&mut self, other: Other) {
         self.other = other;
         println!(
-            "{:<52} {:<9} {:>12} {:>12} {:>7} {:>8} {:>7}",
+            "{:<52} {:<9} {:>12} {:>12} {:>7} {:>8} {:>7} {:>9} {:>9}",
             "what",
             "back end",
             "kraftlog",
             other.name(),
             "ratio",
             "goal",
-            "CPU"
+            "CPU",
+            "p99",
+            "their p99"
         );
     }
 
-    pub(crate) fn rows(&self) -> &[Row] {
-        &self.rows
+    /// Writes the valid rows to the page, if this run is for it.
+    pub(crate) fn publish(&self) {
+        let figures = Vec::from_iter(self.rows.iter().filter(|row| row.is_valid()).map(Row::figure));
+        match &self.page {
+            Some(page) => page.publish(&figures),
+            None => println!("docs/performance.md is not updated: that needs --page"),
+        }
     }
 
     /// The number of pairs for a row that has `rounds` in a complete run.
@@ -154,18 +165,22 @@ impl Table {
         goal: Goal,
         measure: impl FnMut() -> Pairs,
     ) {
+        let what = what.into();
+        if self
+            .page
+            .as_ref()
+            .is_some_and(|page| !page.contains(&name_on_page(backend, &what), self.other.name()))
+        {
+            return;
+        }
+
         let (pairs, moved) = self.guard.watch_until_valid(measure);
         // The goals of io_uring are relative to the portable back end.
         let goal = if self.other == Other::PlainCalls && backend == "uring" { Goal::None } else { goal };
-        let row = Row {
-            other: self.other,
-            what: what.into(),
-            backend: backend.to_owned(),
-            unit,
-            goal,
-            pairs,
-            moved,
-        };
+        let row = Row { other: self.other, what, backend: backend.to_owned(), unit, goal, pairs, moved };
+
+        let [p99, their_p99] =
+            [pairs.ours, pairs.theirs].map(|side| side.p99.map_or("-".to_owned(), clock::shown));
         let (goal, verdict) = row.verdict();
         let note = if row.is_valid() {
             String::new()
@@ -173,7 +188,7 @@ impl Table {
             format!(" (not valid: the disk changed {moved:.1}x)")
         };
         println!(
-            "{:<52} {:<9} {:>12} {:>12} {:>7.2} {goal:>8} {:>7} {verdict}{note}",
+            "{:<52} {:<9} {:>12} {:>12} {:>7.2} {goal:>8} {:>7} {p99:>9} {their_p99:>9} {verdict}{note}",
             row.what,
             row.backend,
             row.shown(pairs.ours),
@@ -185,7 +200,6 @@ impl Table {
     }
 }
 
-fn time(time: Duration) -> String {
-    let us = time.as_secs_f64() * 1e6;
-    if us < 10_000.0 { format!("{us:.0} us") } else { format!("{:.1} ms", us / 1000.0) }
+fn name_on_page(backend: &str, what: &str) -> String {
+    format!("{backend}: {what}")
 }

@@ -1,0 +1,74 @@
+//! The async rows: tasks of tokio on one thread, beside the crate writeahead. Both logs have their default options and get the same records.
+//!
+//! `write_batch` of writeahead returns after a sync, which at most 64 appends share. Like our log, it writes zeros ahead of its data.
+
+use crate::shape::Shape;
+use crate::table::{Table, Unit};
+use kraftlog_benches::clock::Spent;
+use kraftlog_benches::place::{in_new_dir, must};
+use kraftlog_benches::subject::{Subject, available_backends};
+use kraftlog_benches::{pairs, sustained};
+use kraftlog_io::BackendChoice;
+use std::path::Path;
+use writeahead::{SimpleFile, WriteAhead, WriteAheadOptions};
+
+const RIVAL: &str = "writeahead";
+/// Each of the five sides starts one round.
+const ROUNDS: usize = 5;
+
+/// One way to use our log.
+#[derive(Clone, Copy)]
+struct Side {
+    choice: BackendChoice,
+    is_watched: bool,
+}
+
+pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
+    let mut backends = available_backends(base);
+    if backends.len() > 1 {
+        // For appends, `auto` makes the calls of the portable back end.
+        backends.retain(|(_, choice)| *choice != BackendChoice::Portable);
+    }
+    let rounds = table.rounds(ROUNDS);
+
+    for &shape in shapes {
+        let mut sides = Vec::new();
+        for &(backend, choice) in &backends {
+            sides.push((format!("async {shape}, {backend}"), Side { choice, is_watched: false }));
+            sides.push((format!("async {shape}, {backend}, watched"), Side { choice, is_watched: true }));
+        }
+
+        table.add_sides(sides, RIVAL, Unit::Rate(shape.records), |sides| {
+            let ours = |side: &Side| in_new_dir(base, |dir| our_turn(dir, shape, *side));
+            pairs::rotate(rounds, sides, ours, || in_new_dir(base, |dir| their_turn(dir, shape)))
+        });
+    }
+}
+
+fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {
+    let records = shape.payload();
+    let subject = Subject::create(dir, "log", side.choice);
+    let _watch = side.is_watched.then(|| subject.log().watch());
+
+    let (log, epoch, dir) = (subject.log().clone(), subject.epoch(), dir.to_path_buf());
+    let spent = sustained::tasks(shape.tasks, async move || {
+        let ticket = must(log.append_records(epoch, &records), &dir);
+        must(ticket.durable().await, &dir);
+    });
+
+    subject.close();
+    spent
+}
+
+/// Dropping the log waits for its thread.
+fn their_turn(dir: &Path, shape: Shape) -> Spent {
+    let records = shape.payload();
+    let options = WriteAheadOptions { log_dir: dir.to_path_buf(), ..WriteAheadOptions::default() };
+    let mut log = WriteAhead::<SimpleFile>::with_options(options);
+    must(log.start(), dir);
+
+    let (writer, dir) = (must(log.writer(), dir), dir.to_path_buf());
+    sustained::tasks(shape.tasks, async move || {
+        must(writer.write_batch(records.clone()).await, &dir);
+    })
+}
