@@ -42,7 +42,7 @@ fn line(row: &Value) -> String {
 
 /// `unit` is, for example, `/s` or `B/s`.
 fn rate(value: f64, unit: &str) -> String {
-    let (value, prefix) = if value >= 1e5 { (value / 1e6, " M") } else { (value, "") };
+    let (value, prefix) = if value.round() >= 1e6 { (value / 1e6, " M") } else { (value, "") };
     let decimals = usize::from(value < 100.0) + usize::from(value < 10.0);
     let mut number = format!("{value:.decimals$}");
     if decimals == 0 && number.len() > 3 {
