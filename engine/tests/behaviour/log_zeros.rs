@@ -184,6 +184,26 @@ fn an_append_waits_for_one_step_of_zeros_only() {
 }
 
 #[test]
+fn under_steady_load_an_append_writes_zeros_rarely_or_writes_few() {
+    for (bytes, zeros_kib) in [(2000, 256), (3500, 64), (8000, 128), (40_000, 256)] {
+        let machine = machine(Latency::None);
+        machine.block_on(async {
+            let log = leader(&machine).await;
+            let batch = big_batch(0, 1, bytes);
+
+            let mut lengths = Vec::new();
+            for _ in 0..800_000 / bytes {
+                log.append_as_leader(Epoch(1), batch.clone()).unwrap().durable().await.unwrap();
+                lengths.push(len(&machine, 0).1);
+            }
+
+            let grown = lengths.windows(2).map(|two| two[1] - two[0]).max().unwrap();
+            assert!(grown.abs_diff(zeros_kib << 10) <= batch.len() + 512, "{grown} zeros for {bytes} bytes");
+        });
+    }
+}
+
+#[test]
 fn a_group_of_100_kb_uses_zeros_and_writes_none_itself() {
     let machine = machine(Latency::None);
     machine.block_on(async {
