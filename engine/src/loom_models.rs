@@ -11,6 +11,7 @@
 
 use crate::contents::log::Ends;
 use crate::contents::observed::{Observed, View};
+use crate::lane::patience::{Patience, Wait};
 use crate::sync::budget::Budget;
 use crate::sync::fence::Fence;
 use crate::sync::oneshot::oneshot;
@@ -23,6 +24,7 @@ use loom::future::block_on;
 use loom::thread;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 const PREEMPTIONS_MAX: usize = 3;
 
@@ -114,6 +116,31 @@ fn operations_are_done_once_by_the_lane_or_by_a_client_that_borrows_it() {
         other.join().expect("no panic");
         let mut done = lane.join().expect("no panic").expect("the lane is still there");
         done.sort_unstable();
+        assert_eq!(done, [1, 2]);
+    });
+}
+
+/// While the lane waits for its clients, it has no waker in the queue.
+#[test]
+fn an_operation_that_comes_during_or_after_the_wait_for_a_full_group_is_done_in_order() {
+    model(|| {
+        let queue = Arc::new(Queue::<u32, (), Vec<u32>>::new(()));
+        let client = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || [1, 2].map(|op| queue.push(op).expect("open")))
+        };
+
+        let mut patience = Patience::default();
+        patience.synced(Duration::from_micros(120));
+        let mut wait = Wait::new(2, 0);
+        let mut done = Vec::new();
+        while patience.may_continue(&wait) {
+            queue.with(|(), waiting| done.extend(waiting.drain(..)));
+            wait.advance(Duration::from_micros(20), done.len());
+        }
+
+        done.extend(block_on(serve(&queue, 2 - done.len())).expect("the lane is still there"));
+        client.join().expect("no panic");
         assert_eq!(done, [1, 2]);
     });
 }

@@ -8,11 +8,12 @@
 use crate::disk::{self, Disk};
 use crate::error::Result;
 use crate::lock::{DirId, DirLock, HeldLock, LockError};
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 #[allow(deprecated, reason = "for programs of earlier releases")]
@@ -77,6 +78,17 @@ pub trait Rt: Send + Sync {
     /// # Cancel safety
     /// Dropping the future removes the deadline.
     fn sleep(&self, time: Duration) -> disk::BoxFuture<'static, ()>;
+
+    /// Lets other threads run for a moment. A lane repeats this in a wait that is too short for a [`sleep`](Rt::sleep).
+    ///
+    /// The default yields the processor. A simulation lets a few microseconds pass instead, in which its other tasks run.
+    fn yield_now(&self) -> disk::BoxFuture<'static, ()> {
+        // This future has no size, so its box allocates nothing.
+        Box::pin(poll_fn(|_| {
+            std::thread::yield_now();
+            Poll::Ready(())
+        }))
+    }
 
     /// Wall clock: time since the Unix epoch.
     fn now(&self) -> Duration;

@@ -62,6 +62,19 @@ pub fn examine(value: &[u8]) -> Result<Known, NotKnown> {
         // Most records, so they get the shortest way.
         return Ok(Known::Record);
     }
+    if let [FRAME_VERSION, api_key @ ..0x80, version @ ..0x80, ..] = *value {
+        let api_key = i16::from(api_key);
+        let is_decoded = matches!(api_key, FeatureLevelRecord::API_KEY | ZkMigrationStateRecord::API_KEY);
+        if !is_decoded && highest_version_of(api_key) >= Some(i16::from(version)) {
+            return Ok(Known::Record);
+        }
+    }
+    examine_rare(value)
+}
+
+/// A function of its own, so that the rest is small enough to be part of the caller's loop.
+#[cold]
+fn examine_rare(value: &[u8]) -> Result<Known, NotKnown> {
     let (api_key, version, body) = read_frame(value).map_err(NotKnown::NotARecord)?;
     if highest_version_of(api_key).is_none_or(|highest| version > highest) {
         return Err(NotKnown::Type { api_key, version });

@@ -2,6 +2,7 @@
 //!
 //! Invariants: batches follow each other without a gap; `bytes` is the size of all buffers that the cache keeps
 //! alive, not only of the batches in it. Complete buffers are dropped, the oldest first, when the limit is reached.
+//! A small append has its buffer in a shared block (`lane/shared/small_batches.rs`), whose unused end does not count.
 
 use crate::values::ids::Offset;
 use bytes::Bytes;

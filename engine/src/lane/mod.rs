@@ -12,6 +12,7 @@ pub(crate) mod bulk_lane;
 pub(crate) mod cleaning_lane;
 pub(crate) mod log_lane;
 pub(crate) mod pace;
+pub(crate) mod patience;
 pub(crate) mod read_ahead;
 pub(crate) mod read_lane;
 pub(crate) mod serving_lane;

@@ -10,20 +10,18 @@ use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::BorrowedLane;
 use crate::log::handle::MetadataLog;
+use crate::log::leader_batch::{LeaderBatch, check_fits_segment};
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
 use crate::sync::budget::Share;
 use crate::sync::oneshot::{Receiver, oneshot};
-use crate::values::config::{LogConfig, SEGMENT_BYTES_MAX};
+use crate::values::config::SEGMENT_BYTES_MAX;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::append::{AppendError, Appended};
 use crate::values::outcome::epoch::LeaderChangeError;
 use bytes::Bytes;
-use kraftlog_codecs::batch::{
-    AppendError as BuildError, Batch, BatchBuilder, BatchOptions, patch_offset_and_epoch,
-};
+use kraftlog_codecs::batch::{Batch, patch_offset_and_epoch};
 use kraftlog_codecs::error::DecodeError;
-use kraftlog_codecs::metadata::NotKnown;
 use std::sync::Arc;
 
 /// What became of the bytes that a follower appended.
@@ -78,9 +76,9 @@ impl MetadataLog {
     /// [`AppendError::WrongEpoch`] if this log does not lead `epoch`; [`AppendError::QueueFull`] if too much is queued
     /// (see [`reserve`](MetadataLog::reserve)). The log is unchanged after any error.
     pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
-        let summary = self.check_leader_batch(&batch)?;
-        let share = self.take_share(batch.len())?;
-        self.queue_as_leader(share, epoch, batch, summary, |_| Ok(()))
+        let batch = self.check_leader_batch(batch)?;
+        let share = self.take_share(batch.bytes.len())?;
+        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
     }
 
     /// Builds one batch of encoded metadata records, with the time of the runtime's clock, and appends it as
@@ -95,7 +93,8 @@ impl MetadataLog {
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
         let batch = self.build(epoch, records)?;
-        self.append_as_leader(epoch, batch)
+        let share = self.take_share(batch.bytes.len())?;
+        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
     }
 
     /// As [`append_records`](MetadataLog::append_records), but waits for space in the queue instead of failing with
@@ -129,7 +128,8 @@ impl MetadataLog {
         epoch: Epoch,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Appended, AppendError> {
-        self.append_and_wait(epoch, self.build(epoch, records)?)
+        let batch = self.build(epoch, records)?;
+        block_on(&*self.shared().rt, self.append_until_durable(epoch, batch))
     }
 
     /// As [`append_records_and_wait`](MetadataLog::append_records_and_wait), with one complete batch.
@@ -140,6 +140,7 @@ impl MetadataLog {
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
     pub fn append_and_wait(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Appended, AppendError> {
+        let batch = self.check_leader_batch(batch)?;
         block_on(&*self.shared().rt, self.append_until_durable(epoch, batch))
     }
 
@@ -152,8 +153,8 @@ impl MetadataLog {
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
         let batch = self.build(epoch, records)?;
-        let permit = self.reserve(batch.len()).await;
-        self.try_append_if(permit, epoch, batch, allow)
+        let permit = self.reserve(batch.bytes.len()).await;
+        self.queue_as_leader(permit.share, epoch, batch, allow)
     }
 
     /// One batch of encoded records.
@@ -161,34 +162,8 @@ impl MetadataLog {
         &self,
         epoch: Epoch,
         records: impl IntoIterator<Item = R>,
-    ) -> Result<Vec<u8>, AppendError> {
-        let config = &self.shared().config;
-        let mut batch = Vec::new();
-        let options = BatchOptions {
-            bytes_max: config.batch_bytes_max,
-            ..BatchOptions::data(0, epoch.0, self.now_ms())
-        };
-        let mut builder = BatchBuilder::new(&mut batch, options);
-        for (index, record) in records.into_iter().enumerate() {
-            builder.append(None, record.as_ref()).map_err(|error| match error {
-                BuildError::Full(full) => {
-                    let records = i32::try_from(builder.count()).unwrap_or(i32::MAX);
-                    too_large(config, full.batch_bytes + full.record_bytes, records)
-                }
-                BuildError::Encode(_) => {
-                    AppendError::BadRecord { index, cause: NotKnown::NotARecord(DecodeError::BadValue) }
-                }
-            })?;
-        }
-        if builder.is_empty() {
-            return Err(AppendError::Empty);
-        }
-
-        let records = builder.finish().records_count;
-        if records > config.batch_records_max {
-            return Err(too_large(config, batch.len(), records));
-        }
-        Ok(batch)
+    ) -> Result<LeaderBatch, AppendError> {
+        LeaderBatch::build(&self.shared().config, epoch, self.now_ms(), records)
     }
 
     /// Waits for `bytes` of space in the queue, for one append. Callers are served in the order of their calls.
@@ -213,32 +188,24 @@ impl MetadataLog {
     /// # Errors
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn try_append(&self, permit: Permit, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
-        self.try_append_if(permit, epoch, batch, |_| Ok(()))
-    }
+        let batch = self.check_leader_batch(batch)?;
+        let bytes = batch.bytes.len();
 
-    fn try_append_if<E: From<AppendError>>(
-        &self,
-        permit: Permit,
-        epoch: Epoch,
-        batch: Vec<u8>,
-        allow: impl FnOnce(&Order) -> Result<(), E>,
-    ) -> Result<Ticket, E> {
-        let summary = self.check_leader_batch(&batch)?;
         let mut share = permit.share;
-        if share.bytes() >= batch.len() {
-            share.shrink_to(batch.len());
+        if share.bytes() >= bytes {
+            share.shrink_to(bytes);
         } else {
             drop(share);
-            share = self.take_share(batch.len())?;
+            share = self.take_share(bytes)?;
         }
-        self.queue_as_leader(share, epoch, batch, summary, allow)
+        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
     }
 
     /// Appends the first batch of an epoch.
     pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, LeaderChangeError> {
-        let summary = self.check_leader_batch(&batch)?;
-        let share = self.take_share(batch.len())?;
-        self.queue_as_leader(share, epoch, batch, summary, |order| match order.leading {
+        let batch = self.check_leader_batch(batch)?;
+        let share = self.take_share(batch.bytes.len())?;
+        self.queue_as_leader(share, epoch, batch, |order| match order.leading {
             Some(leading) if leading.start != order.next => {
                 Err(LeaderChangeError::NotFirst { epoch, start: leading.start, end: order.next })
             }
@@ -250,11 +217,10 @@ impl MetadataLog {
         &self,
         share: Share,
         epoch: Epoch,
-        batch: Vec<u8>,
-        summary: BatchSummary,
+        batch: LeaderBatch,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        self.queue(share, None, |order| place_as_leader(order, epoch, batch, summary, allow))
+        self.queue(share, None, |order| place_as_leader(order, epoch, batch, allow))
     }
 
     /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
@@ -263,13 +229,12 @@ impl MetadataLog {
     /// # Errors
     /// [`AppendError::Gap`] or [`AppendError::Overlap`] if `base` is not the log end (after all that is queued),
     /// [`AppendError::EpochGoesDown`] if `epoch` is below the newest one.
-    pub fn append_at(&self, base: Offset, epoch: Epoch, mut batch: Vec<u8>) -> Result<Ticket, AppendError> {
-        let mut batches = Summaries::new(self.check_leader_batch(&batch)?);
-        let share = self.take_share(batch.len())?;
+    pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
+        let batch = self.check_leader_batch(batch)?;
+        let share = self.take_share(batch.bytes.len())?;
         self.queue(share, None, |order| {
             check_place(order, base, epoch)?;
-            place(&mut batches, &mut batch, base, epoch)?;
-            Ok((Bytes::from(batch), batches))
+            place(batch, base, epoch)
         })
     }
 
@@ -309,7 +274,7 @@ impl MetadataLog {
         check_fits_segment(len, SEGMENT_BYTES_MAX)?;
         let share = self.take_share(len)?;
         // A copy, because the caller's buffer may be much larger, and the log keeps recent batches in memory.
-        let bytes = Bytes::copy_from_slice(&bytes[..len]);
+        let bytes = bytes[..len].to_vec();
         let has_node_id = self.shared().config.node_id.is_some();
         let ticket = self.queue(share, high_watermark, |order| {
             if let Some(leading) = order.leading
@@ -341,7 +306,7 @@ impl MetadataLog {
         &self,
         share: Share,
         high_watermark: Option<Offset>,
-        place: impl FnOnce(&mut Order) -> Result<(Bytes, Summaries), E>,
+        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
     ) -> Result<Ticket, E> {
         let (sender, receiver) = oneshot();
         let step = self.queue_step(share, high_watermark, place);
@@ -353,7 +318,7 @@ impl MetadataLog {
     pub(super) fn queue_or_borrow<E: From<AppendError>>(
         &self,
         share: Share,
-        place: impl FnOnce(&mut Order) -> Result<(Bytes, Summaries), E>,
+        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
     ) -> Result<Queued<'_>, E> {
         let step = self.queue_step(share, None, place);
         let mut receiver = None;
@@ -363,7 +328,7 @@ impl MetadataLog {
             }
             let (sender, new) = oneshot();
             receiver = Some(new);
-            step(order, AnswerTo::Ticket(sender))
+            step(order, AnswerTo::BlockedThread(sender))
         });
         match (queued.map_err(|refused| refused.0)?, receiver) {
             ((_, Some(lane)), _) => Ok(Queued::Borrowed(lane)),
@@ -382,7 +347,7 @@ impl MetadataLog {
         &self,
         share: Share,
         high_watermark: Option<Offset>,
-        place: impl FnOnce(&mut Order) -> Result<(Bytes, Summaries), E>,
+        place: impl FnOnce(&mut Order) -> Result<(Vec<u8>, Summaries), E>,
     ) -> impl FnOnce(&mut Order, AnswerTo) -> Result<(LogOp, Appended), Refused<E>> {
         let shared = self.shared();
         let called = shared.rt.monotonic();
@@ -403,6 +368,7 @@ impl MetadataLog {
             order.last_epoch = order.last_epoch.max(appended.epoch);
             // After a batch of a newer epoch, no batch of the old one may follow, or no open would accept the log.
             order.leading = order.leading.filter(|leading| leading.epoch >= order.last_epoch);
+            let bytes = order.small_batches.pack(bytes);
             let op = AppendOp { bytes, batches, appended, high_watermark, share, called, answer };
             Ok((LogOp::Append(op), appended))
         }
@@ -416,23 +382,8 @@ impl MetadataLog {
     }
 
     /// Checks a batch that this node wrote.
-    pub(super) fn check_leader_batch(&self, bytes: &[u8]) -> Result<BatchSummary, AppendError> {
-        let bad = |cause| AppendError::BadBatch { position: 0, cause };
-        let config = &self.shared().config;
-        if bytes.is_empty() {
-            return Err(AppendError::Empty);
-        }
-        let batch = Batch::parse(bytes).map_err(bad)?;
-        if bytes.len() > config.batch_bytes_max {
-            return Err(too_large(config, bytes.len(), batch.header().records_count));
-        }
-        check_fits_segment(bytes.len(), config.segment_bytes_max)?;
-        if batch.bytes().len() != bytes.len() {
-            return Err(bad(DecodeError::TrailingBytes));
-        }
-        batch.check_crc().map_err(bad)?;
-        let reading = if config.check_records { Reading::AsLeader } else { Reading::Nothing };
-        BatchSummary::check(&batch, 0, reading)
+    pub(super) fn check_leader_batch(&self, bytes: Vec<u8>) -> Result<LeaderBatch, AppendError> {
+        LeaderBatch::check(&self.shared().config, bytes)
     }
 
     /// Wall clock in milliseconds, as in batches.
@@ -450,49 +401,32 @@ impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E
     }
 }
 
-fn too_large(config: &LogConfig, bytes: usize, records: i32) -> AppendError {
-    AppendError::BatchTooLarge {
-        bytes,
-        bytes_max: config.batch_bytes_max,
-        records,
-        records_max: config.batch_records_max,
-    }
-}
-
-fn check_fits_segment(bytes: usize, segment_bytes_max: u64) -> Result<(), AppendError> {
-    match bytes as u64 > segment_bytes_max {
-        true => Err(AppendError::LargerThanSegment { bytes, segment_bytes_max }),
-        false => Ok(()),
-    }
-}
-
 /// Gives a batch of the leader of `epoch` the next offset, if `allow` accepts it.
 pub(super) fn place_as_leader<E: From<AppendError>>(
     order: &Order,
     epoch: Epoch,
-    mut batch: Vec<u8>,
-    summary: BatchSummary,
+    batch: LeaderBatch,
     allow: impl FnOnce(&Order) -> Result<(), E>,
-) -> Result<(Bytes, Summaries), E> {
+) -> Result<(Vec<u8>, Summaries), E> {
     let led = order.leading.map(|leading| leading.epoch);
     if led != Some(epoch) {
         return Err(AppendError::WrongEpoch { given: epoch, led }.into());
     }
     allow(order)?;
-    let mut batches = Summaries::new(summary);
-    place(&mut batches, &mut batch, order.next, epoch)?;
-    Ok((Bytes::from(batch), batches))
+    Ok(place(batch, order.next, epoch)?)
 }
 
 /// Gives one batch its offset and epoch.
-fn place(batches: &mut Summaries, bytes: &mut [u8], base: Offset, epoch: Epoch) -> Result<(), AppendError> {
-    let records = i64::from(batches.first().header.records_count);
-    if base.0.checked_add(records).is_none() {
+fn place(batch: LeaderBatch, base: Offset, epoch: Epoch) -> Result<(Vec<u8>, Summaries), AppendError> {
+    let LeaderBatch { mut bytes, summary } = batch;
+    if base.0.checked_add(i64::from(summary.header.records_count)).is_none() {
         return Err(AppendError::OffsetsUsedUp { end: base });
     }
-    patch_offset_and_epoch(bytes, base.0, epoch.0);
+
+    patch_offset_and_epoch(&mut bytes, base.0, epoch.0);
+    let mut batches = Summaries::new(summary);
     batches.place(base, epoch);
-    Ok(())
+    Ok((bytes, batches))
 }
 
 fn check_place(order: &Order, base: Offset, epoch: Epoch) -> Result<(), AppendError> {

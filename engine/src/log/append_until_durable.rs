@@ -6,6 +6,7 @@
 
 use crate::log::append::{Queued, place_as_leader};
 use crate::log::handle::MetadataLog;
+use crate::log::leader_batch::LeaderBatch;
 use crate::values::ids::Epoch;
 use crate::values::outcome::append::{AppendError, Appended};
 
@@ -23,19 +24,18 @@ impl MetadataLog {
         epoch: Epoch,
         batch: Vec<u8>,
     ) -> Result<Appended, AppendError> {
-        self.append_until_durable(epoch, batch).await
+        self.append_until_durable(epoch, self.check_leader_batch(batch)?).await
     }
 
     /// Not for a future that may be dropped: the log lane would end with it.
     pub(super) async fn append_until_durable(
         &self,
         epoch: Epoch,
-        batch: Vec<u8>,
+        batch: LeaderBatch,
     ) -> Result<Appended, AppendError> {
-        let summary = self.check_leader_batch(&batch)?;
-        let share = self.shared().budget.take(batch.len()).await;
+        let share = self.shared().budget.take(batch.bytes.len()).await;
         let queued = self.queue_or_borrow(share, |order| {
-            place_as_leader(order, epoch, batch, summary, |_| Ok::<_, AppendError>(()))
+            place_as_leader(order, epoch, batch, |_| Ok::<_, AppendError>(()))
         })?;
         match queued {
             Queued::Ticket(ticket) => ticket.durable().await,

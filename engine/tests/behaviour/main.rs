@@ -51,6 +51,7 @@ mod log_epoch_order;
 mod log_failures;
 mod log_follower;
 mod log_full_disk;
+mod log_groups;
 mod log_limits;
 mod log_lost_sector;
 mod log_of_kafka;

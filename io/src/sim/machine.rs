@@ -285,6 +285,10 @@ impl Rt for SimRt {
         self.clock.sleep(time)
     }
 
+    fn yield_now(&self) -> BoxFuture<'static, ()> {
+        self.clock.sleep(Duration::from_micros(2))
+    }
+
     fn now(&self) -> Duration {
         SWITCHED_ON + self.clock.now()
     }

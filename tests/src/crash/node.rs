@@ -300,9 +300,13 @@ impl Node {
         for _ in 0..rng.usize(2..5) {
             let (log, expect) = (self.log(), Arc::clone(&self.expect));
             let (rounds, batches, bytes) = (rng.u8(1..4), rng.u8(1..4), rng.usize(80..900));
+            // Most clients come back while the lane waits for them, and some too late.
+            let pause = Duration::from_micros(if self.takes_time { rng.u64(..130) } else { 0 });
+            let rt = self.machine.rt();
             clients.push(Box::pin(async move {
                 for _ in 0..rounds {
                     append(log.clone(), Arc::clone(&expect), epoch, batches, bytes).await?;
+                    rt.sleep(pause).await;
                 }
                 Ok(())
             }));

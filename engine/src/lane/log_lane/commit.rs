@@ -3,13 +3,15 @@
 //! A group is everything that waits, up to [`LogConfig::group_bytes_max`](crate::LogConfig) and `group_batches_max`. Its
 //! batches are written together. The end of the log moves when the bytes can be read, the durable end
 //! after the sync. While there is no [`Watch`](crate::Watch), nobody replicates what is not durable: the back end may then
-//! write and sync a small group in one step, and both ends move together. There is no timer, and one group is in flight at a time.
+//! write and sync a small group in one step, and both ends move together. One group is in flight at a time; `gather.rs` may
+//! delay the next one for a moment.
 //!
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
 //!   continues.
 //! - A sync that fails fences the directory: this log never writes again.
 
 use crate::lane::log_lane::roll::must_roll;
+use crate::lane::patience::Expected;
 use crate::lane::shared::ops::{AppendOp, LogOp};
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
@@ -50,7 +52,6 @@ impl Group {
 impl LogLane {
     /// Commits the appends at the front of the queue.
     pub(crate) async fn commit_group(&mut self) {
-        self.let_clients_join();
         let mut group = self.next_group();
         let mut begun = self.shared.rt.monotonic();
         if !self.is_prepared(group) || !self.check_other_writer(begun).await {
@@ -65,26 +66,17 @@ impl LogLane {
                 let spent = now.saturating_sub(begun);
                 self.shared.metrics.sync_latency.record(spent);
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
+                self.patience.synced(spent);
+
+                let appends = self.appends_to_expect();
                 self.answer(group, now);
+                self.expected =
+                    appends.map(|appends| Expected { appends, since: self.shared.rt.monotonic() });
             }
             Err(AppendSyncError::Write(cause)) => self.failed_before_sync(group, cause).await,
             Err(AppendSyncError::Sync(cause)) => {
                 let fenced = self.shared.fence(cause);
                 self.fail_appends(group, AppendError::Fenced(fenced));
-            }
-        }
-    }
-
-    /// Clients that the last group answered often append again at once. While they do, this waits for them, so that
-    /// they share one sync instead of two. It ends when nothing was queued during one yield of the thread; a single
-    /// client never waits.
-    fn let_clients_join(&mut self) {
-        while self.pending.len() < self.last_group {
-            let before = self.pending.len();
-            std::thread::yield_now();
-            self.take_queued();
-            if self.pending.len() == before {
-                break;
             }
         }
     }
@@ -247,7 +239,6 @@ impl LogLane {
     fn answer(&mut self, group: Group, now: Duration) {
         self.state_file.bytes_since += group.bytes as u64;
         self.state_file.appended_at = now;
-        self.last_group = group.appends;
         let metrics = &self.shared.metrics;
         Metrics::add(&metrics.groups_committed, 1);
         Metrics::add(&metrics.bytes_appended, group.bytes as u64);

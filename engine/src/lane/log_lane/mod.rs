@@ -6,6 +6,7 @@
 pub(crate) mod close;
 pub(crate) mod commit;
 pub(crate) mod epoch;
+mod gather;
 pub(crate) mod move_start;
 pub(crate) mod replace;
 pub(crate) mod roll;

@@ -39,6 +39,7 @@ impl LogLane {
     /// Does everything that is queued, and then what no append waits for. True if it closed the log.
     async fn serve(&mut self) -> bool {
         loop {
+            self.gather().await;
             // Operations that were queued in the meantime join the next group.
             if self.take_queued() {
                 self.fail_appends_before_truncation();
@@ -68,6 +69,7 @@ impl LogLane {
     /// lane has more to do.
     pub(crate) async fn serve_borrower(&mut self) -> (Result<Appended, AppendError>, bool) {
         assert!(self.pending.is_empty(), "the borrower's append is not the first one");
+        self.gather().await;
         self.take_queued();
         self.commit_group().await;
         let Some(answer) = self.borrowers_answer.take() else {

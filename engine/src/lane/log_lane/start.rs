@@ -9,9 +9,11 @@ use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::pace::FastestCommit;
+use crate::lane::patience::Patience;
 use crate::lane::read_lane;
 use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::order::Order;
+use crate::lane::shared::small_batches::SmallBatches;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state::{LogLane, Shared, StateFile};
 use crate::metrics::Metrics;
@@ -115,6 +117,7 @@ fn shared(
         recording: VecDeque::new(),
         holds: 0,
         turn: 0,
+        small_batches: SmallBatches::default(),
     };
     let contents = Arc::new(Observed::new(contents));
     Arc::new(Shared {
@@ -148,7 +151,8 @@ fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,
         pending: VecDeque::new(),
-        last_group: 0,
+        expected: None,
+        patience: Patience::default(),
         other_writer_checked_at: None,
         borrowers_answer: None,
         is_in_pause: false,

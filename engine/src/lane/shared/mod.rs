@@ -7,6 +7,7 @@ pub(crate) mod cleaning;
 pub(crate) mod ops;
 pub(crate) mod order;
 pub(crate) mod received;
+pub(crate) mod small_batches;
 pub(crate) mod snapshot_ops;
 pub(crate) mod snapshots;
 pub(crate) mod state;

@@ -68,6 +68,8 @@ pub(crate) struct AppendOp {
 /// Who gets the outcome of an append.
 pub(crate) enum AnswerTo {
     Ticket(Sender<Result<Appended, AppendError>>),
+    /// A client that blocks its thread, and found the lane busy.
+    BlockedThread(Sender<Result<Appended, AppendError>>),
     /// The client that has borrowed the lane. It takes the outcome from
     /// [`borrowers_answer`](crate::lane::shared::state::LogLane::borrowers_answer), so no ticket is allocated.
     Borrower,
@@ -80,7 +82,7 @@ impl AnswerTo {
         borrowers_answer: &mut Option<Result<Appended, AppendError>>,
     ) {
         match self {
-            AnswerTo::Ticket(ticket) => ticket.send(outcome),
+            AnswerTo::Ticket(sender) | AnswerTo::BlockedThread(sender) => sender.send(outcome),
             AnswerTo::Borrower => *borrowers_answer = Some(outcome),
         }
     }

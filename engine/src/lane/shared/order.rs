@@ -1,5 +1,6 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
+use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
@@ -26,6 +27,8 @@ pub(crate) struct Order {
     /// Counts everything that ends a leadership. An operation gives this log a leadership, or gives one back, only if
     /// nothing else has ended it since the call.
     pub(crate) turn: u64,
+    /// It is here so that an append needs no second lock.
+    pub(crate) small_batches: SmallBatches,
 }
 
 impl Order {

@@ -12,6 +12,7 @@ use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::LogLease;
 use crate::lane::pace::FastestCommit;
+use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
@@ -140,8 +141,9 @@ pub(crate) struct LogLane {
     pub(crate) damaged: Option<Offset>,
     /// Operations that were taken from the queue and are not done yet.
     pub(crate) pending: VecDeque<LogOp>,
-    /// Number of appends in the last group.
-    pub(crate) last_group: usize,
+    /// Set from the answers of a group until the lane decides whether it waits for these clients.
+    pub(crate) expected: Option<Expected>,
+    pub(crate) patience: Patience,
     /// When a group was last preceded by a look for other processes.
     pub(crate) other_writer_checked_at: Option<Duration>,
     /// The outcome of the append of the client that has borrowed the lane.

@@ -132,6 +132,9 @@ impl<W: Fn(&str, LaneFn) -> LaneFn + Send + Sync> Rt for WrappedRt<W> {
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         self.inner.sleep(time)
     }
+    fn yield_now(&self) -> BoxFuture<'static, ()> {
+        self.inner.yield_now()
+    }
     fn now(&self) -> Duration {
         self.inner.now()
     }

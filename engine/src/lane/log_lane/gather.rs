@@ -1,0 +1,83 @@
+//! The wait for the clients that the last group has answered, so that their next appends share one sync.
+//!
+//! The lane does not sleep in this wait, because a wake-up takes about as long as the wait itself. It lets other threads run and
+//! looks at the queue again, so one processor is enough. `lane/patience.rs` limits the time.
+//!
+//! The wait changes nothing on the disk, and no order. It ends as soon as anything other than an append is queued.
+
+use crate::lane::patience::Wait;
+use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
+use crate::lane::shared::state::LogLane;
+
+/// The time of a larger group depends on its bytes, not on its sync. It is better to write it while the clients build the next one.
+const ENOUGH_BYTES: usize = 512 * 1024;
+
+/// The first pending operations, which the wait has seen.
+#[derive(Debug, Default)]
+struct Gathered {
+    appends: usize,
+    bytes: usize,
+}
+
+impl LogLane {
+    /// The size of the next group, if each client appends again. To be called before the answers of a group.
+    pub(crate) fn appends_to_expect(&self) -> Option<usize> {
+        let clients = self.pending.len() + self.shared.log_queue.with(|_, waiting| waiting.len());
+        let has_ticket =
+            matches!(self.pending.front(), Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_), .. })));
+
+        let expected = match clients {
+            _ if has_ticket => clients,
+            // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
+            1 => return None,
+            // Each thread needs a processor to come back. The last ones should have it during the sync.
+            _ => clients - clients / 4,
+        };
+        Some(expected.min(self.shared.config.group_batches_max))
+    }
+
+    /// Waits for the expected appends, if that is likely to pay. They are then pending.
+    pub(crate) async fn gather(&mut self) {
+        let Some(expected) = self.expected.take() else { return };
+        let mut looked_at = self.shared.rt.monotonic();
+        if !self.patience.may_begin(looked_at.saturating_sub(expected.since)) {
+            return;
+        }
+
+        let mut gathered = Gathered::default();
+        if !self.take_and_may_wait(&mut gathered) || gathered.appends >= expected.appends {
+            return;
+        }
+
+        // The lane writes `leader-epoch-checkpoint` only when nothing is pending. After a wait, that might never be the case.
+        if self.pending.is_empty() && self.shared.contents.with(|contents| self.epochs_are_missing(contents))
+        {
+            return;
+        }
+
+        let mut wait = Wait::new(expected.appends, gathered.appends);
+        while self.patience.may_continue(&wait) {
+            self.shared.rt.yield_now().await;
+            if !self.take_and_may_wait(&mut gathered) {
+                // Nobody knows whether this wait would have paid.
+                return;
+            }
+
+            let now = self.shared.rt.monotonic();
+            wait.advance(now.saturating_sub(looked_at), gathered.appends);
+            looked_at = now;
+        }
+        self.patience.waited(&wait);
+    }
+
+    /// Takes what is queued. False if another operation waits, or if the group has enough bytes.
+    fn take_and_may_wait(&mut self, gathered: &mut Gathered) -> bool {
+        self.take_queued();
+        for op in self.pending.range(gathered.appends..) {
+            let LogOp::Append(op) = op else { return false };
+            gathered.appends += 1;
+            gathered.bytes += op.bytes.len();
+        }
+        gathered.bytes < self.shared.config.group_bytes_max.min(ENOUGH_BYTES)
+    }
+}

@@ -1,0 +1,214 @@
+//! The lane waits for the clients that it has just answered, and only while that pays. All times are simulated.
+
+use crate::support::sim_node::{Work, leader, machine, open, part, state, together};
+use crate::support::{big_batch, seeds};
+use kraftlog::{AppendError, Epoch, MetadataLog, Offset, Ticket};
+use kraftlog_io::Op;
+use kraftlog_io::sim::{Latency, Machine};
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::time::Duration;
+
+const SYNC_US: u64 = 200;
+const DISK: Latency = Latency::Of(Op::Sync, SYNC_US, SYNC_US);
+/// A few turns of the simulated machine, which take a microsecond each.
+const MOMENT_US: u64 = 6;
+
+fn now_us(machine: &Machine) -> u64 {
+    machine.rt().monotonic().as_micros() as u64
+}
+
+async fn pause(machine: &Machine, micros: u64) {
+    machine.rt().sleep(Duration::from_micros(micros)).await;
+}
+
+fn append(log: &MetadataLog) -> Ticket {
+    log.append_as_leader(Epoch(1), big_batch(0, 1, 40)).unwrap()
+}
+
+/// Each client appends again about 20 us after its answer. They begin at different times. Returns the number of groups.
+async fn returning_clients(machine: &Machine, log: &MetadataLog, clients: u64, rounds: u64) -> u64 {
+    let before = log.metrics().groups_committed();
+    let client = |number: u64| -> Work<'_> {
+        Box::pin(async move {
+            pause(machine, number * SYNC_US / clients).await;
+            for _ in 0..rounds {
+                pause(machine, 20 + number).await;
+                append(log).durable().await.unwrap();
+            }
+        })
+    };
+    together((0..clients).map(client).collect()).await;
+    log.metrics().groups_committed() - before
+}
+
+/// A log whose lane has one append, and waits for seven more.
+async fn waiting_log(machine: &Machine) -> (MetadataLog, Ticket) {
+    let log = open(machine).await;
+    let mut offsets = (0..).map(Offset);
+    let mut append = || log.append_at(offsets.next().unwrap(), Epoch(1), big_batch(0, 1, 40)).unwrap();
+
+    for _ in 0..3 {
+        for ticket in [(); 8].map(|()| append()) {
+            ticket.durable().await.unwrap();
+        }
+    }
+
+    let ticket = append();
+    pause(machine, 10).await;
+    (log, ticket)
+}
+
+/// Counts the groups that are written later than the arrival of their first append, and later than the end of the last sync.
+fn count_delayed_groups(
+    machine: &Machine,
+    log: &MetadataLog,
+    arrivals: Arc<Mutex<Vec<u64>>>,
+) -> Arc<Mutex<u64>> {
+    let delayed = Arc::new(Mutex::new(0));
+    let counted = Arc::clone(&delayed);
+    let (rt, log) = (machine.rt(), log.clone());
+
+    let mut synced_at = 0;
+    machine.disk().on_step(move |_, step| {
+        let now = rt.monotonic().as_micros() as u64;
+        if step.op == Op::Sync {
+            synced_at = now + SYNC_US;
+        } else if step.op == Op::Write && step.path.extension().is_some_and(|ending| ending == "log") {
+            let arrived_at = arrivals.lock()[log.end_offset().0 as usize];
+            *counted.lock() += u64::from(now > arrived_at.max(synced_at) + MOMENT_US);
+        }
+        None
+    });
+    delayed
+}
+
+#[test]
+fn clients_that_come_back_share_each_sync() {
+    for clients in [2, 8, 64] {
+        let machine = machine(DISK);
+        machine.block_on(async {
+            let log = leader(&machine).await;
+            let groups = returning_clients(&machine, &log, clients, 50).await;
+            assert!(groups <= 52, "{groups} groups for 50 appends of each of {clients} clients");
+        });
+    }
+}
+
+#[test]
+fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
+    const APPENDS: u64 = 2000;
+
+    for (seed, mean_gap_us) in seeds(4).zip([10_000.0, 1000.0, 100.0, 30.0].into_iter().cycle()) {
+        let machine = machine(DISK);
+        machine.block_on(async {
+            let log = leader(&machine).await;
+            let mut rng = fastrand::Rng::with_seed(seed);
+
+            let arrivals = Arc::new(Mutex::new(Vec::new()));
+            let delayed = count_delayed_groups(&machine, &log, Arc::clone(&arrivals));
+
+            for _ in 0..APPENDS {
+                pause(&machine, (-mean_gap_us * (1.0 - rng.f64()).ln()) as u64).await;
+                arrivals.lock().push(now_us(&machine));
+                drop(append(&log));
+            }
+            machine.disk().clear_hook();
+
+            let (delayed, groups) = (*delayed.lock(), log.metrics().groups_committed());
+            println!("every {mean_gap_us} us: {delayed} of {groups} groups were delayed");
+            assert!(delayed <= 10 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
+        });
+    }
+}
+
+#[test]
+fn the_groups_become_full_again_after_waits_that_did_not_pay() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        append(&log).durable().await.unwrap();
+        pause(&machine, 1000).await;
+
+        assert!(returning_clients(&machine, &log, 4, 10).await >= 19, "the lane still waits");
+        assert!(returning_clients(&machine, &log, 4, 400).await <= 500);
+    });
+}
+
+#[test]
+fn a_vote_a_flush_and_a_close_end_the_wait() {
+    for other in ["nothing", "vote", "flush", "close"] {
+        let machine = machine(DISK);
+        machine.block_on(async {
+            let (log, ticket) = waiting_log(&machine).await;
+            let begun = now_us(&machine);
+
+            let operation = async {
+                match other {
+                    "vote" => log.quorum_state().write(&state(2, None, Some(2))).await.unwrap(),
+                    "flush" => log.flush().await.unwrap(),
+                    "close" => drop(log.clone().close().await.unwrap()),
+                    _ => {}
+                }
+            };
+            let answer = async {
+                ticket.durable().await.unwrap();
+                let waited = now_us(&machine) - begun - SYNC_US;
+                assert_eq!(waited > MOMENT_US, other == "nothing", "{other}: {waited} us");
+                assert!(waited <= SYNC_US / 3, "{other}: {waited} us");
+            };
+            together(vec![Box::pin(operation), Box::pin(answer)]).await;
+        });
+    }
+}
+
+#[test]
+fn a_truncation_during_the_wait_fails_the_gathered_append() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let (log, ticket) = waiting_log(&machine).await;
+        assert_eq!(log.truncate_to(Offset(20)).await.unwrap(), Offset(20));
+        assert!(matches!(ticket.durable().await, Err(AppendError::Truncated)));
+    });
+}
+
+#[test]
+fn a_log_that_is_dropped_during_the_wait_keeps_the_gathered_append() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let (log, ticket) = waiting_log(&machine).await;
+        drop(log);
+        ticket.durable().await.unwrap();
+        assert_eq!(open(&machine).await.end_offset(), Offset(25));
+    });
+}
+
+#[test]
+fn a_client_that_always_comes_back_does_not_delay_the_file_of_epochs() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        for offset in 0..3 {
+            log.append_at(Offset(offset), Epoch(7), big_batch(0, 1, 40)).unwrap().durable().await.unwrap();
+        }
+        assert_eq!(machine.disk().read(&part("leader-epoch-checkpoint")).unwrap(), b"0\n1\n7 0\n");
+    });
+}
+
+/// A client that has borrowed the lane makes its write in the first poll.
+#[test]
+fn a_single_client_that_blocks_borrows_the_lane_again_after_it_was_busy() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let _watch = log.watch();
+        drop(append(&log));
+        for _ in 0..5 {
+            log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
+        }
+
+        let last = async { drop(log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await) };
+        let look = async { assert_eq!(log.end_offset(), Offset(7)) };
+        together(vec![Box::pin(last), Box::pin(look)]).await;
+    });
+}
