@@ -42,6 +42,10 @@ impl Rt for OneThread {
         self.0.sleep(time)
     }
 
+    fn yield_now(&self) -> BoxFuture<'static, ()> {
+        self.0.yield_now()
+    }
+
     fn now(&self) -> Duration {
         self.0.now()
     }

@@ -120,7 +120,8 @@ fn operations_are_done_once_by_the_lane_or_by_a_client_that_borrows_it() {
     });
 }
 
-/// While the lane waits for its clients, it has no waker in the queue.
+/// While the lane waits for its clients, it has no waker in the queue. This models the queue and the rules of that wait, and not
+/// `gather.rs` itself, which needs a disk.
 #[test]
 fn an_operation_that_comes_during_or_after_the_wait_for_a_full_group_is_done_in_order() {
     model(|| {

@@ -81,7 +81,8 @@ pub trait Rt: Send + Sync {
 
     /// Lets other threads run for a moment. A lane repeats this in a wait that is too short for a [`sleep`](Rt::sleep).
     ///
-    /// The default yields the processor. A simulation lets a few microseconds pass instead, in which its other tasks run.
+    /// The default yields the processor. A simulation lets a few microseconds pass instead, in which its other tasks run. A runtime that
+    /// wraps a simulated one must forward this, or the log forms smaller groups.
     fn yield_now(&self) -> disk::BoxFuture<'static, ()> {
         // This future has no size, so its box allocates nothing.
         Box::pin(poll_fn(|_| {

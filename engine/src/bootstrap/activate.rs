@@ -253,7 +253,8 @@ pub struct Activated {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ActivateError {
-    /// The log has records that are not in `replayed`, or another call has queued some. Nothing was appended.
+    /// The log has records that are not in `replayed`, or another call has queued some. Nothing was appended, unless that call came
+    /// between two batches of a bootstrap. Then the next leader aborts the earlier batches and writes all again.
     #[error(
         "the records at offset {offset} were not replayed; replay the log up to its end before the activation"
     )]
@@ -298,7 +299,7 @@ impl MetadataLog {
     /// cluster, these are the bootstrap records, which this call finds in the metadata directory.
     ///
     /// Call it when the leader change record is committed and `replayed` has all records before it. On
-    /// return, the writes are durable, but not yet committed.
+    /// return, the writes are durable, but not yet committed. Append nothing else until then.
     ///
     /// The file is read twice: first to check every record, then to append. Only a few batches are in memory at a time.
     ///

@@ -51,15 +51,15 @@ impl CheckedFile {
     ) -> Result<Option<CheckedFile>, BootstrapError> {
         let Some(mut reader) = BatchReader::open(disk, path).await? else { return Ok(None) };
         let invalid = |fault| BootstrapError::Invalid { path: path.to_path_buf(), fault };
-        let mut frame = Frame::default();
+        let mut ends = HeaderAndFooter::default();
         let mut crcs = Vec::new();
 
         while let Some((position, bytes)) = reader.next().await? {
-            crcs.push(frame.check_batch(position, bytes, &mut visit).map_err(invalid)?.crc);
+            crcs.push(ends.check_batch(position, bytes, &mut visit).map_err(invalid)?.crc);
         }
 
         if kind == FileKind::Zero {
-            frame.check_complete().map_err(invalid)?;
+            ends.check_complete().map_err(invalid)?;
         }
         Ok(Some(CheckedFile { path: path.to_path_buf(), crcs }))
     }
@@ -117,14 +117,14 @@ impl BatchReader {
 
 /// Where the header and the footer were in the batches so far.
 #[derive(Default)]
-struct Frame {
+struct HeaderAndFooter {
     has_records: bool,
     header_first: bool,
     footer_last: bool,
     has_batch_after_footer: bool,
 }
 
-impl Frame {
+impl HeaderAndFooter {
     fn check_batch(
         &mut self,
         position: usize,

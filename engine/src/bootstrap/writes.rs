@@ -17,6 +17,8 @@ use std::ops::Range;
 
 /// The maximum number of records in one batch. A Kafka controller has the same limit.
 pub const WRITE_RECORDS_MAX: usize = 10_000;
+/// A batch with fewer bytes certainly has space for an Abort record.
+const SMALL_BATCH_BYTES: usize = 1 << 20;
 
 /// Kafka's name of the transaction.
 const TRANSACTION_NAME: &str = "Bootstrap records";
@@ -281,7 +283,7 @@ impl Packer {
 
         if std::mem::take(&mut self.must_abort) {
             // Kafka puts this record into the batch of the Begin record. So does this code, if the batch certainly has space for it.
-            if batch.len() < WRITE_RECORDS_MAX && batch.bytes() < (1 << 20) {
+            if batch.len() < WRITE_RECORDS_MAX && batch.bytes() < SMALL_BATCH_BYTES {
                 batch.insert(0, &abort_record());
             } else {
                 let mut alone = RecordList::default();

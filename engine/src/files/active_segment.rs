@@ -34,6 +34,7 @@ const STEP_PART: u64 = 64;
 const ZEROING_GROUP_PART: u64 = 256;
 /// It writes at least 16 KiB of zeros after its data, and does not write more than one step.
 const FEWEST_PART: u64 = 1024;
+const _: () = assert!(FEWEST_PART >= 4 * STEP_PART, "`zeros_under_load` can be a quarter of a step");
 /// No space is prepared after this position: Kafka cannot open a longer segment.
 const PREPARED_END_MAX: u64 = SEGMENT_BYTES_MAX / SECTOR_BYTES * SECTOR_BYTES;
 

@@ -4,7 +4,7 @@
 //! them, they form two groups that take turns, and each append needs the time of two syncs. Other clients do not come back, and a
 //! wait for them is lost time.
 //!
-//! So the lane keeps an account. A wait that brought the clients back adds to it, any other wait costs its duration, and the lane
+//! So the lane keeps an account. A wait that brought the clients back adds to it, a useless one costs about its duration, and the lane
 //! waits only while it has no debt. Each group repays a little, so the lane tries again from time to time.
 //!
 //! This file has only the rules. `log_lane/gather.rs` waits.
@@ -14,15 +14,19 @@ use std::time::Duration;
 /// The lane uses its processor while it waits. These two limits bound the CPU time on a disk with slow syncs.
 const GAP_MAX: Duration = Duration::from_micros(100);
 const WAIT_MAX: Duration = Duration::from_micros(500);
+/// A wait for a single client saves no sync, but only the wake-up of the lane.
+const SINGLE_WAIT_MAX: Duration = Duration::from_micros(35);
 
 /// The time of one sync in the unit of the account. Each group repays one unit, so useless waits take 0.2 % of the time of the syncs.
-const SYNC: i32 = 512;
+const UNITS_PER_SYNC: i32 = 512;
 /// The least that a wait saves: the lane need not be woken up.
-const GAIN: i32 = SYNC / 16;
-/// More than two of three waits must pay, also if they are very short.
+const GAIN: i32 = UNITS_PER_SYNC / 16;
+/// For a wait to which all of several clients came. It saves more, but appends that arrive at random can look the same.
+const FULL_GROUP_GAIN: i32 = UNITS_PER_SYNC / 4;
+/// A useless wait costs this much even if it is very short.
 const LOSS_MIN: i32 = 2 * GAIN;
 /// A processor that was taken away once must not end the waits.
-const LOSS_MAX: i32 = 4 * SYNC;
+const LOSS_MAX: i32 = 4 * UNITS_PER_SYNC;
 /// Only recent gains count.
 const CREDIT_MAX: i32 = 2 * LOSS_MAX;
 
@@ -92,10 +96,10 @@ impl Patience {
     pub(crate) fn may_continue(&self, wait: &Wait) -> bool {
         // Each append that is there loses the time of the gap, and each one that comes saves a sync.
         let is_worth_it = times(wait.gap, wait.present) < times(self.sync, wait.missing());
-        is_worth_it && wait.gap < self.gap_max() && wait.time < self.wait_max()
+        is_worth_it && wait.gap < self.gap_max() && wait.time < self.wait_max(wait.expected)
     }
 
-    /// Books a wait that has ended by these rules.
+    /// Records a wait that has ended by these rules.
     pub(crate) fn waited(&mut self, wait: &Wait) {
         let joined = wait.present - wait.at_start;
         let most_came = wait.missing() <= wait.expected / 4;
@@ -104,10 +108,11 @@ impl Patience {
 
         // A short wait for a few last clients is no loss. It must not prevent the next wait, which is for all the others.
         if !most_came || !was_short {
-            let loss = wait.time.div_duration_f32(self.sync) * SYNC as f32;
+            let loss = wait.time.div_duration_f32(self.sync) * UNITS_PER_SYNC as f32;
             self.account -= (loss as i32).clamp(LOSS_MIN, LOSS_MAX);
         } else if joined > 0 {
-            self.account = (self.account + GAIN).min(CREDIT_MAX);
+            let gain = if wait.expected > 1 && wait.missing() == 0 { FULL_GROUP_GAIN } else { GAIN };
+            self.account = (self.account + gain).min(CREDIT_MAX);
         }
     }
 
@@ -117,8 +122,8 @@ impl Patience {
     }
 
     /// The longest wait while appends keep coming. After a whole sync, two groups would have been as fast.
-    fn wait_max(&self) -> Duration {
-        (self.sync * 3 / 4).min(WAIT_MAX)
+    fn wait_max(&self, expected: usize) -> Duration {
+        (self.sync * 3 / 4).min(if expected == 1 { SINGLE_WAIT_MAX } else { WAIT_MAX })
     }
 }
 
@@ -159,6 +164,13 @@ mod tests {
     }
 
     #[test]
+    fn a_single_client_is_worth_only_the_time_of_a_wake_up() {
+        let mut patience = with_sync(10_000);
+        assert_eq!(wait_for(&mut patience, 1, 90, micros(1)), micros(35));
+        assert!(!patience.may_begin(Duration::ZERO));
+    }
+
+    #[test]
     fn many_appends_wait_only_a_moment_for_the_last_one() {
         let mut wait = Wait::new(61, 60);
         wait.advance(micros(1), 60);
@@ -169,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_wait_ends_although_the_clock_stands_still() {
-        assert_eq!(wait_for(&mut with_sync(120), 1, u128::MAX, Duration::ZERO), micros(40));
+        assert_eq!(wait_for(&mut with_sync(120), 2, u128::MAX, Duration::ZERO), micros(40));
     }
 
     #[test]

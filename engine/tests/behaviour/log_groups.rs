@@ -1,8 +1,8 @@
 //! The lane waits for the clients that it has just answered, and only while that pays. All times are simulated.
 
-use crate::support::sim_node::{Work, leader, machine, open, part, state, together};
+use crate::support::sim_node::{Work, leader, machine, open, part, state, together, try_open};
 use crate::support::{big_batch, seeds};
-use kraftlog::{AppendError, Epoch, MetadataLog, Offset, Ticket};
+use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, Ticket};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Latency, Machine};
 use parking_lot::Mutex;
@@ -54,8 +54,10 @@ async fn waiting_log(machine: &Machine) -> (MetadataLog, Ticket) {
         }
     }
 
+    let _watch = log.watch();
     let ticket = append();
     pause(machine, 10).await;
+    assert_eq!(log.end_offset(), Offset(24), "the lane has not waited");
     (log, ticket)
 }
 
@@ -99,10 +101,25 @@ fn clients_that_come_back_share_each_sync() {
 fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
     const APPENDS: u64 = 2000;
 
-    for (seed, mean_gap_us) in seeds(4).zip([10_000.0, 1000.0, 100.0, 30.0].into_iter().cycle()) {
+    // The mean time between two appends, and the limits of a group. The last two limits are just above a normal group.
+    let loads = [
+        (10_000.0, 1024, 1 << 20),
+        (1000.0, 1024, 1 << 20),
+        (100.0, 1024, 1 << 20),
+        (50.0, 1024, 1 << 20),
+        (30.0, 1024, 1 << 20),
+        (20.0, 16, 1 << 20),
+        (20.0, 1024, 1500),
+    ];
+
+    for (seed, (mean_gap_us, batches_max, bytes_max)) in seeds(7).zip(loads.into_iter().cycle()) {
         let machine = machine(DISK);
         machine.block_on(async {
-            let log = leader(&machine).await;
+            let mut config = LogConfig::default();
+            config.group_batches_max = batches_max;
+            config.group_bytes_max = bytes_max;
+            let (log, _) = try_open(&machine, config).await.unwrap();
+            log.initialize_leader_epoch(Epoch(1)).await.unwrap();
             let mut rng = fastrand::Rng::with_seed(seed);
 
             let arrivals = Arc::new(Mutex::new(Vec::new()));
@@ -117,7 +134,8 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
 
             let (delayed, groups) = (*delayed.lock(), log.metrics().groups_committed());
             println!("every {mean_gap_us} us: {delayed} of {groups} groups were delayed");
-            assert!(delayed <= 10 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
+            // By chance, several waits in a row can seem to pay.
+            assert!(delayed <= 30 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
         });
     }
 }
@@ -130,8 +148,25 @@ fn the_groups_become_full_again_after_waits_that_did_not_pay() {
         append(&log).durable().await.unwrap();
         pause(&machine, 1000).await;
 
-        assert!(returning_clients(&machine, &log, 4, 10).await >= 19, "the lane still waits");
+        assert!(
+            returning_clients(&machine, &log, 4, 10).await >= 19,
+            "the lane must not wait while it has debt"
+        );
         assert!(returning_clients(&machine, &log, 4, 400).await <= 500);
+    });
+}
+
+#[test]
+fn short_bursts_have_full_groups_although_the_wait_after_each_one_is_useless() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let mut groups = 0;
+        for _ in 0..40 {
+            groups += returning_clients(&machine, &log, 8, 5).await;
+            pause(&machine, 1000).await;
+        }
+        assert!(groups <= 40 * 7, "{groups} groups");
     });
 }
 

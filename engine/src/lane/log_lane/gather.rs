@@ -12,28 +12,32 @@ use crate::lane::shared::state::LogLane;
 /// The time of a larger group depends on its bytes, not on its sync. It is better to write it while the clients build the next one.
 const ENOUGH_BYTES: usize = 512 * 1024;
 
-/// The first pending operations, which the wait has seen.
+/// The first pending appends, which the wait has seen.
 #[derive(Debug, Default)]
 struct Gathered {
     appends: usize,
     bytes: usize,
+    /// An operation that is no append follows them.
+    has_other: bool,
 }
 
 impl LogLane {
     /// The size of the next group, if each client appends again. To be called before the answers of a group.
     pub(crate) fn appends_to_expect(&self) -> Option<usize> {
         let clients = self.pending.len() + self.shared.log_queue.with(|_, waiting| waiting.len());
-        let has_ticket =
+        let is_first_async =
             matches!(self.pending.front(), Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_), .. })));
 
-        let expected = match clients {
-            _ if has_ticket => clients,
-            // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
-            1 => return None,
-            // Each thread needs a processor to come back. The last ones should have it during the sync.
-            _ => clients - clients / 4,
-        };
-        Some(expected.min(self.shared.config.group_batches_max))
+        // A single thread is faster if it borrows the lane, and it can borrow only a lane that sleeps.
+        if !is_first_async && clients == 1 {
+            return None;
+        }
+
+        // Threads take turns on the processors. Wait for three quarters of them; the others wake up during the sync.
+        let expected = if is_first_async { clients } else { clients - clients / 4 };
+
+        // More clients need two groups anyway. Any arrivals would fill the first one, so each wait would seem to pay.
+        (expected <= self.shared.config.group_batches_max).then_some(expected)
     }
 
     /// Waits for the expected appends, if that is likely to pay. They are then pending.
@@ -45,7 +49,9 @@ impl LogLane {
         }
 
         let mut gathered = Gathered::default();
-        if !self.take_and_may_wait(&mut gathered) || gathered.appends >= expected.appends {
+        let bytes_max = self.shared.config.group_bytes_max.min(ENOUGH_BYTES);
+        self.take_gathered(&mut gathered);
+        if gathered.has_other || gathered.bytes >= bytes_max || gathered.appends >= expected.appends {
             return;
         }
 
@@ -56,9 +62,10 @@ impl LogLane {
         }
 
         let mut wait = Wait::new(expected.appends, gathered.appends);
-        while self.patience.may_continue(&wait) {
+        while gathered.bytes < bytes_max && self.patience.may_continue(&wait) {
             self.shared.rt.yield_now().await;
-            if !self.take_and_may_wait(&mut gathered) {
+            self.take_gathered(&mut gathered);
+            if gathered.has_other {
                 // Nobody knows whether this wait would have paid.
                 return;
             }
@@ -70,14 +77,16 @@ impl LogLane {
         self.patience.waited(&wait);
     }
 
-    /// Takes what is queued. False if another operation waits, or if the group has enough bytes.
-    fn take_and_may_wait(&mut self, gathered: &mut Gathered) -> bool {
+    /// Takes what is queued, and counts the new appends.
+    fn take_gathered(&mut self, gathered: &mut Gathered) {
         self.take_queued();
         for op in self.pending.range(gathered.appends..) {
-            let LogOp::Append(op) = op else { return false };
+            let LogOp::Append(op) = op else {
+                gathered.has_other = true;
+                return;
+            };
             gathered.appends += 1;
             gathered.bytes += op.bytes.len();
         }
-        gathered.bytes < self.shared.config.group_bytes_max.min(ENOUGH_BYTES)
     }
 }
