@@ -356,11 +356,11 @@ fn step(most: u64) -> u64 {
 
 /// The number of zeros that a group of `group_bytes` writes under steady load. Its clients wait for them, so this must be rare or short.
 ///
-/// A whole step has the lowest cost for each byte. With a quarter of it, appends of 4 KiB were 3 % slower in a measurement on ext4, and
-/// the slowest ones took less than half the time. To write the zeros without waiting for them gained nothing: the next sync waits.
+/// A whole step has the lowest cost for each byte. With half of it, the slowest appends of 4 KiB took a third less time on ext4. With a
+/// quarter, their rate fell by up to 10 %. To write the zeros without waiting for them gained nothing: the next sync waits.
 fn zeros_under_load(group_bytes: u64, most: u64) -> u64 {
     const GROUPS_IF_RARE: u64 = 100;
-    const GROUPS_IF_SHORT: u64 = 16;
+    const GROUPS_IF_SHORT: u64 = 32;
 
     let step = step(most);
     if group_bytes * GROUPS_IF_RARE <= step {

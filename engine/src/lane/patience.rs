@@ -88,6 +88,11 @@ impl Patience {
         self.account += i32::from(self.account < 0);
     }
 
+    /// There were more clients than one group takes. Near that limit, any arrivals fill a group, and waits only seem to pay.
+    pub(crate) fn overflowed(&mut self) {
+        self.account = self.account.min(-LOSS_MIN);
+    }
+
     /// True if a wait may begin for clients that got their answers this long ago.
     pub(crate) fn may_begin(&self, since_answers: Duration) -> bool {
         self.account >= 0 && since_answers < self.gap_max()

@@ -135,7 +135,7 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
             let (delayed, groups) = (*delayed.lock(), log.metrics().groups_committed());
             println!("every {mean_gap_us} us: {delayed} of {groups} groups were delayed");
             // By chance, several waits in a row can seem to pay.
-            assert!(delayed <= 30 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
+            assert!(delayed <= 10 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
         });
     }
 }

@@ -185,7 +185,7 @@ fn an_append_waits_for_one_step_of_zeros_only() {
 
 #[test]
 fn under_steady_load_an_append_writes_zeros_rarely_or_writes_few() {
-    for (bytes, zeros_kib) in [(2000, 256), (3500, 64), (8000, 128), (40_000, 256)] {
+    for (bytes, zeros_kib) in [(2000, 256), (3000, 96), (4000, 128), (40_000, 256)] {
         let machine = machine(Latency::None);
         machine.block_on(async {
             let log = leader(&machine).await;

@@ -11,6 +11,8 @@ use crate::lane::shared::state::LogLane;
 
 /// The time of a larger group depends on its bytes, not on its sync. It is better to write it while the clients build the next one.
 const ENOUGH_BYTES: usize = 512 * 1024;
+/// It is worth waiting for all of this many clients that block.
+const FEW_THREADS: usize = 8;
 
 /// The first pending appends, which the wait has seen.
 #[derive(Debug, Default)]
@@ -23,7 +25,7 @@ struct Gathered {
 
 impl LogLane {
     /// The size of the next group, if each client appends again. To be called before the answers of a group.
-    pub(crate) fn appends_to_expect(&self) -> Option<usize> {
+    pub(crate) fn appends_to_expect(&mut self) -> Option<usize> {
         let clients = self.pending.len() + self.shared.log_queue.with(|_, waiting| waiting.len());
         let is_first_async =
             matches!(self.pending.front(), Some(LogOp::Append(AppendOp { answer: AnswerTo::Ticket(_), .. })));
@@ -33,11 +35,13 @@ impl LogLane {
             return None;
         }
 
-        // Threads take turns on the processors. Wait for three quarters of them; the others wake up during the sync.
-        let expected = if is_first_async { clients } else { clients - clients / 4 };
+        if clients > self.shared.config.group_batches_max {
+            self.patience.overflowed();
+            return None;
+        }
 
-        // More clients need two groups anyway. Any arrivals would fill the first one, so each wait would seem to pay.
-        (expected <= self.shared.config.group_batches_max).then_some(expected)
+        // Many threads take turns on the processors. Wait for three quarters of them; the others wake up during the sync.
+        Some(if is_first_async || clients <= FEW_THREADS { clients } else { clients - clients / 4 })
     }
 
     /// Waits for the expected appends, if that is likely to pay. They are then pending.
