@@ -20,6 +20,7 @@
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "rustix does not support the locks of open file descriptions")]
 mod linux;
+mod open;
 #[cfg(not(target_os = "linux"))]
 mod posix;
 
@@ -30,10 +31,10 @@ use posix as sys;
 
 use crate::error::{IoError, Op, Result};
 use crate::registry::Registry;
+use open::{Id, Opened, id, open};
 use rustix::io::Errno;
-use std::fs::{self, File, Metadata, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -79,9 +80,6 @@ pub struct LockHolder {
     /// Whether it is this process.
     pub this_process: bool,
 }
-
-/// Device and inode.
-type Id = (u64, u64);
 
 /// The identity of a directory, independent of its path. Only values of the same machine are comparable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -140,7 +138,8 @@ pub struct DirLock {
 impl DirLock {
     /// Locks a directory, or fails at once if it is locked. Creates `.lock` if it does not exist.
     ///
-    /// Nothing is made durable, because the lock ends with the process.
+    /// Nothing is made durable, because the lock ends with the process. If the program has locked the file itself, this does on Linux
+    /// what [`assume_held`](DirLock::assume_held) does.
     ///
     /// # Errors
     /// [`LockError::Locked`] if the directory is locked. [`LockError::Io`] with the path of the directory if
@@ -152,17 +151,18 @@ impl DirLock {
 
     /// Tests use `opened`, which is called between opening and locking the file.
     fn acquire_with(dir: &Path, opened: impl FnMut()) -> std::result::Result<DirLock, LockError> {
-        DirLock::register(dir, || open_locked(dir, opened).map(|(file, file_id)| (Some(file), file_id)))
+        DirLock::register(dir, || open_locked(dir, opened))
     }
 
     /// Stands for a lock on `DIR/.lock` that this program has taken itself, as a Kafka controller does. The program must keep
-    /// its lock until this value is dropped. **Nothing checks that it has one**: to open and close the file would release it.
+    /// its lock until this value is dropped. **Nothing checks that it has one.**
     ///
     /// It must be a write lock by `fcntl` on the whole file, as Java's `FileChannel.tryLock` takes. `flock` and Rust's `File::lock`
     /// keep out neither Kafka nor kraftlog.
     ///
     /// While the value exists, kraftlog does not open the file, and refuses a second lock in this process. Dropping the value
-    /// leaves file and lock as they are.
+    /// leaves file and lock as they are. At other times, kraftlog opens the file to look for a lock, also in its offline tools. On Linux,
+    /// that keeps the lock of the program. On other systems it releases it.
     ///
     /// # Errors
     /// [`LockError::Locked`] if this process has another `DirLock` of the directory. [`LockError::Io`] if there is no `.lock`.
@@ -187,24 +187,27 @@ impl DirLock {
         Ok(DirLock { file, file_id, dir: dir.to_path_buf(), dir_id })
     }
 
-    /// The holder of the lock on a directory, if it is locked. Writes nothing, and does not affect a lock of
-    /// this process. The answer may be outdated when the caller gets it.
+    /// The holder of the lock on a directory, if it is locked. Writes nothing, and does not affect a `DirLock` of
+    /// this process; see [`assume_held`](DirLock::assume_held) for other locks. The answer may be outdated when the caller gets it.
     ///
     /// # Errors
     /// Errors of the disk, with the path.
     pub fn probe(dir: &Path) -> Result<Option<LockHolder>> {
         let dir_id = dir_id(dir)?;
+        let this_process = LockHolder { pid: Some(std::process::id()), this_process: true };
+
         // The registry also covers the close, which would release a lock that this process takes meanwhile.
         let looked = HELD.unless_held(dir_id, || {
             let path = dir.join(LOCK_FILE);
-            let file = match File::open(&path) {
-                Ok(file) => file,
+            let file = match open(&path, OpenOptions::new().read(true)) {
+                Ok(Opened::File(file)) => file,
+                Ok(Opened::LockedByProgram(_)) => return Ok(Some(this_process)),
                 Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
                 Err(e) => return Err(IoError::new(Op::Lock, &path, e)),
             };
             Ok(conflict(&file, &path)?.map(|pid| LockHolder { pid, this_process: false }))
         });
-        looked.unwrap_or(Ok(Some(LockHolder { pid: Some(std::process::id()), this_process: true })))
+        looked.unwrap_or(Ok(Some(this_process)))
     }
 
     /// The directory, as the caller named it.
@@ -233,17 +236,17 @@ impl Drop for DirLock {
     }
 }
 
-/// Opens or creates the lock file of a directory, and locks it.
-fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(File, Id), LockError> {
+/// Opens or creates the lock file of a directory, and locks it. Returns no file if the program has the lock.
+fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(Option<File>, Id), LockError> {
     let path = dir.join(LOCK_FILE);
+    let mut options = OpenOptions::new();
+    options.read(true).write(true).create(true).truncate(false);
+
     for _ in 0..ATTEMPTS_MAX {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(&path)
-            .map_err(|e| IoError::new(Op::Lock, &path, e))?;
+        let file = match open(&path, &options).map_err(|e| IoError::new(Op::Lock, &path, e))? {
+            Opened::File(file) => file,
+            Opened::LockedByProgram(file_id) => return Ok((None, file_id)),
+        };
         opened();
         match sys::lock(&file) {
             Ok(()) => {}
@@ -254,7 +257,7 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(Fil
 
         let file_id = id(&file.metadata().map_err(|e| IoError::new(Op::Lock, &path, e))?);
         if is_at(file_id, &path)? {
-            return Ok((file, file_id));
+            return Ok((Some(file), file_id));
         }
     }
     Err(locked(dir, None, false))
@@ -270,10 +273,6 @@ fn dir_id(dir: &Path) -> Result<Id> {
         return Err(IoError::new(Op::Lock, dir, io::ErrorKind::NotADirectory));
     }
     Ok(id(&meta))
-}
-
-fn id(meta: &Metadata) -> Id {
-    (meta.dev(), meta.ino())
 }
 
 /// Whether `path` still names this file. The file is open, so no other one can have got its inode.

@@ -296,3 +296,32 @@ fn a_lock_of_the_program_is_never_released_by_us() {
     assert!(!again.is_intact());
     other.kill();
 }
+
+// A check of the directory before the open, or an open without `assume_held`, left the directory unlocked.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_lock_of_the_program_stays_also_if_we_were_not_told_of_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(LOCK_FILE);
+    let mut other = Other::start(dir.path());
+    let file = std::fs::File::create_new(&path).unwrap();
+    rustix::fs::fcntl_lock(&file, rustix::fs::FlockOperation::NonBlockingLockExclusive).unwrap();
+
+    for _ in 0..3 {
+        assert!(DirLock::probe(dir.path()).unwrap().unwrap().this_process);
+        assert!(DirLock::acquire(dir.path()).unwrap().is_intact());
+        assert_eq!(other.ask("lock as jvm"), "refused");
+    }
+
+    let target = |entry: std::io::Result<std::fs::DirEntry>| std::fs::read_link(entry.ok()?.path()).ok();
+    let open_files = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(target);
+    let path = path.canonicalize().unwrap();
+    assert_eq!(open_files.filter(|open| *open == path).count(), 2, "that of the program, and one of ours");
+
+    // Without the lock of the program, the next lock is our own.
+    drop(file);
+    assert_eq!(DirLock::probe(dir.path()).unwrap(), None);
+    let _lock = DirLock::acquire(dir.path()).unwrap();
+    assert_eq!(other.ask("lock as jvm"), "refused");
+    other.kill();
+}

@@ -7,7 +7,7 @@
 //!
 //! The parts must not overlap, because the two kinds conflict also within one process.
 
-use libc::{F_GETLK, F_OFD_SETLK, F_SETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
+use libc::{F_GETLK, F_OFD_GETLK, F_OFD_SETLK, F_SETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
 use rustix::io::{Errno, Result};
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -42,6 +42,17 @@ pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
         None => conflict_in(file, ALL),
         found => Ok(found),
     }
+}
+
+/// True if this process has a write lock on the whole file, and so not one of [`lock`]. False without OFD locks.
+pub(super) fn is_locked_by_program(file: &File) -> bool {
+    // For an open file description, the locks of its own process are conflicts, too.
+    fcntl(file, F_OFD_GETLK, F_WRLCK, ALL).is_ok_and(|found| {
+        let is_whole = found.l_start == ALL.start && found.l_len == ALL.len;
+        c_int::from(found.l_type) == F_WRLCK
+            && is_whole
+            && u32::try_from(found.l_pid) == Ok(std::process::id())
+    })
 }
 
 fn conflict_in(file: &File, part: Part) -> Result<Option<Option<u32>>> {

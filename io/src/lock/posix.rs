@@ -21,3 +21,8 @@ pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
     let found = rustix::process::fcntl_getlk(file, &Flock::from(FlockType::WriteLock))?;
     Ok(found.map(|lock| lock.pid.and_then(|pid| u32::try_from(pid.as_raw_nonzero().get()).ok())))
 }
+
+/// These systems do not tell a process about its own locks.
+pub(super) fn is_locked_by_program(_: &File) -> bool {
+    false
+}
