@@ -11,7 +11,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// What a caller wants to record for an epoch.
 pub(crate) enum VoteChange {
-    /// This state. A candidate that does not name the leader of its epoch keeps it.
+    /// This state. If it repeats the stored vote without a leader, the stored leader stays.
     State(QuorumState),
     /// Another node leads. As in Kafka, the vote of the same epoch stays.
     Follow(NodeId),
@@ -128,6 +128,19 @@ impl RecordedVote {
             }
         }
         state
+    }
+
+    /// A leader has counted its own vote, so it must not have given that to another node.
+    pub(crate) fn check_leader(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
+        let undecided =
+            self.state.as_ref().filter(|state| state.leader_epoch == epoch.0 && state.leader_id.is_none());
+
+        match undecided.and_then(|state| state.voted) {
+            Some(vote) if vote.id != leader.0 => {
+                Err(QuorumWriteError::VotedAlready { epoch: epoch.0, stored: vote.id, given: leader.0 })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Whether `given` may replace the recorded state.

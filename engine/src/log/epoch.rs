@@ -16,9 +16,11 @@ impl MetadataLog {
     /// epoch, and appends its first batch, in this order. On return the first two are durable; the ticket is for the
     /// batch.
     ///
-    /// `leader` is this node as it is now. `granting` are the voters that elected it, including itself.
+    /// `leader` is this node as it is now. `granting` are the voters that elected it, including itself. They are only recorded:
+    /// nothing checks that they are a majority.
     ///
-    /// As in Kafka, `quorum-state` then names the leader and no vote. Nobody gets a vote in an epoch whose leader is known.
+    /// As in Kafka, `quorum-state` then names the leader and no vote. Nobody gets a vote in an epoch whose leader is known. A node that
+    /// has voted for another one in `epoch` cannot lead it.
     ///
     /// # Errors
     /// [`LeadError`]. If only the append failed, [`append_leader_change`](MetadataLog::append_leader_change) repeats it.

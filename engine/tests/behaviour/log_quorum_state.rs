@@ -1,7 +1,8 @@
 //! `quorum-state` beside an open log.
 
 use crate::support::sim_node::node_1;
-use kraftlog::{Epoch, EpochError, ErrorKind, LogConfig, NodeId, QuorumWriteError};
+use crate::support::{voters, voters_batch};
+use kraftlog::{Epoch, EpochError, ErrorKind, LogConfig, NodeId, Offset, QuorumWriteError};
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 
@@ -115,6 +116,20 @@ on_every_backend! {
 
         // The leader may have truncated the upgrade of kraft.version.
         file.write_blocking(&QuorumState { version_data: version_0, ..voted(5, Some(1)) }).unwrap();
+    }
+
+    // The node erased its vote, and the epoch got two leaders.
+    fn a_node_does_not_lead_an_epoch_in_which_it_has_voted_for_another(place: &Place) {
+        let (log, _) = place.open_with(node_1());
+        let own = &voters(1).voters[0];
+        log.append_at(Offset(0), Epoch(1), voters_batch(0, 1, 1)).unwrap().durable_blocking().unwrap();
+        log.quorum_state().write_blocking(&voted(5, Some(2))).unwrap();
+
+        let error = log.become_leader_blocking(Epoch(5), own, &[NodeId(1)]).unwrap_err();
+        assert_eq!(error.to_string(), "this node voted for 2 in epoch 5 and cannot vote for 1");
+        assert_eq!(log.quorum_state().read_blocking().unwrap(), Some(voted(5, Some(2))));
+
+        log.become_leader_blocking(Epoch(6), own, &[NodeId(1)]).unwrap().durable_blocking().unwrap();
     }
 
     // Version 0 forgets the directory, so this could be a vote for a second voter with the same id.
