@@ -6,7 +6,7 @@ use kraftlog::bootstrap::{
 };
 use kraftlog::format::{FormatError, FormatPlan, FormatRequest, QuorumArgument};
 use kraftlog::node::NodeConfig;
-use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};
+use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batches};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -73,11 +73,19 @@ impl Place {
 
     /// Starts the first leader, and returns the records of its transaction, by batch.
     fn activate(&self) -> Vec<Vec<&'static str>> {
+        self.activate_in(1)
+    }
+
+    fn open(&self) -> MetadataLog {
         let dir = MetadataDir::open_blocking(&self.dir(), BackendChoice::Portable).unwrap();
-        let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
-        lead(&log, 1, 0);
+        MetadataLog::open_blocking(dir, LogConfig::default()).unwrap().0
+    }
+
+    fn activate_in(&self, epoch: i32) -> Vec<Vec<&'static str>> {
+        let log = self.open();
+        lead(&log, epoch, 0);
         let (mut next, mut written) = (log.end_offset(), Vec::new());
-        log.activate_blocking(Epoch(1), &ReplayedState::new(), 1).unwrap();
+        log.activate_blocking(Epoch(epoch), &ReplayedState::new(), 1).unwrap();
         while next < log.end_offset() {
             let read = log.read_blocking(next, Isolation::Uncommitted, 1).unwrap();
             for (_, batch) in Batches::new(&read.bytes) {
@@ -92,6 +100,7 @@ impl Place {
             }
             next = read.next;
         }
+        log.close_blocking().unwrap();
         written
     }
 }
@@ -122,6 +131,23 @@ fn a_bootstrap_of_several_batches_is_written_in_one_transaction() {
         written.len() > 1
             && written.last().unwrap().ends_with(&["FEATURE_LEVEL_RECORD", "END_TRANSACTION_RECORD"])
     );
+}
+
+#[test]
+fn a_leader_that_has_only_the_first_batch_of_a_bootstrap_aborts_it_and_writes_all_again() {
+    let place = Place::new();
+    place.format(&place.request(10_100, 5)).unwrap();
+    let first = place.activate();
+    assert_eq!(first[0].len(), 10_000);
+
+    let log = place.open();
+    log.truncate_to_blocking(Offset(10_000)).unwrap();
+    log.close_blocking().unwrap();
+
+    // The full batch has no space for one more record.
+    let second = place.activate_in(2);
+    assert_eq!(second[0], ["ABORT_TRANSACTION_RECORD"]);
+    assert!(second[1..] == first);
 }
 
 #[test]

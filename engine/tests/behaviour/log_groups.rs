@@ -28,13 +28,27 @@ fn append(log: &MetadataLog) -> Ticket {
 
 /// Each client appends again about 20 us after its answer. They begin at different times. Returns the number of groups.
 async fn returning_clients(machine: &Machine, log: &MetadataLog, clients: u64, rounds: u64) -> u64 {
+    returning_clients_with(machine, log, clients, rounds, async || {
+        append(log).durable().await.unwrap();
+    })
+    .await
+}
+
+async fn returning_clients_with(
+    machine: &Machine,
+    log: &MetadataLog,
+    clients: u64,
+    rounds: u64,
+    append: impl AsyncFn(),
+) -> u64 {
     let before = log.metrics().groups_committed();
+    let append = &append;
     let client = |number: u64| -> Work<'_> {
         Box::pin(async move {
             pause(machine, number * SYNC_US / clients).await;
             for _ in 0..rounds {
                 pause(machine, 20 + number).await;
-                append(log).durable().await.unwrap();
+                append().await;
             }
         })
     };
@@ -61,14 +75,14 @@ async fn waiting_log(machine: &Machine) -> (MetadataLog, Ticket) {
     (log, ticket)
 }
 
-/// Counts the groups that are written later than the arrival of their first append, and later than the end of the last sync.
-fn count_delayed_groups(
+/// For each group, the time to its write from the arrival of its first append or from the end of the last sync, whichever is later.
+fn record_delays(
     machine: &Machine,
     log: &MetadataLog,
     arrivals: Arc<Mutex<Vec<u64>>>,
-) -> Arc<Mutex<u64>> {
-    let delayed = Arc::new(Mutex::new(0));
-    let counted = Arc::clone(&delayed);
+) -> Arc<Mutex<Vec<u64>>> {
+    let delays = Arc::new(Mutex::new(Vec::new()));
+    let recorded = Arc::clone(&delays);
     let (rt, log) = (machine.rt(), log.clone());
 
     let mut synced_at = 0;
@@ -78,11 +92,11 @@ fn count_delayed_groups(
             synced_at = now + SYNC_US;
         } else if step.op == Op::Write && step.path.extension().is_some_and(|ending| ending == "log") {
             let arrived_at = arrivals.lock()[log.end_offset().0 as usize];
-            *counted.lock() += u64::from(now > arrived_at.max(synced_at) + MOMENT_US);
+            recorded.lock().push(now.saturating_sub(arrived_at.max(synced_at)));
         }
         None
     });
-    delayed
+    delays
 }
 
 #[test]
@@ -95,6 +109,34 @@ fn clients_that_come_back_share_each_sync() {
             assert!(groups <= 52, "{groups} groups for 50 appends of each of {clients} clients");
         });
     }
+}
+
+#[test]
+fn a_few_clients_that_block_share_each_sync_and_many_share_most() {
+    for (clients, groups_expected) in [(2, 50..=52), (8, 50..=52), (32, 55..=75)] {
+        let machine = machine(DISK);
+        machine.block_on(async {
+            let log = leader(&machine).await;
+            let append = async || {
+                log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
+            };
+
+            let groups = returning_clients_with(&machine, &log, clients, 50, append).await;
+            assert!(groups_expected.contains(&groups), "{groups} groups of {clients} clients");
+        });
+    }
+}
+
+#[test]
+fn a_large_append_ends_the_wait() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let (log, _ticket) = waiting_log(&machine).await;
+        let _large = log.append_at(Offset(25), Epoch(1), big_batch(0, 1, 600_000)).unwrap();
+
+        pause(&machine, 3 * MOMENT_US).await;
+        assert_eq!(log.end_offset(), Offset(26));
+    });
 }
 
 #[test]
@@ -112,7 +154,8 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
         (20.0, 1024, 1500),
     ];
 
-    for (seed, (mean_gap_us, batches_max, bytes_max)) in seeds(7).zip(loads.into_iter().cycle()) {
+    for seed in seeds(7) {
+        let (mean_gap_us, batches_max, bytes_max) = loads[seed as usize % loads.len()];
         let machine = machine(DISK);
         machine.block_on(async {
             let mut config = LogConfig::default();
@@ -123,7 +166,7 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
             let mut rng = fastrand::Rng::with_seed(seed);
 
             let arrivals = Arc::new(Mutex::new(Vec::new()));
-            let delayed = count_delayed_groups(&machine, &log, Arc::clone(&arrivals));
+            let delays = record_delays(&machine, &log, Arc::clone(&arrivals));
 
             for _ in 0..APPENDS {
                 pause(&machine, (-mean_gap_us * (1.0 - rng.f64()).ln()) as u64).await;
@@ -132,7 +175,9 @@ fn appends_that_arrive_at_random_are_hardly_ever_delayed() {
             }
             machine.disk().clear_hook();
 
-            let (delayed, groups) = (*delayed.lock(), log.metrics().groups_committed());
+            let groups = log.metrics().groups_committed();
+            assert!(delays.lock().len() as u64 >= groups, "each group is written");
+            let delayed = delays.lock().iter().filter(|delay| **delay > MOMENT_US).count() as u64;
             println!("every {mean_gap_us} us: {delayed} of {groups} groups were delayed");
             // By chance, several waits in a row can seem to pay.
             assert!(delayed <= 10 + groups / 50, "seed {seed}: {delayed} of {groups} groups");
