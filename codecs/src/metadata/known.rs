@@ -64,8 +64,7 @@ pub fn examine(value: &[u8]) -> Result<Known, NotKnown> {
     }
     if let [FRAME_VERSION, api_key @ ..0x80, version @ ..0x80, ..] = *value {
         let api_key = i16::from(api_key);
-        let is_decoded = matches!(api_key, FeatureLevelRecord::API_KEY | ZkMigrationStateRecord::API_KEY);
-        if !is_decoded && highest_version_of(api_key) >= Some(i16::from(version)) {
+        if examiner_of_body(api_key).is_none() && highest_version_of(api_key) >= Some(i16::from(version)) {
             return Ok(Known::Record);
         }
     }
@@ -79,10 +78,18 @@ fn examine_rare(value: &[u8]) -> Result<Known, NotKnown> {
     if highest_version_of(api_key).is_none_or(|highest| version > highest) {
         return Err(NotKnown::Type { api_key, version });
     }
+    examiner_of_body(api_key).map_or(Ok(Known::Record), |examine| examine(body))
+}
+
+type ExamineBody = fn(Reader<'_>) -> Result<Known, NotKnown>;
+
+/// `None` for the types whose frame alone decides.
+#[inline]
+fn examiner_of_body(api_key: i16) -> Option<ExamineBody> {
     match api_key {
-        FeatureLevelRecord::API_KEY => examine_feature_level(body),
-        ZkMigrationStateRecord::API_KEY => examine_migration(body),
-        _ => Ok(Known::Record),
+        FeatureLevelRecord::API_KEY => Some(examine_feature_level),
+        ZkMigrationStateRecord::API_KEY => Some(examine_migration),
+        _ => None,
     }
 }
 
