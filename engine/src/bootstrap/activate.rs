@@ -299,7 +299,7 @@ impl MetadataLog {
     /// cluster, these are the bootstrap records, which this call finds in the metadata directory.
     ///
     /// Call it when the leader change record is committed and `replayed` has all records before it. On
-    /// return, the writes are durable, but not yet committed. Append nothing else until then.
+    /// return, the writes are durable, but not yet committed. Append nothing else until then, not even a change of the voters.
     ///
     /// The file is read twice: first to check every record, then to append. Only a few batches are in memory at a time.
     ///

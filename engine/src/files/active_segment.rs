@@ -356,6 +356,8 @@ fn step(most: u64) -> u64 {
 
 /// The number of zeros that a group of `group_bytes` writes under steady load. Its clients wait for them, so this must be rare or short.
 ///
+/// If a whole step lasts for 100 groups, at most 1 % of them wait. Larger groups write the zeros for 32 groups, and at least a quarter of a step.
+///
 /// A whole step has the lowest cost for each byte. With half of it, the slowest appends of 4 KiB took a third less time on ext4. With a
 /// quarter, their rate fell by up to 10 %. To write the zeros without waiting for them gained nothing: the next sync waits.
 fn zeros_under_load(group_bytes: u64, most: u64) -> u64 {

@@ -25,7 +25,7 @@ const GAIN: i32 = UNITS_PER_SYNC / 16;
 const FULL_GROUP_GAIN: i32 = UNITS_PER_SYNC / 4;
 /// A useless wait costs this much even if it is very short.
 const LOSS_MIN: i32 = 2 * GAIN;
-/// A processor that was taken away once must not end the waits.
+/// Limits the cost of one wait in which the scheduler has suspended the lane.
 const LOSS_MAX: i32 = 4 * UNITS_PER_SYNC;
 /// Only recent gains count.
 const CREDIT_MAX: i32 = 2 * LOSS_MAX;

@@ -174,8 +174,9 @@ impl SnapshotReceiver {
         block_on(&*rt, self.write(leader, part))
     }
 
-    /// As [`write`](Self::write), for a caller that does not know the length of the file. Call [`finish`](Self::finish) after the
-    /// last part: it refuses a file that does not end with its footer. [`is_complete`](Self::is_complete) cannot tell the last part.
+    /// As [`write`](Self::write), for a caller that does not know the length of the file. The parts must come in order, and an
+    /// empty one does nothing. Call [`finish`](Self::finish) after the last part: it refuses a file that does not end with its footer
+    /// as damaged. [`is_complete`](Self::is_complete) stays false.
     ///
     /// # Errors
     /// Those of [`write`](Self::write).

@@ -133,8 +133,9 @@ impl SnapshotWriter {
         block_on(&*rt, self.append(records))
     }
 
-    /// As [`append`](Self::append), with the records in one complete data batch. It is checked, and written without a copy. Its
-    /// base offset and epoch are replaced. Pass no control batches: the writer makes header and footer itself.
+    /// As [`append`](Self::append), with the records in one complete data batch. It is checked, and written without a copy unless
+    /// it has markers of a transaction. Its base offset, which must not be negative, and its epoch are replaced. Pass no control batches:
+    /// the writer makes header and footer itself.
     ///
     /// # Errors
     /// Those of [`append`](Self::append). [`EncodeRefusal::BadBatch`] and [`EncodeRefusal::ControlBatch`] leave the writer usable.

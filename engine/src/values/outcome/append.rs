@@ -62,7 +62,7 @@ pub enum AppendError {
     BadControl(#[from] ControlError),
     /// The batch is larger than a leader may write.
     #[error(
-        "the batch has {bytes} bytes and {records} records, the limits are {bytes_max} bytes and {records_max} records; append fewer records at once"
+        "the batch has {bytes} bytes and {records} records, the limits are {bytes_max} bytes and, if the log builds the batch, {records_max} records; append fewer records at once"
     )]
     BatchTooLarge {
         /// Its size.
