@@ -31,7 +31,7 @@ use posix as sys;
 
 use crate::error::{IoError, Op, Result};
 use crate::registry::Registry;
-use open::{Id, Opened, id, open};
+use open::{Id, Opened, id, is_at, open};
 use rustix::io::Errno;
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -256,7 +256,7 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(Opt
         }
 
         let file_id = id(&file.metadata().map_err(|e| IoError::new(Op::Lock, &path, e))?);
-        if is_at(file_id, &path)? {
+        if is_at(file_id, &path).map_err(|e| IoError::new(Op::Lock, &path, e))? {
             return Ok((Some(file), file_id));
         }
     }
@@ -273,15 +273,6 @@ fn dir_id(dir: &Path) -> Result<Id> {
         return Err(IoError::new(Op::Lock, dir, io::ErrorKind::NotADirectory));
     }
     Ok(id(&meta))
-}
-
-/// Whether `path` still names this file. The file is open, so no other one can have got its inode.
-fn is_at(file_id: Id, path: &Path) -> Result<bool> {
-    match fs::metadata(path) {
-        Ok(there) => Ok(id(&there) == file_id),
-        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(e) => Err(IoError::new(Op::Lock, path, e)),
-    }
 }
 
 /// The process whose lock made ours fail; `None` if it released the lock meanwhile or is not known.

@@ -13,7 +13,13 @@ use std::path::Path;
 /// Device and inode.
 pub(super) type Id = (u64, u64);
 
-static KEPT_OPEN: Mutex<Vec<File>> = Mutex::new(Vec::new());
+static KEPT_OPEN: Mutex<Vec<Kept>> = Mutex::new(Vec::new());
+
+struct Kept {
+    file: File,
+    /// `None` if the system did not tell it. The file must stay open all the same.
+    id: Option<Id>,
+}
 
 pub(super) enum Opened {
     /// The caller may close it.
@@ -24,12 +30,10 @@ pub(super) enum Opened {
 
 pub(super) fn open(path: &Path, options: &OpenOptions) -> io::Result<Opened> {
     let mut kept = KEPT_OPEN.lock();
-    kept.retain(sys::is_locked_by_program);
+    kept.retain(|one| sys::is_locked_by_program(&one.file));
 
-    if let Ok(wanted) = fs::metadata(path).map(|meta| id(&meta))
-        && kept.iter().any(|file| file.metadata().is_ok_and(|meta| id(&meta) == wanted))
-    {
-        return Ok(Opened::LockedByProgram(wanted));
+    if let Some(file_id) = kept.iter().filter_map(|one| one.id).find(|id| is_at(*id, path).unwrap_or(false)) {
+        return Ok(Opened::LockedByProgram(file_id));
     }
 
     let file = options.open(path)?;
@@ -37,9 +41,18 @@ pub(super) fn open(path: &Path, options: &OpenOptions) -> io::Result<Opened> {
         return Ok(Opened::File(file));
     }
 
-    let meta = file.metadata();
-    kept.push(file);
-    Ok(Opened::LockedByProgram(id(&meta?)))
+    let file_id = file.metadata().map(|meta| id(&meta));
+    kept.push(Kept { file, id: file_id.as_ref().ok().copied() });
+    file_id.map(Opened::LockedByProgram)
+}
+
+/// Whether `path` still names this file. The file is open, so no other one can have got its inode.
+pub(super) fn is_at(file_id: Id, path: &Path) -> io::Result<bool> {
+    match fs::metadata(path) {
+        Ok(there) => Ok(id(&there) == file_id),
+        Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(e) => Err(e),
+    }
 }
 
 pub(super) fn id(meta: &Metadata) -> Id {
