@@ -6,6 +6,7 @@ use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, Ticket};
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Latency, Machine};
 use parking_lot::Mutex;
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,11 @@ async fn pause(machine: &Machine, micros: u64) {
 
 fn append(log: &MetadataLog) -> Ticket {
     log.append_as_leader(Epoch(1), big_batch(0, 1, 40)).unwrap()
+}
+
+/// One append by the steps of a thread that blocks.
+async fn block(log: &MetadataLog) {
+    log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
 }
 
 /// Each client appends again about 20 us after its answer. They begin at different times. Returns the number of groups.
@@ -112,20 +118,41 @@ fn clients_that_come_back_share_each_sync() {
 }
 
 #[test]
-fn a_few_clients_that_block_share_each_sync_and_many_share_most() {
-    // The slowest of 32 clients miss some groups. Without any wait, each client misses every second one.
-    for (clients, groups_expected) in [(2, 50..=52), (8, 50..=52), (32, 60..=90)] {
+fn a_few_clients_that_block_share_each_sync() {
+    for clients in [2, 8] {
         let machine = machine(DISK);
         machine.block_on(async {
             let log = leader(&machine).await;
-            let append = async || {
-                log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
-            };
-
-            let groups = returning_clients_with(&machine, &log, clients, 50, append).await;
-            assert!(groups_expected.contains(&groups), "{groups} groups of {clients} clients");
+            let groups =
+                returning_clients_with(&machine, &log, clients, 50, async || block(&log).await).await;
+            assert!(groups <= 52, "{groups} groups for 50 appends of each of {clients} clients");
         });
     }
+}
+
+#[test]
+fn the_lane_waits_for_three_quarters_of_many_clients_that_block() {
+    const CLIENTS: u64 = 32;
+    // Only the groups of these appends count. No client has ended by then.
+    const APPENDS: u64 = 960;
+
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let log = leader(&machine).await;
+        let groups = Cell::new(0);
+        let append = async || {
+            block(&log).await;
+            if log.metrics().batches_appended() <= APPENDS {
+                groups.set(log.metrics().groups_committed());
+            }
+        };
+        returning_clients_with(&machine, &log, CLIENTS, 50, append).await;
+
+        // The first two groups are smaller, because the clients begin at different times.
+        let groups_of = |size: u64| APPENDS / size + 2;
+        assert!(groups.get() <= groups_of(CLIENTS * 3 / 4), "{} groups", groups.get());
+        assert!(groups.get() > groups_of(CLIENTS), "the lane has waited for all clients");
+    });
 }
 
 #[test]
@@ -291,10 +318,10 @@ fn a_single_client_that_blocks_borrows_the_lane_again_after_it_was_busy() {
         let _watch = log.watch();
         drop(append(&log));
         for _ in 0..5 {
-            log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await.unwrap();
+            block(&log).await;
         }
 
-        let last = async { drop(log.append_and_wait_as_task(Epoch(1), big_batch(0, 1, 40)).await) };
+        let last = block(&log);
         let look = async { assert_eq!(log.end_offset(), Offset(7)) };
         together(vec![Box::pin(last), Box::pin(look)]).await;
     });
