@@ -131,7 +131,8 @@ impl RecordedVote {
     }
 
     /// A leader has counted its own vote, so it must not have given that to another node.
-    pub(crate) fn check_leader(&self, epoch: Epoch, leader: NodeId) -> Result<(), QuorumWriteError> {
+    pub(crate) fn check_leader(&self, epoch: Epoch, change: &VoteChange) -> Result<(), QuorumWriteError> {
+        let Some(leader) = self.own_leadership(change) else { return Ok(()) };
         let undecided =
             self.state.as_ref().filter(|state| state.leader_epoch == epoch.0 && state.leader_id.is_none());
 
@@ -140,6 +141,15 @@ impl RecordedVote {
                 Err(QuorumWriteError::VotedAlready { epoch: epoch.0, stored: vote.id, given: leader.0 })
             }
             _ => Ok(()),
+        }
+    }
+
+    /// This node, if the change is known to make it the leader.
+    fn own_leadership(&self, change: &VoteChange) -> Option<NodeId> {
+        match change {
+            VoteChange::Lead(leader) => Some(*leader),
+            VoteChange::State(given) => self.node.filter(|node| given.leader_id == Some(node.0)),
+            VoteChange::Follow(_) | VoteChange::Request { .. } => None,
         }
     }
 

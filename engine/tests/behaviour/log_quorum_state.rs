@@ -132,6 +132,21 @@ on_every_backend! {
         log.become_leader_blocking(Epoch(6), own, &[NodeId(1)]).unwrap().durable_blocking().unwrap();
     }
 
+    fn a_written_state_does_not_make_a_node_the_leader_after_its_vote_for_another(place: &Place) {
+        let (log, _) = place.open_with(node_1());
+        let file = log.quorum_state();
+        file.write_blocking(&voted(5, Some(2))).unwrap();
+
+        for vote in [None, Some(2)] {
+            let error = file.write_blocking(&QuorumState { leader_id: Some(1), ..voted(5, vote) }).unwrap_err();
+            assert_eq!(error.to_string(), "this node voted for 2 in epoch 5 and cannot vote for 1");
+        }
+        assert_eq!(file.read_blocking().unwrap(), Some(voted(5, Some(2))));
+
+        // A third node can have won without this vote.
+        file.write_blocking(&QuorumState { leader_id: Some(3), ..voted(5, Some(2)) }).unwrap();
+    }
+
     // Version 0 forgets the directory, so this could be a vote for a second voter with the same id.
     fn a_vote_for_another_node_is_not_repeated_without_the_leader(place: &Place) {
         let (log, _) = place.open_with(node_1());

@@ -2,7 +2,6 @@
 //! Until that is durable, the old state is valid.
 
 use crate::contents::control::ControlHistory;
-use crate::contents::vote::VoteChange;
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::VoteOp;
 use crate::lane::shared::state::LogLane;
@@ -32,9 +31,7 @@ impl LogLane {
         if let Some(fenced) = self.shared.fenced() {
             return Err(QuorumWriteError::Fenced(fenced.clone()));
         }
-        if let VoteChange::Lead(leader) = op.change {
-            self.vote.check_leader(op.epoch, leader)?;
-        }
+        self.vote.check_leader(op.epoch, &op.change)?;
 
         let (state, outcome) = self.shared.contents.with(|contents| {
             self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
