@@ -125,7 +125,10 @@ fn a_few_clients_that_block_share_each_sync() {
             let log = leader(&machine).await;
             let groups =
                 returning_clients_with(&machine, &log, clients, 50, async || block(&log).await).await;
-            assert!(groups <= 52, "{groups} groups for 50 appends of each of {clients} clients");
+            assert!(
+                (50..=52).contains(&groups),
+                "{groups} groups for 50 appends of each of {clients} clients"
+            );
         });
     }
 }
