@@ -6,10 +6,12 @@
 //! The input is untrusted. The output ends at the limit of the caller, and memory grows with the
 //! decompressed data, not with sizes in a header.
 
+mod sink;
 #[cfg(feature = "zstd")]
 mod zstd_frames;
 
 use crate::error::DecodeError;
+use sink::Sink;
 #[cfg(feature = "zstd")]
 use zstd_frames::zstd;
 
@@ -78,39 +80,6 @@ pub fn decompress(
         sink.out.truncate(sink.start);
     }
     result
-}
-
-/// The output vector and its limit.
-struct Sink<'o> {
-    out: &'o mut Vec<u8>,
-    start: usize,
-    bytes_max: usize,
-}
-
-impl Sink<'_> {
-    /// Number of bytes that can still be appended.
-    fn free_bytes(&self) -> usize {
-        self.bytes_max - (self.out.len() - self.start)
-    }
-
-    fn extend(&mut self, bytes: &[u8]) -> Result<(), DecodeError> {
-        if bytes.len() > self.free_bytes() {
-            return Err(DecodeError::DecompressedTooLong);
-        }
-        self.out.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    /// Lets `fill` write into up to `len` zero bytes at the end, and keeps the number of bytes that it
-    /// returns.
-    #[cfg(any(feature = "snappy", feature = "lz4"))]
-    fn fill<E>(&mut self, len: usize, fill: impl FnOnce(&mut [u8]) -> Result<usize, E>) -> Result<(), E> {
-        let before = self.out.len();
-        self.out.resize(before + len.min(self.free_bytes()), 0);
-        let written = fill(self.out.get_mut(before..).unwrap_or_default());
-        self.out.truncate(before + written.as_ref().map_or(0, |written| *written));
-        written.map(|_| ())
-    }
 }
 
 #[cfg(feature = "gzip")]

@@ -7,20 +7,18 @@
 //! Nothing here allocates, except a voter set, which owns its data.
 
 mod leader_change;
+mod tags;
 mod voters;
 
 pub use leader_change::{LeaderChange, LeaderVoter, LeaderVoters};
+pub use tags::ControlTagVisitor;
 pub use voters::{Endpoint, Voter, Voters};
 
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 use crate::json::{self, Object};
 use crate::tagged::{self, UnknownTags};
-use std::fmt;
-
-/// Called with the path of an unknown tagged field (`voters[0].endpoints[1]`, empty for the message
-/// itself), its tag, and its data.
-pub type ControlTagVisitor<'v> = dyn FnMut(fmt::Arguments<'_>, u32, &[u8]) + 'v;
+use tags::show;
 
 /// The types of control records (`ControlRecordType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -320,12 +318,6 @@ impl<'a> ControlRecord<'a> {
 impl EndTxnMarker {
     fn read(reader: &mut Reader<'_>) -> Result<EndTxnMarker, DecodeError> {
         Ok(EndTxnMarker { version: reader.i16()?, coordinator_epoch: reader.i32()? })
-    }
-}
-
-fn show(path: fmt::Arguments<'_>, tags: &UnknownTags<'_>, visit: &mut ControlTagVisitor<'_>) {
-    for (tag, data) in tags {
-        visit(path, tag, data);
     }
 }
 

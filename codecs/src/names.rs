@@ -33,6 +33,14 @@ pub const LOCK: &str = ".lock";
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// The directory of the metadata partition in the metadata log directory.
 pub const METADATA_PARTITION_DIR: &str = "__cluster_metadata-0";
+/// The topic of the group coordinators.
+pub const CONSUMER_OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The topic of the transaction coordinators.
+pub const TRANSACTION_STATE_TOPIC: &str = "__transaction_state";
+/// The topic of the share coordinators.
+pub const SHARE_GROUP_STATE_TOPIC: &str = "__share_group_state";
+/// The topic of Kafka's plugin for tiered storage.
+pub const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";
 /// Suffix of a temporary file that will replace the file without the suffix.
 pub const TEMPORARY_SUFFIX: &str = ".tmp";
 

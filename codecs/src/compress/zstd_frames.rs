@@ -4,7 +4,7 @@
 //! limit. So its memory depends on that content and on the size of a block, but not on the window or the
 //! content size in the header.
 
-use super::Sink;
+use super::sink::Sink;
 use crate::error::DecodeError;
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 

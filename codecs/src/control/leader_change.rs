@@ -1,6 +1,6 @@
 //! LeaderChangeMessage: the first record of an epoch.
 
-use super::{ControlTagVisitor, show};
+use super::tags::{ControlTagVisitor, show};
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 use crate::json::{self, Object};

@@ -1,7 +1,7 @@
 //! VotersRecord: the voter set of a dynamic quorum. It owns its data, because it is rare and callers keep
 //! it.
 
-use super::{ControlTagVisitor, show};
+use super::tags::{ControlTagVisitor, show};
 use crate::cursor::{Put, Reader};
 use crate::error::{DecodeError, EncodeError};
 use crate::json::{self, Object};
@@ -49,6 +49,18 @@ pub struct Endpoint {
     pub port: u16,
     /// Unknown tagged fields.
     pub unknown_tags: UnknownTagsBuf,
+}
+
+impl Endpoint {
+    /// `host:port`, without control characters. An IPv6 address gets brackets.
+    pub fn address(&self) -> String {
+        let host = self.host.escape_debug();
+        if self.host.contains(':') {
+            format!("[{host}]:{}", self.port)
+        } else {
+            format!("{host}:{}", self.port)
+        }
+    }
 }
 
 /// Reads a compact array. The vector grows with the elements, not with the count in the data.

@@ -61,7 +61,7 @@ impl<'a, T: Element<'a>> Array<'a, T> {
     }
 
     #[inline(always)]
-    pub(super) fn coded(codes: &'a [ReplicaCode], reader: &'a CodeReader) -> Self {
+    fn coded(codes: &'a [ReplicaCode], reader: &'a CodeReader) -> Self {
         Array { bytes: codes.as_flattened(), codes: Some(reader), of: PhantomData }
     }
 
@@ -279,6 +279,20 @@ fn element<'a, T: Element<'a>>(reader: &mut Reader<'a>) -> T {
 #[inline(never)]
 fn broken(error: DecodeError) -> ! {
     panic!("an array was valid when it was created, but an element cannot be decoded: {error}")
+}
+
+impl CodeReader {
+    /// The broker of each code; -1 if the code has no pair.
+    #[inline(always)]
+    pub fn brokers<'a>(&'a self, codes: &'a [ReplicaCode]) -> Array<'a, i32> {
+        Array::coded(codes, self)
+    }
+
+    /// The directory of each code; [`Uuid::ZERO`] if the code has no pair.
+    #[inline(always)]
+    pub fn directories<'a>(&'a self, codes: &'a [ReplicaCode]) -> Array<'a, Uuid> {
+        Array::coded(codes, self)
+    }
 }
 
 /// Encoded elements in an owned buffer. A new record can borrow them as an [`Array`].

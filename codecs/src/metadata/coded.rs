@@ -1,9 +1,8 @@
 //! Lists of replicas with two bytes for each element, for programs that keep millions of them.
 //!
 //! A cluster has few pairs of broker and directory. A [`ReplicaTable`] gives each pair a code, and a [`CodeReader`] shows a list of
-//! codes as an ordinary [`Array`] of brokers or directories. Codes exist only in memory.
+//! codes as an ordinary [`Array`](super::Array) of brokers or directories. Codes exist only in memory.
 
-use super::array::Array;
 use crate::uuid::Uuid;
 use elsa::sync::FrozenMap;
 use std::fmt;
@@ -26,7 +25,7 @@ pub struct ReplicaTable(Level<Level<Pair>>);
 
 /// Shows lists of codes as arrays.
 ///
-/// [`Array::as_bytes`] of such an array needs the encoded elements. They are stored in the reader until it is dropped. No other use
+/// [`Array::as_bytes`](super::Array::as_bytes) of such an array needs the encoded elements. They are stored in the reader until it is dropped. No other use
 /// of the array allocates, and a clone of the reader begins without them.
 pub struct CodeReader {
     table: Arc<ReplicaTable>,
@@ -67,18 +66,6 @@ impl CodeReader {
     #[inline]
     pub fn table(&self) -> &Arc<ReplicaTable> {
         &self.table
-    }
-
-    /// The broker of each code; -1 if the code has no pair.
-    #[inline(always)]
-    pub fn brokers<'a>(&'a self, codes: &'a [ReplicaCode]) -> Array<'a, i32> {
-        Array::coded(codes, self)
-    }
-
-    /// The directory of each code; [`Uuid::ZERO`] if the code has no pair.
-    #[inline(always)]
-    pub fn directories<'a>(&'a self, codes: &'a [ReplicaCode]) -> Array<'a, Uuid> {
-        Array::coded(codes, self)
     }
 
     /// The encoded broker or directory of a code. `width` is its size.

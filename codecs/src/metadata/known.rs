@@ -7,9 +7,9 @@
 //! The fields of other records are not checked; [`MetadataRecord::decode`](super::MetadataRecord::decode)
 //! does that. Nothing here allocates.
 
-use super::{
-    FRAME_VERSION, FeatureLevelRecord, PARTITION, PARTITION_VERSION_MAX, ZkMigrationStateRecord,
-    highest_version_of, read_frame,
+use super::frame::{FRAME_VERSION, read_frame};
+use super::records::{
+    FeatureLevelRecord, PARTITION, PARTITION_VERSION_MAX, ZkMigrationStateRecord, highest_version_of,
 };
 use crate::cursor::Reader;
 use crate::error::DecodeError;

@@ -2,7 +2,10 @@
 
 mod golden;
 
+use super::frame::FRAME_VERSION;
 use super::*;
+use crate::cursor::Put;
+use crate::error::{DecodeError, EncodeError};
 use crate::tagged;
 use proptest::prelude::*;
 

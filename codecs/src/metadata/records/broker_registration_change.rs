@@ -1,7 +1,7 @@
 //! BrokerRegistrationChangeRecord, api key 17.
 
-use super::array::Array;
-use super::schema::schema;
+use crate::metadata::array::Array;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {

@@ -1,6 +1,6 @@
 //! UnregisterControllerRecord, api key 29.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Removes the registration of a controller (KIP-1312, Kafka 4.4).

@@ -1,10 +1,14 @@
 //! PartitionRecord, api key 3.
 
-use super::array::Array;
-use super::schema::schema;
-use super::{FRAME_VERSION, PARTITION, PARTITION_VERSION_MAX};
+use crate::metadata::array::Array;
+use crate::metadata::schema::schema;
+use crate::metadata::frame::FRAME_VERSION;
 use crate::tagged::UnknownTags;
 use crate::uuid::Uuid;
+
+/// The type of most records.
+pub(in crate::metadata) const PARTITION: u8 = PartitionRecord::API_KEY.to_be_bytes()[1];
+pub(in crate::metadata) const PARTITION_VERSION_MAX: u8 = PartitionRecord::HIGHEST_VERSION.to_be_bytes()[1];
 
 schema! {
     /// The complete state of one partition.

@@ -1,6 +1,6 @@
 //! ClusterIdRecord, api key 1262.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// The id of the cluster (KIP-1262). A log has it exactly if its metadata.version is at least

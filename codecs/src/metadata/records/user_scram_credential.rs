@@ -1,6 +1,6 @@
 //! UserScramCredentialRecord, api key 11.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Sets a SCRAM credential of a user.

@@ -1,7 +1,7 @@
 //! ClientQuotaRecord, api key 14.
 
-use super::array::Array;
-use super::schema::schema;
+use crate::metadata::array::Array;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Sets or removes one client quota of one entity.

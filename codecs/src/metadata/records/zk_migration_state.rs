@@ -1,6 +1,6 @@
 //! ZkMigrationStateRecord, api key 21.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// The state of a migration from ZooKeeper. Deprecated: Kafka 4.x reads it but does not use it. Kafka's

@@ -1,6 +1,6 @@
 //! AccessControlEntryRecord, api key 18.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {

@@ -1,6 +1,6 @@
 //! ClearElrRecord, api key 28.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Removes the eligible leader replicas of one topic or of all topics.

@@ -1,7 +1,7 @@
 //! DelegationTokenRecord, api key 10.
 
-use super::array::Array;
-use super::schema::schema;
+use crate::metadata::array::Array;
+use crate::metadata::schema::schema;
 
 schema! {
     /// A delegation token was created or renewed.

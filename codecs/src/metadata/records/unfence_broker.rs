@@ -1,6 +1,6 @@
 //! UnfenceBrokerRecord, api key 8.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Unfences a broker. Deprecated: only written below metadata.version 6, but Kafka 4.x reads it.

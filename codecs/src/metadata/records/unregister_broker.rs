@@ -1,6 +1,6 @@
 //! UnregisterBrokerRecord, api key 1.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Removes the registration of a broker.

@@ -1,6 +1,6 @@
 //! ConfigRecord, api key 4.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Sets or deletes one dynamic configuration value.

@@ -1,6 +1,6 @@
 //! RemoveTopicRecord, api key 9.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {

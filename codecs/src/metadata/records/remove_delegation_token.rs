@@ -1,6 +1,6 @@
 //! RemoveDelegationTokenRecord, api key 26.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// A delegation token was removed.

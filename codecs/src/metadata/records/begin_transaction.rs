@@ -1,6 +1,6 @@
 //! BeginTransactionRecord, api key 23.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Starts a metadata transaction. Not allowed in a snapshot, nor inside another transaction.

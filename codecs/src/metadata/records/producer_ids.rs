@@ -1,6 +1,6 @@
 //! ProducerIdsRecord, api key 15.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Allocates a block of producer ids.

@@ -1,6 +1,6 @@
 //! RemoveUserScramCredentialRecord, api key 22.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Removes a SCRAM credential of a user.

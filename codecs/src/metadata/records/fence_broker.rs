@@ -1,6 +1,6 @@
 //! FenceBrokerRecord, api key 7.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Fences a broker. Deprecated: only written below metadata.version 6, but Kafka 4.x reads it.

@@ -1,6 +1,6 @@
 //! NoOpRecord, api key 20.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Has no content and does not change the state. The active controller writes it every

@@ -1,6 +1,6 @@
 //! FeatureLevelRecord, api key 12.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Sets the finalized level of one feature. The first record of every log and of every snapshot is the

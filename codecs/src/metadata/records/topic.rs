@@ -1,6 +1,6 @@
 //! TopicRecord, api key 2.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {

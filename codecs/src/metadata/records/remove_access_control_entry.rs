@@ -1,6 +1,6 @@
 //! RemoveAccessControlEntryRecord, api key 19.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {

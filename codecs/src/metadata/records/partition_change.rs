@@ -1,7 +1,8 @@
 //! PartitionChangeRecord, api key 5.
 
-use super::array::Array;
-use super::schema::schema;
+use crate::metadata::frame::read_frame;
+use crate::metadata::array::Array;
+use crate::metadata::schema::schema;
 use crate::uuid::Uuid;
 
 schema! {
@@ -34,11 +35,19 @@ schema! {
 }
 
 impl<'a> PartitionChangeRecord<'a> {
-    /// Decodes the value of a record if it is a change of at most the in-sync replicas and the leader, as nearly all are when a broker
-    /// fails or returns. For any other value, use [`MetadataRecord::decode`](super::MetadataRecord::decode), whose result this is.
+    /// The part of this change that names in-sync replicas and a leader. When a broker fails or returns, nearly all changes have no
+    /// other part.
+    #[inline(always)]
+    pub fn isr_and_leader(&self) -> Self {
+        let PartitionChangeRecord { topic_id, partition_id, leader, isr, .. } = *self;
+        PartitionChangeRecord { topic_id, partition_id, leader, isr, ..Default::default() }
+    }
+
+    /// Decodes the value of a record that is equal to its [`isr_and_leader`](Self::isr_and_leader), and has short lists.
+    /// For any other value, use [`MetadataRecord::decode`](crate::metadata::MetadataRecord::decode), whose result this is.
     #[inline(always)]
     pub fn decode_isr_and_leader(value: &'a [u8]) -> Option<Self> {
-        let (Self::API_KEY, ..=Self::HIGHEST_VERSION, mut body) = super::read_frame(value).ok()? else { return None };
+        let (Self::API_KEY, ..=Self::HIGHEST_VERSION, mut body) = read_frame(value).ok()? else { return None };
         let (partition_id, topic_id, tags) = (body.i32().ok()?, Uuid(body.array().ok()?), body.u8().ok()?);
         let mut record = PartitionChangeRecord { partition_id, topic_id, ..Default::default() };
         // Each field has its tag and its size before it, and a list has its length plus one.

@@ -1,6 +1,6 @@
 //! EndTransactionRecord, api key 24.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Commits the open metadata transaction. Not allowed in a snapshot.

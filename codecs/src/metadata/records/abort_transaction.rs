@@ -1,6 +1,6 @@
 //! AbortTransactionRecord, api key 25.
 
-use super::schema::schema;
+use crate::metadata::schema::schema;
 
 schema! {
     /// Aborts the open metadata transaction: readers return to the state before its BeginTransactionRecord.
