@@ -15,6 +15,7 @@
 
 use crate::access::Ownership;
 use crate::error::{IoError, IoErrorKind, Op, Result};
+use crate::lock::{DirLock, LockHolder};
 use bytes::{Bytes, BytesMut};
 use std::future::Future;
 use std::ops::Range;
@@ -119,6 +120,15 @@ pub trait Disk: Send + Sync {
     /// Gives `path` to the user and the group of `owner`, if this process may. Links are not followed. The default does nothing.
     fn set_owner<'a>(&'a self, _path: &'a Path, _owner: Ownership) -> BoxFuture<'a, Result<()>> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// The process that has locked a directory. The default asks this machine, as [`DirLock::probe`] does. A disk that shows a directory
+    /// under another path than this machine must answer itself.
+    ///
+    /// # Errors
+    /// Those of [`DirLock::probe`].
+    fn lock_holder(&self, dir: &Path) -> Result<Option<LockHolder>> {
+        DirLock::probe(dir)
     }
 
     /// Creates one directory (mode 0777 before the umask). Its parent must exist.

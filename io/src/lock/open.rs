@@ -3,7 +3,10 @@
 //! Such a lock ends when the process closes any descriptor of the file, and only an open descriptor can tell whether there is one.
 //! So that descriptor stays open, one for each file, until a later call finds that the lock has ended.
 
-use super::sys;
+#[cfg(target_os = "linux")]
+use super::linux as sys;
+#[cfg(not(target_os = "linux"))]
+use super::posix as sys;
 use parking_lot::Mutex;
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io;

@@ -3,6 +3,8 @@
 //! A process has one shared ring, with a thread of its own, which starts at the first use and stays. A busy lane gets its own
 //! ring on its own thread, which saves two wake-ups for each call. No files or buffers are registered with a ring, so it needs no
 //! locked memory except its own.
+//!
+//! A `call` waits in `queue`, and `drive` moves it into the ring. `entry` owns its buffers until the completion.
 
 #![expect(unsafe_code, reason = "the kernel uses buffers without the knowledge of the compiler")]
 
