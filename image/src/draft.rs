@@ -174,17 +174,13 @@ impl Draft {
             }
             R::ClearElr(record) => editor.clear_elr(&mut state.topics, record.topic_name)?,
             R::Config(record) => {
-                self.replaced_config = state.configs.set_inner(
-                    ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() },
-                    record.name.into(),
-                    record.value.map(|value| ConfigValue(value.into())),
-                )
+                let resource = ConfigResource::of(record);
+                self.replaced_config =
+                    state.configs.set_inner(resource, record.name.into(), ConfigValue::of(record));
             }
-            R::ClientQuota(record) => drop(state.quotas.set_inner(
-                QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name))),
-                record.key.into(),
-                (!record.remove).then_some(Quota(record.value)),
-            )),
+            R::ClientQuota(record) => {
+                state.quotas.set_inner(QuotaEntity::of(record), record.key.into(), Quota::of(record));
+            }
             R::ProducerIds(record) => {
                 state.next_producer_id = Some(record.next_producer_id).filter(|id| *id >= 0)
             }

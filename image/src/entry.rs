@@ -10,6 +10,8 @@
 //!
 //! So the usual form keeps its size when a broker fails or returns. The plain form is for lists that are too long for four bits, and
 //! for pairs of broker and directory that have no code.
+//!
+//! `page.rs` joins entries. `codecs/src/metadata/coded.rs` reads a list of codes as an array of a record.
 
 use crate::partition::Partition;
 use crate::replica_codes::ReplicaCodes;
@@ -110,10 +112,9 @@ impl EntryPacker {
         record: &PartitionChangeRecord<'_>,
         out: &mut Vec<u8>,
     ) -> Option<()> {
-        let PartitionChangeRecord { topic_id, partition_id, leader, isr, .. } = *record;
-        let usual = PartitionChangeRecord { topic_id, partition_id, leader, isr, ..Default::default() };
+        let usual = record.isr_and_leader();
         let partition =
-            unpack_short(partition_id, entry, reader).filter(|_| usual == *record)?.changed(&usual);
+            unpack_short(record.partition_id, entry, reader).filter(|_| usual == *record)?.changed(&usual);
         if partition.isr.len() > CODES_MAX {
             return None;
         }

@@ -195,9 +195,9 @@ impl Journal {
         visit: &mut impl FnMut(i64, Event<'_>),
     ) -> Result<(), ReplayError> {
         self.replayer.stage_record(value, after)?;
-        let resource =
-            ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() };
-        let new = record.value.map(|value| ConfigValue(value.into()));
+
+        let resource = ConfigResource::of(record);
+        let new = ConfigValue::of(record);
         if let Some(change) =
             (Change { before: self.replayer.replaced_config(), after: new.as_ref() }).if_different()
         {
@@ -271,11 +271,9 @@ fn moves_replicas(change: &PartitionChangeRecord<'_>) -> bool {
 fn of_entry(record: &MetadataRecord<'_>, state: &State, visit: impl FnOnce(Difference<'_>)) {
     match record {
         MetadataRecord::ClientQuota(record) => {
-            let entity =
-                QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name)));
+            let entity = QuotaEntity::of(record);
             let before = state.quotas.get(&entity).and_then(|quotas| quotas.get(record.key)).copied();
-            let change =
-                Change { before, after: (!record.remove).then_some(Quota(record.value)) }.if_different();
+            let change = Change { before, after: Quota::of(record) }.if_different();
             change.map(|change| Difference::Quota(&entity, record.key, change)).map(visit)
         }
         MetadataRecord::AccessControlEntry(record) => {

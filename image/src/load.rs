@@ -3,6 +3,8 @@
 //! Nobody sees the state before the end, so it is changed in place.
 //!
 //! Invariant: a packed batch has the same result as its records one by one, also in its errors.
+//!
+//! The threads are those of the caller, and `kraftlog-sort`, which sorts the names at the end. `io/src/buf.rs` and `io/src/heap.rs` manage their memory.
 
 use crate::draft::Draft;
 use crate::error::{Conflict, ReplayError};

@@ -2,6 +2,8 @@
 //!
 //! Each call is one step, which is applied completely or not at all. Between steps, the draft has the state of the open transaction,
 //! or else that of the image. Staged batches extend a step: no image is made between them, so they change the draft in place.
+//!
+//! A replay catches up with `stage_batch`, and `waiting_changes.rs` collects its partition changes.
 
 use crate::draft::{Draft, Marker};
 use crate::error::{Conflict, ReplayError};

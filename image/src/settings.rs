@@ -1,6 +1,7 @@
 //! Keys and values of dynamic configs and client quotas.
 
 use crate::map::Map;
+use kraftlog_codecs::metadata::{ClientQuotaRecord, ConfigRecord};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -56,12 +57,23 @@ impl ConfigResource {
     pub fn topic(name: &str) -> ConfigResource {
         ConfigResource { resource_type: TOPIC, name: name.into() }
     }
+
+    #[inline]
+    pub(crate) fn of(record: &ConfigRecord<'_>) -> ConfigResource {
+        ConfigResource { resource_type: record.resource_type, name: record.resource_name.into() }
+    }
 }
 
 impl ConfigValue {
     /// The text.
     pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// `None` if the record removes the config.
+    #[inline]
+    pub(crate) fn of(record: &ConfigRecord<'_>) -> Option<ConfigValue> {
+        record.value.map(|value| ConfigValue(value.into()))
     }
 }
 
@@ -81,6 +93,17 @@ impl QuotaEntity {
     /// Type (`user`, `client-id`, `ip`) and name of each part, sorted by type. No name means the default of the type.
     pub fn parts(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
         self.0.iter().map(|(kind, name)| (kind.as_str(), name.as_deref()))
+    }
+
+    pub(crate) fn of(record: &ClientQuotaRecord<'_>) -> QuotaEntity {
+        QuotaEntity::new(record.entity.iter().map(|part| (part.entity_type, part.entity_name)))
+    }
+}
+
+impl Quota {
+    /// `None` if the record removes the quota.
+    pub(crate) fn of(record: &ClientQuotaRecord<'_>) -> Option<Quota> {
+        (!record.remove).then_some(Quota(record.value))
     }
 }
 
