@@ -9,6 +9,8 @@
 //! the cluster id is in the log, too (KIP-1262). [`metadata_version_upgrade`] adds it to the log of an older cluster.
 //!
 //! This runs on the caller's thread and locks what the handle of the log locks. The lane `kraftlog-files` reads the checkpoint.
+//!
+//! Memory stays bounded because the file is read twice. `file` and `summary` check it; then `stream` reads it again, and `writes` packs the batches.
 
 mod activate;
 mod cluster_id;

@@ -204,6 +204,19 @@ impl NodeConfig {
         &self.controller_listener_names
     }
 
+    /// Returns the one among the endpoints of a controller that other nodes use: that of the first of `controller.listener.names`.
+    /// Kafka stores them in any order. If none has this name, it is the first one.
+    pub fn controller_endpoint<'a>(
+        &self,
+        endpoints: impl IntoIterator<Item = &'a Endpoint>,
+    ) -> Option<&'a Endpoint> {
+        let first_name = self.controller_listener_names.first();
+        let is_used =
+            |endpoint: &Endpoint| first_name.is_some_and(|name| name.eq_ignore_ascii_case(&endpoint.name));
+
+        endpoints.into_iter().min_by_key(|endpoint| !is_used(endpoint))
+    }
+
     /// Returns the addresses at which other nodes reach this controller: for each controller listener the
     /// advertised address, or else the one that it binds to.
     pub fn controller_listeners(&self) -> &[Listener] {

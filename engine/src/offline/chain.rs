@@ -10,9 +10,12 @@ use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::fault::SnapshotFault;
-use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, IoError};
+use std::collections::HashMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// The files with the records of one state.
@@ -30,6 +33,31 @@ pub(crate) enum Stop<E> {
     Io(IoError),
     Snapshot(SnapshotFault),
     Visitor(E),
+}
+
+/// Where a batch is, seen from a state.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Sequence {
+    /// It is no part of what follows the state.
+    Passed,
+    /// It has the next record.
+    Next,
+    /// The records at these offsets must come before it.
+    AfterGap(Range<Offset>),
+}
+
+impl Sequence {
+    /// `state` is the end of the state, with the epoch of its last record.
+    #[inline]
+    pub(super) fn of(header: &BatchHeader, state: EpochEnd) -> Sequence {
+        // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
+        if Offset(header.last_offset()) < state.end_offset || Epoch(header.leader_epoch) < state.epoch {
+            return Sequence::Passed;
+        }
+
+        let base = Offset(header.base_offset);
+        if base > state.end_offset { Sequence::AfterGap(state.end_offset..base) } else { Sequence::Next }
+    }
 }
 
 impl<E> Stop<E> {
@@ -107,6 +135,18 @@ impl Chain {
     /// The end offset of the snapshot.
     pub(crate) fn start(&self) -> Offset {
         self.snapshot.as_ref().map_or(Offset::ZERO, |(id, _)| id.end_offset)
+    }
+
+    /// The topics that it knows by their ids, with the name of each that was not removed.
+    pub(super) async fn topics(&self, disk: &dyn Disk) -> Result<HashMap<Uuid, Option<String>>, IoError> {
+        let mut names = HashMap::new();
+        let read = self.records(disk, |_, record| match record {
+            MetadataRecord::Topic(topic) => drop(names.insert(topic.topic_id, Some(topic.name.to_owned()))),
+            MetadataRecord::RemoveTopic(topic) => drop(names.insert(topic.topic_id, None)),
+            _ => {}
+        });
+        read.await?;
+        Ok(names)
     }
 
     /// Visits the batches of the log, without their compression and each with its file and position, until the visitor returns an

@@ -3,13 +3,14 @@
 //! A change is told only if the state before it is known. Where records are missing or damaged, the reading continues with the next
 //! snapshot, and tells the net result of the gap. Whether the last records are committed is not known.
 
-use super::chain::{Chain, Stop};
+use super::chain::{Chain, Sequence, Stop};
 use super::finding::Finding;
 use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state::{Point, StateError, damage_at, image_of, time_ms};
 use super::state_files::StateFiles;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::position::EpochEnd;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_image::{Event, Image, Journal, Provenance};
 use kraftlog_io::Disk;
@@ -285,23 +286,19 @@ impl ChangeReader {
         ));
         let (mut segment, mut missing) = (PathBuf::new(), None);
         let read = chain.read_log(load.disk, load.progress, |path, _, batch| {
-            let (header, at) = (batch.header(), self.position.unwrap_or_default());
-            // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
-            if header.last_offset() < at.end_offset || header.leader_epoch < at.epoch {
-                return Ok(());
+            let at = self.position.unwrap_or_default();
+            let state = EpochEnd { epoch: Epoch(at.epoch), end_offset: Offset(at.end_offset) };
+            match Sequence::of(batch.header(), state) {
+                Sequence::Passed => return Ok(()),
+                _ if state.end_offset >= end => return Err(None),
+                Sequence::Next => {}
+                Sequence::AfterGap(offsets) => {
+                    let damage = damage_at(files, offsets.start).map(Box::new);
+                    missing = Some(StateError::Missing { path: path.to_path_buf(), damage, offsets });
+                    return Err(None);
+                }
             }
-            if at.end_offset >= end.0 {
-                return Err(None);
-            }
-            if header.base_offset > at.end_offset {
-                let offsets = Offset(at.end_offset)..Offset(header.base_offset);
-                missing = Some(StateError::Missing {
-                    path: path.to_path_buf(),
-                    damage: damage_at(files, offsets.start).map(Box::new),
-                    offsets,
-                });
-                return Err(None);
-            }
+
             if path.as_os_str() != segment {
                 path.clone_into(&mut segment);
             }

@@ -14,7 +14,6 @@ use super::walk::Walk;
 use crate::node::IdentityError;
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::BatchHeader;
-use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, IoError};
@@ -231,14 +230,7 @@ struct Topics {
 
 impl Topics {
     async fn of(disk: &dyn Disk, node: &NodeReport) -> Result<Topics, IoError> {
-        let mut names = HashMap::new();
-        let chain = Chain::newest(disk, node).await?;
-        let read = chain.records(disk, |_, record| match record {
-            MetadataRecord::Topic(topic) => drop(names.insert(topic.topic_id, Some(topic.name.to_owned()))),
-            MetadataRecord::RemoveTopic(topic) => drop(names.insert(topic.topic_id, None)),
-            _ => {}
-        });
-        read.await?;
+        let names = Chain::newest(disk, node).await?.topics(disk).await?;
         Ok(Topics { names, is_complete: !node.doubts().any(Finding::forbids_start) })
     }
 

@@ -9,7 +9,9 @@ use super::request::{Job, VerifyOptions};
 use super::run::Attempts;
 use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, IoError};
+use std::collections::HashMap;
 
 /// A directory that was read completely.
 #[derive(Debug, Clone)]
@@ -39,7 +41,7 @@ impl Directory {
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<Directory, IoError> {
         let place = Place::of(disk, target).await?;
-        options.live |= matches!(place.holder(), Ok(Some(_)));
+        options.live |= matches!(disk.lock_holder(&place.home), Ok(Some(_)));
         let mut attempts = Attempts::default();
         loop {
             let read = node::read(Job { disk, place: &place, options, progress }).await;
@@ -63,5 +65,13 @@ impl Directory {
         let chain = Chain::newest(disk, &self.report).await?;
         chain.records(disk, |place, record| visit(place.map(|(offset, _)| offset), record)).await?;
         Ok(chain.log_end.map_or(chain.start(), |end| end.end_offset))
+    }
+
+    /// The topics in the same records by their ids, with the name of each that was not removed.
+    ///
+    /// # Errors
+    /// Those of [`records`](Directory::records).
+    pub async fn topics(&self, disk: &dyn Disk) -> Result<HashMap<Uuid, Option<String>>, IoError> {
+        Chain::newest(disk, &self.report).await?.topics(disk).await
     }
 }

@@ -11,6 +11,8 @@
 //! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
 //! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
 //!
+//! All tools read a snapshot and then the log through `load` and `chain`. Only `dump` has a reader of its own, which shows damaged bytes.
+//!
 //! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`. It writes nothing and holds
 //! no lock.
 //!
@@ -30,6 +32,7 @@
 //! ```
 #![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
 
+mod age;
 pub(crate) mod chain;
 #[cfg(feature = "loader")]
 mod changes;
@@ -61,6 +64,7 @@ mod state_files;
 pub(crate) mod survey;
 pub(crate) mod walk;
 
+pub use age::Age;
 #[cfg(feature = "loader")]
 pub use changes::{ChangeOptions, ChangeReader, Passage};
 pub use compare::relation;

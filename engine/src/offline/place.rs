@@ -77,7 +77,8 @@ impl Place {
         Place { dirs: vec![home.clone()], home, part_dir: dir.to_path_buf(), config: None, is_log_only: true }
     }
 
-    /// Returns the process that uses the metadata directory. The locks are those of this machine, whatever the disk is.
+    /// Returns the process that uses the metadata directory. The locks are those of this machine, whatever the disk is; see also
+    /// [`Disk::lock_holder`].
     ///
     /// # Errors
     /// The lock cannot be asked, so a node may run.
@@ -85,9 +86,9 @@ impl Place {
         DirLock::probe(&self.home)
     }
 
-    pub(crate) fn refuse_if_locked(&self) -> Result<(), LockError> {
+    pub(crate) fn refuse_if_locked(&self, disk: &dyn Disk) -> Result<(), LockError> {
         for dir in &self.dirs {
-            match DirLock::probe(dir) {
+            match disk.lock_holder(dir) {
                 Ok(Some(LockHolder { pid, this_process })) => {
                     return Err(LockError::Locked { path: dir.clone(), holder_pid: pid, this_process });
                 }

@@ -38,10 +38,10 @@ pub async fn verify(
         places.push(Place::of(disk, target).await?);
     }
     if !options.live {
-        places.iter().try_for_each(Place::refuse_if_locked)?;
+        places.iter().try_for_each(|place| place.refuse_if_locked(disk))?;
         let report = once(disk, &places, options, progress).await;
         // A node may have started meanwhile.
-        places.iter().try_for_each(Place::refuse_if_locked)?;
+        places.iter().try_for_each(|place| place.refuse_if_locked(disk))?;
         return Ok(report?);
     }
     let mut attempts = Attempts::default();

@@ -3,14 +3,15 @@
 //! The state is the result of consecutive records: if one is missing, there is none. Only a damaged or lost end is accepted, and reported.
 //! Whether the last records are committed is not known.
 
-use super::chain::{Chain, Stop};
+use super::chain::{Chain, Sequence, Stop};
 use super::finding::Finding;
 use super::kind::Kind;
 use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use crate::files::snapshot::inspect::inspect;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::position::EpochEnd;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_image::{Image, ReplayError, Replayer};
@@ -307,16 +308,17 @@ impl Log {
             self.publish()?;
             path.clone_into(&mut self.segment);
         }
-        let (header, next) = (batch.header(), self.replayer.next_offset());
-        let epoch = self.replayer.image().provenance().epoch.max(self.staged_epoch);
-        // A lower epoch: a follower has fetched a snapshot, and has not yet removed the log that diverged from it.
-        if header.last_offset() < next || header.leader_epoch < epoch {
-            return Ok(());
+
+        let header = batch.header();
+        let epoch = Epoch(self.replayer.image().provenance().epoch.max(self.staged_epoch));
+        match Sequence::of(header, EpochEnd { epoch, end_offset: Offset(self.replayer.next_offset()) }) {
+            Sequence::Passed => return Ok(()),
+            Sequence::Next => {}
+            Sequence::AfterGap(offsets) => {
+                return Err(StateError::Missing { path: path.to_path_buf(), offsets, damage: None });
+            }
         }
-        if header.base_offset > next {
-            let offsets = Offset(next)..Offset(header.base_offset);
-            return Err(StateError::Missing { path: path.to_path_buf(), offsets, damage: None });
-        }
+
         self.is_after_time = matches!(self.point, Point::TimeMs(time) if header.max_timestamp > time);
         if self.is_after_time {
             return Ok(());

@@ -48,7 +48,7 @@ impl StateFiles {
             Some(file) => listed.add_only_file(disk, path, file.len).await?,
             None => listed.add_folder(disk, &dir).await?,
         }
-        let (is_in_use, is_empty) = (matches!(place.holder(), Ok(Some(_))), !listed.has_files);
+        let (is_in_use, is_empty) = (matches!(disk.lock_holder(&place.home), Ok(Some(_))), !listed.has_files);
         let options = VerifyOptions { live: is_in_use, ..VerifyOptions::default() };
         let mut report = NodeReport::default();
         let judged = if file.is_none() && !listed.has_other_names {

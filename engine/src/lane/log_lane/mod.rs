@@ -2,6 +2,8 @@
 //!
 //! The thread `kraftlog-log` runs this code. While it sleeps, a client that waits for its append may run `commit` and what that
 //! calls. It locks its queue first, then the contents, and neither during I/O.
+//!
+//! `files/active_segment.rs` writes zeros ahead of the data, and `zeros` does so while the log is idle. `small_files` writes `kraftlog.state`.
 
 pub(crate) mod close;
 pub(crate) mod commit;

@@ -2,6 +2,8 @@
 //!
 //! The rules for torn writes, lost records, and needed snapshots are those of recovery, for a voter. Recovery stops at the first
 //! damage and trusts hints; these checks do neither.
+//!
+//! `signs` collects what proves that a log was longer, and `log_end` compares that with its end.
 
 #[cfg(feature = "image")]
 mod deep;

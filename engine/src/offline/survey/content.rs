@@ -249,6 +249,19 @@ impl Replica {
     }
 }
 
+impl ReplicaEpoch {
+    /// The last entry that begins at this offset or before it.
+    pub(crate) fn at(epochs: &[ReplicaEpoch], offset: i64) -> Option<ReplicaEpoch> {
+        epochs[..epochs.partition_point(|one| one.offset <= offset)].last().copied()
+    }
+
+    /// The same, but the first entry also counts for the offsets before it. It can begin after the log start: after a compaction or an
+    /// earlier restore, and because Kafka moves it to a new log start at once, but writes that log start only every minute.
+    pub(crate) fn counting_for(epochs: &[ReplicaEpoch], offset: i64) -> Option<ReplicaEpoch> {
+        ReplicaEpoch::at(epochs, offset).or(epochs.first().copied())
+    }
+}
+
 /// True for a name that Kafka gives to a topic with partitions on brokers.
 pub(crate) fn is_topic_name(name: &str) -> bool {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);

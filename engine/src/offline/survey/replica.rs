@@ -255,11 +255,10 @@ impl Log {
     }
 }
 
-/// True if the entries give the batch a lower epoch than it has. The first one also counts for earlier batches: Kafka moves it to a new log
-/// start at once, but writes that log start only every minute.
+/// True if the entries give the batch a lower epoch than it has.
 fn lacks_entry(epochs: &[ReplicaEpoch], header: &BatchHeader) -> bool {
-    let entry = epochs[..epochs.partition_point(|one| one.offset <= header.last_offset())].last();
-    entry.or(epochs.first()).map_or(-1, |entry| entry.epoch) < header.leader_epoch
+    let entry = ReplicaEpoch::counting_for(epochs, header.last_offset());
+    entry.map_or(-1, |entry| entry.epoch) < header.leader_epoch
 }
 
 async fn batch_with(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Option<BatchHeader>, IoError> {

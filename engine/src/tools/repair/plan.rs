@@ -75,7 +75,7 @@ impl RepairPlan {
     ) -> Result<RepairPlan, RepairError> {
         let store = Store::new(disk, Place::of(disk, target).await?, options.keep_in.as_deref()).await?;
         let (place, transfer, view) = (&store.place, Transfer { disk, progress }, View::new(disk));
-        place.refuse_if_locked()?;
+        place.refuse_if_locked(disk)?;
         let files = node_files(transfer, &view, place).await?;
         let mut planner =
             Planner { view, rt, place, options, progress, copies: Vec::new(), copy_dirs: Vec::new() };

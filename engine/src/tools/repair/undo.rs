@@ -70,7 +70,7 @@ impl Kept {
     ) -> Result<UndoPlan, RepairError> {
         let (Kept { store, folders: Folders { own: folders, .. } }, transfer, mut view) =
             (self, Transfer { disk, progress }, View::new(disk));
-        store.place.refuse_if_locked()?;
+        store.place.refuse_if_locked(disk)?;
         if folders.is_empty() {
             return Err(RepairError::NothingToUndo { dir: store.dir });
         }

@@ -3,18 +3,28 @@
 use super::copy::{LogCopy, read_directory};
 use super::difference::difference;
 use super::error::RestoreError;
+use super::fitting::Fitting;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
-use super::static_join;
 use crate::offline::judge::partitions::UnknownTopics;
 use crate::offline::{Comparison, Finding, NodeReport, Relation, relation};
 use kraftlog_io::Disk;
 
+/// How much of the chosen copy is restored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    Whole,
+    /// Up to an earlier point. Then it does not matter what comes after the end of the copy.
+    #[cfg_attr(not(feature = "image"), expect(dead_code, reason = "an earlier point needs the image"))]
+    Part,
+}
+
 /// The newest copy, or the one that the caller wants.
-pub(super) async fn choose(disk: &dyn Disk, request: &RestoreRequest) -> Result<LogCopy, RestoreError> {
-    if request.join {
-        return static_join::restored_log(request).cloned();
-    }
+pub(super) async fn choose(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    extent: Extent,
+) -> Result<LogCopy, RestoreError> {
     let usable = request.usable();
     if let Some(path) = &request.older_copy {
         let wanted = request.copies.iter().find(|found| found.path == *path);
@@ -23,7 +33,7 @@ pub(super) async fn choose(disk: &dyn Disk, request: &RestoreRequest) -> Result<
         return match wanted.map(|found| &found.copy) {
             Some(Ok(copy)) => Ok(copy.clone()),
             // A single node may have nothing else. Its files are kept. An earlier point may be before the damage.
-            Some(Err(cause)) if path == request.config.metadata_dir() || !request.takes_whole_copy() => {
+            Some(Err(cause)) if path == request.config.metadata_dir() || extent == Extent::Part => {
                 let directory = read_directory(disk, path).await.map_err(unusable)?;
                 LogCopy::up_to_damage(disk, path, &directory).await.map_err(|_| unusable(cause.clone()))
             }
@@ -31,6 +41,7 @@ pub(super) async fn choose(disk: &dyn Disk, request: &RestoreRequest) -> Result<
             None => Err(RestoreError::NoOlderCopy { dir: path.clone() }),
         };
     }
+
     let next = usable.first().map(|copy| copy.path.clone());
     for found in &request.copies {
         if let Err(cause) = &found.copy {
@@ -61,17 +72,33 @@ pub(super) async fn compare<'a>(
     Ok(compared)
 }
 
-/// Refuses unless the newest copy has the committed records of all others, and all that their files name.
+/// Refuses unless the newest copy has the committed records of all others, and all that their files name. A caller that names a copy
+/// has accepted its loss.
 pub(super) fn refuse_loss(
+    request: &RestoreRequest,
+    newest: &LogCopy,
+    compared: &[(&LogCopy, Comparison)],
+    extent: Extent,
+) -> Result<(), RestoreError> {
+    if request.older_copy.is_some() {
+        return Ok(());
+    }
+
+    refuse_other_history(request, newest, compared)?;
+    if extent == Extent::Whole {
+        refuse_incomplete(newest)?;
+        refuse_longer_loss(request, newest)?;
+        refuse_newer_elsewhere(request, newest)?;
+    }
+    Ok(())
+}
+
+fn refuse_other_history(
     request: &RestoreRequest,
     newest: &LogCopy,
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<(), RestoreError> {
     let here = newest.path.clone();
-    // What a joining node loses of its own log is in `missing`.
-    if request.join {
-        return refuse_incomplete(newest);
-    }
     let local = compared.iter().map(|(other, both)| {
         (
             other.path.display().to_string(),
@@ -87,6 +114,7 @@ pub(super) fn refuse_loss(
         let relation = newest.report.history.relation(request.histories.get(&other.name)?);
         Some((other.name.clone(), None, other.end, relation, Default::default()))
     });
+
     for (name, other, to, relation, own_topics) in local.chain(remote) {
         let is_newer = request
             .elsewhere
@@ -108,10 +136,11 @@ pub(super) fn refuse_loss(
             _ => {}
         }
     }
-    if !request.takes_whole_copy() {
-        return Ok(());
-    }
-    refuse_incomplete(newest)?;
+    Ok(())
+}
+
+/// Refuses if the files of another directory prove that it had more records.
+fn refuse_longer_loss(request: &RestoreRequest, newest: &LogCopy) -> Result<(), RestoreError> {
     let local = longer_losses(request, newest)
         .filter_map(|lost| Some((lost.path.display().to_string(), lost.reached?)));
     let remote = request
@@ -119,13 +148,16 @@ pub(super) fn refuse_loss(
         .iter()
         .filter(|(_, reached)| **reached > newest.end)
         .map(|(name, reached)| (name.clone(), *reached));
-    if let Some((name, reached)) = local.chain(remote).next() {
-        return Err(RestoreError::LostElsewhere { dir: here, end: newest.end, name, reached });
+
+    match local.chain(remote).next() {
+        Some((name, reached)) => {
+            Err(RestoreError::LostElsewhere { dir: newest.path.clone(), end: newest.end, name, reached })
+        }
+        None => Ok(()),
     }
-    refuse_newer_elsewhere(request, newest)
 }
 
-fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
+pub(super) fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
     let dir = copy.path.clone();
     match (copy.lost_end, copy.loss()) {
         (Some(known), _) => Err(RestoreError::Incomplete { dir, end: copy.end, known }),
@@ -148,25 +180,25 @@ pub(super) fn longer_losses<'a>(
 }
 
 /// The partitions of this node whose topics the chosen copy does not have. Some may have been deleted while the node was stopped. If the
-/// copy has none of the topics, it probably began again, and is used only on request.
+/// copy has none of the topics, it probably began again, and is refused unless `may_begin_again`.
 pub(super) async fn unknown_partitions(
     disk: &dyn Disk,
     request: &RestoreRequest,
     chosen: &LogCopy,
+    may_begin_again: bool,
 ) -> Result<Option<Finding>, RestoreError> {
     let mut topics = UnknownTopics::in_dirs(disk, &request.config.all_dirs()).await;
     let all = topics.count();
     if all > 0 {
         chosen.chain.records(disk, |_, record| topics.add(&record)).await?;
     }
+
     match topics.finding(&chosen.report.part_dir) {
-        Some(finding) if topics.count() == all && request.older_copy.is_none() && !request.join => {
-            Err(RestoreError::Unsound {
-                dir: chosen.path.clone(),
-                finding: Box::new(finding),
-                lacks_records: true,
-            })
-        }
+        Some(finding) if topics.count() == all && !may_begin_again => Err(RestoreError::Unsound {
+            dir: chosen.path.clone(),
+            finding: Box::new(finding),
+            lacks_records: true,
+        }),
         finding => Ok(finding.filter(|finding| !chosen.report.findings.contains(finding))),
     }
 }
@@ -205,25 +237,17 @@ fn refuse_newer_elsewhere(request: &RestoreRequest, newest: &LogCopy) -> Result<
     }
 }
 
-/// What the chosen copy lacks. Refuses a join that loses records, unless the caller accepts that.
+/// What the chosen copy lacks. `fitting` has replayed it.
 pub(super) async fn missing(
     disk: &dyn Disk,
-    request: &RestoreRequest,
     chosen: &LogCopy,
+    fitting: &Fitting,
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<Option<Missing>, RestoreError> {
-    let newer = if request.join {
-        static_join::newer_own_log(request, chosen).map(|own| (own, Relation::Unknown))
-    } else {
-        let mut all = compared.iter().map(|(other, both)| (*other, both.relation));
-        all.find(|(other, relation)| {
-            (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !relation.may_be_one_history()
-        })
+    let has_more = |(other, both): &&(&LogCopy, Comparison)| {
+        (other.last_epoch, other.end) > (chosen.last_epoch, chosen.end) || !both.relation.may_be_one_history()
     };
-    let Some((newer, relation)) = newer else { return Ok(None) };
-    let missing = difference(disk, newer, chosen, relation).await?;
-    if request.join && !request.accept_loss {
-        return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
-    }
-    Ok(Some(missing))
+    let Some((newer, both)) = compared.iter().find(has_more) else { return Ok(None) };
+
+    Ok(Some(difference(disk, newer, chosen, fitting, both.relation).await?))
 }

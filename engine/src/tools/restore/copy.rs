@@ -11,7 +11,7 @@ use crate::offline::chain::Chain;
 use crate::offline::judge::node::log_files;
 use crate::offline::judge::resume::intact_batch;
 use crate::offline::{
-    Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
+    Age, Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };
 use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -21,6 +21,7 @@ use kraftlog_io::disk::read_file;
 use kraftlog_io::{Disk, EntryKind, IoError, LockHolder, OpenHow};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// An empty file beside `meta.properties`. It marks the directory of a node that only keeps a copy, such as `kraftlog observe`.
 pub const OBSERVER_MARKER: &str = "kraftlog.observer";
@@ -114,7 +115,13 @@ impl LogCopy {
         LogCopy::of(disk, path, &read_directory(disk, path).await?).await
     }
 
-    /// The same for a directory that was read. `path` is its name in messages.
+    /// Reads a copy, and compares its newest record with a limit. One that cannot be used is too old. `now` is the time since 1970.
+    pub async fn age(disk: &dyn Disk, path: &Path, age_max: Duration, now: Duration) -> Age {
+        let newest_ms = LogCopy::read(disk, path).await.ok().and_then(|copy| copy.newest_record_ms);
+        Age::new(newest_ms, age_max, now)
+    }
+
+    /// As [`read`](LogCopy::read), for a directory that was read. `path` is its name in messages.
     ///
     /// # Errors
     /// Those of [`read`](LogCopy::read).
@@ -181,7 +188,7 @@ impl LogCopy {
             .iter()
             .chain(&report.notes)
             .find(|one| one.kind == Kind::TornTail && one.offset.is_some());
-        let holder = place.holder();
+        let holder = disk.lock_holder(&place.home);
         Ok(LogCopy {
             path: path.to_path_buf(),
             identity,

@@ -315,6 +315,15 @@ pub enum RestoreError {
         path.display()
     )]
     IdentityDuringJoin { path: PathBuf },
+    #[cfg(feature = "image")]
+    #[error("{} cannot be used", path.display())]
+    Report {
+        path: PathBuf,
+        #[source]
+        cause: super::report_error::ReportError,
+    },
+    #[error("{} is a copy, and a rebuild takes only surveys; a copy brings back more, so restore from it", dir.display())]
+    CopyInRebuild { dir: PathBuf },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -13,7 +13,7 @@ use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::{self, Replayed};
 use super::snapshot_state;
-use super::source::RestoreSource;
+use super::source::{Rebuild, RestoreSource};
 use super::summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT};
 use super::transfer::copy_file;
 use crate::files::snapshot::encode::Head;
@@ -21,7 +21,8 @@ use crate::files::steps::FILE_MODE;
 use crate::node::ProcessRole;
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::place::real_path;
-use crate::offline::{Point, Progress, Survey};
+use crate::offline::progress::OnProgress;
+use crate::offline::{Point, Survey};
 use crate::values::ids::{Epoch, NodeId, SnapshotId, VoterSet};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
@@ -52,41 +53,48 @@ pub(super) struct Fitted {
     image: Image,
 }
 
+/// What a plan has decided before the fit.
+#[derive(Clone, Copy)]
+pub(super) struct FitRequest<'a> {
+    /// The chosen copy up to its end.
+    pub(super) whole: &'a LogCopy,
+    pub(super) epoch: Epoch,
+    pub(super) quorum: QuorumKind,
+    pub(super) random: u64,
+}
+
 impl Fitting {
-    /// The stand-in for a copy, if the caller has none.
+    /// Takes the state at the end of a copy.
+    pub(super) async fn replay(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
+        let (replayed, image) = result::replay(disk, copy).await?;
+        self.image = image;
+        Ok(replayed)
+    }
+
+    /// Takes the state at a point, and returns the copy as if it ended there.
+    pub(super) async fn go_back(
+        &mut self,
+        disk: &dyn Disk,
+        copy: &LogCopy,
+        point: Point,
+    ) -> Result<LogCopy, RestoreError> {
+        let (earlier, image) = snapshot_state::at(disk, copy, point).await?;
+        self.image = Some(image);
+        self.is_made = true;
+        Ok(earlier)
+    }
+
+    /// Takes the state of a new cluster, and returns a copy that stands for it.
     pub(super) fn rebuild(
         &mut self,
         request: &RestoreRequest,
+        rebuild: &Rebuild,
         random: &mut dyn FnMut() -> u64,
-    ) -> Result<Option<LogCopy>, RestoreError> {
-        let RestoreSource::Rebuild(rebuild) = &request.source else { return Ok(None) };
+    ) -> Result<LogCopy, RestoreError> {
         let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
-        (self.image, self.is_made) = (Some(image), true);
-        Ok(Some(copy))
-    }
-
-    /// The copy up to the point that the caller wants, and what its replay has shown.
-    pub(super) async fn replay(
-        &mut self,
-        disk: &dyn Disk,
-        request: &RestoreRequest,
-        copy: &LogCopy,
-    ) -> Result<(LogCopy, Replayed), RestoreError> {
-        let mut copy = copy.clone();
-        let point = match request.source {
-            RestoreSource::At(point) => Some(point),
-            _ => before_unused_fit(disk, request, &copy).await?,
-        };
-        if let Some(point) = point {
-            let (earlier, image) = snapshot_state::at(disk, &copy, point).await?;
-            (copy, self.image, self.is_made) = (earlier, Some(image), true);
-        }
-        if self.is_made {
-            return Ok((copy, Replayed { is_complete: true, doubt: None }));
-        }
-        let (replayed, image) = result::replay(disk, &copy).await?;
-        self.image = image;
-        Ok((copy, replayed))
+        self.image = Some(image);
+        self.is_made = true;
+        Ok(copy)
     }
 
     /// True if the log of this node was restored with these surveys and options. Refuses surveys from before its controller ran.
@@ -94,7 +102,7 @@ impl Fitting {
         disk: &dyn Disk,
         request: &RestoreRequest,
     ) -> Result<bool, RestoreError> {
-        let Some(own) = request.own_copy().filter(|_| request.needs_fit()) else { return Ok(false) };
+        let Some(own) = request.own_copy() else { return Ok(false) };
         let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
         let (brokers, has_run) = (fitted_brokers(&request.surveys), own.last_epoch > Epoch(summary.epoch));
         let last_join = BrokerJoin::last(disk, &request.config).await?;
@@ -116,40 +124,54 @@ impl Fitting {
         }
     }
 
-    /// `whole` is the chosen copy up to its end.
+    /// Makes the state fit the surveys.
     pub(super) async fn fit(
         &mut self,
         disk: &dyn Disk,
         request: &RestoreRequest,
-        whole: &LogCopy,
-        (epoch, quorum): (Epoch, QuorumKind),
-        random: u64,
-        progress: &(dyn Fn(Progress) + Sync),
+        wanted: FitRequest<'_>,
+        progress: OnProgress<'_>,
     ) -> Result<(), RestoreError> {
-        let node_id = request.config.node_id();
-        let instructions = if request.join {
-            if FitSummary::read(disk, &whole.path).await?.is_none() {
-                return Ok(());
-            }
-            Instructions::read(disk, &whole.report.part_dir, node_id.0).await?
-        } else if request.needs_fit() {
-            let fitted = self.make_fit(disk, request, whole, (epoch, quorum), random).await?;
-            let instructions = fitted
-                .surveys
-                .iter()
-                .find(|survey| survey.node_id == node_id.0)
-                .map(|survey| fitted.instructions(survey));
-            self.fitted = Some(Arc::new(fitted));
-            instructions
-        } else {
+        let fitted = self.make_fit(disk, request, wanted).await?;
+        let own_survey = fitted.surveys.iter().find(|survey| survey.node_id == request.config.node_id().0);
+        let instructions = own_survey.map(|survey| fitted.instructions(survey));
+
+        self.fitted = Some(Arc::new(fitted));
+        self.plan_broker(disk, request, instructions, progress).await
+    }
+
+    /// For a controller that joins a static quorum: takes its part of the fit of `restored`, if that has one.
+    pub(super) async fn join(
+        &mut self,
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        restored: &LogCopy,
+        progress: OnProgress<'_>,
+    ) -> Result<(), RestoreError> {
+        if FitSummary::read(disk, &restored.path).await?.is_none() {
             return Ok(());
-        };
+        }
+
+        let instructions =
+            Instructions::read(disk, &restored.report.part_dir, request.config.node_id().0).await?;
+        self.plan_broker(disk, request, instructions, progress).await
+    }
+
+    /// Plans what this node does as a broker. One with partitions needs instructions.
+    async fn plan_broker(
+        &mut self,
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        instructions: Option<Instructions>,
+        progress: OnProgress<'_>,
+    ) -> Result<(), RestoreError> {
+        let config = &request.config;
         if let Some(instructions) = instructions {
-            self.broker = Some(BrokerJoin::of(disk, &request.config, instructions, false, progress).await?);
-        } else if request.config.has_role(ProcessRole::Broker) {
-            for dir in request.config.log_dirs() {
+            self.broker = Some(BrokerJoin::of(disk, config, instructions, false, progress).await?);
+        } else if config.has_role(ProcessRole::Broker) {
+            for dir in config.log_dirs() {
                 if has_partitions(disk, dir).await? {
-                    return Err(RestoreError::NotSurveyed { node_id });
+                    return Err(RestoreError::NotSurveyed { node_id: config.node_id() });
                 }
             }
         }
@@ -160,24 +182,28 @@ impl Fitting {
         &self,
         disk: &dyn Disk,
         request: &RestoreRequest,
-        whole: &LogCopy,
-        (epoch, quorum): (Epoch, QuorumKind),
-        random: u64,
+        wanted: FitRequest<'_>,
     ) -> Result<Fitted, RestoreError> {
+        let FitRequest { whole, epoch, quorum, random } = wanted;
+
         // The fit refuses an image without a metadata.version.
         let image = self.image.clone().unwrap_or_default();
         let mut input = FitInput::new(&image, &request.surveys);
-        (input.choices, input.random) = (request.choices.clone(), random);
+        input.choices = request.choices.clone();
+        input.random = random;
         input.is_earlier_state = matches!(request.source, RestoreSource::At(_));
+
         let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
         input.other_brokers =
             newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
+
         let removals = whole.chain.records(disk, |_, record| {
             if let MetadataRecord::RemoveTopic(topic) = record {
                 input.deleted_topics.insert(topic.topic_id);
             }
         });
         removals.await?;
+
         if whole.report.log.is_some()
             && let Some(earlier) = FitSummary::read(disk, &whole.path).await?
         {
@@ -187,6 +213,7 @@ impl Fitting {
             input.earlier_settings =
                 earlier.topics.into_iter().map(|topic| (topic.name, topic.earlier_settings)).collect();
         }
+
         let fit = fit(&input).map_err(RestoreError::Fit)?;
         let summary = FitSummary {
             version: VERSION,
@@ -311,16 +338,14 @@ impl Fitted {
 }
 
 /// A fit that no controller has run on may have been wrong, for example without one of the surveys. A new one begins before it.
-async fn before_unused_fit(
+pub(super) async fn before_unused_fit(
     disk: &dyn Disk,
-    request: &RestoreRequest,
     copy: &LogCopy,
 ) -> Result<Option<Point>, RestoreError> {
-    let Some(restore) =
-        copy.last_restore().filter(|restore| request.needs_fit() && restore.epoch == copy.last_epoch)
-    else {
+    let Some(restore) = copy.last_restore().filter(|restore| restore.epoch == copy.last_epoch) else {
         return Ok(None);
     };
+
     let is_fitted = FitSummary::read(disk, &copy.path).await?.is_some();
     Ok(is_fitted.then_some(Point::Offset(restore.copy_end - 1)))
 }

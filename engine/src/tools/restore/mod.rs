@@ -5,10 +5,12 @@
 //! change: there, every controller gets the same restored log ([`QuorumKind`]).
 //!
 //! - `copy`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
-//! - `choice`: which copy is used; `difference`, `missing`: what an older one lacks ([`Missing`]);
+//! - `choice`: which copy is used; `difference/`, `missing`: what an older one lacks ([`Missing`]);
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
+//! - `inputs`: a request from the paths that an operator names; `log_report`, `report_file`: the copies on other machines;
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
-//! - `plan`: everything that can be refused ([`RestorePlan::make`]); nothing is written; `result`: judges the new log;
+//! - `ways`: one function for each way from a request to a `plan` ([`RestorePlan::make`]), with the steps of `planner`. It refuses all
+//!   that can be refused, and writes nothing; `result`: judges the new log;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
@@ -17,7 +19,7 @@
 //!
 //! - `fit/`: from an image and surveys to records, without I/O; `fitting`: its place in a plan;
 //! - `source`, `snapshot_state`: an earlier point, or no copy at all; `summary`, `json_file`: the files beside the restored log;
-//! - `broker/`: what each broker does before its start (`BrokerJoin`).
+//! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
 //! The steps and their order are in `docs/write-order.md`.
@@ -57,6 +59,8 @@ mod copy;
 mod difference;
 mod dirs;
 mod distance;
+#[cfg(feature = "image")]
+mod ends;
 mod error;
 mod event;
 mod execute;
@@ -65,15 +69,24 @@ mod facts;
 mod fit;
 #[cfg(feature = "image")]
 mod fitting;
+#[cfg(feature = "image")]
+mod inputs;
 mod install;
 #[cfg(feature = "image")]
 mod json_file;
+#[cfg(feature = "image")]
+mod log_report;
 mod missing;
 #[cfg(not(feature = "image"))]
 mod no_fitting;
 mod old_files;
 mod plan;
+mod planner;
 mod quorum;
+#[cfg(feature = "image")]
+mod report_error;
+#[cfg(feature = "image")]
+mod report_file;
 mod request;
 mod result;
 #[cfg(feature = "image")]
@@ -85,6 +98,7 @@ mod static_join;
 mod summary;
 mod target;
 mod transfer;
+mod ways;
 
 #[cfg(not(feature = "image"))]
 use no_fitting as fitting;
@@ -104,10 +118,15 @@ pub use request::{CopyPosition, FoundCopy, RestoreRequest};
 #[cfg(feature = "image")]
 pub use {
     broker::{BrokerJoin, JoinState},
+    ends::{ComparedEnds, ShortPartition},
     fit::{
         BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport, FittedTopic,
         KeptReplica, ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicSide, fit,
     },
+    inputs::RestoreInputs,
+    log_report::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
+    report_error::ReportError,
+    report_file::ReportFile,
     source::{Rebuild, RestoreSource},
     summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT},
 };

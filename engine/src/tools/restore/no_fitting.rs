@@ -4,11 +4,10 @@
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::event::RestoreEvent;
-use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::Replayed;
-use crate::offline::Progress;
-use crate::values::ids::{Epoch, SnapshotId, VoterSet};
+use crate::offline::progress::OnProgress;
+use crate::values::ids::{SnapshotId, VoterSet};
 use kraftlog_io::{Disk, IoError, Rt};
 use std::path::Path;
 
@@ -16,39 +15,20 @@ use std::path::Path;
 pub(super) struct Fitting {}
 
 impl Fitting {
-    pub(super) fn rebuild(
-        &mut self,
-        _: &RestoreRequest,
-        _: &mut dyn FnMut() -> u64,
-    ) -> Result<Option<LogCopy>, RestoreError> {
-        Ok(None)
-    }
-
-    pub(super) async fn replay(
-        &mut self,
-        _: &dyn Disk,
-        _: &RestoreRequest,
-        copy: &LogCopy,
-    ) -> Result<(LogCopy, Replayed), RestoreError> {
-        Ok((copy.clone(), Replayed::default()))
-    }
-
-    pub(super) async fn check_repetition(_: &dyn Disk, _: &RestoreRequest) -> Result<bool, RestoreError> {
-        Ok(false)
+    pub(super) async fn replay(&mut self, _: &dyn Disk, _: &LogCopy) -> Result<Replayed, RestoreError> {
+        Ok(Replayed::default())
     }
 
     /// A controller that joins a fitted restore may be a broker, too, and this build cannot do that part.
-    pub(super) async fn fit(
+    pub(super) async fn join(
         &mut self,
         disk: &dyn Disk,
-        request: &RestoreRequest,
-        whole: &LogCopy,
-        _: (Epoch, QuorumKind),
-        _: u64,
-        _: &(dyn Fn(Progress) + Sync),
+        _: &RestoreRequest,
+        restored: &LogCopy,
+        _: OnProgress<'_>,
     ) -> Result<(), RestoreError> {
-        let path = whole.report.part_dir.join(super::dirs::FIT);
-        if request.join && disk.stat(&path).await?.is_some() {
+        let path = restored.report.part_dir.join(super::dirs::FIT);
+        if disk.stat(&path).await?.is_some() {
             return Err(RestoreError::BadFitFile {
                 path,
                 fault: "this program was built without the feature `image`".to_owned(),

@@ -153,23 +153,6 @@ impl RestoreRequest {
         self.copies.iter().find(|found| found.path == self.config.metadata_dir())?.copy.as_ref().err()
     }
 
-    /// True if the restored metadata is made to fit the disks of the brokers.
-    pub(super) fn needs_fit(&self) -> bool {
-        #[cfg(feature = "image")]
-        return !self.join
-            && (!self.surveys.is_empty() || self.choices != Default::default() || !self.takes_whole_copy());
-        #[cfg(not(feature = "image"))]
-        false
-    }
-
-    /// False for an earlier point, and without a copy. Then it does not matter what comes after the end of a copy.
-    pub(super) fn takes_whole_copy(&self) -> bool {
-        #[cfg(feature = "image")]
-        return matches!(self.source, super::source::RestoreSource::Copy);
-        #[cfg(not(feature = "image"))]
-        true
-    }
-
     /// The cluster of each survey, with a name for messages.
     pub(super) fn surveyed_clusters(&self) -> Vec<(String, String)> {
         #[cfg(feature = "image")]

@@ -18,6 +18,11 @@ pub(super) struct Replayed {
     pub(super) doubt: Option<Finding>,
 }
 
+#[cfg(feature = "image")]
+impl Replayed {
+    pub(super) const COMPLETE: Replayed = Replayed { is_complete: true, doubt: None };
+}
+
 /// Refuses a copy on which a Kafka controller would stop. The records that a restore appends fit every state that has metadata.
 /// The image is that of the last record.
 #[cfg(feature = "image")]

@@ -8,10 +8,14 @@
 //! later and remove committed records. And a join never replaces a log or a vote from the restored epoch on.
 
 use super::copy::{LogCopy, voted_epoch};
+use super::difference::difference;
 use super::error::RestoreError;
 use super::facts::recorded_voters;
+use super::fitting::Fitting;
+use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
+use crate::offline::Relation;
 use crate::values::ids::{Epoch, Offset};
 use kraftlog_io::Disk;
 
@@ -27,55 +31,87 @@ pub(super) fn restored_log(request: &RestoreRequest) -> Result<&LogCopy, Restore
     }
 }
 
-/// Refuses if the node has the chosen log from an earlier restore, or if one of the two rules would be broken.
-pub(super) async fn refuse_repetition(
-    disk: &dyn Disk,
+/// Refuses to restore a log that other controllers may have from an earlier restore. Returns true if this node has it already.
+pub(super) fn check_restore(
     request: &RestoreRequest,
     chosen: &LogCopy,
     quorum: QuorumKind,
-) -> Result<(), RestoreError> {
+) -> Result<bool, RestoreError> {
     if !chosen.ends_with_static_restore {
-        return Ok(());
+        return Ok(false);
     }
-    let (dir, node_id) = (request.config.metadata_dir().to_path_buf(), request.config.node_id());
-    let (own, restored) = (request.own_copy(), chosen.last_epoch);
-    let is_static = quorum == QuorumKind::Static;
+
     // The caller knows what this copy is, and wants a new restore from it.
-    if !request.join && request.older_copy.as_ref().is_some_and(|path| *path != dir || !is_static) {
-        return Ok(());
+    let is_static = quorum == QuorumKind::Static;
+    if request.older_copy.as_ref().is_some_and(|path| path != request.config.metadata_dir() || !is_static) {
+        return Ok(false);
     }
-    if is_static
-        && own.is_some_and(|own| own.report.history.starts.iter().any(|start| start.epoch == restored))
-    {
-        return Err(RestoreError::NotNeeded { node_id, dir });
+
+    if is_static && has_restored_log(request, chosen) {
+        return Ok(true);
     }
-    if request.join {
-        let voted = voted_epoch(disk, &dir).await?;
-        if let Some(cause) = request.own_damage().filter(|_| voted == Epoch::ZERO) {
-            return Err(RestoreError::UnknownEpoch { dir, cause: Box::new(cause.clone()) });
-        }
-        let known = own.map_or(voted, LogCopy::known_epoch);
-        if known > restored {
-            return Err(RestoreError::LaterEpoch { dir, known, restored });
-        }
-    } else if has_other_voters(request, chosen) {
-        return Err(RestoreError::AlreadyRestored { dir: chosen.path.clone() });
+    refuse_other_voters(request, chosen).map(|()| false)
+}
+
+/// Refuses if other controllers may have this restored log, too.
+pub(super) fn refuse_other_voters(request: &RestoreRequest, restored: &LogCopy) -> Result<(), RestoreError> {
+    if request.config.static_voters().len() > 1 || recorded_voters(restored.vote.as_ref()).len() > 1 {
+        return Err(RestoreError::AlreadyRestored { dir: restored.path.clone() });
     }
     Ok(())
 }
 
-/// True if other controllers may have this restored log, too.
-pub(super) fn has_other_voters(request: &RestoreRequest, restored: &LogCopy) -> bool {
-    request.config.static_voters().len() > 1 || recorded_voters(restored.vote.as_ref()).len() > 1
+/// Refuses to replace a log or a vote from the restored epoch on. Returns true if this node has joined already.
+pub(super) async fn check_join(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    restored: &LogCopy,
+) -> Result<bool, RestoreError> {
+    if has_restored_log(request, restored) {
+        return Ok(true);
+    }
+
+    let dir = request.config.metadata_dir().to_path_buf();
+    let voted = voted_epoch(disk, &dir).await?;
+    if let Some(cause) = request.own_damage().filter(|_| voted == Epoch::ZERO) {
+        return Err(RestoreError::UnknownEpoch { dir, cause: Box::new(cause.clone()) });
+    }
+
+    let known = request.own_copy().map_or(voted, LogCopy::known_epoch);
+    if known > restored.last_epoch {
+        return Err(RestoreError::LaterEpoch { dir, known, restored: restored.last_epoch });
+    }
+    Ok(false)
 }
 
-/// The log of a joining node, if it is newer than a copy from which `restored` was made.
-pub(super) fn newer_own_log<'a>(request: &'a RestoreRequest, restored: &LogCopy) -> Option<&'a LogCopy> {
-    request.own_copy().filter(|own| {
-        // Without such a restore, the copy had no records.
-        let next =
-            restored.report.history.restores().into_iter().find(|restore| restore.epoch > own.last_epoch);
-        let copy = next.map_or((Epoch::ZERO, Offset::ZERO), |restore| (restore.copy_epoch, restore.copy_end));
-        (own.last_epoch, own.end) > copy
-    })
+/// What a joining node loses of its own log. Refuses that, unless the caller accepts it. `fitting` has replayed `restored`.
+pub(super) async fn own_loss(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    restored: &LogCopy,
+    fitting: &Fitting,
+) -> Result<Option<Missing>, RestoreError> {
+    let Some(own) = request.own_copy().filter(|own| is_newer_than_copy(own, restored)) else {
+        return Ok(None);
+    };
+    let missing = difference(disk, own, restored, fitting, Relation::Unknown).await?;
+
+    if !request.accept_loss {
+        return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
+    }
+    Ok(Some(missing))
+}
+
+fn has_restored_log(request: &RestoreRequest, restored: &LogCopy) -> bool {
+    let mut starts = request.own_copy().into_iter().flat_map(|own| &own.report.history.starts);
+    starts.any(|start| start.epoch == restored.last_epoch)
+}
+
+/// True if `own` is newer than a copy from which `restored` was made.
+fn is_newer_than_copy(own: &LogCopy, restored: &LogCopy) -> bool {
+    let next = restored.report.history.restores().into_iter().find(|restore| restore.epoch > own.last_epoch);
+
+    // Without such a restore, the copy had no records.
+    let copy = next.map_or((Epoch::ZERO, Offset::ZERO), |restore| (restore.copy_epoch, restore.copy_end));
+    (own.last_epoch, own.end) > copy
 }

@@ -16,7 +16,7 @@ use crate::values::ids::Epoch;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
 use kraftlog_io::atomic::create_dir_all_durably;
-use kraftlog_io::{Disk, HeldLock, Rt};
+use kraftlog_io::{Disk, EntryKind, HeldLock, Rt};
 use std::path::{Path, PathBuf};
 
 /// What a broker must do before it starts on metadata that was made to fit its survey.
@@ -65,7 +65,55 @@ pub enum JoinState {
     Done,
 }
 
+/// The metadata log of a broker that joins.
+#[derive(PartialEq, Eq)]
+enum OwnLog {
+    /// The node fetches the restored log at its start.
+    Outdated,
+    /// The node is a controller, and has the restored log.
+    Restored,
+    /// The node is a controller of a static quorum, and must get the restored log before its start.
+    AwaitsStaticJoin,
+}
+
+impl OwnLog {
+    fn of(config: &NodeConfig, is_static: bool, has_this_restore: bool) -> OwnLog {
+        match (config.has_role(ProcessRole::Controller), has_this_restore, is_static) {
+            (true, true, _) => OwnLog::Restored,
+            (true, false, true) => OwnLog::AwaitsStaticJoin,
+            _ => OwnLog::Outdated,
+        }
+    }
+}
+
 impl BrokerJoin {
+    /// True if [`make`](BrokerJoin::make) is all that this node needs to join `restored`. Otherwise it is a controller that must get the
+    /// restored log of a static quorum: use a [`RestorePlan`](crate::restore::RestorePlan) with
+    /// [`join`](crate::restore::RestoreRequest::join).
+    ///
+    /// # Errors
+    /// Those of [`FitSummary::read`].
+    pub async fn suffices(
+        disk: &dyn Disk,
+        config: &NodeConfig,
+        restored: &Path,
+    ) -> Result<bool, RestoreError> {
+        if !config.has_role(ProcessRole::Broker) {
+            return Ok(false);
+        }
+        if !config.has_role(ProcessRole::Controller) {
+            return Ok(true);
+        }
+
+        let is_dir = matches!(disk.stat(restored).await, Ok(Some(entry)) if entry.kind == EntryKind::Dir);
+        let fit = if is_dir { FitSummary::read(disk, restored).await? } else { None };
+        let Some(fit) = fit else { return Ok(false) };
+
+        let own = FitSummary::read(disk, config.metadata_dir()).await?;
+        let has_this_restore = own.is_some_and(|own| own.epoch == fit.epoch);
+        Ok(OwnLog::of(config, fit.is_static, has_this_restore) != OwnLog::AwaitsStaticJoin)
+    }
+
     /// Reads the tasks from `restored`, which is the directory of the restored controller or a copy of it. Surveys the broker again, and
     /// compares. Nothing is written.
     ///
@@ -97,7 +145,11 @@ impl BrokerJoin {
                 restored: Epoch(instructions.epoch),
             });
         }
-        let moves_log = !(is_controller && (instructions.is_static || own == Some(instructions.epoch)));
+
+        let moves_log = match OwnLog::of(config, instructions.is_static, own == Some(instructions.epoch)) {
+            OwnLog::Outdated => true,
+            OwnLog::Restored | OwnLog::AwaitsStaticJoin => false,
+        };
         if moves_log && is_controller && !config.static_voters().is_empty() {
             return Err(RestoreError::StillStatic { node_id: config.node_id() });
         }
@@ -125,7 +177,7 @@ impl BrokerJoin {
         moves_log: bool,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<BrokerJoin, RestoreError> {
-        Place::of(disk, &Target::node(config.clone())).await?.refuse_if_locked()?;
+        Place::of(disk, &Target::node(config.clone())).await?.refuse_if_locked(disk)?;
         if let Some(last) = BrokerJoin::last(disk, config).await? {
             let done = &last.journal.instructions;
             // The restore was repeated, with the same result for this broker.

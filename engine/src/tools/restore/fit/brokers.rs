@@ -3,10 +3,9 @@
 use super::doubt::{Doubt, FitError};
 use super::input::FitInput;
 use crate::offline::Survey;
+use kraftlog_codecs::names::REMOTE_LOG_METADATA_TOPIC;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
-
-const TIERED_TOPIC: &str = "__remote_log_metadata";
 
 /// The directory of a replica that its broker has yet to create.
 pub(super) const UNASSIGNED: Uuid = Uuid::ONE;
@@ -73,7 +72,7 @@ pub(super) fn is_seen(surveyed: &Surveyed<'_>, broker: i32, directory: Uuid) -> 
 
 fn tiered_storage(input: &FitInput<'_>) -> Option<String> {
     let has_topic = |survey: &Survey| {
-        survey.replicas().any(|one| one.name.starts_with(TIERED_TOPIC) && !one.is_set_aside())
+        survey.replicas().any(|one| one.name.starts_with(REMOTE_LOG_METADATA_TOPIC) && !one.is_set_aside())
     };
     let broker = input.surveys.iter().find(|survey| survey.settings.has_tiered_storage || has_topic(survey));
     let topic = input.image.configs().iter().find(|(_, configs)| {

@@ -2,6 +2,7 @@
 
 use crate::bootstrap::BROKER_RESOURCE;
 use crate::offline::{BrokerSettings, InternalTopic};
+use kraftlog_codecs::names;
 use kraftlog_image::{ConfigResource, Image};
 use std::collections::BTreeMap;
 
@@ -30,9 +31,9 @@ pub(super) enum Internal {
 impl Internal {
     pub(super) fn of(name: &str) -> Option<Internal> {
         match name {
-            "__consumer_offsets" => Some(Internal::Offsets),
-            "__transaction_state" => Some(Internal::Transactions),
-            "__share_group_state" => Some(Internal::ShareGroups),
+            names::CONSUMER_OFFSETS_TOPIC => Some(Internal::Offsets),
+            names::TRANSACTION_STATE_TOPIC => Some(Internal::Transactions),
+            names::SHARE_GROUP_STATE_TOPIC => Some(Internal::ShareGroups),
             _ => None,
         }
     }

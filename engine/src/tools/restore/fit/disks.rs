@@ -1,6 +1,7 @@
 //! The replicas of all surveys, by topic and partition.
 
-use crate::offline::{Replica, Survey};
+use super::replica_log::ReplicaLog;
+use crate::offline::Survey;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 /// A replica, and where it is. A cluster can have millions, so this is small.
 #[derive(Clone, Copy)]
 pub(super) struct Found<'a> {
-    pub(super) replica: &'a Replica,
+    pub(super) log: ReplicaLog<'a>,
     pub(super) broker: i32,
     /// The place of its log directory in the survey.
     pub(super) directory: u32,
@@ -23,7 +24,7 @@ impl Found<'_> {
     }
 
     pub(super) fn is(&self, other: &Found<'_>) -> bool {
-        std::ptr::eq(self.replica, other.replica)
+        self.log.is(other.log)
     }
 }
 
@@ -43,7 +44,7 @@ impl<'a> OnDisks<'a> {
 
     /// The sum of the longest replica of each partition.
     pub(super) fn records(&self) -> i64 {
-        let longest = self.partitions().filter_map(|all| all.iter().map(|one| one.replica.records()).max());
+        let longest = self.partitions().filter_map(|all| all.iter().map(|one| one.log.records()).max());
         longest.fold(0, i64::saturating_add)
     }
 
@@ -52,18 +53,25 @@ impl<'a> OnDisks<'a> {
     }
 }
 
+/// All replicas of all surveys.
+pub(super) fn all_logs(surveys: &[Survey]) -> impl Iterator<Item = ReplicaLog<'_>> {
+    surveys.iter().flat_map(Survey::replicas).map(ReplicaLog::new)
+}
+
 /// Directories without a topic id are under [`Uuid::ZERO`].
 pub(super) fn by_topic(surveys: &[Survey]) -> BTreeMap<Uuid, OnDisks<'_>> {
     let mut topics: BTreeMap<Uuid, OnDisks<'_>> = BTreeMap::new();
     for survey in surveys {
         for (dir, directory) in survey.directories.iter().zip(0..) {
             for replica in &dir.replicas {
-                let (name, topic) = (replica.partition(), topics.entry(replica.topic_id).or_default());
+                let name = replica.partition();
+                let topic = topics.entry(replica.topic_id).or_default();
                 if name.topic.len() > topic.name.len() {
                     topic.name = name.topic;
                 }
+
                 topic.replicas.push(Found {
-                    replica,
+                    log: ReplicaLog::new(replica),
                     broker: survey.node_id,
                     directory,
                     partition: name.partition,
@@ -72,6 +80,7 @@ pub(super) fn by_topic(surveys: &[Survey]) -> BTreeMap<Uuid, OnDisks<'_>> {
             }
         }
     }
+
     for topic in topics.values_mut() {
         topic.replicas.sort_by_key(|one| (one.partition, one.broker));
         topic.replicas.shrink_to_fit();

@@ -1,10 +1,11 @@
 //! Makes the metadata of a cluster fit the disks of its brokers: from an image and surveys to records. No I/O.
 //!
-//! - `input`: what the fit gets; `disks`: the replicas of all surveys by topic; `brokers`: who has no survey;
+//! - `input`: what the fit gets; `replica_log`: one replica of a survey; `disks`: all of them by topic; `brokers`: who has no survey;
 //!   `comparison`: who must read all batches;
 //! - `identity`: which topic gets a name; `pair`: what two replicas have in common; `leader`: which one has all
-//!   committed records; `placement`: the other replicas;
-//! - `configs`: the settings that must not delete anything; `topic`: all of this for one topic; `run`: for the cluster;
+//!   committed records; `placement`: the other replicas; `directories`: what becomes of each directory;
+//! - `configs`: the settings that must not delete anything;
+//! - `partition`, `topic`, `run`: all of this for one partition, one topic, and the cluster; `fitter`: what they add to;
 //! - `records`, `tasks`, `report`: the results; `doubt`: the refusals.
 //!
 //! `docs/restore.md` has the rules, and what they cannot know.
@@ -12,14 +13,18 @@
 mod brokers;
 mod comparison;
 mod configs;
+mod directories;
 mod disks;
 mod doubt;
+mod fitter;
 mod identity;
 mod input;
 mod leader;
 mod pair;
+mod partition;
 mod placement;
 mod records;
+mod replica_log;
 mod report;
 mod run;
 mod tasks;

@@ -1,12 +1,14 @@
 //! The replicas of a partition: the brokers that have it, in the order and at least in the number that it had.
+//!
+//! Invariants: no broker is a member twice, the leader is a member, and each member that keeps its directory can follow the leader.
 
 use super::disks::Found;
-use super::leader::{committed_end, copy_start};
-use super::pair::last_epoch;
-use crate::offline::Replica;
+use super::leader::Leader;
+use crate::values::ids::Offset;
 use kraftlog_codecs::names::PartitionDirState;
+use kraftlog_image::REPLICAS_MAX;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One replica after the restore.
 #[derive(Clone, Copy)]
@@ -35,17 +37,21 @@ pub(super) struct Spare<'a> {
 /// `old` are the replicas in the copy. Fewer than `count` are returned only if the cluster has too few brokers.
 pub(super) fn place<'a>(
     all: &[Found<'a>],
-    leader: Option<&Found<'a>>,
+    leader: Option<&Leader<'a>>,
     old: &[i32],
     count: usize,
     spare: &mut Spare<'_>,
 ) -> Vec<Member<'a>> {
+    let count = count.clamp(1, REPLICAS_MAX);
     let mut claims = leader.map_or_else(Vec::new, |leader| claims(all, leader));
     claims.sort_by_key(|(claim, member)| {
-        (*claim, !old.contains(&member.broker), Reverse(member.found.map(|one| one.replica.end)))
+        (*claim, !old.contains(&member.broker), Reverse(member.found.map(|one| one.log.end())))
     });
+
     let sure = claims.iter().filter(|(claim, _)| *claim <= Claim::InUseAndCurrent).count();
-    let mut members = Vec::from_iter(claims.into_iter().take(count.max(sure)).map(|(_, member)| member));
+    let kept = claims.into_iter().take(sure.clamp(count, REPLICAS_MAX));
+    let mut members: Vec<Member<'a>> = kept.map(|(_, member)| member).collect();
+
     while members.len() < count {
         let is_free = |broker: &&i32| members.iter().all(|member| member.broker != **broker);
         let again = old.iter().filter(is_free).find(|broker| spare.brokers.contains_key(broker)).copied();
@@ -57,48 +63,80 @@ pub(super) fn place<'a>(
         };
         members.push(Member { broker, found: None });
     }
+
     for member in members.iter().filter(|member| member.found.is_none()) {
         spare.brokers.entry(member.broker).and_modify(|(load, _)| *load += 1);
     }
-    in_old_order(members, old)
+
+    let members = in_old_order(members, old);
+    check(&members, leader);
+    members
 }
 
-/// One for each broker with a directory. Of several directories, it continues with the one that is nearest to the leader.
-fn claims<'a>(all: &[Found<'a>], leader: &Found<'a>) -> Vec<(Claim, Member<'a>)> {
-    let (committed, ours) = (committed_end(leader, all), leader.replica);
-    let of_broker = |own: &[Found<'a>]| {
-        let broker = own[0].broker;
-        if broker == leader.broker {
-            return (Claim::Leader, Member { broker, found: Some(*leader) });
-        }
-        // Kafka would remove all records of a replica that has none of the leader. It would never fill a gap, and only sums show that the
-        // leader has the same ones.
-        let is_usable = |(common, one): &(i64, Found<'a>)| {
-            let Replica { log_start, bytes, gap, .. } = *one.replica;
-            (*common > ours.log_start || log_start >= ours.log_start || bytes == 0)
-                && (gap < 0 || one.replica.has_sums())
-        };
-        let found = own
-            .iter()
-            .filter_map(|one| Some((copy_start(one, leader, committed)?, *one)))
-            .filter(is_usable)
-            .max_by_key(|(common, one)| (*common, one.state == PartitionDirState::Live))
-            .map(|(_, one)| one);
-        let is_current = found.is_some_and(|one| {
-            one.replica.end == ours.end
-                || (one.replica.records() > 0 && last_epoch(one.replica) == last_epoch(ours))
-        });
-        let claim = match (own.iter().any(|one| !one.is_set_aside()), is_current) {
-            (true, true) => Claim::InUseAndCurrent,
-            (true, false) => Claim::InUse,
-            (false, true) if found.is_some_and(|one| one.state == PartitionDirState::Stray) => {
-                Claim::StrayAndCurrent
-            }
-            (false, _) => Claim::SetAside,
-        };
-        (claim, Member { broker, found })
+/// Asserts the invariants.
+fn check(members: &[Member<'_>], leader: Option<&Leader<'_>>) {
+    let brokers: BTreeSet<i32> = members.iter().map(|member| member.broker).collect();
+    assert_eq!(
+        brokers.len(),
+        members.len(),
+        "one of the brokers {brokers:?} has two replicas of a partition"
+    );
+
+    let Some(leader) = leader else {
+        return assert!(
+            members.iter().all(|member| member.found.is_none()),
+            "a directory is used without a leader"
+        );
     };
-    all.chunk_by(|a, b| a.broker == b.broker).map(of_broker).collect()
+    let name = leader.found.log.name();
+    assert!(members.iter().any(|member| member.uses(&leader.found)), "the leader of {name} is no member");
+
+    for Member { broker, found } in members {
+        let Some(found) = found else { continue };
+        assert_eq!(found.broker, *broker, "a member of {name} has the directory of another broker");
+        assert!(leader.copy_start(found).is_some(), "broker {broker} cannot follow the leader of {name}");
+    }
+}
+
+/// One for each broker with a directory.
+fn claims<'a>(all: &[Found<'a>], leader: &Leader<'a>) -> Vec<(Claim, Member<'a>)> {
+    all.chunk_by(|a, b| a.broker == b.broker).map(|own| claim(own, leader)).collect()
+}
+
+/// `own` are the directories of one broker. It continues with the one that is nearest to the leader.
+fn claim<'a>(own: &[Found<'a>], leader: &Leader<'a>) -> (Claim, Member<'a>) {
+    let broker = own[0].broker;
+    if broker == leader.found.broker {
+        return (Claim::Leader, Member { broker, found: Some(leader.found) });
+    }
+
+    // Kafka would remove all records of a replica that has none of the leader. It would never fill a gap, and only sums show that the
+    // leader has the same ones.
+    let ours = leader.found.log;
+    let is_usable = |(common, one): &(Offset, Found<'a>)| {
+        (*common > ours.start() || one.log.start() >= ours.start() || one.log.bytes() == 0)
+            && (one.log.gap().is_none() || one.log.has_sums())
+    };
+    let found = own
+        .iter()
+        .filter_map(|one| Some((leader.copy_start(one)?, *one)))
+        .filter(is_usable)
+        .max_by_key(|(common, one)| (*common, one.state == PartitionDirState::Live))
+        .map(|(_, one)| one);
+
+    let is_in_use = own.iter().any(|one| !one.is_set_aside());
+    let is_current = found.is_some_and(|one| {
+        one.log.end() == ours.end() || (one.log.records() > 0 && one.log.last_epoch() == ours.last_epoch())
+    });
+    let claim = match (is_in_use, is_current) {
+        (true, true) => Claim::InUseAndCurrent,
+        (true, false) => Claim::InUse,
+        (false, true) if found.is_some_and(|one| one.state == PartitionDirState::Stray) => {
+            Claim::StrayAndCurrent
+        }
+        (false, _) => Claim::SetAside,
+    };
+    (claim, Member { broker, found })
 }
 
 /// A new broker takes the place of one that has left.
@@ -113,6 +151,12 @@ fn in_old_order<'a>(members: Vec<Member<'a>>, old: &[i32]) -> Vec<Member<'a>> {
     }
     ordered.extend(new);
     ordered
+}
+
+impl Member<'_> {
+    pub(super) fn uses(&self, directory: &Found<'_>) -> bool {
+        self.found.is_some_and(|own| own.is(directory))
+    }
 }
 
 impl Spare<'_> {

@@ -1,20 +1,23 @@
 //! The fit of a cluster.
+//!
+//! Invariant: a directory has at most one task.
 
 use super::brokers;
 use super::comparison;
-use super::disks::by_topic;
+use super::directories::Unused;
+use super::disks::{all_logs, by_topic};
 use super::doubt::{Doubt, FitError};
+use super::fitter::Fitter;
 use super::identity::{self, Candidate};
 use super::input::FitInput;
 use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
-use super::topic::{Fitter, Unused};
 use crate::offline::Survey;
 use crate::tools::restore::distance::{epoch_above, fitted_producer_id};
 use kraftlog_codecs::uuid::Uuid;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The records that make an image fit the disks, and what the brokers must do.
 #[derive(Debug, Clone)]
@@ -69,9 +72,11 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     let image = input.image;
     let version =
         image.metadata_version().filter(|_| image.incomplete().is_none()).ok_or(Doubt::UnknownState)?;
+
     let (surveyed, partitions_at_risk) = brokers::check(input)?;
     let (leader_epoch, next_producer_id) =
         leader_epoch(input).zip(next_producer_id(input)).ok_or(Doubt::NoNumbersLeft)?;
+
     let load = |(id, survey): (&i32, &&Survey)| {
         (*id, (survey.replicas().count(), image.brokers().get(id).and_then(|broker| broker.rack.as_deref())))
     };
@@ -96,14 +101,17 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
         doubts: Vec::new(),
         gaps: 0,
     };
+
     // A registration that stays would block upgrades.
     for broker in input.choices.lost_brokers.iter().filter_map(|id| image.brokers().get(id)) {
         fitter.records.unregister(broker);
     }
+
     let mut disks = by_topic(input.surveys);
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
-        fitter.leave_out(&found, Unused::Records(found.replica.records()));
+        fitter.leave_out(&found, Unused::Records(found.log.records()));
     }
+
     if comparison::is_needed(input) {
         let brokers = comparison::brokers_without_sums(disks.values());
         if !brokers.is_empty() {
@@ -111,6 +119,7 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
         }
         fitter.report.is_compared = true;
     }
+
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
     for (name, all) in names {
@@ -118,11 +127,20 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
             fitter.doubts.push(doubt);
         }
     }
+
     let Fitter { records, tasks, report, doubts, .. } = fitter;
-    if doubts.is_empty() {
-        Ok(Fit { records, tasks, report, next_producer_id })
-    } else {
-        Err(FitError { doubts })
+    if !doubts.is_empty() {
+        return Err(FitError { doubts });
+    }
+
+    check_tasks(&tasks);
+    Ok(Fit { records, tasks, report, next_producer_id })
+}
+
+fn check_tasks(tasks: &BTreeMap<i32, Vec<BrokerTask>>) {
+    for (broker, tasks) in tasks {
+        let directories: BTreeSet<_> = tasks.iter().map(|task| (task.directory, &task.name)).collect();
+        assert_eq!(directories.len(), tasks.len(), "a directory of broker {broker} has two tasks");
     }
 }
 
@@ -153,17 +171,16 @@ fn unknown_choices(input: &FitInput<'_>, names: &BTreeMap<&str, Vec<Candidate<'_
 /// One epoch for all partitions: the leader epoch of its partition also fences a coordinator. Clients can know higher ones than any disk.
 fn leader_epoch(input: &FitInput<'_>) -> Option<i32> {
     let partitions = input.image.topics().iter().flat_map(|topic| topic.partitions());
-    let replicas = input.surveys.iter().flat_map(Survey::replicas);
+    let of_image = partitions.map(|one| one.leader_epoch.max(one.partition_epoch));
     let of_disks =
-        replicas.map(|one| one.coordinator_epoch_max.max(one.epochs.last().map_or(0, |last| last.epoch)));
-    epoch_above(
-        partitions.map(|one| one.leader_epoch.max(one.partition_epoch)).chain(of_disks).fold(0, i32::max),
-        input.random,
-    )
+        all_logs(input.surveys).filter_map(|log| log.coordinator_epoch_max().max(log.newest_epoch()));
+
+    let known = of_image.chain(of_disks.map(|epoch| epoch.0)).fold(0, i32::max);
+    epoch_above(known, input.random)
 }
 
 fn next_producer_id(input: &FitInput<'_>) -> Option<i64> {
-    let of_disks = input.surveys.iter().flat_map(Survey::replicas).map(|one| one.producer_id_max);
+    let of_disks = all_logs(input.surveys).filter_map(|log| log.producer_id_max());
     let known = of_disks.chain(input.image.next_producer_id()).fold(0, i64::max);
     fitted_producer_id(known, input.random)
 }

@@ -1,0 +1,161 @@
+//! Both ways to find the changes agree on generated logs.
+
+use super::by_image;
+use super::by_records::{self, State, Transactions};
+use super::changes::Changes;
+use crate::values::ids::Offset;
+use kraftlog_codecs::metadata::{
+    AbortTransactionRecord, AccessControlEntryRecord, ArrayBuf, BeginTransactionRecord, ConfigRecord,
+    EndTransactionRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord,
+    RemoveAccessControlEntryRecord, RemoveTopicRecord, RemoveUserScramCredentialRecord, TopicRecord,
+    UserScramCredentialRecord,
+};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::{Image, Replayer};
+
+const NAMES: [&str; 3] = ["orders", "payments", "clicks"];
+
+/// Encoded records that a controller could write.
+#[derive(Default)]
+struct Log {
+    records: Vec<Vec<u8>>,
+    replayer: Replayer,
+}
+
+impl Log {
+    fn push<'a>(&mut self, record: impl Into<MetadataRecord<'a>>) {
+        let mut bytes = Vec::new();
+        record.into().encode(0, &mut bytes).expect("version 0 has these fields");
+
+        self.replayer.apply_record(self.records.len() as i64, &bytes).expect("the record fits");
+        self.records.push(bytes);
+    }
+
+    fn create_topic(&mut self, name: &str, topic_id: Uuid) {
+        let brokers = ArrayBuf::of([1, 2]).expect("a short list");
+        let replicas = brokers.array();
+
+        self.push(TopicRecord { name, topic_id, ..Default::default() });
+        self.push(PartitionRecord { topic_id, replicas, isr: replicas, leader: 1, ..Default::default() });
+    }
+
+    fn set_retention(&mut self, resource_name: &str, value: Option<&str>) {
+        self.push(ConfigRecord {
+            resource_type: 2,
+            resource_name,
+            name: "retention.ms",
+            value,
+            ..Default::default()
+        });
+    }
+
+    /// One change that fits the last image.
+    fn change(&mut self, dice: &mut fastrand::Rng) {
+        let image = self.replayer.image().clone();
+        let name = NAMES[dice.usize(..NAMES.len())];
+        let topic = image.topics().by_name(name).map(|topic| topic.id());
+        let acl = dice.choice(image.acls().keys().copied().collect::<Vec<_>>());
+        let new_id = Uuid::random(&mut || dice.u64(..));
+
+        match (dice.u8(..8), topic, acl) {
+            (0..4, None, _) => self.create_topic(name, new_id),
+            (0, Some(topic_id), _) => self.push(RemoveTopicRecord { topic_id, ..Default::default() }),
+            (1, Some(topic_id), _) => {
+                self.push(PartitionChangeRecord { topic_id, leader: 2, ..Default::default() })
+            }
+            (2 | 3, Some(_), _) => {
+                self.set_retention(name, dice.choice([None, Some("1"), Some("2")]).flatten())
+            }
+            (4, _, Some(id)) => self.push(RemoveAccessControlEntryRecord { id, ..Default::default() }),
+            (4 | 5, ..) => {
+                self.push(AccessControlEntryRecord { id: new_id, principal: name, ..Default::default() })
+            }
+            (6, ..) => {
+                self.push(FeatureLevelRecord { name, feature_level: dice.i16(0..3), ..Default::default() })
+            }
+            _ if dice.bool() => self.push(RemoveUserScramCredentialRecord { name, ..Default::default() }),
+            _ => self.push(UserScramCredentialRecord {
+                name,
+                iterations: dice.i32(1..3),
+                ..Default::default()
+            }),
+        }
+    }
+
+    fn image(&self, end: usize) -> Image {
+        let mut replayer = Replayer::default();
+        for (offset, bytes) in (0..).zip(&self.records[..end]) {
+            replayer.apply_record(offset, bytes).expect("the record fits");
+        }
+        replayer.image().clone()
+    }
+
+    fn state(&self, end: usize) -> State {
+        let decoded =
+            self.records[..end].iter().map(|bytes| MetadataRecord::decode(bytes).expect("a record").record);
+        let records = (0..).map(Offset).zip(decoded);
+
+        let mut transactions = Transactions::default();
+        for (offset, record) in records.clone() {
+            transactions.add(Some(offset), &record);
+        }
+
+        let mut state = State::default();
+        for (_, record) in records.filter(|(offset, _)| !transactions.hide(*offset)) {
+            state.add(record);
+        }
+        state
+    }
+
+    /// The changes after the first `old_end` records, from the images and from the records.
+    fn changes(&self, old_end: usize) -> [Changes; 2] {
+        let end = self.records.len();
+        [
+            by_image::between(&self.image(old_end), &self.image(end)),
+            by_records::between(&self.state(old_end), &self.state(end)),
+        ]
+    }
+}
+
+/// An operator saw "They contain:", and nothing after it.
+#[test]
+fn the_config_of_a_topic_that_was_created_again_is_a_loss() {
+    let mut log = Log::default();
+    log.create_topic("orders", Uuid([7; 16]));
+    log.set_retention("orders", Some("60000"));
+    log.push(RemoveTopicRecord { topic_id: Uuid([7; 16]), ..Default::default() });
+    log.create_topic("orders", Uuid([8; 16]));
+
+    let old_end = log.records.len();
+    log.set_retention("orders", Some("60000"));
+
+    for changes in log.changes(old_end) {
+        assert_eq!(changes.setting_lines(), ["config retention.ms of topic orders: added"]);
+    }
+}
+
+#[test]
+fn the_records_give_the_same_changes_as_the_images() {
+    for seed in 0..300 {
+        let dice = &mut fastrand::Rng::with_seed(seed);
+        let mut log = Log::default();
+
+        for _ in 0..30 {
+            if dice.u8(..5) > 0 {
+                log.change(dice);
+                continue;
+            }
+
+            log.push(BeginTransactionRecord::default());
+            log.change(dice);
+            if dice.bool() {
+                log.push(EndTransactionRecord::default());
+            } else {
+                log.push(AbortTransactionRecord::default());
+            }
+        }
+
+        let [of_images, of_records] = log.changes(dice.usize(..log.records.len()));
+        assert_eq!(of_records, of_images, "seed {seed}");
+    }
+}

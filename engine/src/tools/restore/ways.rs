@@ -1,0 +1,261 @@
+//! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
+
+use super::choice::{self, Extent};
+use super::error::RestoreError;
+use super::plan::RestorePlan;
+use super::planner::{Decision, Numbers, Planner, refuse_needless};
+use super::quorum::QuorumKind;
+use super::request::RestoreRequest;
+use super::static_join;
+use crate::offline::Progress;
+use kraftlog_io::Disk;
+#[cfg(feature = "image")]
+use {
+    super::copy::LogCopy,
+    super::fitting::{FitRequest, Fitting, before_unused_fit},
+    super::result::Replayed,
+    super::source::{Rebuild, RestoreSource},
+    crate::node::ProcessRole,
+    crate::offline::Point,
+};
+
+/// What a request asks for.
+enum Way {
+    /// The newest copy, or the one that the caller names.
+    Copy,
+    /// The restored log of another controller of a static quorum, unchanged.
+    Join,
+    /// A copy, made to fit the disks of the brokers.
+    #[cfg(feature = "image")]
+    Surveys,
+    /// The same for an earlier state of the copy.
+    #[cfg(feature = "image")]
+    Earlier(Point),
+    /// The same for the state of a new cluster, without a copy.
+    #[cfg(feature = "image")]
+    Rebuild(Rebuild),
+}
+
+impl Way {
+    fn of(request: &RestoreRequest) -> Way {
+        if request.join {
+            return Way::Join;
+        }
+
+        #[cfg(feature = "image")]
+        match &request.source {
+            RestoreSource::At(point) => return Way::Earlier(*point),
+            RestoreSource::Rebuild(rebuild) => return Way::Rebuild(rebuild.clone()),
+            RestoreSource::Copy if request.surveys.is_empty() && request.choices == Default::default() => {}
+            RestoreSource::Copy => return Way::Surveys,
+        }
+        Way::Copy
+    }
+}
+
+impl RestorePlan {
+    /// Decides. `random` is for the new directory id. Nothing is written.
+    ///
+    /// The future is not `Send`; that of [`make_send`](RestorePlan::make_send) is.
+    ///
+    /// # Errors
+    /// [`RestoreError`], for everything that can be refused before the first write.
+    pub async fn make(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_send(disk, request, random).await
+    }
+
+    /// As [`make`](RestorePlan::make). The future is `Send` if `random` is.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_send(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: impl FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_with_progress(disk, request, random, &|_| {}).await
+    }
+
+    /// As [`make_send`](RestorePlan::make_send). `progress` follows the new survey of a node that is a broker, too, which can take minutes.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_with_progress(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: impl FnMut() -> u64,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<RestorePlan, RestoreError> {
+        let planner = Planner::new(disk, request, random, progress).await?;
+
+        match Way::of(request) {
+            Way::Copy => planner.copy().await,
+            Way::Join => planner.join().await,
+            #[cfg(feature = "image")]
+            Way::Surveys => planner.surveys().await,
+            #[cfg(feature = "image")]
+            Way::Earlier(point) => planner.earlier(point).await,
+            #[cfg(feature = "image")]
+            Way::Rebuild(rebuild) => planner.rebuild(&rebuild).await,
+        }
+    }
+}
+
+impl<R: FnMut() -> u64> Planner<'_, R> {
+    async fn copy(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let copy = choice::choose(disk, request, Extent::Whole).await?;
+        let quorum = self.quorum(&copy, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &copy).await?;
+        let is_restored = static_join::check_restore(request, &copy, quorum)?;
+        choice::refuse_loss(request, &copy, &compared, Extent::Whole)?;
+
+        let cluster_id = self.cluster_id(&copy)?;
+        let replayed = self.fitting.replay(disk, &copy).await?;
+        if is_restored || self.is_only_voter(&copy) {
+            refuse_needless(request, !is_restored)?;
+        }
+
+        let mut decision = Decision::new(copy, quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
+        decision.add_doubts_about_end(request);
+
+        let may_begin_again = request.older_copy.is_some();
+        decision
+            .doubts
+            .extend(choice::unknown_partitions(disk, request, &decision.chosen, may_begin_again).await?);
+
+        let numbers = self.new_numbers(&decision.chosen)?;
+        let directory_id = self.directory_id(false).await?;
+        self.finish(decision, numbers, directory_id)
+    }
+
+    async fn join(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, progress, .. } = self;
+        let restored = static_join::restored_log(request)?;
+        let quorum = self.quorum(restored, Some(QuorumKind::Static)).await?;
+
+        let has_joined = static_join::check_join(disk, request, restored).await?;
+        if request.older_copy.is_none() {
+            choice::refuse_incomplete(restored)?;
+        }
+
+        let cluster_id = self.cluster_id(restored)?;
+        let replayed = self.fitting.replay(disk, restored).await?;
+        if has_joined {
+            refuse_needless(request, false)?;
+        }
+
+        let mut decision = Decision::new(restored.clone(), quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = static_join::own_loss(disk, request, restored, &self.fitting).await?;
+        decision.add_doubts_about_end(request);
+        decision.doubts.extend(choice::unknown_partitions(disk, request, restored, true).await?);
+
+        let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
+        let directory_id = self.directory_id(false).await?;
+        self.fitting.join(disk, request, restored, progress).await?;
+        Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
+    }
+}
+
+#[cfg(feature = "image")]
+impl<R: FnMut() -> u64> Planner<'_, R> {
+    async fn surveys(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let whole = choice::choose(disk, request, Extent::Whole).await?;
+        let quorum = self.quorum(&whole, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &whole).await?;
+        let is_fitted = check_fit(disk, request, &whole, quorum).await?;
+        choice::refuse_loss(request, &whole, &compared, Extent::Whole)?;
+
+        let cluster_id = self.cluster_id(&whole)?;
+        let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
+            Some(point) => (self.fitting.go_back(disk, &whole, point).await?, Replayed::COMPLETE),
+            None => (whole.clone(), self.fitting.replay(disk, &whole).await?),
+        };
+        if is_fitted {
+            refuse_needless(request, false)?;
+        }
+
+        let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
+        decision.add_doubts_about_end(request);
+
+        self.fit(decision, &whole).await
+    }
+
+    async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let whole = choice::choose(disk, request, Extent::Part).await?;
+        let quorum = self.quorum(&whole, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &whole).await?;
+        if check_fit(disk, request, &whole, quorum).await? {
+            refuse_needless(request, false)?;
+        }
+        choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
+
+        let cluster_id = self.cluster_id(&whole)?;
+        let chosen = self.fitting.go_back(disk, &whole, point).await?;
+
+        let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
+        self.refuse_unusable(&decision).await?;
+        self.fit(decision, &whole).await
+    }
+
+    async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let new = self.fitting.rebuild(request, rebuild, &mut self.random)?;
+        let quorum = self.quorum(&new, request.quorum).await?;
+
+        if Fitting::check_repetition(disk, request).await? {
+            refuse_needless(request, false)?;
+        }
+
+        let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);
+        self.refuse_unusable(&decision).await?;
+        self.fit(decision, &new).await
+    }
+
+    /// The end of each way with surveys. `whole` is the chosen copy up to its end.
+    async fn fit(mut self, decision: Decision, whole: &LogCopy) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, progress, .. } = self;
+        let numbers = self.new_numbers(whole)?;
+        let directory_id = self.directory_id(request.config.has_role(ProcessRole::Broker)).await?;
+
+        let wanted =
+            FitRequest { whole, epoch: numbers.epoch, quorum: decision.quorum, random: (self.random)() };
+        self.fitting.fit(disk, request, wanted, progress).await?;
+        self.finish(decision, numbers, directory_id)
+    }
+}
+
+/// Refuses a fit that would break a static quorum. Returns true if this node has the result of this fit already.
+#[cfg(feature = "image")]
+async fn check_fit(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    copy: &LogCopy,
+    quorum: QuorumKind,
+) -> Result<bool, RestoreError> {
+    if Fitting::check_repetition(disk, request).await? {
+        return Ok(true);
+    }
+
+    if copy.path != request.config.metadata_dir() {
+        // Surveys make a new restore, also if the node has this log from an earlier one.
+        static_join::check_restore(request, copy, quorum)?;
+    } else if request.older_copy.is_none() && copy.ends_with_static_restore {
+        static_join::refuse_other_voters(request, copy)?;
+    }
+    Ok(false)
+}
