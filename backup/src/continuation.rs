@@ -3,7 +3,7 @@
 use crate::error::BackupError;
 use crate::manifest::Manifest;
 use crate::name::BackupName;
-use crate::source::Source;
+use crate::origin::Origin;
 use kraftlog::Offset;
 use kraftlog::offline::{EPOCH_DISTANCE, Relation};
 
@@ -32,17 +32,17 @@ pub(crate) struct Continuation {
 }
 
 pub(crate) fn continuation(
-    source: &Source,
+    origin: &Origin,
     name: &BackupName,
     backup: &Manifest,
 ) -> Result<Option<Continuation>, BackupError> {
-    let (ours, theirs) = (&source.directory.report.history, backup.traces.history(name.end));
-    let (log, relation) = (&source.newest, ours.relation(&theirs));
+    let (ours, theirs) = (&origin.directory.report.history, backup.traces.history(name.end));
+    let (log, relation) = (&origin.newest, ours.relation(&theirs));
     let is_restored = log.last_epoch.0.abs_diff(name.epoch.0) >= EPOCH_DISTANCE.unsigned_abs() / 2;
-    if backup.cluster_id != source.cluster_id || is_restored || !relation.may_be_one_history() {
+    if backup.cluster_id != origin.cluster_id || is_restored || !relation.may_be_one_history() {
         return Ok(None);
     }
-    if let (Some(crc), Some(own)) = (backup.traces.last_batch_crc, source.batch_at(name.end - 1)?)
+    if let (Some(crc), Some(own)) = (backup.traces.last_batch_crc, origin.batch_at(name.end - 1)?)
         && own.leader_epoch == name.epoch.0
     {
         return Ok(
@@ -55,12 +55,12 @@ pub(crate) fn continuation(
         let (committed, time_ms) = if is_newer {
             (Offset(backup.traces.committed_end), backup.end_time_ms)
         } else {
-            (source.directory.committed_end(), log.end_time_ms.unwrap_or(0))
+            (origin.directory.committed_end(), log.end_time_ms.unwrap_or(0))
         };
         let is_recent = |common_ms: i64| time_ms.saturating_sub(common_ms) <= UNCOMMITTED_MS_MAX;
         let of_snapshot = log.start_time_ms.filter(|_| log.start == at);
         committed <= at
-            && source
+            && origin
                 .batch_at(at - 1)?
                 .map(|common| common.max_timestamp)
                 .or(of_snapshot)
@@ -78,7 +78,7 @@ pub(crate) fn continuation(
         Some(Evidence::Epoch)
     } else {
         let is_after_gap = is_newer && !matches!(relation, Relation::Diverged(_));
-        has_topics_of(source, name, backup, is_after_gap).then_some(Evidence::Topics)
+        has_topics_of(origin, name, backup, is_after_gap).then_some(Evidence::Topics)
     };
     Ok(evidence
         .filter(|_| is_possible)
@@ -86,15 +86,15 @@ pub(crate) fn continuation(
 }
 
 /// True if a log ends before the newest backup of a line, although its last record is much later. Its backups would never be picked.
-pub(crate) fn is_overtaken(source: &Source, newest: &BackupName) -> bool {
-    let log = &source.newest;
+pub(crate) fn is_overtaken(origin: &Origin, newest: &BackupName) -> bool {
+    let log = &origin.newest;
     (log.last_epoch, log.end) < newest.position()
         && log.end_time_ms.unwrap_or(0).saturating_sub(newest.time_s * 1000) > UNCOMMITTED_MS_MAX
 }
 
 /// In one epoch, a log cannot have forked. In a gap between two, the controllers may have got old disks or a second restore, which keep the old topics.
-fn has_topics_of(source: &Source, name: &BackupName, backup: &Manifest, is_after_gap: bool) -> bool {
-    let (ids, epochs) = (&backup.traces.topic_ids, source.newest.last_epoch.0.abs_diff(name.epoch.0));
-    let known = ids.iter().filter(|id| id.parse().is_ok_and(|id| source.topics.contains_key(&id))).count();
+fn has_topics_of(origin: &Origin, name: &BackupName, backup: &Manifest, is_after_gap: bool) -> bool {
+    let (ids, epochs) = (&backup.traces.topic_ids, origin.newest.last_epoch.0.abs_diff(name.epoch.0));
+    let known = ids.iter().filter(|id| id.parse().is_ok_and(|id| origin.topics.contains_key(&id))).count();
     known > 0 && epochs <= ELECTIONS_MAX && (epochs == 0 || !is_after_gap || known == ids.len())
 }

@@ -7,6 +7,8 @@ use kraftlog::restore::CopyError;
 use std::io;
 use std::path::{Path, PathBuf};
 
+const ATTEMPTS_MAX: usize = 3;
+
 /// Why an operation failed. `name` is a path or a URL. No text contains a secret.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -101,6 +103,47 @@ impl BackupError {
             _ => ErrorKind::Invalid,
         }
     }
+
+    /// True if a backup or its manifest is damaged, missing, or of a newer release. No key and no further attempt helps.
+    pub fn is_unreadable_backup(&self) -> bool {
+        matches!(self.obstacle(), Some(Obstacle::Damage | Obstacle::NewerFormat))
+    }
+
+    /// `None` if it says nothing about one backup, as for a store that is down.
+    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
+        match self {
+            BackupError::Archive { source: ArchiveFault::NeedsKey, .. } => Some(Obstacle::NoKey),
+            BackupError::Archive { source: ArchiveFault::WrongKey, .. } => Some(Obstacle::WrongKey),
+            BackupError::Archive { .. } | BackupError::Damaged { .. } | BackupError::Missing { .. } => {
+                Some(Obstacle::Damage)
+            }
+            BackupError::Newer { .. } => Some(Obstacle::NewerFormat),
+            _ => None,
+        }
+    }
+}
+
+/// Why one backup cannot be read. `read/mod.rs` says what follows from each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    Damage,
+    NoKey,
+    WrongKey,
+    NewerFormat,
+}
+
+/// Makes up to three attempts, while `may_pass` is true for the error.
+pub(crate) fn repeated<T>(
+    may_pass: impl Fn(&BackupError) -> bool,
+    mut attempt: impl FnMut() -> Result<T, BackupError>,
+) -> Result<T, BackupError> {
+    for _ in 1..ATTEMPTS_MAX {
+        match attempt() {
+            Err(error) if may_pass(&error) => {}
+            done => return done,
+        }
+    }
+    attempt()
 }
 
 /// For `map_err`.

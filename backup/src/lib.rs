@@ -10,6 +10,9 @@ mod line;
 mod manifest;
 mod name;
 mod options;
+mod origin;
+mod progress;
+mod read;
 mod retention;
 mod schedule;
 mod source;
@@ -23,9 +26,12 @@ pub use line::Line;
 pub use manifest::Manifest;
 pub use name::BackupName;
 pub use options::BackupOptions;
+pub use progress::OnProgress;
+pub use read::{
+    LineReport, LineSummary, OnRead, Problem, ReadError, ReadEvent, ReadOptions, Reader, Series, SeriesPart,
+    StoreReport, StoreVerdict, StoredArchive, Verification, VerifyRequest, is_backup,
+};
 pub use schedule::Schedule;
+pub use source::Source;
 pub use store::{Location, Store, StoreOptions, has_archive_ending};
 pub use writer::Backup;
-
-/// Gets the progress of long work.
-pub type OnProgress<'a> = &'a (dyn Fn(kraftlog::offline::Progress) + Sync);

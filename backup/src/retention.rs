@@ -3,10 +3,10 @@
 //! A line loses only backups that are older than one which was sound when it was written, and whose hash was compared just now. So the
 //! rest has no new gap, and two programs that remove at the same time leave the newer one of their two.
 
-use crate::OnProgress;
 use crate::error::BackupError;
 use crate::line::Line;
 use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
+use crate::progress::OnProgress;
 use crate::store::Store;
 use crate::writer::Backup;
 use kraftlog::ErrorKind;

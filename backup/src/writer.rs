@@ -4,7 +4,6 @@
 //! the manifest makes a backup count, so an interruption leaves the store as it was, with an unfinished file. Nothing is overwritten with
 //! other bytes, and no request depends on a condition.
 
-use crate::OnProgress;
 use crate::archive::Archive;
 use crate::continuation::{Continuation, continuation, is_overtaken};
 use crate::error::BackupError;
@@ -12,6 +11,8 @@ use crate::line::Line;
 use crate::manifest::{FORMAT, Manifest};
 use crate::name::{BackupName, MANIFEST_SUFFIX, cluster_word, line_name};
 use crate::options::BackupOptions;
+use crate::origin::Origin;
+use crate::progress::OnProgress;
 use crate::source::Source;
 use crate::store::{Existing, Store};
 use kraftlog::offline::Finding;
@@ -61,13 +62,26 @@ impl Store {
         options: &BackupOptions,
         progress: OnProgress<'_>,
     ) -> Result<Backup, BackupError> {
-        self.location().refuse_as_target(dir)?;
-        Source::with_retries(dir, progress, |source| self.add(source, options, progress))
+        self.back_up_source(&Source::files(dir), options, progress)
+    }
+
+    /// As [`back_up`](Store::back_up), also for an archive or a backup of another store.
+    ///
+    /// # Errors
+    /// Those of `back_up`.
+    pub fn back_up_source(
+        &self,
+        source: &Source,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Backup, BackupError> {
+        self.location().refuse_as_target(source.local_path())?;
+        Origin::with_retries(source, progress, |origin| self.add(origin, options, progress))
     }
 
     fn add(
         &self,
-        source: &Source,
+        origin: &Origin,
         options: &BackupOptions,
         progress: OnProgress<'_>,
     ) -> Result<Backup, BackupError> {
@@ -76,24 +90,24 @@ impl Store {
             let why = "it has the files of one line; name a store, or another folder";
             return Err(BackupError::Location { name: self.location().to_string(), why });
         }
-        let previous = self.previous(source, &lines)?;
+        let previous = self.previous(origin, &lines)?;
         let stored_end = previous.as_ref().and_then(|previous| Some(previous.line.present().last()?.end));
         let mut reach = previous.as_ref().map_or(Offset::ZERO, |previous| {
             previous.continuation.common_end.min(stored_end.unwrap_or_default())
         });
         if let Some(previous) = &previous {
-            if let Some(gap) = gap_to_fill(source, previous.line)? {
+            if let Some(gap) = gap_to_fill(origin, previous.line)? {
                 reach = reach.min(gap.start);
-            } else if let Some(backup) = self.unchanged(source, previous, options, progress)? {
+            } else if let Some(backup) = self.unchanged(origin, previous, options, progress)? {
                 return Ok(backup);
             }
         }
-        let traces = source.traces()?;
+        let traces = origin.traces()?;
         let line = match &previous {
             Some(previous) => Line { name: previous.line.name.clone(), ..Line::default() },
-            None => new_line(source, traces.topic_ids.first(), &lines),
+            None => new_line(origin, traces.topic_ids.first(), &lines),
         };
-        let archive = Archive::of(source, reach, options, progress)?;
+        let archive = Archive::of(origin, reach, options, progress)?;
         let (name, key) = (archive.name().clone(), line.key(archive.name()));
         let manifest = Manifest {
             format: FORMAT,
@@ -101,11 +115,11 @@ impl Store {
             bytes: archive.sum.bytes,
             sha256: archive.sum.sha256.clone(),
             recipients: options.recipient_texts(),
-            cluster_id: source.cluster_id.clone(),
+            cluster_id: origin.cluster_id.clone(),
             start_time_ms: archive.content.start_time_ms,
             end_time_ms: archive.content.end_time_ms.unwrap_or(0),
             is_sound: archive.findings().is_empty(),
-            topics: source.topic_count(),
+            topics: origin.topic_count(),
             traces,
         };
         self.put_archive(&key, &archive, Existing::Replace, progress)?;
@@ -125,11 +139,11 @@ impl Store {
     }
 
     /// Of several lines, the one with the best evidence, and then the latest.
-    fn previous<'a>(&self, source: &Source, lines: &'a [Line]) -> Result<Option<Previous<'a>>, BackupError> {
-        let (cluster, mut best) = (cluster_word(&source.cluster_id), None::<Previous<'_>>);
+    fn previous<'a>(&self, origin: &Origin, lines: &'a [Line]) -> Result<Option<Previous<'a>>, BackupError> {
+        let (cluster, mut best) = (cluster_word(&origin.cluster_id), None::<Previous<'_>>);
         for line in lines
             .iter()
-            .filter(|line| !line.backups.last().is_some_and(|newest| is_overtaken(source, newest)))
+            .filter(|line| !line.backups.last().is_some_and(|newest| is_overtaken(origin, newest)))
         {
             // The manifest of a missing archive still shows the history.
             for name in line.backups.iter().rev().filter(|name| name.cluster == cluster) {
@@ -139,7 +153,7 @@ impl Store {
                     }
                     read => read?,
                 };
-                let continuation = continuation(source, name, &manifest)?;
+                let continuation = continuation(origin, name, &manifest)?;
                 if let Some(continuation) = continuation.filter(|continuation| {
                     best.as_ref().is_none_or(|best| continuation.evidence > best.continuation.evidence)
                 }) {
@@ -154,12 +168,12 @@ impl Store {
     /// The previous backup, if a new one would add nothing.
     fn unchanged(
         &self,
-        source: &Source,
+        origin: &Origin,
         Previous { line, name, manifest, .. }: &Previous<'_>,
         options: &BackupOptions,
         progress: OnProgress<'_>,
     ) -> Result<Option<Backup>, BackupError> {
-        if name.position() != (source.newest.last_epoch, source.newest.end)
+        if name.position() != (origin.newest.last_epoch, origin.newest.end)
             || manifest.recipients != options.recipient_texts()
             || !manifest.is_sound
         {
@@ -184,22 +198,22 @@ impl Store {
 }
 
 /// The first gap of a line of which the directory has records.
-fn gap_to_fill(source: &Source, line: &Line) -> Result<Option<Range<Offset>>, BackupError> {
+fn gap_to_fill(origin: &Origin, line: &Line) -> Result<Option<Range<Offset>>, BackupError> {
     let gaps = line.gaps(|_| true);
     if gaps.is_empty() {
         return Ok(None);
     }
-    let oldest = source.excerpt(Offset::ZERO, false)?.start;
-    Ok(gaps.into_iter().find(|gap| oldest < gap.end && gap.start < source.newest.end))
+    let oldest = origin.excerpt(Offset::ZERO, false)?.start;
+    Ok(gaps.into_iter().find(|gap| oldest < gap.end && gap.start < origin.newest.end))
 }
 
 /// Writers of one cluster that begin a line at the same time nearly always have the same epoch and the same first topic id, and so choose
 /// the same name.
-fn new_line(source: &Source, first_topic: Option<&String>, lines: &[Line]) -> Line {
-    let start = source.directory.report.history.starts.last().map(|start| start.crc.to_string());
+fn new_line(origin: &Origin, first_topic: Option<&String>, lines: &[Line]) -> Line {
+    let start = origin.directory.report.history.starts.last().map(|start| start.crc.to_string());
     let mark = first_topic.cloned().or(start).unwrap_or_default();
     let names = (0..).map(|count| {
-        line_name(&format!("{} {} {mark} {count}", source.cluster_id, source.newest.last_epoch))
+        line_name(&format!("{} {} {mark} {count}", origin.cluster_id, origin.newest.last_epoch))
     });
     let mut free =
         names.filter(|name| lines.iter().all(|line| line.name != *name || line.backups.is_empty()));

@@ -1,6 +1,6 @@
 //! From the bytes of a file to those of its tar archive: through age and gzip, if it has them.
 
-use super::CHUNK_BYTES;
+use super::layout::CHUNK_BYTES;
 use crate::error::ArchiveFault;
 use crate::keys::{AGE_MAGIC, Identities};
 use flate2::bufread::GzDecoder;

@@ -3,22 +3,22 @@
 //! Order: pack; unpack with the reader of all commands; replay the result as `verify --deep` does; encrypt. So the check sees the bytes that
 //! are stored, also if the node has changed its files meanwhile.
 
-use super::CHUNK_BYTES;
+use super::layout::CHUNK_BYTES;
 use super::pack::pack;
 use super::unpack::unpack;
-use crate::OnProgress;
 use crate::error::{BackupError, at};
 use crate::hash::{Hashing, Sum};
 use crate::keys::{Identities, RECIPIENTS_MAX, encrypt};
 use crate::name::BackupName;
 use crate::options::BackupOptions;
-use crate::source::{Source, refuse_if_unusable};
+use crate::origin::{Origin, refuse_if_unusable};
+use crate::progress::OnProgress;
+use crate::source::{Source, private_dir};
 use kraftlog::Offset;
 use kraftlog::io::{Op, PortableDisk, rt::block_on};
 use kraftlog::offline::{Directory, Excerpt, Finding, Target, Verdict, VerifyOptions};
-use std::fs::{File, Permissions};
+use std::fs::File;
 use std::io::{BufReader, BufWriter};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
@@ -43,7 +43,19 @@ impl Archive {
         options: &BackupOptions,
         progress: OnProgress<'_>,
     ) -> Result<Archive, BackupError> {
-        Source::with_retries(dir, progress, |source| Archive::of(source, Offset::ZERO, options, progress))
+        Archive::of_source(&Source::files(dir), options, progress)
+    }
+
+    /// As [`make`](Archive::make), also for another archive or a backup of a store.
+    ///
+    /// # Errors
+    /// Those of `make`.
+    pub fn of_source(
+        source: &Source,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Archive, BackupError> {
+        Origin::with_retries(source, progress, |origin| Archive::of(origin, Offset::ZERO, options, progress))
     }
 
     /// Its file.
@@ -67,7 +79,7 @@ impl Archive {
     }
 
     pub(crate) fn of(
-        source: &Source,
+        origin: &Origin,
         reach: Offset,
         options: &BackupOptions,
         progress: OnProgress<'_>,
@@ -75,22 +87,22 @@ impl Archive {
         if options.recipients.len() > RECIPIENTS_MAX {
             return Err(BackupError::TooManyRecipients { max: RECIPIENTS_MAX });
         }
-        let mut archive = Archive::checked(source, source.excerpt(reach, false)?, options, progress);
-        let begins_earlier = source.newest.start > reach;
+        let mut archive = Archive::checked(origin, origin.excerpt(reach, false)?, options, progress);
+        let begins_earlier = origin.newest.start > reach;
         // A node does not replay what is before its newest snapshot, so only with that snapshot may it start.
         let needs_more = match &archive {
             Ok(archive) => archive.findings.iter().any(|finding| finding.verdict != Verdict::Newer),
             Err(error) => matches!(error, BackupError::FailedCheck { .. }),
         };
         if begins_earlier && needs_more {
-            archive = Archive::checked(source, source.excerpt(reach, true)?, options, progress);
+            archive = Archive::checked(origin, origin.excerpt(reach, true)?, options, progress);
         }
         let archive = archive?;
-        if options.recipients.is_empty() { Ok(archive) } else { archive.encrypted(source, options) }
+        if options.recipients.is_empty() { Ok(archive) } else { archive.encrypted(origin, options) }
     }
 
     fn checked(
-        source: &Source,
+        origin: &Origin,
         content: Excerpt,
         options: &BackupOptions,
         progress: OnProgress<'_>,
@@ -98,13 +110,13 @@ impl Archive {
         let dir = private_dir(&options.scratch)?;
         let path = dir.path().join("backup.tar.gz");
         let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
-        pack(&content, &mut file, &path, progress)?;
-        let (sum, findings) = (file.finish(), check(source, &content, &path, dir.path(), progress)?);
-        let name = BackupName::new(&source.cluster_id, &content, &sum, false);
+        pack(&origin.source, &content, &mut file, &path, progress)?;
+        let (sum, findings) = (file.finish(), check(origin, &content, &path, dir.path(), progress)?);
+        let name = BackupName::new(&origin.cluster_id, &content, &sum, false);
         Ok(Archive { _dir: dir, path, name, findings, sum, content })
     }
 
-    fn encrypted(self, source: &Source, options: &BackupOptions) -> Result<Archive, BackupError> {
+    fn encrypted(self, origin: &Origin, options: &BackupOptions) -> Result<Archive, BackupError> {
         let path = self.path.with_extension("gz.age");
         let mut plain =
             BufReader::with_capacity(CHUNK_BYTES, File::open(&self.path).map_err(at(Op::Open, &self.path))?);
@@ -113,7 +125,7 @@ impl Archive {
             .map_err(at(Op::Write, &path))?;
         let sum = file.finish();
         Ok(Archive {
-            name: BackupName::new(&source.cluster_id, &self.content, &sum, true),
+            name: BackupName::new(&origin.cluster_id, &self.content, &sum, true),
             path,
             sum,
             ..self
@@ -121,20 +133,15 @@ impl Archive {
     }
 }
 
-fn private_dir(parent: &Path) -> Result<TempDir, BackupError> {
-    let made = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir_in(parent);
-    made.map_err(at(Op::CreateDir, parent))
-}
-
 /// Returns the findings of an archive that `restore` takes, and that ends where the directory does.
 fn check(
-    source: &Source,
+    origin: &Origin,
     content: &Excerpt,
     archive: &Path,
     scratch: &Path,
     progress: OnProgress<'_>,
 ) -> Result<Vec<Finding>, BackupError> {
-    let failed = |why: String| BackupError::FailedCheck { dir: source.path.clone(), why };
+    let failed = |why: String| BackupError::FailedCheck { dir: origin.source.path().to_path_buf(), why };
     let (into, file) = (private_dir(scratch)?, File::open(archive).map_err(at(Op::Open, archive))?);
     let dir =
         unpack(file, "the archive", &Identities::default(), into.path()).map_err(|error| match error {

@@ -1,9 +1,10 @@
 //! Writes the `.tar.gz` of an excerpt. The same excerpt gives the same bytes.
 
-use super::{CHUNK_BYTES, VERSION_FILE};
-use crate::OnProgress;
+use super::layout::{CHUNK_BYTES, VERSION_FILE};
 use crate::error::{BackupError, at};
 use crate::manifest::FORMAT;
+use crate::progress::OnProgress;
+use crate::source::Source;
 use flate2::{Compression, write::GzEncoder};
 use kraftlog::io::Op;
 use kraftlog::offline::{Excerpt, ExcerptFile, Progress, Task};
@@ -22,8 +23,9 @@ struct Part<'a> {
     failure: Option<io::Error>,
 }
 
-/// `path` is the name of `to` in messages.
+/// `excerpt` is a part of `source`. `path` is the name of `to` in messages.
 pub(super) fn pack(
+    source: &Source,
     excerpt: &Excerpt,
     to: impl Write,
     path: &Path,
@@ -43,7 +45,7 @@ pub(super) fn pack(
         let appended = match file {
             ExcerptFile::Bytes(bytes) => tar.append_data(&mut header, name, &bytes[..]),
             ExcerptFile::Part(from, bytes) => {
-                let mut opened = File::open(from).map_err(at(Op::Open, from))?;
+                let mut opened = File::open(source.local_path_of(from)).map_err(at(Op::Open, from))?;
                 opened.seek(SeekFrom::Start(bytes.start)).map_err(at(Op::Read, from))?;
                 let mut part = Part { file: opened.take(len(file)), progress, failure: None };
                 let appended =

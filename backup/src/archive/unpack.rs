@@ -4,7 +4,7 @@
 //! directory. The files of topics are skipped. Memory does not depend on what the archive claims.
 
 use super::layers::{self, unreadable};
-use super::{CHUNK_BYTES, VERSION_FILE};
+use super::layout::{CHUNK_BYTES, VERSION_FILE};
 use crate::error::{ArchiveFault, BackupError, at};
 use crate::keys::Identities;
 use crate::manifest::FORMAT;

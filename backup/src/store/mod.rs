@@ -3,20 +3,22 @@
 mod folder;
 mod location;
 mod objects;
+mod options;
 #[cfg(feature = "s3")]
 mod s3;
 
 pub use location::{Location, has_archive_ending};
 pub(crate) use objects::Existing;
+pub use options::StoreOptions;
 
-use crate::OnProgress;
 use crate::archive::{Archive, UNPACKED_BYTES_MAX, unpack};
-use crate::error::{BackupError, at};
+use crate::error::{BackupError, at, repeated};
 use crate::hash::{Hashing, Sum};
 use crate::keys::Identities;
 use crate::line::Line;
 use crate::manifest::{MANIFEST_BYTES_MAX, Manifest};
 use crate::name::{BackupName, MANIFEST_SUFFIX};
+use crate::progress::OnProgress;
 use folder::Folder;
 use kraftlog::io::{Disk, Op, PortableDisk};
 use kraftlog::offline::{Point, Progress, Task};
@@ -25,17 +27,6 @@ use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// A transfer that breaks in its body begins again. Single requests have their own repetitions.
-const ATTEMPTS_MAX: usize = 3;
-
-/// How a store is reached.
-#[derive(Debug, Clone, Default)]
-#[non_exhaustive]
-pub struct StoreOptions {
-    /// Without keys in the environment, it may ask the metadata service of the machine or of its container for credentials.
-    pub asks_metadata_service: bool,
-}
 
 /// A folder or a prefix in S3, with lines of backups. All calls block: under tokio, use `spawn_blocking`.
 pub struct Store {
@@ -85,7 +76,7 @@ impl Store {
     /// # Errors
     /// Those of the store.
     pub fn lines(&self) -> Result<Vec<Line>, BackupError> {
-        Ok(Line::all(&repeated(|| self.objects.list())?))
+        Ok(Line::all(&transfer(|| self.objects.list())?))
     }
 
     /// Reads the manifest of a backup.
@@ -94,7 +85,7 @@ impl Store {
     /// Those of the store; or it is damaged, missing, or of a newer release.
     pub fn manifest(&self, line: &Line, backup: &BackupName) -> Result<Manifest, BackupError> {
         let (key, mut bytes) = (line.key(format_args!("{backup}{MANIFEST_SUFFIX}")), Vec::new());
-        repeated(|| {
+        transfer(|| {
             bytes.clear();
             self.download(&key, MANIFEST_BYTES_MAX, &mut bytes, Path::new(""), &|_| {})
         })?;
@@ -148,7 +139,7 @@ impl Store {
     ) -> Result<PathBuf, BackupError> {
         let (mut file, name) =
             (tempfile::tempfile_in(into).map_err(at(Op::Open, into))?, key.rsplit('/').next());
-        repeated(|| {
+        transfer(|| {
             file.rewind().and_then(|()| file.set_len(0)).map_err(at(Op::Write, into))?;
             let sum = self.download(
                 key,
@@ -174,7 +165,7 @@ impl Store {
     /// [`BackupError::Exists`], and those of the store.
     pub fn save(&self, name: &str, archive: &Archive, progress: OnProgress<'_>) -> Result<(), BackupError> {
         let exists = || BackupError::Exists { name: self.location.name_of(name) };
-        match repeated(|| self.objects.get(name, &|_| {}, &mut |_| Err(exists()))) {
+        match transfer(|| self.objects.get(name, &|_| {}, &mut |_| Err(exists()))) {
             Err(BackupError::Missing { .. }) => self.put_archive(name, archive, Existing::Refuse, progress),
             other => other.and(Err(exists())),
         }
@@ -187,7 +178,7 @@ impl Store {
         existing: Existing,
         progress: OnProgress<'_>,
     ) -> Result<(), BackupError> {
-        repeated(|| {
+        transfer(|| {
             let mut file = File::open(archive.path()).map_err(at(Op::Open, archive.path()))?;
             progress(Progress::Begin(Task::Upload, archive.bytes()));
             self.objects.put(key, existing, &mut file, &|bytes| progress(Progress::Bytes(bytes)))
@@ -196,7 +187,7 @@ impl Store {
     }
 
     pub(crate) fn put_bytes(&self, key: &str, bytes: &[u8]) -> Result<(), BackupError> {
-        repeated(|| self.objects.put(key, Existing::Replace, &mut &*bytes, &|_| {}))
+        transfer(|| self.objects.put(key, Existing::Replace, &mut &*bytes, &|_| {}))
     }
 
     /// To be called before anything relies on a backup of another run.
@@ -205,11 +196,11 @@ impl Store {
     }
 
     pub(crate) fn remove(&self, key: &str) -> Result<(), BackupError> {
-        repeated(|| self.objects.remove(key))
+        transfer(|| self.objects.remove(key))
     }
 
     fn compare(&self, key: &str, expected: &Sum, progress: OnProgress<'_>) -> Result<(), BackupError> {
-        repeated(|| {
+        transfer(|| {
             let sum = self.download(key, expected.bytes, io::sink(), Path::new(""), progress)?;
             if sum == *expected { Ok(()) } else { Err(self.other_hash(key)) }
         })
@@ -249,13 +240,11 @@ impl std::fmt::Debug for Store {
     }
 }
 
-/// The way to the store may have changed the bytes, so damage is believed only when it comes again.
-fn repeated<T>(mut attempt: impl FnMut() -> Result<T, BackupError>) -> Result<T, BackupError> {
-    for _ in 1..ATTEMPTS_MAX {
-        match attempt() {
-            Err(BackupError::Request { is_permanent: false, .. } | BackupError::Damaged { .. }) => {}
-            done => return done,
-        }
-    }
-    attempt()
+/// A transfer that breaks in its body begins again; single requests have their own repetitions. The way to the store may have changed the
+/// bytes, so damage is believed only when it comes again.
+fn transfer<T>(attempt: impl FnMut() -> Result<T, BackupError>) -> Result<T, BackupError> {
+    let may_pass = |error: &BackupError| {
+        matches!(error, BackupError::Request { is_permanent: false, .. } | BackupError::Damaged { .. })
+    };
+    repeated(may_pass, attempt)
 }

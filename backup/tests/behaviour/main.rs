@@ -8,4 +8,5 @@ mod support;
 mod archives;
 mod crash;
 mod histories;
+mod reader;
 mod retention;

@@ -4,8 +4,9 @@ mod failure;
 mod settings;
 mod signing;
 
+use super::location::Location;
 use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
-use super::{Location, StoreOptions};
+use super::options::StoreOptions;
 use crate::error::{BackupError, at};
 use futures_util::TryStreamExt;
 use kraftlog::io::Op;

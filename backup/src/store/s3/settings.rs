@@ -2,7 +2,8 @@
 
 use super::signing::Crypto;
 use crate::error::BackupError;
-use crate::store::{Location, StoreOptions};
+use crate::store::location::Location;
+use crate::store::options::StoreOptions;
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
 use std::collections::BTreeMap;

@@ -1,76 +1,71 @@
 //! The directory that is backed up. It is read as every other command reads it, also beside its node.
 
-use crate::OnProgress;
-use crate::error::BackupError;
+use crate::error::{BackupError, repeated};
 use crate::manifest::Traces;
+use crate::progress::OnProgress;
+use crate::source::Source;
 use kraftlog::Offset;
 use kraftlog::codecs::batch::BatchHeader;
-use kraftlog::codecs::metadata::MetadataRecord;
 use kraftlog::codecs::uuid::Uuid;
-use kraftlog::io::{Disk, IoErrorKind, PortableDisk, rt::block_on};
+use kraftlog::io::{Disk, IoErrorKind, rt::block_on};
 use kraftlog::offline::{Directory, Excerpt, ExcerptFile, Target, Verdict, VerifyOptions};
 use kraftlog::restore::{LogCopy, OBSERVER_MARKER};
 use std::collections::HashMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
-const ATTEMPTS_MAX: usize = 3;
 const EPOCHS_KEPT: usize = 32;
 const TOPIC_IDS_KEPT: usize = 200;
 const CLUSTER_ID_BYTES_MAX: usize = 1 << 10;
 
-pub(crate) struct Source {
+pub(crate) struct Origin {
     disk: Arc<dyn Disk>,
-    pub(crate) path: PathBuf,
+    pub(crate) source: Source,
     pub(crate) directory: Directory,
     pub(crate) cluster_id: String,
-    /// The ids in its newest snapshot and the log after it. False for a topic that was removed.
-    pub(crate) topics: HashMap<Uuid, bool>,
+    /// The ids in its newest snapshot and the log after it, with the name of each topic that was not removed.
+    pub(crate) topics: HashMap<Uuid, Option<String>>,
     /// The part from its newest snapshot on.
     pub(crate) newest: Excerpt,
 }
 
-impl Source {
+impl Origin {
     /// Reads the directory for `work`, and again if its node has changed a file meanwhile.
     pub(crate) fn with_retries<T>(
-        path: &Path,
+        source: &Source,
         progress: OnProgress<'_>,
-        work: impl Fn(&Source) -> Result<T, BackupError>,
+        work: impl Fn(&Origin) -> Result<T, BackupError>,
     ) -> Result<T, BackupError> {
-        let attempt = || work(&Source::read(path, progress)?);
-        for _ in 1..ATTEMPTS_MAX {
-            match attempt() {
-                Err(BackupError::Io(error)) if error.kind() == IoErrorKind::NotFound => {}
-                Err(BackupError::FailedCheck { .. }) => {}
-                done => return done,
-            }
-        }
-        attempt()
+        let may_have_changed = |error: &BackupError| match error {
+            BackupError::Io(error) => error.kind() == IoErrorKind::NotFound,
+            _ => matches!(error, BackupError::FailedCheck { .. }),
+        };
+        repeated(may_have_changed, || work(&Origin::read(source, progress)?))
     }
 
     /// Refuses what `restore` would refuse.
-    fn read(path: &Path, progress: OnProgress<'_>) -> Result<Source, BackupError> {
-        let disk: Arc<dyn Disk> = PortableDisk::new();
+    fn read(source: &Source, progress: OnProgress<'_>) -> Result<Origin, BackupError> {
+        let disk = source.disk();
+        let path = source.path();
         let directory =
             block_on(Directory::read(&*disk, &Target::dir(path), VerifyOptions::default(), progress))?;
+
         let nothing = |what| BackupError::NothingToBackUp { dir: path.to_path_buf(), what };
         if directory.report.log.is_none() && directory.report.doubts().next().is_none() {
             return Err(nothing("metadata log"));
         }
         refuse_if_unusable(&*disk, path, &directory)?;
+
         let cluster_id = directory.report.cluster_id.clone().filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
         let cluster_id = cluster_id.ok_or_else(|| nothing("cluster id in a meta.properties"))?;
+
         let newest = block_on(directory.excerpt(&*disk, Offset(i64::MAX), false))?;
         if newest.end == Offset::ZERO {
             return Err(nothing("records"));
         }
-        let mut topics = HashMap::new();
-        block_on(directory.records(&*disk, |_, record| match record {
-            MetadataRecord::Topic(topic) => drop(topics.insert(topic.topic_id, true)),
-            MetadataRecord::RemoveTopic(topic) => drop(topics.insert(topic.topic_id, false)),
-            _ => {}
-        }))?;
-        Ok(Source { disk, path: path.to_path_buf(), directory, cluster_id, topics, newest })
+
+        let topics = block_on(directory.topics(&*disk))?;
+        Ok(Origin { disk, source: source.clone(), directory, cluster_id, topics, newest })
     }
 
     /// See [`Directory::excerpt`]. The copy of an observer stays one.
@@ -87,16 +82,18 @@ impl Source {
     }
 
     pub(crate) fn topic_count(&self) -> u64 {
-        self.topics.values().filter(|exists| **exists).count() as u64
+        self.topics.values().flatten().count() as u64
     }
 
     pub(crate) fn traces(&self) -> Result<Traces, BackupError> {
         let history = &self.directory.report.history;
         let starts = &history.starts[history.starts.len().saturating_sub(EPOCHS_KEPT)..];
-        let mut topic_ids =
-            Vec::from_iter(self.topics.iter().filter(|(_, exists)| **exists).map(|(id, _)| id.to_string()));
+
+        let existing = self.topics.iter().filter(|(_, name)| name.is_some());
+        let mut topic_ids: Vec<String> = existing.map(|(id, _)| id.to_string()).collect();
         topic_ids.sort();
         topic_ids.truncate(TOPIC_IDS_KEPT);
+
         let starts = starts.iter().filter(|start| start.offset < self.newest.end);
         Ok(Traces {
             epochs: starts.map(|start| (start.epoch.0, start.offset.0, start.crc, start.is_first)).collect(),

@@ -1,0 +1,4 @@
+//! How long work reports its progress.
+
+/// Gets the progress of long work.
+pub type OnProgress<'a> = &'a (dyn Fn(kraftlog::offline::Progress) + Sync);

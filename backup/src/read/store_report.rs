@@ -1,0 +1,142 @@
+//! What was found in a store, and its verdict.
+
+use super::summary::LineSummary;
+use crate::error::{BackupError, Obstacle};
+use crate::line::Line;
+use crate::store::Location;
+use kraftlog::Offset;
+use kraftlog::offline::{Age, Finding};
+use std::fmt;
+use std::ops::Range;
+
+/// The result for one store.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct StoreReport {
+    /// Where it is.
+    pub location: Location,
+    /// The latest line comes first.
+    pub lines: Vec<LineReport>,
+    /// True if all backups were read. Otherwise only the newest one of each line was.
+    pub is_deep: bool,
+}
+
+/// The result for one line.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct LineReport {
+    /// Its files.
+    pub line: Line,
+    /// `None` if it has no finished backup.
+    pub summary: Option<LineSummary>,
+    /// The number of backups whose records were replayed.
+    pub replayed: usize,
+    /// The number of encrypted backups that were only compared with their hashes.
+    pub only_hashed: usize,
+    /// What is wrong.
+    pub problems: Vec<Problem>,
+}
+
+/// Something that is wrong in a line. A text in it is the path or URL of a backup.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Problem {
+    /// A backup or its manifest is damaged, has a newer format, or needs another key.
+    Unreadable(BackupError),
+    /// Only the manifest of this backup is left.
+    Missing(String),
+    /// No backup that can be read has these offsets.
+    Gap(Range<Offset>),
+    /// The replay of one backup has found this.
+    Findings(Vec<Finding>),
+    /// The writer of this backup had findings. Without its key, they are not known.
+    WrittenUnsound(String),
+    /// It is the latest line of its cluster, and is not recent.
+    TooOld(Age),
+}
+
+/// The greater one is worse. `Display` has the words of `kraftlog verify`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum StoreVerdict {
+    /// Nothing is wrong.
+    Sound,
+    /// The hashes are right, but encrypted backups were not replayed, because there is no key.
+    NotReplayed,
+    /// A line has a gap.
+    Incomplete,
+    /// The backups have stopped.
+    TooOld,
+    /// A backup is encrypted for another key.
+    WrongKey,
+    /// A backup has findings or a newer format.
+    NotSound,
+    /// A backup or a manifest is damaged or missing.
+    Corrupt,
+    /// There is no finished backup.
+    Empty,
+}
+
+impl StoreReport {
+    /// The worst verdict of the lines with a backup.
+    pub fn verdict(&self) -> StoreVerdict {
+        let finished = self.lines.iter().filter(|line| line.summary.is_some());
+        finished.map(LineReport::verdict).max().unwrap_or(StoreVerdict::Empty)
+    }
+
+    /// True if it has backups that were not read.
+    pub fn has_unchecked_backups(&self) -> bool {
+        !self.is_deep && self.lines.iter().any(|report| report.line.backups.len() > 1)
+    }
+}
+
+impl LineReport {
+    /// The worst verdict of its problems.
+    pub fn verdict(&self) -> StoreVerdict {
+        if self.summary.is_none() {
+            return StoreVerdict::Empty;
+        }
+
+        let checked = if self.only_hashed > 0 { StoreVerdict::NotReplayed } else { StoreVerdict::Sound };
+        self.problems.iter().map(Problem::verdict).fold(checked, Ord::max)
+    }
+}
+
+impl Problem {
+    /// What it means for the store.
+    pub fn verdict(&self) -> StoreVerdict {
+        match self {
+            Problem::Unreadable(error) => match error.obstacle() {
+                Some(Obstacle::NoKey | Obstacle::WrongKey) => StoreVerdict::WrongKey,
+                Some(Obstacle::NewerFormat) => StoreVerdict::NotSound,
+                Some(Obstacle::Damage) | None => StoreVerdict::Corrupt,
+            },
+            Problem::Missing(_) => StoreVerdict::Corrupt,
+            Problem::Gap(_) => StoreVerdict::Incomplete,
+            Problem::Findings(_) | Problem::WrittenUnsound(_) => StoreVerdict::NotSound,
+            Problem::TooOld(_) => StoreVerdict::TooOld,
+        }
+    }
+}
+
+impl StoreVerdict {
+    /// True if nothing wrong was found, with or without a replay.
+    pub fn is_sound(self) -> bool {
+        self <= StoreVerdict::NotReplayed
+    }
+}
+
+impl fmt::Display for StoreVerdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            StoreVerdict::Sound => "sound",
+            StoreVerdict::NotReplayed => "not replayed",
+            StoreVerdict::Incomplete => "incomplete",
+            StoreVerdict::TooOld => "too old",
+            StoreVerdict::WrongKey => "wrong key",
+            StoreVerdict::NotSound => "not sound",
+            StoreVerdict::Corrupt => "corrupt",
+            StoreVerdict::Empty => "no backup",
+        })
+    }
+}
