@@ -1,4 +1,6 @@
 //! The loop of an observer: asks the protocol what to do, does it, and reports it. The simulation runs the same loop.
+//!
+//! After a record that does not fit the image, `operate` starts the images again when a snapshot of the leader arrives.
 
 use crate::config::ObserverConfig;
 use crate::copy::MetadataCopy;

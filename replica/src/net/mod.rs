@@ -1,4 +1,7 @@
 //! The connection to a controller: TCP on tokio, TLS, and SASL.
+//!
+//! `dial` opens TCP, and `login` makes a `connection` of it, with the files that `renewal` has read again. `recent` tells a controller that
+//! starts or stops from wrong settings, so that a message does not blame these.
 
 mod connection;
 mod dial;

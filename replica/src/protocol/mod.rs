@@ -8,6 +8,8 @@
 //!
 //! Every failure ends the session and begins a new search. So each new connection is checked before it changes the copy.
 //! Leader and epoch are believed only from the leader itself. No request of an observer can cause an election.
+//!
+//! `session` decides what is sent next, and `history` when the observer stops to protect its copy.
 
 mod history;
 mod machine;

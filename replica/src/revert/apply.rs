@@ -37,8 +37,8 @@ impl Revert<'_> {
     /// Applies a plan of this revert to the cluster of `config`, and reads the result back. It follows a new leader, and waits while it is
     /// throttled. It gives up after `patience` without any progress. `progress` gets the number of items that were just accepted.
     ///
-    /// `config` must name the id of the cluster for which the plan was made; otherwise nothing is sent. Give it a new directory, so that the
-    /// copy of [`live_state`](super::live_state) keeps the state before the revert.
+    /// The revert, or else `config`, must name the id of the cluster for which the plan was made; otherwise nothing is sent. Give `config`
+    /// a new directory, so that the copy of [`live_state`](super::live_state) keeps the state before the revert.
     ///
     /// # Panics
     /// As [`live_state`](super::live_state).
@@ -48,7 +48,7 @@ impl Revert<'_> {
     pub async fn apply(
         &self,
         plan: &Plan,
-        config: ObserverConfig,
+        mut config: ObserverConfig,
         patience: Duration,
         progress: impl FnMut(usize),
     ) -> Outcome {
@@ -67,6 +67,10 @@ impl Revert<'_> {
             has_sent: false,
         };
         assert_eq!(run.places.len(), run.items.len(), "each item of a plan has its own target");
+
+        if let Some(id) = self.cluster_id {
+            config.cluster_id = Some(id.to_owned());
+        }
         if config.cluster_id.is_none() {
             return Outcome { items: run.items, read_back: Err(RevertError::NoClusterId) };
         }

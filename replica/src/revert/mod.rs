@@ -1,19 +1,26 @@
 //! Brings topics, configs, quotas, and ACLs of a running cluster back to an earlier state, with Kafka's own requests.
 //!
 //! An observer tells the present state, and reads the result back. Its copy keeps the state before the revert, so a revert to that is the undo.
-//! The functions need a tokio runtime with I/O and time. `kraftlog::offline::state_at` gives the earlier image and the id of its cluster.
+//! The functions need a tokio runtime with I/O and time. `kraftlog::offline::state_at` gives the earlier state.
+//!
+//! `source` checks that state and the cluster. `plan` finds the alterations, with `acls`, and with `loss` for those that may delete records.
+//! `stage` orders them, and `apply` sends them and tries again. Their bytes are in `wire/admin.rs`.
 //!
 //! ```no_run
-//! use kraftlog::offline::State;
-//! use kraftlog_replica::revert::{Revert, Standing, Subject, live_state};
+//! use kraftlog::offline::{Point, State};
+//! use kraftlog_replica::revert::{Destination, Revert, Standing, Subject, live_state};
 //! use kraftlog_replica::{ConnectionConfig, ObserverConfig};
 //! use std::time::Duration;
 //!
-//! async fn revert_acls(earlier: State, connection: ConnectionConfig) -> Result<(), Box<dyn std::error::Error>> {
-//!     let (mut config, patience) = (ObserverConfig::new("before", connection), Duration::from_secs(60));
-//!     config.cluster_id = earlier.cluster_id; // another cluster refuses it
-//!     let mut revert = Revert::new(&earlier.image, &|subject| matches!(subject, Subject::Acl(_)));
+//! async fn revert_acls(earlier: State, point: Point, connection: ConnectionConfig) -> Result<(), Box<dyn std::error::Error>> {
+//!     // Refuses a point inside a batch, and a source that ends before the time.
+//!     let is_acl = |subject: Subject<'_>| matches!(subject, Subject::Acl(_));
+//!     let mut revert = Revert::from_state(&earlier, point, Destination::SameCluster, &is_acl)?;
 //!     revert.accepted.removes_acl = true;
+//!
+//!     let patience = Duration::from_secs(60);
+//!     let mut config = ObserverConfig::new("before", connection);
+//!     config.cluster_id = revert.cluster_id.map(str::to_owned); // another cluster refuses it
 //!     let plan = revert.plan(&live_state(config.clone(), patience, |_notice| {}).await?);
 //!     println!("stays as it is: {:?}", plan.remarks);
 //!
@@ -34,6 +41,7 @@ mod outcome;
 mod placement;
 mod plan;
 mod requests;
+mod source;
 mod stage;
 mod target;
 
@@ -41,3 +49,4 @@ pub use crate::wire::{Alteration, NewPartitions};
 pub use live::{RevertError, live_state};
 pub use outcome::{Outcome, Refusal, Standing};
 pub use plan::{Item, Plan, Remark, Revert, Risks, Subject};
+pub use source::{Destination, SourceError};

@@ -8,11 +8,16 @@ use super::placement;
 use super::stage::Stage;
 use crate::wire::Alteration;
 use kraftlog::codecs::features::MetadataVersion;
+use kraftlog::codecs::names;
 use kraftlog::image::{Acl, Change, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
 
 /// Brokers, or their plugin for tiered storage, create these. The number of their partitions decides where the state of each group or transaction is.
-const INTERNAL_TOPICS: [&str; 4] =
-    ["__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"];
+const INTERNAL_TOPICS: [&str; 4] = [
+    names::CONSUMER_OFFSETS_TOPIC,
+    names::TRANSACTION_STATE_TOPIC,
+    names::SHARE_GROUP_STATE_TOPIC,
+    names::REMOTE_LOG_METADATA_TOPIC,
+];
 /// These name brokers by their ids.
 const THROTTLED_REPLICAS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
@@ -31,6 +36,8 @@ pub struct Revert<'a> {
     pub is_other_cluster: bool,
     /// Items with other risks are held.
     pub accepted: Risks,
+    /// If it is known, [`apply`](Revert::apply) changes only the cluster with this id. Give it to the observer of the plan, too.
+    pub cluster_id: Option<&'a str>,
 }
 
 /// A part of a cluster.
@@ -112,9 +119,10 @@ pub enum Remark {
 }
 
 impl<'a> Revert<'a> {
-    /// For the cluster that had this state, and with no risk accepted.
+    /// For the cluster that had this state, and with no risk accepted. It checks nothing, so use it for an image of
+    /// [`live_state`](super::live_state). For a state from files, use [`from_state`](Revert::from_state).
     pub fn new(earlier: &'a Image, selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync)) -> Revert<'a> {
-        Revert { earlier, selects, is_other_cluster: false, accepted: Risks::default() }
+        Revert { earlier, selects, is_other_cluster: false, accepted: Risks::default(), cluster_id: None }
     }
 
     /// Compares the earlier state with the present one.
@@ -284,6 +292,21 @@ impl Risks {
 }
 
 impl Plan {
+    /// What a revert to the state before this plan must remove. It never includes the loss of records: only an operator accepts that.
+    pub fn risks_of_undo(&self) -> Risks {
+        let mut risks = Risks::default();
+
+        for item in self.items.iter().filter(|item| !item.is_held) {
+            match &item.alteration {
+                Alteration::Config { change, .. } => risks.removes_config |= change.before.is_none(),
+                Alteration::Quota { change, .. } => risks.removes_config |= change.before.is_none(),
+                Alteration::CreateAcl(_) => risks.removes_acl = true,
+                Alteration::CreateTopic { .. } | Alteration::AddPartitions(_) | Alteration::DeleteAcl(_) => {}
+            }
+        }
+        risks
+    }
+
     fn add(&mut self, alteration: Alteration) -> &mut Item {
         let mut risks = Risks::default();
         match &alteration {

@@ -1,4 +1,7 @@
 //! How to connect to the controllers, from Kafka's configuration keys. Nothing here connects.
+//!
+//! `store/` reads key stores, and `server_certificate` and `client_certificate` decide which certificates count. A login comes from
+//! `login_module`, in the syntax of `jaas`.
 
 mod client_certificate;
 mod config;

@@ -2,7 +2,7 @@
 
 use super::quorum::{Model, address};
 use super::world::{Answer, Asked, World, check};
-use crate::ControllerFault;
+use crate::error::ControllerFault;
 use crate::wire::{Request, Response};
 use kraftlog::{ErrorKind, FetchAnswer};
 use std::ops::Range;

@@ -2,7 +2,7 @@
 
 use super::quorum::{encoded, metadata_version};
 use super::world::{MINUTE, World, check, honest};
-use crate::ObserveError;
+use crate::error::ObserveError;
 use crate::wire::{Request, Response};
 use kraftlog::codecs::metadata::RegisterBrokerRecord;
 use kraftlog::{ErrorKind, NodeId};

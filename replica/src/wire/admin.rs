@@ -2,14 +2,13 @@
 
 use super::alteration::{Alteration, Key, NewPartitions, Verdict};
 use super::arrays::structs;
-use super::messages::{ALTER_WAIT_MS, Api, Response};
+use super::messages::{ALTER_WAIT_MS, Api, NO_TAGS, Response};
 use kraftlog::codecs::cursor::{Put, Reader};
 use kraftlog::codecs::error::{DecodeError, EncodeError};
 use kraftlog::codecs::tagged::read_unknown as skip_tags;
 use kraftlog::image::{Acl, ConfigResource, ConfigValue, QuotaEntity};
 use std::time::Duration;
 
-const NO_TAGS: u8 = 0;
 /// Operations on a config.
 const SET: i8 = 0;
 const DELETE: i8 = 1;

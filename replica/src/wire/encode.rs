@@ -1,13 +1,12 @@
 //! Requests as bytes, exactly as a Kafka node writes them.
 
 use super::admin;
-use super::messages::{Api, FETCH_BYTES, FETCH_WAIT_MS, Request, Sender, TOPIC};
+use super::messages::{Api, FETCH_BYTES, FETCH_WAIT_MS, NO_TAGS, Request, Sender, TOPIC};
 use kraftlog::codecs::cursor::Put;
 use kraftlog::codecs::error::EncodeError;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::{EpochEnd, Offset, SnapshotId};
 
-const NO_TAGS: u8 = 0;
 /// Compact lengths of an array or a string.
 const EMPTY: u8 = 1;
 const ONE_ELEMENT: u8 = 2;

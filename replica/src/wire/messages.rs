@@ -10,6 +10,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 pub(crate) const TOPIC: &str = "__cluster_metadata";
+/// The number of tagged fields at the end of a structure that has none.
+pub(super) const NO_TAGS: u8 = 0;
 /// A leader without news answers a Fetch after this time.
 pub(crate) const FETCH_WAIT_MS: u16 = 500;
 /// The time that a controller gets for a change, as with Kafka's client.
