@@ -3,9 +3,9 @@
 # minutes on two cores, with its builds.
 
 LOG_CODE="codecs io engine"
-TOOLS_CODE="engine/src/offline engine/src/tools cli"
-RESTORE_CODE="engine/src/offline engine/src/tools/restore cli/src/restore cli/src/commands/restore.rs"
-OBSERVER_CODE="replica cli/src/observe cli/src/commands/observe.rs"
+TOOLS_CODE="engine/src/offline engine/src/tools backup/src/read backup/src/source cli"
+RESTORE_CODE="engine/src/offline engine/src/tools/restore cli/src/commands/restore"
+OBSERVER_CODE="replica cli/src/commands/observe cli/src/options/connection.rs"
 PRODUCT_CODE="codecs io image engine replica backup cli"
 MANIFESTS="Cargo.toml Cargo.lock .cargo"
 
@@ -38,7 +38,7 @@ parts_with_random_tests() {
         with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
         with SEEDS=0..500 test_crates kraftlog-backup --test behaviour a_line_has
-    $part s3 "backup cli/src/backup cli/src/commands/backup.rs" "Backups in a real S3 server" backups_in_s3
+    $part s3 "backup cli/src/options cli/src/commands/backup.rs cli/src/commands/verify" "Backups in a real S3 server" backups_in_s3
     $part simulated-observers replica "1,000 histories of an observer, and its planted mistakes" simulated_observers
 
     for number in 1 2 3 4 5; do
@@ -48,6 +48,8 @@ parts_with_random_tests() {
     $part agreement-short "$TOOLS_CODE" "All commands agree about damage, in 200 rounds with checks for overflows" \
         with SEEDS=0..200 test_crates kraftlog-cli --test behaviour agreement::
     $part agreement-old-faults cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
+    $part agreement-old-stores cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
+        old_faults_with_stores_are_found
 
     for number in 1 2; do
         $part "fuzz-$number" "$PRODUCT_CODE fuzz" "Half of the fuzz targets, for two minutes each" fuzz_half "$number"
@@ -79,7 +81,7 @@ parts_with_kafka() {
     done
 
     for version in 4.4.0 3.9.1; do
-        $part "undo-$version" "image replica cli/src/history cli/src/revert cli/src/commands/history.rs cli/src/commands/revert.rs" \
+        $part "undo-$version" "image replica cli/src/views/sentences cli/src/options cli/src/commands/history.rs cli/src/commands/revert" \
             "History and revert on real clusters" tests/interop/undo "$version"
     done
 
@@ -158,19 +160,30 @@ simulated_observers() {
 
 # In that release, each command judged a directory by itself.
 old_faults_are_found() {
-    local old=$TARGET_DIR/old-rules rule
-    need_commits "$RELEASED_0_1_0"
-    mkdir -p "$old/source"
-    git archive "$RELEASED_0_1_0" | tar -xC "$old/source"
-    cargo build --manifest-path "$old/source/Cargo.toml" --target-dir "$old" -p kraftlog-cli
-
-    SEEDS=0..200 KRAFTLOG_BIN=$old/debug/kraftlog test_crates kraftlog-cli --test behaviour agreement::commands_agree >"$old/found" || true
-    for rule in \
+    is_found_in "$RELEASED_0_1_0" old-rules agreement::commands_agree \
         '1: restore chooses between two histories' \
         '2: repair succeeds although records are missing [leader-epoch-checkpoint]' \
         '2: check-start says "would start" without a warning [the index of a missing segment]' \
         '2: verify says sound [a changed epoch]' \
-        '2: verify says sound [a snapshot beyond the log]'; do
+        '2: verify says sound [a snapshot beyond the log]'
+}
+
+# In that release, the commands had three readers of a store.
+old_faults_with_stores_are_found() {
+    is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores agreement::stores \
+        '5: verify passes several names, but not each of them' \
+        '5: history reads a backup of a newer format'
+}
+
+is_found_in() { # COMMIT FOLDER TEST RULE...: the test shows that the binary of this commit breaks these rules
+    local old=$TARGET_DIR/$2 rule
+    need_commits "$1"
+    mkdir -p "$old/source"
+    git archive "$1" | tar -xC "$old/source"
+    cargo build --manifest-path "$old/source/Cargo.toml" --target-dir "$old" -p kraftlog-cli
+
+    SEEDS=0..200 KRAFTLOG_BIN=$old/debug/kraftlog test_crates kraftlog-cli --test behaviour "$3" >"$old/found" || true
+    for rule in "${@:4}"; do
         grep -FxA2 "violated $rule" "$old/found" || failed "not found: $rule"
     done
 }

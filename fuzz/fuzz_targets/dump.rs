@@ -4,12 +4,22 @@
 use kraftlog_fuzz::{checksums, scratch};
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../cli/src/secrets.rs"]
+#[path = "../../cli/src/base"]
 #[allow(dead_code)]
-mod secrets;
+mod base {
+    pub(crate) mod secrets;
+}
+
+#[path = "../../cli/src/views"]
+#[allow(dead_code)]
+mod views {
+    pub(crate) mod state {
+        pub(crate) mod names;
+    }
+}
 
 /// The code of the command: the reader and both outputs.
-#[path = "../../cli/src/dump"]
+#[path = "../../cli/src/commands/dump"]
 #[allow(dead_code)]
 mod dump {
     mod content;

@@ -2,25 +2,78 @@
 //!
 //! The decisions are those of `kraftlog::check`. Nothing is written, not even a lock file.
 
-use super::info::describe;
-use super::{machine_for, read_config};
-use crate::args::{CheckStartArgs, ServerArg};
-use crate::exit::{Exit, Failure, chain};
-use crate::output::Output;
+use crate::base::exit::{Exit, Failure, chain};
+use crate::base::machine::machine_for;
+use crate::base::output::Output;
+use crate::options::config::read_config;
+use crate::views::log_dir::LogDirView;
+use clap::builder::ValueParser;
+use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressStyle};
 use kraftlog::NodeId;
 use kraftlog::check::{Cause, Effect, Finding, Server, StartCheck};
 use kraftlog::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, StartRole};
 use kraftlog_io::{PortableDisk, rt};
-use serde_json::{Value, json};
+use serde::Serialize;
 use std::io::IsTerminal;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+#[derive(Args)]
+pub(crate) struct CheckStartArgs {
+    /// The server.properties file of the node.
+    #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf())]
+    pub(super) config: PathBuf,
+    /// The cluster id that the node is expected to have.
+    #[arg(long, short = 't', value_name = "ID")]
+    cluster_id: Option<String>,
+    /// The program that will start. Without this option, a problem of either one counts.
+    #[arg(long = "for", value_name = "SERVER")]
+    server: Option<ServerArg>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum ServerArg {
+    Kafka,
+    Kraftlog,
+}
 
 struct Report {
     check: StartCheck,
     /// `None` means both.
     server: Option<ServerArg>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StartView<'a> {
+    would_start: bool,
+    node_id: i32,
+    role: String,
+    is_voter: bool,
+    cluster_id: Option<&'a str>,
+    directories: Vec<DirView>,
+    warnings: Vec<FindingView>,
+    problems: Vec<FindingView>,
+    kafka: &'static str,
+    kraftlog: &'static str,
+    not_checked: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct DirView {
+    #[serde(flatten)]
+    dir: LogDirView,
+    action: Option<&'static str>,
+}
+
+#[derive(Serialize)]
+struct FindingView {
+    name: &'static str,
+    text: String,
+    details: Vec<String>,
+    kafka: &'static str,
+    kraftlog: &'static str,
 }
 
 pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -38,7 +91,7 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
     let check = check.map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
     let report = Report { check, server: args.server };
     report.print(config.node_id(), out)?;
-    out.object(&report.object(config.node_id()))?;
+    out.object(&report.view(config.node_id()))?;
     Ok(if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS })
 }
 
@@ -149,25 +202,23 @@ impl Report {
         }
     }
 
-    fn object(&self, node_id: NodeId) -> Value {
-        let dir_object = |dir: &LogDir| {
-            let mut object = describe(dir);
-            object["action"] = json!(self.action(&dir.path).name());
-            object
-        };
-        json!({
-            "wouldStart": self.problems().next().is_none(),
-            "nodeId": node_id.0,
-            "role": self.check.found.role().to_string(),
-            "isVoter": self.check.is_voter,
-            "clusterId": self.cluster_id(),
-            "directories": self.check.found.ensemble().dirs().iter().map(dir_object).collect::<Vec<_>>(),
-            "warnings": self.warnings().map(finding_object).collect::<Vec<_>>(),
-            "problems": self.problems().map(finding_object).collect::<Vec<_>>(),
-            "kafka": self.check.verdict(Server::Kafka).name(),
-            "kraftlog": self.check.verdict(Server::Kraftlog).name(),
-            "notChecked": self.not_checked(),
-        })
+    fn view(&self, node_id: NodeId) -> StartView<'_> {
+        let dir_view =
+            |dir: &LogDir| DirView { dir: LogDirView::of(dir), action: self.action(&dir.path).name() };
+
+        StartView {
+            would_start: self.problems().next().is_none(),
+            node_id: node_id.0,
+            role: self.check.found.role().to_string(),
+            is_voter: self.check.is_voter,
+            cluster_id: self.cluster_id(),
+            directories: self.check.found.ensemble().dirs().iter().map(dir_view).collect(),
+            warnings: self.warnings().map(FindingView::of).collect(),
+            problems: self.problems().map(FindingView::of).collect(),
+            kafka: self.check.verdict(Server::Kafka).name(),
+            kraftlog: self.check.verdict(Server::Kraftlog).name(),
+            not_checked: self.not_checked(),
+        }
     }
 
     fn action(&self, dir: &Path) -> Action<'_> {
@@ -203,14 +254,16 @@ impl Action<'_> {
     }
 }
 
-fn finding_object(finding: &Finding) -> Value {
-    json!({
-        "name": finding.cause.name(),
-        "text": chain(&finding.cause),
-        "details": finding.cause.details(),
-        "kafka": finding.effect(Server::Kafka).name(),
-        "kraftlog": finding.effect(Server::Kraftlog).name(),
-    })
+impl FindingView {
+    fn of(finding: &Finding) -> FindingView {
+        FindingView {
+            name: finding.cause.name(),
+            text: chain(&finding.cause),
+            details: finding.cause.details(),
+            kafka: finding.effect(Server::Kafka).name(),
+            kraftlog: finding.effect(Server::Kraftlog).name(),
+        }
+    }
 }
 
 fn change(file: &PlannedFile) -> String {

@@ -1,13 +1,13 @@
 //! `diff`: prints what differs between two states of a cluster.
 
-use crate::backup::sources::{ReadArgs, Sources};
-use crate::exit::{Exit, Failure};
-use crate::output::Output;
-use crate::secrets::Secrets;
-use crate::state::change::print_changes;
-use crate::state::load::load;
-use crate::state::point::{self, Point};
-use crate::state::threads::Threads;
+use crate::base::exit::{Exit, Failure};
+use crate::base::output::Output;
+use crate::options::point::{self, Point};
+use crate::options::secrets::SecretArgs;
+use crate::options::source::{Purpose, ReadArgs};
+use crate::options::threads::Threads;
+use crate::views::state::change::print_changes;
+use crate::views::state::load::load;
 use clap::Args;
 use std::path::PathBuf;
 
@@ -25,9 +25,8 @@ pub(crate) struct DiffArgs {
     /// Read B only up to this point.
     #[arg(long, value_name = "OFFSET|TIME")]
     to: Option<Point>,
-    /// Also print passwords and keys.
-    #[arg(long)]
-    show_secrets: bool,
+    #[command(flatten)]
+    secrets: SecretArgs,
     #[command(flatten)]
     threads: Threads,
     #[command(flatten)]
@@ -35,9 +34,11 @@ pub(crate) struct DiffArgs {
 }
 
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let mut sources = Sources::to_show(&args.read);
-    let before = load(&sources.dir(&args.a, args.from)?, args.from, args.threads)?;
-    let after = load(&sources.dir(args.b.as_ref().unwrap_or(&args.a), args.to)?, args.to, args.threads)?;
-    let differs = print_changes(&before, &after, Secrets::shown_if(args.show_secrets), |_| {}, out)?;
+    let b = args.b.as_ref().unwrap_or(&args.a);
+    let mut sources = args.read.sources(&[&args.a, b], Purpose::Show)?;
+    let before = load(&sources.open(&args.a, args.from)?, args.from, args.threads)?.image;
+    let after = load(&sources.open(b, args.to)?, args.to, args.threads)?.image;
+
+    let differs = print_changes(&before, &after, args.secrets.get(), |_| {}, out)?;
     Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
 }

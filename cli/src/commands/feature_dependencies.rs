@@ -1,11 +1,32 @@
 //! `feature-dependencies`: prints which other features a feature level needs. Like Kafka, it accepts levels
 //! that are not stable yet.
 
-use crate::args::FeatureDependenciesArgs;
-use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::base::exit::{Exit, Failure};
+use crate::base::output::Output;
+use clap::Args;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use serde_json::json;
+use serde::Serialize;
+
+#[derive(Args)]
+pub(crate) struct FeatureDependenciesArgs {
+    /// Level of a feature, for example group.version=1. Can be repeated.
+    #[arg(long, short, required = true, value_name = "FEATURE=LEVEL")]
+    feature: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct FeatureView<'a> {
+    feature: &'a str,
+    level: i16,
+    requires: Vec<RequirementView>,
+}
+
+#[derive(Serialize)]
+struct RequirementView {
+    feature: &'static str,
+    level: i16,
+    name: Option<&'static str>,
+}
 
 pub(crate) fn run(args: &FeatureDependenciesArgs, out: &mut Output) -> Result<Exit, Failure> {
     for argument in &args.feature {
@@ -40,11 +61,13 @@ pub(crate) fn run(args: &FeatureDependenciesArgs, out: &mut Output) -> Result<Ex
                 out.line(format_args!("    {METADATA_VERSION}={} ({version})", version.0))?;
             }
         }
-        let requires: Vec<_> = needs
-            .map(|version| json!({ "feature": METADATA_VERSION, "level": version.0, "name": version.name() }))
-            .into_iter()
-            .collect();
-        out.object(&json!({ "feature": name, "level": level, "requires": requires }))?;
+
+        let requires = needs.map(|version| RequirementView {
+            feature: METADATA_VERSION,
+            level: version.0,
+            name: version.name(),
+        });
+        out.object(&FeatureView { feature: name, level, requires: requires.into_iter().collect() })?;
     }
     Ok(Exit::SOUND)
 }

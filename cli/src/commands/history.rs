@@ -1,27 +1,25 @@
 //! `history`: prints each change of a cluster as a sentence.
 
-use super::now_ms;
-use crate::backup::sources::{ReadArgs, Sources};
-use crate::dump::io_failure;
-use crate::exit::{Exit, Failure, chain};
-use crate::history::narrator::{At, Narrator};
-use crate::history::selection::{Kind, Selection};
-use crate::output::time::age;
-use crate::output::{Output, say};
-use crate::secrets::Secrets;
-use crate::state::load::failure;
-use crate::state::names::printable;
-use crate::state::point::{Point, local_time, local_zone_name};
-use crate::state::threads::Threads;
-use crate::verify::findings::sentence;
-use crate::verify::progress::with_bar_at_hand;
+use crate::base::clock::{age, local_time, local_zone_name, now_ms};
+use crate::base::exit::{Exit, Failure, chain};
+use crate::base::output::{Output, say, sorted};
+use crate::base::progress::with_bar_at_hand;
+use crate::base::quoting::printable;
+use crate::options::point::{Point, or_end};
+use crate::options::secrets::SecretArgs;
+use crate::options::selection::{Kind, Selection};
+use crate::options::source::{Purpose, ReadArgs, Source};
+use crate::options::threads::Threads;
+use crate::views::findings::sentence;
+use crate::views::sentences::narrator::{At, Narrator};
+use crate::views::state::load::{failure, require_files};
 use clap::Args;
 use indicatif::ProgressDrawTarget;
 use kraftlog::Offset;
-use kraftlog::offline::{self, ChangeOptions, ChangeReader, Passage, StateError};
+use kraftlog::offline::{ChangeOptions, ChangeReader, Passage, StateError};
 use kraftlog_image::Provenance;
-use kraftlog_io::{PortableDisk, rt};
-use serde_json::{Value, json};
+use kraftlog_io::rt;
+use serde::Serialize;
 use std::io::IsTerminal;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -40,9 +38,8 @@ pub(crate) struct HistoryArgs {
     /// End with the record at this point.
     #[arg(long, value_name = "OFFSET|TIME")]
     until: Option<Point>,
-    /// Also print passwords and keys.
-    #[arg(long)]
-    show_secrets: bool,
+    #[command(flatten)]
+    secrets: SecretArgs,
     #[command(flatten)]
     threads: Threads,
     #[command(flatten)]
@@ -58,6 +55,15 @@ struct Teller<'a> {
     doubts: usize,
 }
 
+/// A line of the JSON output that is no change. It gets the fields of its place, too.
+#[derive(Serialize)]
+#[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
+enum NoteView<'a> {
+    Begin { text: &'a str, is_complete: bool },
+    Gap { text: &'a str, last_offset: i64, last_timestamp: i64 },
+    End { text: &'a str, changes: u64, damages: usize },
+}
+
 pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure> {
     if let (Some(Point::Offset(since)), Some(Point::Offset(until)))
     | (Some(Point::Time(since)), Some(Point::Time(until))) = (args.since, args.until)
@@ -65,29 +71,41 @@ pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure>
     {
         return Err(Failure::new(Exit::USAGE, "UsageError", "--since is after --until; exchange them"));
     }
+
     let mut options = ChangeOptions::default();
-    (options.since, options.until) =
-        (args.since.map(Into::into), args.until.map_or(offline::Point::End, Into::into));
-    (options.compares_partitions, options.threads) =
-        (args.selection.has_kind(Kind::Leader), args.threads.count());
+    options.since = args.since.map(Into::into);
+    options.until = or_end(args.until);
+    options.compares_partitions = args.selection.has_kind(Kind::Leader);
+    options.threads = args.threads.count();
     let mut reader = ChangeReader::new(options);
-    let narrator = Narrator::new(args.selection.clone(), Secrets::shown_if(args.show_secrets));
+
+    let narrator = Narrator::new(args.selection.clone(), args.secrets.get());
     let mut teller = Teller { args, narrator, out, doubts: 0 };
-    let read = Sources::to_show(&args.read).each_dir(&args.source, args.since, |dir, end| {
-        teller.read(&mut reader, dir, end)?;
+    let mut sources = args.read.sources(&[&args.source], Purpose::Show)?;
+    let read = sources.each_part(&args.source, args.since, |source, end| {
+        teller.read(&mut reader, source, end)?;
         Ok(if reader.is_done() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     });
+
     teller.flush()?;
     read.and_then(|()| teller.end(&reader)).map(|()| Exit::SOUND)
 }
 
 impl Teller<'_> {
     /// With `end`, a later backup follows.
-    fn read(&mut self, reader: &mut ChangeReader, dir: &Path, end: Option<Offset>) -> Result<(), Failure> {
-        dir.metadata().map_err(|error| io_failure(dir, "open", &error))?;
-        let (mut printed, mut covers_lines) = (Ok(()), std::io::stdout().is_terminal());
+    fn read(
+        &mut self,
+        reader: &mut ChangeReader,
+        source: &Source,
+        end: Option<Offset>,
+    ) -> Result<(), Failure> {
+        require_files(source)?;
+        let dir = source.path();
+
+        let mut printed = Ok(());
+        let mut covers_lines = std::io::stdout().is_terminal();
         let read = with_bar_at_hand(|bar, progress| {
-            rt::block_on(reader.read(&*PortableDisk::new(), dir, end, progress, |passage| {
+            rt::block_on(reader.read(&*source.disk(), dir, end, progress, |passage| {
                 if std::mem::take(&mut covers_lines) {
                     bar.finish_and_clear();
                     bar.set_draw_target(ProgressDrawTarget::hidden());
@@ -104,6 +122,7 @@ impl Teller<'_> {
             }))
         });
         printed?;
+
         match read {
             Err(error) if end.is_some() => self.warn(dir, &chain(&error)),
             Err(error @ (StateError::Missing { .. } | StateError::Replay { .. }))
@@ -161,7 +180,8 @@ impl Teller<'_> {
             );
         }
         let at = At { offset, time_ms: state.timestamp_ms };
-        self.note(json!({ "kind": "begin", "isComplete": is_complete }), at, &text)
+        self.note(&text);
+        self.object(&NoteView::Begin { text: &text, is_complete }, at)
     }
 
     fn gap(&mut self, from: Provenance, to: Provenance, has_net_result: bool) -> Result<(), Failure> {
@@ -181,11 +201,10 @@ impl Teller<'_> {
             "what has changed is not known"
         };
         let text = format!("gap: {what}; {rest}");
-        let mut object =
-            json!({ "kind": "gap", "text": text, "lastOffset": last, "lastTimestamp": to.timestamp_ms });
-        At { offset: first, time_ms: from.timestamp_ms }.add_fields(&mut object);
+
         self.out.line(format_args!("{}   offset {first}   {text}", local_time(from.timestamp_ms)))?;
-        self.out.object(&object)
+        let view = NoteView::Gap { text: &text, last_offset: last, last_timestamp: to.timestamp_ms };
+        self.object(&view, At { offset: first, time_ms: from.timestamp_ms })
     }
 
     fn end(&mut self, reader: &ChangeReader) -> Result<(), Failure> {
@@ -193,7 +212,7 @@ impl Teller<'_> {
         let mut sentences =
             Vec::from_iter((self.narrator.lines == 0).then(|| "no change matches".to_owned()));
         if !reader.is_done() && end_offset > 0 {
-            let (time, age) = (local_time(timestamp_ms), age(timestamp_ms, now_ms()?));
+            let (time, age) = (local_time(timestamp_ms), age(timestamp_ms, now_ms()));
             sentences
                 .push(format!("the available history ends at offset {}, {time} ({age})", end_offset - 1));
             let open = reader.open_transaction();
@@ -207,18 +226,24 @@ impl Teller<'_> {
             sentences.push(format!("times are in {}", local_zone_name()));
         }
         let text = format!("{}. Kafka does not record who made a change", sentences.join("; "));
-        let object = json!({ "kind": "end", "changes": self.narrator.lines, "damages": self.doubts });
-        self.note(object, At { offset: end_offset - 1, time_ms: timestamp_ms }, text.trim_start_matches(". "))
+        let text = text.trim_start_matches(". ");
+
+        self.note(text);
+        let view = NoteView::End { text, changes: self.narrator.lines, damages: self.doubts };
+        self.object(&view, At { offset: end_offset - 1, time_ms: timestamp_ms })
     }
 
-    /// As text a message, and as JSON a line of the output.
-    fn note(&mut self, mut object: Value, at: At, text: &str) -> Result<(), Failure> {
+    /// JSON has the text in its object.
+    fn note(&self, text: &str) {
         if !self.out.is_json() {
             say(format_args!("note: {text}"));
         }
-        object["text"] = text.into();
+    }
+
+    fn object(&mut self, view: &NoteView<'_>, at: At) -> Result<(), Failure> {
+        let mut object = sorted(view)?;
         at.add_fields(&mut object);
-        self.out.object(&object)
+        self.out.object_as_it_is(&object)
     }
 
     fn warn(&mut self, dir: &Path, text: &str) -> Result<(), Failure> {

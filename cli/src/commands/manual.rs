@@ -1,10 +1,10 @@
 //! `completions` and `man`: what a shell and `man` need to know about the command line.
 
-use crate::exit::{Exit, Failure, next_step};
-use crate::output::Output;
+use crate::base::exit::{Exit, Failure, next_step};
+use crate::base::output::Output;
 use clap::{Args, Command};
 use clap_complete::Shell;
-use serde_json::json;
+use serde::Serialize;
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -19,6 +19,17 @@ pub(crate) struct ManArgs {
     dir: PathBuf,
 }
 
+#[derive(Serialize)]
+struct ScriptView<'a> {
+    shell: String,
+    script: &'a str,
+}
+
+#[derive(Serialize)]
+struct PagesView {
+    dir: String,
+}
+
 pub(crate) fn completions(args: &CompletionsArgs, cli: &Command, out: &mut Output) -> Result<Exit, Failure> {
     // The generators would offer hidden commands, too.
     let visible = cli.get_subcommands().filter(|command| !command.is_hide_set());
@@ -30,7 +41,7 @@ pub(crate) fn completions(args: &CompletionsArgs, cli: &Command, out: &mut Outpu
     clap_complete::generate(args.shell, &mut offered, cli.get_name(), &mut script);
     let script = String::from_utf8_lossy(&script);
     out.line(script.trim_end())?;
-    out.object(&json!({ "shell": args.shell.to_string(), "script": script }))?;
+    out.object(&ScriptView { shell: args.shell.to_string(), script: &script })?;
     Ok(Exit::SOUND)
 }
 
@@ -43,6 +54,6 @@ pub(crate) fn man(args: &ManArgs, cli: Command, out: &mut Output) -> Result<Exit
         },
     )?;
     out.line(format_args!("Wrote the man pages to {dir}."))?;
-    out.object(&json!({ "dir": dir.to_string() }))?;
+    out.object(&PagesView { dir: dir.to_string() })?;
     Ok(Exit::SOUND)
 }

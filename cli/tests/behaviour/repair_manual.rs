@@ -121,7 +121,7 @@ fn each_row_of_the_manual_has_a_test_or_says_that_it_was_not_tried() {
 
 #[test]
 fn each_way_has_a_row_in_the_manual() {
-    let (manual, source) = (read("docs/repair.md"), read("cli/src/verify/replace.rs"));
+    let (manual, source) = (read("docs/repair.md"), read("cli/src/commands/repair/replace.rs"));
     let ways = Vec::from_iter(source.split(" name: \"").skip(1).filter_map(|rest| rest.split('"').next()));
     assert!(ways.len() >= 6);
     for way in ways {

@@ -122,7 +122,7 @@ fn a_surviving_controller_is_restored_in_place_and_its_old_files_are_kept_until_
     let discarded = restore(&place, &["--discard-old"]).out;
     assert_eq!(discarded, format!("Deleted {kept}.\n"));
     assert!(!place.path(kept).exists());
-    assert!(restore(&place, &["--discard-old"]).out.contains("has no old files"));
+    assert!(restore(&place, &["--discard-old", "--yes"]).out.contains("has no old files"));
 }
 
 #[test]

@@ -84,7 +84,7 @@ fn each_step_of_a_plan_has_a_test_or_is_marked_as_not_tried() {
     let followed = followed("Follows the step `", "`.");
     assert!(!followed.is_empty());
     let mut steps = Vec::new();
-    for source in sources("cli/src/restore") {
+    for source in ["cli/src/commands/restore", "cli/src/commands/restore/steps"].map(sources).concat() {
         for (at, _) in source.match_indices("fn ") {
             let (before, function) = source.split_at(at);
             let signature = function.split_once('{').map_or(function, |(signature, _)| signature);

@@ -137,7 +137,7 @@ fn usage_errors_have_exit_status_2_and_missing_files_3() {
     for (args, code, text) in [
         (&["restore"][..], 2, "--config"),
         (&["restore", "-c", "F"], 2, "--from"),
-        (&["restore", "-c", "F", "--discard-old", "--yes"], 2, "--yes"),
+        (&["restore", "-c", "F", "--discard-old", "--from", "copy"], 2, "--from"),
         (&["restore", "-c", "empty.properties", "--from", "broker"], 2, "process.roles"),
         (&["restore", "-c", "nowhere", "--from", "broker"], 3, "nowhere"),
         (&["restore", "-c", "F", "--from", "nowhere"], 3, "--from nowhere"),

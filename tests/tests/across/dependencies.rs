@@ -156,7 +156,7 @@ fn the_documents_name_only_files_that_exist() {
         let text = std::fs::read_to_string(root.join(document)).expect("the document exists");
         let folders = [
             "backup/", "cli/", "codecs/", "engine/", "image/", "io/", "tests/", "benches/", "fuzz/", "docs/",
-            "release/", "deploy/", ".ci/",
+            "release/", "replica/", "deploy/", ".ci/",
         ];
         for name in text
             .split(['`', '(', ')', ' ', ',', ';', '\n'])

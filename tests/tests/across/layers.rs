@@ -1,30 +1,134 @@
-//! The layers of `engine/src`: a file imports only from its own folder and from folders below it, and never in a circle.
+//! The layers of each crate: a file imports only from its own layer and from those below it, and never in a circle.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// The modules of the crate, the lowest first. The empty name is `lib.rs`.
-const ORDER: &str = "values sync metrics contents files recover lane log snapshot control scram settings bootstrap node \
-                     format loader offline tools deprecated fuzzing loom_models ";
+/// The folder of each crate of the product, and its layers, the lowest first. A layer is a list of modules; `lib` is above all,
+/// unless it has a place.
+const LAYERS: [(&str, &[&str]); 7] = [
+    (
+        "codecs",
+        &[
+            "error varint crc encoding quoted text_lines names properties",
+            "uuid cursor tagged json features compress",
+            "control metadata index producer_snapshot epochs offsets_file partition_metadata meta_properties quorum",
+            "batch",
+        ],
+    ),
+    (
+        "io",
+        &[
+            "error access buf heap sync executor timer together refusal deprecated",
+            "registry lock file_system",
+            "disk rt atomic conformance",
+            "uring",
+            "system probe",
+            "thread_rt sim",
+        ],
+    ),
+    (
+        "image",
+        &[
+            "error group prefetch name_order tree tree_difference map",
+            "replica_codes partition entry page topics settings secrets security nodes incomplete",
+            "image difference event loss",
+            "new_topics new_settings topic_editor waiting_changes config_packer pack draft records",
+            "replay load write journal",
+        ],
+    ),
+    (
+        "engine",
+        &[
+            "values",
+            "sync",
+            "metrics",
+            "contents",
+            "files",
+            "recover",
+            "lane",
+            "log",
+            "snapshot",
+            "control",
+            "scram",
+            "settings",
+            "bootstrap",
+            "node",
+            "format",
+            "loader",
+            "offline",
+            "tools",
+            "deprecated",
+            "fuzzing",
+            "loom_models",
+        ],
+    ),
+    (
+        "replica",
+        &[
+            "wire",
+            "error changed",
+            "security config status directory",
+            "protocol net images earlier checksums",
+            "copy driver observer",
+            "revert",
+            "lib",
+            "golden oracle simulation",
+        ],
+    ),
+    (
+        "backup",
+        &[
+            "error hash progress schedule",
+            "keys name manifest line options source",
+            "origin continuation archive",
+            "store",
+            "writer retention read",
+        ],
+    ),
+    ("cli", &["base", "options", "views", "commands", "main"]),
+];
 const LOOSE_FILES_MAX: usize = 8;
 
 /// A path from the root of the crate, such as `["log", "append"]`.
 type Module = Vec<String>;
 
 #[test]
+fn each_crate_of_the_product_has_layers() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+
+    for entry in std::fs::read_dir(root).expect("the repository") {
+        let folder = entry.expect("an entry").path();
+        let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
+        if manifest.contains("[package]") && !manifest.contains("publish = false") {
+            assert!(
+                LAYERS.iter().any(|(name, _)| folder.ends_with(name)),
+                "give {} a row in LAYERS",
+                folder.display()
+            );
+        }
+    }
+}
+
+#[test]
 fn each_layer_imports_only_from_those_below_it() {
-    let layer = |module: &Module| {
-        let name = module.first().map_or("", String::as_str);
-        ORDER
-            .split(' ')
-            .position(|layer| layer == name)
-            .unwrap_or_else(|| panic!("give `{name}` a place in ORDER"))
-    };
     let mut upwards = Vec::new();
-    for (from, imported) in imports("engine") {
-        let above = imported.iter().filter(|to| layer(to) > layer(&from));
-        upwards.extend(above.map(|to| format!("{} imports crate::{}", from.join("::"), to.join("::"))));
+
+    for (folder, layers) in LAYERS {
+        let layer = |module: &Module| {
+            let name = module.first().map_or("lib", String::as_str);
+            let place = layers.iter().position(|layer| layer.split(' ').any(|known| known == name));
+            let place = place.or(module.is_empty().then_some(layers.len()));
+            place.unwrap_or_else(|| panic!("give `{name}` of {folder} a place in LAYERS"))
+        };
+
+        for (from, imported) in imports(folder) {
+            let own = layer(&from);
+            let above = imported.iter().filter(|to| layer(to) > own);
+            upwards.extend(
+                above.map(|to| format!("{folder}: {} imports crate::{}", from.join("::"), to.join("::"))),
+            );
+        }
     }
     assert!(upwards.is_empty(), "{upwards:#?}");
 }
@@ -32,32 +136,45 @@ fn each_layer_imports_only_from_those_below_it() {
 /// `restore` is in every build, and the others are not.
 #[test]
 fn no_tool_imports_another_one() {
-    for (from, imported) in imports("engine").iter().filter(|(from, _)| from.len() > 1 && from[0] == "tools")
-    {
-        let other = imported.iter().find(|to| to.len() > 1 && to[0] == "tools" && to[1] != from[1]);
-        assert_eq!(other, None, "{from:?}");
+    has_no_import_of_a_sibling("engine", "tools");
+}
+
+/// What two commands need goes below both.
+#[test]
+fn no_command_imports_another_one() {
+    has_no_import_of_a_sibling("cli", "commands");
+}
+
+fn has_no_import_of_a_sibling(folder: &str, parent: &str) {
+    let child = |module: &Module| module.get(1).filter(|_| module[0] == parent).cloned();
+
+    for (from, imported) in imports(folder) {
+        let Some(own) = child(&from) else { continue };
+        let sibling = imported.iter().find(|to| child(to).is_some_and(|other| other != own));
+        assert_eq!(sibling, None, "{from:?}");
     }
 }
 
 #[test]
 fn no_files_import_each_other_in_a_circle() {
-    ["engine", "replica"].into_iter().for_each(has_no_circle);
+    let circles: Vec<String> = LAYERS.iter().flat_map(|(folder, _)| circles(folder)).collect();
+    assert!(circles.is_empty(), "{circles:#?}");
 }
 
-fn has_no_circle(folder: &str) {
+fn circles(folder: &str) -> Vec<String> {
     let (imports, mut visited, mut circles) = (imports(folder), BTreeSet::new(), Vec::new());
     // Each entry is a chain of imports. The stack makes the search depth-first.
     let mut chains: Vec<Vec<&Module>> = imports.keys().map(|module| vec![module]).collect();
     while let Some(chain) = chains.pop() {
         let (last, before) = chain.split_last().expect("a chain has a file");
         if let Some(first) = before.iter().position(|module| module == last) {
-            circles
-                .push(chain[first..].iter().map(|module| module.join("::")).collect::<Vec<_>>().join(" -> "));
+            let files: Vec<String> = chain[first..].iter().map(|module| module.join("::")).collect();
+            circles.push(format!("{folder}: {}", files.join(" -> ")));
         } else if visited.insert(*last) {
             chains.extend(imports[*last].iter().map(|next| [&chain[..], &[next]].concat()));
         }
     }
-    assert!(circles.is_empty(), "{circles:#?}");
+    circles
 }
 
 #[test]
@@ -105,8 +222,17 @@ fn of_the_commands_only_dump_reads_batches() {
         ];
         let reader = reads.iter().find(|name| text.contains(**name));
         // The demo checks what it reads from its open log.
-        let is_allowed = ["dump", "commands/dump", "demo"].iter().any(|start| path.starts_with(start));
+        let is_allowed = ["commands/dump", "commands/demo"].iter().any(|start| path.starts_with(start));
         assert!(reader.is_none() || is_allowed, "{path} uses {reader:?}; kraftlog::offline has the reader");
+    }
+}
+
+#[test]
+fn no_command_reads_a_store_by_itself() {
+    for (module, text) in sources_of("cli") {
+        let reads = [".backups_at(", ".manifest(", ".compare_hash(", "unpack("];
+        let reader = reads.iter().find(|name| text.contains(**name));
+        assert_eq!(reader, None, "{module:?}; kraftlog_backup::Reader has the rules");
     }
 }
 
@@ -155,7 +281,7 @@ fn imports(folder: &str) -> BTreeMap<Module, BTreeSet<Module>> {
 
 /// Finds each `a::b`, as a path that begins at `base`. In the braces of `a::{b, c}`, a single name is a path, too.
 fn collect_paths(code: TokenStream, base: &Module, is_list: bool, paths: &mut Vec<Module>) {
-    let tokens: Vec<TokenTree> = code.into_iter().collect();
+    let tokens = only_imports(code);
     let is_colon =
         |at: usize| matches!(tokens.get(at), Some(TokenTree::Punct(sign)) if sign.as_char() == ':');
     let mut begun: Option<Module> = None;
@@ -186,4 +312,38 @@ fn collect_paths(code: TokenStream, base: &Module, is_list: bool, paths: &mut Ve
             (_, path) => paths.extend(path),
         }
     }
+}
+
+/// Leaves out what names a file without importing it: items for tests, `pub(in path)`, and `$crate::path`, which is an import of the file
+/// that uses the macro.
+fn only_imports(code: TokenStream) -> Vec<TokenTree> {
+    let is_sign =
+        |token: &TokenTree, wanted| matches!(token, TokenTree::Punct(sign) if sign.as_char() == wanted);
+    let is_for_tests =
+        |attribute: &str| attribute == "cfg (test)" || attribute.starts_with("cfg (all (test ,");
+    let ends_item = |token: &TokenTree| {
+        is_sign(token, ';')
+            || matches!(token, TokenTree::Group(block) if block.delimiter() == Delimiter::Brace)
+    };
+
+    let mut kept: Vec<TokenTree> = Vec::new();
+    let mut tokens = code.into_iter().peekable();
+    while let Some(token) = tokens.next() {
+        match &token {
+            TokenTree::Group(attribute) if is_for_tests(&attribute.stream().to_string()) => {
+                tokens.find(ends_item);
+            }
+            TokenTree::Group(scope) if scope.stream().to_string().starts_with("in ") => {}
+            TokenTree::Ident(name)
+                if name == "crate" && kept.last().is_some_and(|last| is_sign(last, '$')) =>
+            {
+                while tokens
+                    .next_if(|next| is_sign(next, ':') || matches!(next, TokenTree::Ident(_)))
+                    .is_some()
+                {}
+            }
+            _ => kept.push(token),
+        }
+    }
+    kept
 }

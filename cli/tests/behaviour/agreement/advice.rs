@@ -2,7 +2,8 @@
 
 use super::evidence::Evidence;
 use super::files::{Dir, META};
-use super::round::{COPY, NEW, NEW_CONFIG, NODE, Round, Said};
+use super::round::{COPY, NEW, NEW_CONFIG, NODE, Round};
+use super::said::Said;
 use super::statements::{LOSES_NOTHING, Report, Statements, blames_log, list};
 use super::steps::Step;
 use super::truth::{Role, has_static_voters};

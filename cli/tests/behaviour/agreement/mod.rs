@@ -55,6 +55,10 @@
 //! After exit code 0 with `--yes`, `verify --deep` says `sound`, `check-start` has no problem with a file of the log, and no batch is
 //! changed. A `restore` that has nothing to do may leave what a start corrects. `tests/start/rescued` starts Kafka on such results.
 //!
+//! # 5. Stores and archives
+//!
+//! `stores/` has rounds of its own, which damage backups and name several sources at once.
+//!
 //! # Environment
 //!
 //! | variable | meaning |
@@ -71,57 +75,34 @@ mod events;
 mod evidence;
 mod files;
 mod round;
+mod said;
+mod seeds;
 mod statements;
 mod steps;
+mod stores;
 mod truth;
 
 use crate::support::binary;
 use advice::Rescued;
 use round::{COPY, NODE, Round, Story};
+use seeds::Violations;
 use statements::{Report, Statements, has_warning};
-use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-const QUICK_SEEDS: Range<u64> = 0..40;
-const THREADS: usize = 2;
-const SEEDS_SHOWN_MAX: usize = 8;
 
 #[test]
 fn commands_agree_about_damage_and_their_advice_loses_no_record() {
-    let (seeds, binary) = (seeds(), binary());
-    let next = AtomicU64::new(seeds.start);
-    let work = || {
-        let mine = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        let mine = mine.take_while(|seed| seeds.contains(seed));
-        Vec::from_iter(mine.map(|seed| (seed, play(&binary, seed))))
-    };
-    let rounds: BTreeMap<_, _> = std::thread::scope(|scope| {
-        [(); THREADS]
-            .map(|()| scope.spawn(work))
-            .into_iter()
-            .flat_map(|thread| thread.join().unwrap())
-            .collect()
-    });
-    let mut broken = BTreeMap::<&str, Vec<u64>>::new();
-    for (seed, violations) in &rounds {
-        violations.keys().for_each(|rule| broken.entry(rule).or_default().push(*seed));
-    }
-    for (rule, seeds) in &broken {
-        let (first, shown) = (seeds[0], &seeds[..seeds.len().min(SEEDS_SHOWN_MAX)]);
-        println!("violated {rule}\n  in {} rounds, first {shown:?}", seeds.len());
-        println!(
-            "  SEEDS={first}: {}\n  kraftlog {}",
-            Story::of(first).events.join("; "),
-            rounds[&first][*rule]
-        );
-        if let Some(kept) = std::env::var_os("AGREEMENT_KEEP") {
-            keep(&binary, first, &Path::new(&kept).join(first.to_string()));
-        }
-    }
-    let failed = rounds.values().filter(|violations| !violations.is_empty()).count();
-    assert_eq!(failed, 0, "of the seeds {seeds:?}, {failed} violate {} rules", broken.len());
+    let binary = binary();
+
+    seeds::check(
+        seeds::wanted(),
+        |seed| play(&binary, seed),
+        |seed| {
+            if let Some(kept) = std::env::var_os("AGREEMENT_KEEP") {
+                keep(&binary, seed, &Path::new(&kept).join(seed.to_string()));
+            }
+            Story::of(seed).events
+        },
+    );
 }
 
 /// Otherwise a warning that a directory always gets could hide that a command misses its damage.
@@ -144,15 +125,8 @@ fn every_real_directory_is_sound_and_gets_no_warning() {
     }
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("SEEDS") else { return QUICK_SEEDS };
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is a number, or a range such as 0..100");
-    text.split_once("..")
-        .map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
-}
-
 /// Returns the first command that broke each rule.
-fn play(binary: &Path, seed: u64) -> BTreeMap<String, String> {
+fn play(binary: &Path, seed: u64) -> Violations {
     let (story, root) = (Story::of(seed), tempfile::tempdir().unwrap());
     let root = root.path().canonicalize().unwrap();
     let mut round = Round::new(binary, &story, &root);

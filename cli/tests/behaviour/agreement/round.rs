@@ -4,14 +4,13 @@ use super::dice::Dice;
 use super::events::Subject;
 use super::evidence::Evidence;
 use super::files::{Dir, remove};
+use super::said::Said;
+use super::seeds::Violations;
 use super::truth::{ORIGINS, Origin, Role};
-use crate::support::Ran;
 use kraftlog_tests::fixtures::PART_DIR;
-use serde_json::Value;
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// The directory of the node, a copy of its log, and the empty directory of a new controller.
 pub(super) const NODE: &str = "node";
@@ -71,22 +70,6 @@ impl Story {
     }
 }
 
-/// The output of a command.
-pub(super) struct Said {
-    pub(super) command: String,
-    pub(super) code: i32,
-    /// The first line of standard output, if it is JSON.
-    pub(super) json: Value,
-    pub(super) out: String,
-    pub(super) err: String,
-}
-
-impl Said {
-    pub(super) fn has(&self, text: &str) -> bool {
-        self.out.contains(text) || self.err.contains(text)
-    }
-}
-
 pub(super) struct Round<'a> {
     pub(super) binary: &'a Path,
     pub(super) story: &'a Story,
@@ -94,8 +77,7 @@ pub(super) struct Round<'a> {
     /// Of the node and the copy after the events.
     pub(super) own: Evidence,
     pub(super) other: Evidence,
-    /// The first command that broke each rule.
-    pub(super) violations: BTreeMap<String, String>,
+    pub(super) violations: Violations,
     pub(super) transcript: String,
 }
 
@@ -155,11 +137,8 @@ impl<'a> Round<'a> {
     }
 
     pub(super) fn run(&mut self, args: &[&str]) -> Said {
-        let mut command = Command::new(self.binary);
-        command.args(args).current_dir(self.root).env("KRAFTLOG_IO", "portable").stdin(Stdio::null());
-        let Ran { code, out, err } = command.output().unwrap().into();
-        let json = serde_json::from_str(out.lines().next().unwrap_or_default()).unwrap_or_default();
-        let said = Said { command: args.join(" ").replace(&self.path(""), ""), code, json, out, err };
+        let said = Said::of(Command::new(self.binary), self.root, args);
+        let code = said.code;
         self.transcript += &format!("$ kraftlog {}\n{}{}exit {code}\n\n", said.command, said.out, said.err);
         self.forbid(!(0..=5).contains(&code), &said, "0: a command crashes");
         said

@@ -1,6 +1,7 @@
 //! Properties 1 and 2: what the commands say about a directory that none of them has changed.
 
-use super::round::{COPY, NODE_CONFIG, Round, Said};
+use super::round::{COPY, NODE_CONFIG, Round};
+use super::said::Said;
 use kraftlog_tests::fixtures::PART_DIR;
 use serde_json::Value;
 

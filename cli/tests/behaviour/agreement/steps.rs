@@ -1,6 +1,7 @@
 //! The `repair` and `restore` commands in what a command has printed.
 
-use super::round::{COPY, NEW_CONFIG, NODE, NODE_CONFIG, Round, Said};
+use super::round::{COPY, NEW_CONFIG, NODE, NODE_CONFIG, Round};
+use super::said::Said;
 use super::truth::Role;
 use serde_json::Value;
 use std::collections::BTreeSet;

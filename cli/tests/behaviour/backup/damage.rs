@@ -79,3 +79,26 @@ fn an_archive_without_a_manifest_does_not_count_but_can_be_named() {
     place.write(&format!("{late}.json"), r#"{"format":2}"#);
     run(&place, "verify store", 1, "upgrade kraftlog");
 }
+
+/// An operator saw "Verdict: sound" for a corrupt store, because a second store was named.
+#[test]
+fn a_store_has_its_verdict_beside_other_names() {
+    let place = place();
+    place.unpack("single-node-4.4.0/two-runs", "first");
+    place.unpack("single-node-4.4.0/three-runs", "second");
+    let older = back_up(&place, "first --to one");
+    back_up(&place, "second --to one");
+    back_up(&place, "second --to two");
+    place.write(&older, "cut");
+
+    let ran = run(&place, "verify --deep one two", 1, &older);
+    assert!(ran.out.contains("agree from offset") && ran.out.ends_with("Verdict: corrupt\n"), "{}", ran.out);
+    run(&place, "verify one second", 0, "Not checked: the content of the older backups");
+    run(&place, "verify --deep one --at 1m", 0, "Not checked: the other backups of the store");
+
+    let json = run(&place, "verify --deep second one two --output json", 1, "").out;
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    let verdicts =
+        [&json, &json["stores"][0], &json["stores"][1], &json["directories"][1]].map(|part| &part["verdict"]);
+    assert_eq!(verdicts, ["corrupt", "corrupt", "sound", "sound"]);
+}

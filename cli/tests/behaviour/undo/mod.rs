@@ -6,6 +6,7 @@ mod records;
 mod revert;
 #[cfg(feature = "observe")]
 mod sentences;
+mod source;
 
 use crate::support::{Place, Ran};
 

@@ -1,0 +1,44 @@
+//! The step in which a broker starts without a format, and learns its cluster id (KIP-1262).
+
+use super::error::Result;
+use super::node;
+use super::report::Report;
+use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node};
+use serde_json::json;
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+
+/// `dir` does not exist yet. The demo has no network, so it gives the broker the answer that the controller would send.
+pub(super) fn learn_cluster_id(dir: &Path, cluster_id: &str, report: &mut Report<'_>) -> Result<()> {
+    let config = node::broker_config(dir)?;
+    let broker = Node::start_blocking(config.clone())?;
+    let id_at_start = broker.cluster_id().get();
+
+    // A reader that has the file open would see each write to it, but does not see a rename.
+    let path = dir.join("meta.properties");
+    let old_text = fs::read_to_string(&path)?;
+    let old_file = File::open(&path)?;
+
+    let answer = ControllerAnswer { controller: node::ADDRESS.to_owned(), cluster_id: cluster_id.to_owned() };
+    broker.learn_cluster_id_blocking(&LearnedClusterId::Answers(vec![answer]))?;
+    let is_swapped =
+        io::read_to_string(old_file)? == old_text && fs::read_to_string(&path)?.contains(cluster_id);
+
+    drop(broker);
+    let id_after_restart = Node::start_blocking(config)?.cluster_id().get();
+
+    report.step(
+        "identity",
+        format!(
+            "started a broker without a format; it learned the cluster id {cluster_id}, and stored it by an \
+             atomic swap of meta.properties"
+        ),
+        json!({ "clusterId": id_after_restart.as_deref() }),
+        &[
+            ("it had no cluster id at its start", id_at_start.is_none()),
+            ("a new file has replaced the old one, which was not changed", is_swapped),
+            ("it has the cluster id after a restart", id_after_restart.as_deref() == Some(cluster_id)),
+        ],
+    )
+}

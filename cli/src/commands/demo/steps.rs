@@ -1,0 +1,293 @@
+//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of two other nodes.
+//!
+//! Each step does one thing, checks the result, and reports it.
+
+use super::args::DemoArgs;
+use super::error::Result;
+use super::node::Formatted;
+use super::report::Report;
+use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
+use super::{identity, kill, large_cluster, node};
+use crate::base::clock::{latency, per_mille};
+use crate::base::output::say;
+use crate::base::temporary_dir::TemporaryDir;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use kraftlog::loader::Loader;
+use kraftlog::{Epoch, MetadataLog, SnapshotId, Voter};
+use kraftlog_io::rt::block_on;
+use kraftlog_io::{BackendChoice, Rt, ThreadRt};
+use serde_json::json;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The epoch of this process, of the child process that is killed, and of this process again.
+const EPOCHS: [Epoch; 3] = [Epoch(1), Epoch(2), Epoch(3)];
+
+struct Steps<'a, 'o> {
+    args: &'a DemoArgs,
+    dir: &'a Path,
+    machine: Arc<dyn Rt>,
+    report: &'a mut Report<'o>,
+}
+
+/// Runs all steps in `dir`. Failed checks are counted in the report.
+///
+/// # Errors
+/// If a step cannot be completed.
+pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Result<()> {
+    let (machine, _) = ThreadRt::open(dir, BackendChoice::Portable)?;
+    let mut steps = Steps { args, dir, machine, report };
+    let Formatted { voter, cluster_id, .. } = steps.format()?;
+    let log = steps.open()?;
+    steps.lead(&log, &voter)?;
+    let mut acks = steps.append(&log)?;
+    let snapshot = steps.freeze(&log, &acks)?;
+    acks.extend(steps.kill(log, &voter, &acks)?);
+    let log = steps.recover(&acks)?;
+    steps.load(&log, &voter, snapshot, &acks)?;
+    steps.close(log)?;
+
+    // The other nodes use the same disk. Their files are removed, because Kafka refuses a log directory with foreign folders.
+    let others = TemporaryDir::create_in(dir)?;
+    identity::learn_cluster_id(&others.path().join("broker"), &cluster_id, steps.report)?;
+
+    let large = others.path().join("controller");
+    let log = large_cluster::bootstrap(&large, &*steps.machine, steps.report)?;
+    large_cluster::load_checkpoint(log, &large, steps.report)
+}
+
+impl Steps<'_, '_> {
+    fn format(&mut self) -> Result<Formatted> {
+        let formatted = node::format(self.dir, Vec::new(), &*self.machine)?;
+        let voter = &formatted.voter;
+        self.report.step(
+            "format",
+            format!(
+                "formatted {} for controller 1, the only voter of cluster {}, with metadata.version {}",
+                self.dir.display(),
+                formatted.cluster_id,
+                formatted.metadata_version
+            ),
+            json!({ "clusterId": formatted.cluster_id, "directoryId": voter.directory_id.to_string() }),
+            &[("meta.properties exists", self.dir.join("meta.properties").is_file())],
+        )?;
+        Ok(formatted)
+    }
+
+    fn open(&mut self) -> Result<MetadataLog> {
+        let (log, report) = node::open(self.dir)?;
+        self.report.step(
+            "open",
+            format!("opened the metadata log with the {} back end", report.backend),
+            json!({ "backend": report.backend.backend, "reason": report.backend.reason }),
+            &[("the log is empty", log.end_offset().0 == 0)],
+        )?;
+        Ok(log)
+    }
+
+    fn lead(&mut self, log: &MetadataLog, voter: &Voter) -> Result<()> {
+        let epoch = EPOCHS[0];
+        node::lead(log, epoch, voter)?;
+        let message = node::bootstrap(log, epoch, self.dir)?;
+        self.report.step(
+            "lead",
+            format!(
+                "became leader of epoch {epoch} and wrote the leader change and the bootstrap records ({message})"
+            ),
+            json!({ "epoch": epoch.0, "endOffset": log.end_offset().0 }),
+            &[("both are durable", log.durable_end() == log.end_offset() && log.end_offset().0 > 1)],
+        )
+    }
+
+    fn append(&mut self, log: &MetadataLog) -> Result<Vec<Ack>> {
+        let done = append_all(self.args, log, EPOCHS[0])?;
+        let metrics = log.metrics();
+        let (groups, batches) = (metrics.groups_committed(), metrics.batches_appended());
+        let seconds = done.took.as_secs_f64();
+        let records = done.acks.len() as u64 * RECORDS_PER_APPEND;
+        let (median, slow) = (per_mille(&done.waits, 500), per_mille(&done.waits, 990));
+        self.report.step(
+            "append",
+            format!(
+                "{} tasks appended {records} records in {} batches in {seconds:.2} s: {:.0} records/s, {:.1} \
+                 batches per sync; latency of an append: {} (median), {} (99th percentile)",
+                self.args.tasks,
+                done.acks.len(),
+                records as f64 / seconds,
+                batches as f64 / groups.max(1) as f64,
+                latency(median),
+                latency(slow),
+            ),
+            json!({
+                "tasks": self.args.tasks,
+                "records": records,
+                "batches": done.acks.len(),
+                "seconds": seconds,
+                "syncs": groups,
+                "appendMedianMs": median.as_secs_f64() * 1e3,
+                "append99Ms": slow.as_secs_f64() * 1e3,
+            }),
+            &[
+                ("every append was acknowledged once, with its own offset", distinct(&done.acks)),
+                ("every acknowledged append is durable", below(&done.acks, log.durable_end().0)),
+            ],
+        )?;
+        Ok(done.acks)
+    }
+
+    fn freeze(&mut self, log: &MetadataLog, acks: &[Ack]) -> Result<SnapshotId> {
+        let begun = self.machine.monotonic();
+        let loader = Loader::start_without_node(log)?;
+        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
+        let frozen = block_on(loader.write_snapshot())?;
+        let took = self.machine.monotonic().saturating_sub(begun);
+        self.report.step(
+            "freeze",
+            format!(
+                "wrote a snapshot of {} topics and {} partitions at offset {}: {} bytes in {}",
+                topics,
+                partitions,
+                frozen.id.end_offset,
+                frozen.bytes,
+                latency(took)
+            ),
+            json!({ "id": frozen.id.to_string(), "bytes": frozen.bytes, "records": image.snapshot_records()?.count() }),
+            &[("it contains every topic that was appended", topics == acks.len())],
+        )?;
+        Ok(frozen.id)
+    }
+
+    fn kill(&mut self, log: MetadataLog, voter: &Voter, acks: &[Ack]) -> Result<Vec<Ack>> {
+        let clean = node::close(log)?;
+        let acks_before_kill = acks_before_kill(acks.len());
+        let killed = kill::run_and_kill(self.dir, EPOCHS[1], voter, self.args.tasks, acks_before_kill)?;
+        self.report.step(
+            "kill",
+            format!(
+                "closed the log; a child process opened it, became leader of epoch {}, and was killed with \
+                 SIGKILL during its appends, after {} acknowledgements",
+                EPOCHS[1],
+                killed.len()
+            ),
+            json!({ "acknowledged": killed.len(), "closedClean": clean }),
+            &[("the log was closed cleanly before", clean)],
+        )?;
+        Ok(killed)
+    }
+
+    fn recover(&mut self, acks: &[Ack]) -> Result<MetadataLog> {
+        let begun = self.machine.monotonic();
+        let (log, report) = node::open(self.dir)?;
+        let took = self.machine.monotonic().saturating_sub(begun);
+        let torn = report.torn_tail.as_ref().map_or(0, |tail| tail.bytes);
+        let missing = workload::missing(&log, acks)?;
+        self.report.step(
+            "recover",
+            format!(
+                "opened the log again in {}: {} of {} acknowledged appends are there with the same bytes; \
+                 truncated {torn} bytes (torn write), rewrote {} bytes",
+                latency(took),
+                acks.len() as u64 - missing,
+                acks.len(),
+                report.rewritten_bytes,
+            ),
+            json!({
+                "openMs": took.as_secs_f64() * 1e3,
+                "acknowledged": acks.len(),
+                "missing": missing,
+                "tornBytes": torn,
+                "rewrittenBytes": report.rewritten_bytes,
+                "endOffset": log.end_offset().0,
+            }),
+            &[
+                ("no acknowledged append is missing", missing == 0),
+                ("the last epoch is that of the child process", log.last_epoch() == EPOCHS[1]),
+            ],
+        )?;
+        Ok(log)
+    }
+
+    fn load(&mut self, log: &MetadataLog, voter: &Voter, snapshot: SnapshotId, acks: &[Ack]) -> Result<()> {
+        node::lead(log, EPOCHS[2], voter)?;
+        let begun = self.machine.monotonic();
+        let loader = Loader::start_without_node(log)?;
+        let image = block_on(loader.wait_for(log.high_watermark()))?;
+        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
+        let took = self.machine.monotonic().saturating_sub(begun);
+        self.report.step(
+            "load",
+            format!(
+                "became leader of epoch {} and loaded the snapshot and the log: {} topics, {} partitions in {}",
+                EPOCHS[2],
+                topics,
+                partitions,
+                latency(took)
+            ),
+            json!({ "topics": topics, "partitions": partitions, "ms": took.as_secs_f64() * 1e3 }),
+            &[
+                ("it started with the snapshot", loader.loaded_snapshot() == Some(snapshot)),
+                ("every acknowledged topic is there", topics >= acks.len()),
+                ("every topic has its eight partitions", partitions == topics * 8),
+            ],
+        )
+    }
+
+    fn close(&mut self, log: MetadataLog) -> Result<()> {
+        let end = log.end_offset();
+        node::close(log)?;
+        let (log, report) = node::open(self.dir)?;
+        self.report.step(
+            "close",
+            format!("closed the log and opened it once more; this read only {} batch(es)", report.batches),
+            json!({ "batchesRead": report.batches, "endOffset": log.end_offset().0 }),
+            &[("the log end offset is unchanged", log.end_offset() == end)],
+        )?;
+        node::close(log)?;
+        Ok(())
+    }
+}
+
+fn append_all(args: &DemoArgs, log: &MetadataLog, epoch: Epoch) -> Result<Appended> {
+    let appends = args.records.div_ceil(RECORDS_PER_APPEND);
+    let share = |task| appends / args.tasks + u64::from(task < appends % args.tasks);
+    let bar = progress_bar(appends * RECORDS_PER_APPEND);
+    // All tasks share one lock. It is cheap, but the progress bar is not: update it every 100 appends.
+    let pending = Mutex::new(0u64);
+    let done = workload::append(log, epoch, args.tasks, share, &|_| {
+        let mut pending = pending.lock().unwrap_or_else(PoisonError::into_inner);
+        *pending += 1;
+        if *pending == 100 {
+            *pending = 0;
+            bar.inc(100 * RECORDS_PER_APPEND);
+        }
+        true
+    });
+    bar.finish_and_clear();
+    done
+}
+
+/// A progress bar that is shown on a terminal only. It has no colours, so `NO_COLOR` changes nothing.
+fn progress_bar(len: u64) -> ProgressBar {
+    let bar = ProgressBar::with_draw_target(Some(len), ProgressDrawTarget::stderr());
+    match ProgressStyle::with_template("    appending {bar:40} {human_pos}/{human_len} records, {per_sec}") {
+        Ok(style) => bar.with_style(style),
+        Err(error) => {
+            say(format_args!("note: {error}"));
+            bar
+        }
+    }
+}
+
+/// Acknowledgements after which the child is killed: few enough to be quick, enough for many syncs.
+fn acks_before_kill(appended: usize) -> usize {
+    (appended / 5).clamp(100, 5_000)
+}
+
+fn distinct(acks: &[Ack]) -> bool {
+    acks.windows(2).all(|pair| matches!(pair, [a, b] if a.offset < b.offset))
+}
+
+fn below(acks: &[Ack], durable_end: i64) -> bool {
+    acks.last().is_some_and(|ack| ack.offset < durable_end)
+}

@@ -1,0 +1,86 @@
+//! The command line of `observe`, and the files that it names.
+
+use super::backup_args::ObserveBackupArgs;
+use crate::base::exit::{Exit, Failure};
+use crate::options::connection::{ConnectionArgs, usage};
+use crate::options::secrets::SecretArgs;
+use crate::options::threads::Threads;
+use clap::{Args, value_parser};
+use kraftlog::settings::Settings;
+use kraftlog::{LogConfig, NodeId};
+use kraftlog_replica::ObserverConfig;
+use std::path::PathBuf;
+
+const SHOW_SECRETS: &str = "With --print-changes: also print passwords and keys";
+
+#[derive(Args)]
+#[command(mut_arg("show_secrets", |arg| arg.requires("print_changes").help(SHOW_SECRETS)))]
+pub(crate) struct ObserveArgs {
+    /// The local directory of the copy. It is created with mode 0700.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
+    /// Exit when the copy has everything that is committed. Only then is the status 0.
+    #[arg(long)]
+    pub(crate) once: bool,
+    /// With --once: give up after this time.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300, requires = "once", value_parser = value_parser!(u32).range(1..))]
+    pub(crate) timeout: u32,
+    /// The expected cluster id. Default: that of the copy; a new copy asks a controller.
+    #[arg(long, short = 't', value_name = "ID", allow_hyphen_values = true)]
+    cluster_id: Option<String>,
+    /// The node id of a new copy. Default: a free one.
+    #[arg(long, value_name = "ID", value_parser = value_parser!(i32).range(0..))]
+    node_id: Option<i32>,
+    /// Print committed changes as `diff` does. A new copy begins with this when it has caught up.
+    #[arg(long)]
+    pub(crate) print_changes: bool,
+    /// With --print-changes: print each change as a sentence with its time and offset, as `history` does.
+    #[arg(long, requires = "print_changes")]
+    pub(crate) sentences: bool,
+    #[command(flatten)]
+    pub(crate) secrets: SecretArgs,
+    /// Serve /metrics for Prometheus and /ready over HTTP, for example on 127.0.0.1:9404.
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) status_listener: Option<String>,
+    /// Begin each message with its time, in UTC.
+    #[arg(long)]
+    pub(crate) timestamps: bool,
+    /// Print only problems, and the changes of --print-changes.
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
+    #[command(flatten)]
+    pub(crate) threads: Threads,
+    #[command(flatten)]
+    pub(crate) backup: ObserveBackupArgs,
+}
+
+impl ObserveArgs {
+    pub(crate) fn observer_config(&self) -> Result<ObserverConfig, Failure> {
+        if self.dir.to_string_lossy().contains("://") {
+            let sentence = format!(
+                "--dir {} is a URL, but the copy needs a directory of this machine; name one, and give the URL to --backup-to",
+                self.dir.display()
+            );
+            return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
+        }
+        let (connection, settings) = self.connection.read()?;
+        let mut config = ObserverConfig::new(&self.dir, connection);
+        config.log = log_config(&settings, &config.log)?;
+        config.log.load_threads = self.threads.limit;
+
+        config.cluster_id.clone_from(&self.cluster_id);
+        (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
+        Ok(config)
+    }
+}
+
+fn log_config(settings: &Settings, default: &LogConfig) -> Result<LogConfig, Failure> {
+    let properties = settings.resolve(LogConfig::KEYS.iter().copied()).map_err(|error| usage(&error))?;
+    let (mut log, _) = LogConfig::from_properties(&properties)
+        .map_err(|error| usage(&error).with(error.details(settings)))?;
+    log.segment_bytes_max = log.segment_bytes_max.min(default.segment_bytes_max);
+    log.tail_cache_bytes_max = default.tail_cache_bytes_max;
+    Ok(log)
+}

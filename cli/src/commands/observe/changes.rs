@@ -1,0 +1,119 @@
+//! Prints the changes of `--print-changes`, from where the last run has ended. What it cannot print, it names in a warning.
+
+use super::args::ObserveArgs;
+use super::event::Event;
+use super::printed::Printed;
+use super::reader;
+use super::span::{Span, Start};
+use super::span_lines;
+use crate::base::exit::Failure;
+use crate::base::output::Output;
+use crate::base::secrets::Secrets;
+use crate::options::selection::Selection;
+use crate::options::threads::Threads;
+use crate::views::sentences::narrator::Narrator;
+use kraftlog::Offset;
+use kraftlog::offline::{Point, state_at_with_threads};
+use kraftlog_image::Image;
+use kraftlog_io::{PortableDisk, Rt, rt};
+use kraftlog_replica::EARLIER_STATES;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// After a crash, the changes of about this time are printed again.
+const STORE_LINES_AFTER: Duration = Duration::from_secs(1);
+/// Most records change nothing, but the copy must still have the stored offset after a crash.
+const STORE_WITHOUT_LINES_AFTER: Duration = Duration::from_secs(60);
+
+pub(crate) struct Changes {
+    dir: PathBuf,
+    secrets: Secrets,
+    /// With `--sentences`.
+    narrator: Option<Narrator>,
+    threads: Threads,
+    clock: Arc<dyn Rt>,
+    /// What is printed and not stored yet, and whether that had any line.
+    unstored: Option<(Printed, bool)>,
+    stored_at: Duration,
+}
+
+impl Changes {
+    pub(crate) fn new(args: &ObserveArgs, clock: Arc<dyn Rt>) -> Changes {
+        let secrets = args.secrets.get();
+        let narrator = args.sentences.then(|| Narrator::new(Selection::default(), secrets));
+        Changes {
+            dir: args.dir.clone(),
+            secrets,
+            narrator,
+            threads: args.threads,
+            stored_at: clock.monotonic(),
+            clock,
+            unstored: None,
+        }
+    }
+
+    pub(super) fn print(&mut self, span: &Span, out: &mut Output) -> Result<(), Failure> {
+        let (first, before) = match &span.from {
+            Start::Image(image) => (image.provenance().end_offset, Some(image.clone())),
+            Start::Stored(printed) => (printed.end_offset, self.image_at(*printed)),
+        };
+        let last = span.to.provenance().end_offset - 1;
+        let is_merged = span.is_merged || matches!(span.from, Start::Stored(_));
+        let gap = match before {
+            None => Some("were not printed, and the copy no longer has the state before them"),
+            Some(_) => is_merged.then_some(
+                "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between",
+            ),
+        };
+        // The reader of a pipe has had time for the last lines.
+        self.store_if_due();
+        if let Some(gap) = gap {
+            let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
+            (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
+            warning.print(out)?;
+        }
+        let has_lines = match (before, &mut self.narrator) {
+            (None, _) => true,
+            (Some(before), Some(narrator)) => span_lines::sentences(&before, span, narrator, out)?,
+            (Some(before), None) => span_lines::differences(&before, span, self.secrets, out)?,
+        };
+        out.flush()?;
+        let has_lines = has_lines || self.unstored.is_some_and(|(_, had_lines)| had_lines);
+        self.unstored = Some((Printed::up_to(&span.to), has_lines));
+        self.store_if_due();
+        Ok(())
+    }
+
+    pub(super) fn finish(mut self) {
+        if reader::will_arrive() {
+            self.store();
+        }
+    }
+
+    fn store_if_due(&mut self) {
+        let Some((_, has_lines)) = self.unstored else { return };
+        let pause = if has_lines { STORE_LINES_AFTER } else { STORE_WITHOUT_LINES_AFTER };
+        if self.clock.monotonic() >= self.stored_at + pause && reader::has_arrived() {
+            self.store();
+        }
+    }
+
+    fn store(&mut self) {
+        // After a failure, the file has an older offset, which only repeats changes.
+        self.unstored.take_if(|(printed, _)| printed.write(&self.dir).is_ok());
+        self.stored_at = self.clock.monotonic();
+    }
+
+    /// A snapshot of the leader may have replaced the log. The observer has then saved the state before it.
+    fn image_at(&self, printed: Printed) -> Option<Image> {
+        let saved = self.dir.join(EARLIER_STATES).read_dir().into_iter().flatten().flatten();
+        let mut places = std::iter::once(self.dir.clone()).chain(saved.map(|entry| entry.path()));
+        places.find_map(|place| {
+            let (disk, point) = (PortableDisk::new(), Point::Offset(Offset(printed.end_offset - 1)));
+            let state =
+                rt::block_on(state_at_with_threads(&*disk, &place, point, self.threads.count(), &|_| {}));
+            state.ok().map(|state| state.image).filter(|image| Printed::up_to(image) == printed)
+        })
+    }
+}

@@ -1,0 +1,41 @@
+//! Ends an observer at a signal, also if nobody reads its output.
+
+use crate::base::exit::Exit;
+use crate::base::signals::is_ignored;
+use kraftlog_io::{Rt, rt};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+
+const LAST_MESSAGE_WAIT: Duration = Duration::from_secs(2);
+
+/// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
+pub(crate) fn at_signal() -> io::Result<watch::Sender<bool>> {
+    let wanted = [SIGINT, SIGTERM].into_iter().chain(Some(SIGHUP).filter(|signal| !is_ignored(*signal)));
+    let (mut signals, stop) = (Signals::new(wanted)?, watch::Sender::new(false));
+    let asked = stop.clone();
+    std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
+        for (earlier, signal) in signals.forever().enumerate() {
+            asked.send_replace(true);
+            // systemd may send SIGHUP directly after SIGTERM.
+            if earlier > 0 && signal != SIGHUP {
+                let _ = signal_hook::low_level::emulate_default_handler(signal);
+            }
+        }
+    })?;
+    Ok(stop)
+}
+
+/// Ends the process soon, also if its last message waits for a reader.
+pub(crate) fn exit_soon(exit: Exit, clock: Arc<dyn Rt>) {
+    let wait = move || {
+        rt::block_on(clock.sleep(LAST_MESSAGE_WAIT));
+        exit.now()
+    };
+    if std::thread::Builder::new().name("exit".to_owned()).spawn(wait).is_err() {
+        exit.now();
+    }
+}

@@ -1,0 +1,55 @@
+//! Why a repair does not begin.
+
+use super::replace::is_of_another;
+use kraftlog::verify::{Finding, Kind, NodeReport, Remedy, Verdict};
+
+/// `node` has the findings that would remain.
+pub(super) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
+    let mut reasons = Vec::new();
+    let is_of_another = is_of_another(node);
+    let findings = node.findings.iter().filter(|one| !is_of_another || one.remedy != Remedy::Identity);
+
+    for reason in findings.filter_map(refusal_reason) {
+        if !reasons.contains(&reason) {
+            reasons.push(reason);
+        }
+    }
+
+    if reasons.is_empty()
+        && node.findings.iter().any(|finding| matches!(finding.remedy, Remedy::Repair | Remedy::RepairLater))
+    {
+        reasons.push("the changes that a repair can make do not remove these findings");
+    }
+    reasons
+}
+
+/// `None` for a finding that alone would not prevent a repair.
+fn refusal_reason(finding: &Finding) -> Option<&'static str> {
+    Some(match (finding.remedy, finding.kind) {
+        (Remedy::Repair | Remedy::RepairLater | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
+        (Remedy::CopyOrLoss, _) => "a repair would erase the only sign that records may be missing",
+        (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
+        _ if finding.verdict == Verdict::Newer => "this release cannot judge what a newer one has written",
+        _ if finding.verdict == Verdict::Foreign => {
+            "the files may belong to another node, cluster, or program"
+        }
+        (_, Kind::QuorumStateInvalid) => {
+            "a repair never writes quorum-state, because it cannot know the vote"
+        }
+        (_, Kind::MisleadingName) => {
+            "a file with a misleading name may have records, so a repair does not move it"
+        }
+        (_, Kind::SnapshotInvalid | Kind::SnapshotContent | Kind::MissingSnapshot) => {
+            "a snapshot is unusable or missing, and nothing shows that the other files have its state"
+        }
+        (_, Kind::BootstrapInvalid) => "no other file has the bootstrap records",
+        (_, Kind::Interrupted) => "another command has not ended",
+        (_, Kind::LostRecords | Kind::SegmentGap) => {
+            "records that may be committed are missing, and a repair does not hide a loss"
+        }
+        (Remedy::Operator(_), _) => {
+            "files contradict each other, and a repair cannot know which one is right"
+        }
+        _ => "records that may be committed cannot be used, and a repair does not remove them",
+    })
+}

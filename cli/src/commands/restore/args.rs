@@ -1,0 +1,225 @@
+//! The options of `restore`, and the command that repeats them.
+
+use crate::base::quoting::{program, quote, quote_absolute};
+use crate::options::point::{self, Point};
+use crate::options::source::ReadArgs;
+use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
+use clap::{ArgGroup, Args};
+use kraftlog::restore::{FitChoices, QuorumKind, Rebuild, ReplicaChoice, RestoreInputs, RestoreSource};
+use kraftlog_codecs::uuid::Uuid;
+use std::path::{Path, PathBuf};
+
+const WITH_SURVEYS: &str = "With the surveys of the brokers";
+const AFTERWARDS: &str = "After a restore";
+
+#[derive(Args, Clone)]
+#[command(after_help = point::HELP)]
+#[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
+#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired"])
+    .multiple(true).conflicts_with_all(["join", "undo", "discard_old", "compare_ends"])))]
+pub(crate) struct RestoreArgs {
+    /// The server.properties file of the controller that becomes the first member of the restored quorum. With --join, that of the node
+    /// that joins.
+    #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf())]
+    pub(crate) config: PathBuf,
+    /// A copy: the log directory of a broker or controller, a saved __cluster_metadata-0, a backup, or a store. Or the output of `kraftlog
+    /// info DIR --output json` from another machine, which is only compared. Or a survey: the output of `kraftlog info -c FILE
+    /// --partitions --output json` on a stopped broker. Can be repeated.
+    #[arg(long, value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
+    pub(crate) from: Vec<PathBuf>,
+    /// Use this copy, although a newer one is known, or although it is not complete. The plan lists what is missing in it.
+    #[arg(long, value_name = "DIR", value_parser = ValueParser::path_buf())]
+    pub(crate) older_copy: Option<PathBuf>,
+    /// The cluster id, if no copy has a meta.properties.
+    #[arg(long, value_name = "ID")]
+    pub(crate) cluster_id: Option<String>,
+    /// The kind of the restored quorum. Without this option it is dynamic, unless the log shows a Kafka before 3.9.
+    #[arg(long, value_name = "KIND", value_parser = quorum_kind())]
+    pub(crate) quorum: Option<QuorumKind>,
+    /// Restore. Without this option, the plan is printed and nothing is changed. Only --discard-old acts without it.
+    #[arg(long)]
+    pub(crate) yes: bool,
+    /// Restore the state at this point of the copy. Newer topics are taken from the disks.
+    #[arg(long, value_name = "OFFSET|TIME", help_heading = WITH_SURVEYS)]
+    pub(crate) at: Option<Point>,
+    /// Restore without a copy. Topics return; configs, ACLs, users, and quotas do not.
+    #[arg(long, requires_all = ["from", "release_version"], conflicts_with_all = ["at", "older_copy"], help_heading = WITH_SURVEYS)]
+    pub(crate) rebuild: bool,
+    /// For --rebuild: the release whose features the cluster had, for example 4.0.
+    #[arg(long, value_name = "RELEASE", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    release_version: Option<String>,
+    /// For --rebuild: the level of a feature, for example group.version=1. Can be repeated.
+    #[arg(long, value_name = "FEATURE=LEVEL", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    feature: Vec<String>,
+    /// For --rebuild: add a SCRAM user, for example 'SCRAM-SHA-256=[name=alice,password=alice-secret]'. Can be repeated.
+    #[arg(long, value_name = "USER", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    pub(crate) add_scram: Vec<String>,
+    /// Continue without this broker: its disks are gone for good. Can be repeated.
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..), help_heading = WITH_SURVEYS)]
+    lost_broker: Vec<i32>,
+    /// Continue without the log directory that had this id. Can be repeated.
+    #[arg(long, value_name = "ID", value_parser = id, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
+    lost_directory: Vec<Uuid>,
+    /// Bring back this deleted topic, with the records that the disks still have. Can be repeated.
+    #[arg(long, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
+    undelete: Vec<String>,
+    /// Of several topics with one name, keep the one with this id. Can be repeated.
+    #[arg(long, value_name = "ID", value_parser = id, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
+    choose_topic: Vec<Uuid>,
+    /// Where the replicas of a partition contradict each other, this one leads. A broker alone decides for all such partitions that it
+    /// has. Can be repeated.
+    #[arg(long, value_name = "BROKER[:DIRECTORY]", value_parser = replica, help_heading = WITH_SURVEYS)]
+    choose_replica: Vec<ReplicaChoice>,
+    /// Decide by the ends of the replicas, although an earlier restore may have left other records in them.
+    #[arg(long, help_heading = WITH_SURVEYS)]
+    pub(super) accept_uncompared: bool,
+    /// Let no join copy the records that a follower has before the log start of its leader. Kafka removes them.
+    #[arg(long, help_heading = WITH_SURVEYS)]
+    drop_expired: bool,
+    /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
+    #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
+    join: bool,
+    /// Join, although the log of this node is newer than the copy that was restored. What is lost is listed.
+    #[arg(long, requires = "join", help_heading = AFTERWARDS)]
+    pub(crate) accept_loss: bool,
+    /// Take back the join of a broker that has not started since.
+    #[arg(long, requires = "join", help_heading = AFTERWARDS)]
+    undo: bool,
+    /// Compare the output of kafka-get-offsets.sh with the surveys of the restore. `-` is standard input.
+    #[arg(long, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
+    #[arg(conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes", "discard_old"])]
+    compare_ends: Option<PathBuf>,
+    /// Delete the old files that a restore has kept, at once: it needs no --yes. The node may be running.
+    #[arg(long, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join"], help_heading = AFTERWARDS)]
+    discard_old: bool,
+    #[command(flatten)]
+    pub(super) read: ReadArgs,
+}
+
+/// What the flags ask for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way<'a> {
+    /// A new log for this controller. The engine knows its ways to that log.
+    Restore,
+    /// This node takes its part of the restore of another one.
+    Join,
+    UndoJoin,
+    /// With the output of `kafka-get-offsets.sh`.
+    CompareEnds(&'a Path),
+    DiscardOld,
+}
+
+impl RestoreArgs {
+    pub(super) fn way(&self) -> Way<'_> {
+        match &self.compare_ends {
+            Some(input) => Way::CompareEnds(input),
+            None if self.discard_old => Way::DiscardOld,
+            None if self.undo => Way::UndoJoin,
+            None if self.join => Way::Join,
+            None => Way::Restore,
+        }
+    }
+
+    pub(super) fn inputs(&self) -> RestoreInputs {
+        let mut inputs = RestoreInputs::default();
+        inputs.from = self.from.clone();
+        inputs.older_copy = self.older_copy.clone();
+        inputs.source = self.source();
+        inputs
+    }
+
+    pub(crate) fn choices(&self) -> FitChoices {
+        let mut choices = FitChoices::default();
+        choices.lost_brokers.extend(&self.lost_broker);
+        choices.lost_directories.extend(&self.lost_directory);
+        choices.undelete.extend(self.undelete.iter().cloned());
+        choices.topics.extend(&self.choose_topic);
+        choices.replicas.clone_from(&self.choose_replica);
+        choices.accepts_uncompared = self.accept_uncompared;
+        choices.drops_expired = self.drop_expired;
+        choices
+    }
+
+    fn source(&self) -> RestoreSource {
+        let Some(release) = &self.release_version else {
+            return self.at.map_or(RestoreSource::Copy, |at| RestoreSource::At(at.into()));
+        };
+        let mut rebuild = Rebuild::new(release);
+        rebuild.features = self.feature.clone();
+        rebuild.scram = self.add_scram.clone();
+        RestoreSource::Rebuild(rebuild)
+    }
+
+    /// True if the operator knows that the restored state may be older than the logs of other nodes.
+    pub(crate) fn accepts_older_state(&self) -> bool {
+        self.older_copy.is_some() || self.at.is_some() || self.rebuild
+    }
+
+    /// This command without `--yes`, and with `more`. All paths are complete, so that it works in every directory. A variable stands for
+    /// each user with a password.
+    pub(crate) fn command(&self, is_json: bool, more: &[&str]) -> String {
+        let mut words = vec![program(), "restore".to_owned(), "-c".to_owned(), quote_absolute(&self.config)];
+        let mut add = |option: &str, values: Vec<String>| {
+            let separator = |value: &str| if value.starts_with('-') { '=' } else { ' ' };
+            words.extend(values.iter().map(|value| format!("{option}{}{value}", separator(value))));
+        };
+        let quoted = |texts: &[String]| texts.iter().map(|text| quote(text)).collect();
+        add("--from", self.from.iter().map(|path| quote_absolute(path)).collect());
+        add("--older-copy", self.older_copy.iter().map(|path| quote_absolute(path)).collect());
+        add("--cluster-id", quoted(self.cluster_id.as_slice()));
+        add("--quorum", self.quorum.iter().map(|kind| kind.name().to_owned()).collect());
+        add("--at", self.at.iter().map(|at| quote(&at.argument())).collect());
+        add("--rebuild --release-version", quoted(self.release_version.as_slice()));
+        add("--feature", quoted(&self.feature));
+        add(
+            "--add-scram",
+            (1..=self.add_scram.len()).map(|number| format!(r#""${{SCRAM_{number}:?}}""#)).collect(),
+        );
+        add("--lost-broker", self.lost_broker.iter().map(i32::to_string).collect());
+        add("--lost-directory", self.lost_directory.iter().map(Uuid::to_string).collect());
+        add("--undelete", quoted(&self.undelete));
+        add("--choose-topic", self.choose_topic.iter().map(Uuid::to_string).collect());
+        add(
+            "--choose-replica",
+            self.choose_replica
+                .iter()
+                .map(|one| quote(&replica_text(one.broker, one.name.as_deref())))
+                .collect(),
+        );
+        words.extend(self.read.words());
+        let flags = [
+            (self.accept_uncompared, "--accept-uncompared"),
+            (self.drop_expired, "--drop-expired"),
+            (self.join, "--join"),
+            (self.accept_loss, "--accept-loss"),
+            (self.undo, "--undo"),
+            (is_json, "--output json"),
+        ];
+        let flags = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag));
+        words.extend(flags.chain(more.iter().copied()).map(str::to_owned));
+        words.join(" ")
+    }
+}
+
+/// The value of `--choose-replica`.
+pub(super) fn replica_text(broker: i32, name: Option<&str>) -> String {
+    name.map_or(broker.to_string(), |name| format!("{broker}:{name}"))
+}
+
+fn replica(text: &str) -> Result<ReplicaChoice, &'static str> {
+    let (broker, name) =
+        text.split_once(':').map_or((text, None), |(broker, name)| (broker, Some(name.to_owned())));
+    Ok(ReplicaChoice::new(
+        broker.parse().map_err(|_| "write a broker id, or one with a directory, such as 11:orders-3")?,
+        name,
+    ))
+}
+
+fn id(text: &str) -> Result<Uuid, &'static str> {
+    text.parse().map_err(|_| "an id has 22 characters; take it from the message that asks for this option")
+}
+
+fn quorum_kind() -> impl TypedValueParser<Value = QuorumKind> {
+    PossibleValuesParser::new([QuorumKind::Dynamic, QuorumKind::Static].map(QuorumKind::name))
+        .map(|name| if name == QuorumKind::Static.name() { QuorumKind::Static } else { QuorumKind::Dynamic })
+}

@@ -1,0 +1,116 @@
+//! Why the fit refuses, with both sides of each doubt and the option that chooses one.
+
+use super::args::replica_text;
+use crate::base::quoting::quote;
+use crate::views::lists::nodes;
+use crate::views::lists::{count, list};
+use kraftlog::restore::{Doubt, ReplicaSide, TopicSide};
+use kraftlog_codecs::properties::java_date_utc;
+
+/// More would push the first ones off the screen.
+const DOUBTS_MAX: usize = 20;
+
+pub(super) const SURVEY: &str =
+    "kraftlog info -c server.properties --partitions --output json > broker-ID.json";
+
+/// The first surveys are in the folder `surveys`.
+const COMPARE: &str = "kraftlog info -c server.properties --partitions --output json --compare-with surveys/*.json > compared-ID.json";
+
+pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for doubt in doubts.iter().take(DOUBTS_MAX) {
+        lines.push(format!("{doubt}"));
+        lines.extend(sides(doubt).into_iter().map(|line| format!("  {line}")));
+    }
+    lines.extend(
+        (doubts.len() > DOUBTS_MAX).then(|| {
+            format!("and {} more; they are shown when these are decided", doubts.len() - DOUBTS_MAX)
+        }),
+    );
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
+        lines.push(format!(
+            "to survey a broker, stop it and run there: {SURVEY}; then add here: --from broker-ID.json"
+        ));
+    }
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::TwoTopics { .. } | Doubt::Diverged { .. })) {
+        lines.push("add the option of one side; the files of the other sides are kept, but the cluster does not use them".to_owned());
+    }
+    lines
+}
+
+fn sides(doubt: &Doubt) -> Vec<String> {
+    let at_risk = |partitions: &[String]| {
+        let known = if partitions.is_empty() { String::new() } else { format!("{}; and ", list(partitions)) };
+        format!("at risk: {known}every partition that it got after the copy was made")
+    };
+    match doubt {
+        Doubt::BrokerWithoutSurvey { broker, partitions } => {
+            vec![
+                at_risk(partitions),
+                format!("only if its disks are gone for good, add: --lost-broker {broker}"),
+            ]
+        }
+        Doubt::DirectoryWithoutSurvey { directory, partitions, .. } => vec![
+            at_risk(partitions),
+            format!(
+                "put it into log.dirs, and survey the broker again. Only if it is gone for good, add: --lost-directory {directory}"
+            ),
+        ],
+        Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
+        Doubt::NotCompared { brokers } => vec![
+            format!(
+                "copy one survey of each broker into a folder `surveys` on {}, and run there: {COMPARE}",
+                nodes("broker", brokers)
+            ),
+            "this reads all records. Then name each new file with --from, in the place of the survey of its broker".to_owned(),
+            "if you have done this, the folder had an old survey, or lacked one: put the newest file of each broker there, and repeat it".to_owned(),
+            "if the earlier restore had the newest metadata log, or if you accept that acknowledged records may be missing, keep the first surveys and add: --accept-uncompared".to_owned(),
+        ],
+        Doubt::Diverged { sides, are_overlaps_equal, .. } => {
+            let is_damaged = sides.iter().any(|side| side.replica.is_damaged());
+            let compared = are_overlaps_equal.filter(|_| !is_damaged).map(|are_equal| match are_equal {
+                true => "at the offsets that they share, all batches are equal; retention alone can cause the difference",
+                false => "at offsets that they share, they have different batches; in a compacted topic, compaction alone can cause this",
+            });
+            compared.map(str::to_owned).into_iter().chain(sides.iter().map(replica_side)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn topic_side(side: &TopicSide) -> String {
+    format!(
+        "--choose-topic {}   # {}, {} on {}, {}{}",
+        side.id,
+        count(side.records, "record"),
+        if side.is_in_use { "in use" } else { "set aside" },
+        nodes("broker", &side.brokers),
+        if side.is_in_copy { "in the copy" } else { "not in the copy" },
+        newest(side.last_batch_ms)
+    )
+}
+
+fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> String {
+    let committed = if replica.high_watermark < 0 {
+        "not known".to_owned()
+    } else {
+        format!("up to {}", replica.high_watermark)
+    };
+    let epochs = &replica.epochs[replica.epochs.len().saturating_sub(3)..];
+    let epochs =
+        Vec::from_iter(epochs.iter().map(|one| format!("{} from {}", one.epoch, one.offset))).join(", ");
+    let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
+    let damage =
+        if replica.is_damaged() { "DAMAGED, so that consumers and followers would stop; " } else { "" };
+    format!(
+        "--choose-replica {}   # {damage}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
+        quote(&replica_text(*broker, Some(name))),
+        replica.log_start,
+        replica.end,
+        newest(replica.last_batch_ms)
+    )
+}
+
+fn newest(time_ms: i64) -> String {
+    if time_ms < 0 { String::new() } else { format!(", last record of {}", java_date_utc(time_ms)) }
+}

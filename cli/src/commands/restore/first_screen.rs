@@ -1,0 +1,135 @@
+//! The first screen of a plan: what comes back, and what does not.
+
+use crate::views::lists::nodes;
+use crate::views::lists::{count, counted};
+use kraftlog::restore::{FitReport, FittedTopic, KeptReplica, RestorePlan};
+use kraftlog_codecs::names::PartitionDir;
+use kraftlog_image::Image;
+
+/// What the restored cluster has.
+pub(super) fn comes_back(plan: &RestorePlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    match (plan.fit(), plan.image()) {
+        (Some(fit), _) => lines.extend(of_disks(fit.report())),
+        (None, Some(image)) => {
+            let names = Vec::from_iter(image.topics().iter_by_name().map(|topic| topic.name()));
+            lines.push(format!(
+                "{} with {}.",
+                counted(&names, "topic"),
+                count(image.topics().partition_count(), "partition")
+            ));
+        }
+        (None, None) => lines.push("The topics and settings of the copy.".to_owned()),
+    }
+    lines.extend(plan.image().map(settings));
+    lines
+}
+
+/// What the disks show to be gone, or not in use.
+pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
+    let adopted = Vec::from_iter(
+        report.topics.iter().filter(|topic| topic.is_adopted && !topic.is_internal).map(|topic| &topic.name),
+    );
+    let describe = |kept: &KeptReplica| {
+        let amount = if kept.records > 0 {
+            count(kept.records, "record")
+        } else {
+            count(kept.invalid_bytes, "invalid byte")
+        };
+        format!("{amount} of {} on {}", short(&kept.name), kept.broker)
+    };
+    let kept = Vec::from_iter(report.kept.iter().filter(|kept| !kept.is_other_topic).map(describe));
+    let has_lost = !report.lost_brokers.is_empty() || !report.partitions_at_risk.is_empty();
+    let lost = if report.lost_brokers.is_empty() {
+        "the lost disk".to_owned()
+    } else {
+        nodes("the lost broker", &report.lost_brokers)
+    };
+    let or_moved = if has_lost { format!(", or moved to {lost}") } else { String::new() };
+    let committed = if report.committed_records_lost > 0 {
+        count(report.committed_records_lost, "ACKNOWLEDGED record")
+    } else {
+        "Records in a gap".to_owned()
+    };
+    let lines = [
+        about(&report.shortened_partitions, "partition", |which| format!("{committed} of {which}.")),
+        about(&report.chosen_partitions, "partition", |which| format!("What only the replicas have that you did not choose, of {which}. This can be ACKNOWLEDGED records.")),
+        has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
+        about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
+        about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
+        about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept. To get one back, add --undelete NAME, without --choose-topic.")),
+        about(&kept, "replica", |which| format!("Records and bytes that the leader may lack, in {which}. A copy is kept.")),
+        about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
+        (!report.brokers_with_moved_replicas.is_empty()).then(|| format!(
+            "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use a replica there, move it into the log directory of its stopped broker as NAME.00000000000000000000000000000001-stray, and survey again.",
+            nodes("broker", &report.brokers_with_moved_replicas)
+        )),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+/// What stops a join, or stops the cluster from working as before.
+pub(super) fn warnings(report: &FitReport) -> Vec<String> {
+    let lines = [
+        about(&report.partitions_below_min_isr, "partition", |which| {
+            format!(
+                "Too few brokers are left for min.insync.replicas of {which}. To read their newest records, format an empty broker with the id of a lost one, and start it without --join."
+            )
+        }),
+        about(&report.partitions_with_expired_records, "partition", |which| {
+            format!(
+                "In {which}, a follower has records that retention has probably removed from the leader. Its join copies them. If its disk has no room for that, restore with --drop-expired."
+            )
+        }),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+fn of_disks(report: &FitReport) -> Vec<String> {
+    let (internal, of_users): (Vec<&FittedTopic>, Vec<_>) =
+        report.topics.iter().partition(|topic| topic.is_internal);
+    let names = |topics: &[&FittedTopic]| Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
+    let partitions: usize = of_users.iter().map(|topic| topic.ends.len()).sum();
+    let records = of_users.iter().map(|topic| topic.records).fold(0, i64::saturating_add);
+    let adopted = Vec::from_iter(of_users.iter().filter(|topic| topic.is_adopted).map(|topic| &topic.name));
+    let found = [
+        about(&adopted, "new topic", str::to_owned),
+        about(&report.new_partitions, "new partition", str::to_owned),
+        about(&report.moved_partitions, "partition", |which| format!("{which} on other brokers")),
+        about(&report.revived_partitions, "set-aside partition", str::to_owned),
+    ];
+    let found = Vec::from_iter(found.into_iter().flatten());
+    let lines = [
+        Some(format!(
+            "{} with {} and up to {}.",
+            counted(&names(&of_users), "topic"),
+            count(partitions, "partition"),
+            count(records, "record")
+        )),
+        (!found.is_empty()).then(|| format!("Among them, from the disks: {}.", found.join(", "))),
+        (!internal.is_empty())
+            .then(|| format!("Group offsets and transactions, in {}.", names(&internal).join(", "))),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+fn settings(image: &Image) -> String {
+    let configs: usize = image.configs().values().map(|configs| configs.len()).sum();
+    let counts = [
+        count(configs, "config"),
+        count(image.scram_credentials().len(), "SCRAM user"),
+        count(image.acls().len(), "ACL"),
+        count(image.quotas().len(), "quota"),
+    ];
+    format!("{}.", counts.join(", "))
+}
+
+/// A sentence about these names, if there are any.
+fn about(names: &[impl AsRef<str>], what: &str, sentence: impl Fn(&str) -> String) -> Option<String> {
+    (!names.is_empty()).then(|| sentence(&counted(names, what)))
+}
+
+/// `orders-3` for `orders-3.<32 digits>-stray`.
+fn short(name: &str) -> String {
+    PartitionDir::parse(name).map_or_else(|| name.to_owned(), |name| name.to_string())
+}

@@ -1,0 +1,79 @@
+//! `restore`: brings back a lost quorum from a copy of the metadata log. The engine decides and writes.
+//!
+//! Without `--yes` it prints the plan and writes nothing, except for `--discard-old`.
+//!
+//! - `args`: the options, and the [`Way`] that they ask for; `usage`: the options that it lacks; `node`: what each way works with;
+//! - the ways: `controller`; `static_join` and `broker` for `--join`; `ends`; `discard`. `interrupted` comes before the first three;
+//! - `planning`: from the options to a plan or a refusal; `failure`: exit status and advice for each error; `doubts`: the refusals of the fit;
+//! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `loss`, `outlook` (the kind of quorum,
+//!   and what an old copy costs), `new_dir`, and `steps/`. `steps_left`: the steps for a log that is restored already;
+//! - `progress`: what happens while the engine writes; `owner`: gives new files to the user who runs Kafka.
+
+mod args;
+mod broker;
+mod controller;
+mod copies;
+mod discard;
+mod doubts;
+mod ends;
+mod failure;
+mod first_screen;
+mod interrupted;
+mod loss;
+mod new_dir;
+mod node;
+mod outlook;
+mod owner;
+mod planning;
+mod progress;
+mod report;
+mod static_join;
+mod steps;
+mod steps_left;
+mod usage;
+
+pub(crate) use args::RestoreArgs;
+pub(crate) use usage::usage_sentence;
+
+use crate::base::exit::{Exit, Failure};
+use crate::base::output::Output;
+use args::Way;
+use kraftlog::restore::BrokerJoin;
+use kraftlog_io::rt;
+use node::Node;
+use std::ops::ControlFlow;
+
+pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure> {
+    let node = Node::open(args)?;
+
+    match args.way() {
+        Way::Restore => after_interruption(&node, controller::restore, out),
+        Way::Join => after_interruption(&node, join, out),
+        Way::UndoJoin => broker::undo(&node, out),
+        Way::CompareEnds(input) => ends::compare(&node, input, out),
+        Way::DiscardOld => discard::discard(&node, out),
+    }
+}
+
+/// Takes a way that reads copies, unless an earlier run must be finished in its place.
+fn after_interruption(
+    node: &Node,
+    way: fn(&Node, &mut Output) -> Result<Exit, Failure>,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    match interrupted::finish(node, out)? {
+        ControlFlow::Break(exit) => Ok(exit),
+        ControlFlow::Continue(()) => way(&node.with_sources()?, out),
+    }
+}
+
+fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
+    let restored = node.args.from.first().expect("--join requires --from or --undo");
+    let suffices = rt::block_on(BrokerJoin::suffices(&*node.disk, &node.config, restored));
+
+    if suffices.map_err(|error| failure::failure(&error))? {
+        broker::join(node, out)
+    } else {
+        static_join::join(node, out)
+    }
+}

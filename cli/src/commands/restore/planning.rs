@@ -1,0 +1,142 @@
+//! From the options to the plan of the engine, or to a refusal with the command that can do better.
+
+use super::args::{RestoreArgs, Way};
+use super::copies::{BadCopy, Copies, KnownCopy};
+use super::failure::failure;
+use super::node::Node;
+use super::report::print_copies;
+use crate::base::clock::now_ms;
+use crate::base::exit::Failure;
+use crate::base::machine::host_name;
+use crate::base::output::Output;
+use crate::base::progress::with_bar;
+use crate::base::quoting::quote_absolute;
+use crate::views::report_file::warn_if_running;
+use kraftlog::restore::{RestoreError, RestorePlan, RestoreRequest};
+use kraftlog_io::rt;
+use serde::Serialize;
+use std::path::Path;
+
+pub(super) enum Planned {
+    Plan(Box<RestorePlan>),
+    /// The node has the result already. The sentence says so.
+    NotNeeded(String),
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct RefusedView<'a> {
+    restored: bool,
+    copies: &'a [KnownCopy],
+    unusable_copies: &'a [BadCopy],
+}
+
+/// Reads all copies, reports, and surveys.
+pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Copies), Failure> {
+    let args = &node.args;
+    let read =
+        rt::block_on(RestoreRequest::read(&*node.disk, node.config.clone(), &args.inputs(), host_name()));
+    let (mut request, files) = read.map_err(|error| failure(&error))?;
+    files.iter().for_each(warn_if_running);
+
+    request.quorum = args.quorum;
+    request.join = args.way() == Way::Join;
+    request.accept_loss = args.accept_loss;
+    request.cluster_id = args.cluster_id.clone();
+    request.choices = args.choices();
+
+    let copies = Copies::new(&request, files);
+    Ok((request, copies))
+}
+
+/// Before a refusal, it prints the copies.
+pub(super) fn plan(
+    node: &Node,
+    request: &RestoreRequest,
+    copies: &Copies,
+    out: &mut Output,
+) -> Result<Planned, Failure> {
+    let random = || node.rt.random();
+
+    match with_bar(|bar| rt::block_on(RestorePlan::make_with_progress(&*node.disk, request, random, bar))) {
+        Ok(plan) => Ok(Planned::Plan(Box::new(plan))),
+        Err(RestoreError::NotNeeded { node_id, dir }) => {
+            let is_static = request.own_copy().is_some_and(|own| own.kraft_version == 0);
+            let state = if is_static {
+                "already has the restored log"
+            } else {
+                "is already the only controller of the newest log"
+            };
+            Ok(Planned::NotNeeded(format!(
+                "Nothing to restore: node {node_id} {state}, in {}.",
+                dir.display()
+            )))
+        }
+        Err(error) => {
+            print_refused_copies(copies, out)?;
+            Err(refusal(&error, node.metadata_dir(), &node.args, out.is_json()))
+        }
+    }
+}
+
+fn print_refused_copies(copies: &Copies, out: &mut Output) -> Result<(), Failure> {
+    if !copies.good.is_empty() || !copies.bad.is_empty() {
+        print_copies(copies, None, now_ms(), out)?;
+    }
+
+    out.object(&RefusedView { restored: false, copies: &copies.good, unusable_copies: &copies.bad })?;
+    out.flush()
+}
+
+fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) -> Failure {
+    if let (RestoreError::NothingLeft { dir }, Some(at)) = (error, args.at) {
+        return Failure::usage(format_args!(
+            "{} has no metadata of a cluster at {at}; name a later point",
+            dir.display()
+        ));
+    }
+
+    let mut failure = failure(error);
+    if args.way() == Way::Restore && args.older_copy.is_none() {
+        for (what, dir) in offers(error, own, args) {
+            failure.details.push(format!("{what} {}:", dir.display()));
+            failure.details.push(args.command(is_json, &["--older-copy", &quote_absolute(dir)]));
+        }
+    }
+    failure
+}
+
+/// The copies that `--older-copy` can name after this error, each after the words that introduce it.
+fn offers<'a>(error: &'a RestoreError, own: &Path, args: &RestoreArgs) -> Vec<(&'static str, &'a Path)> {
+    match error {
+        RestoreError::UnusableCopy { next: Some(next), .. } => {
+            vec![("the newest good copy on this machine is", next)]
+        }
+        RestoreError::UnusableCopy { dir, .. } if dir == own || args.at.is_some() => {
+            vec![("if there is no better copy, see what is left before the damage in", dir)]
+        }
+        RestoreError::NewerElsewhere { here, .. } => {
+            vec![("to see what is missing in the newest copy on this machine, which is", here)]
+        }
+        RestoreError::Incomplete { dir, .. }
+        | RestoreError::LostElsewhere { dir, .. }
+        | RestoreError::Unsound { dir, lacks_records: true, .. } => {
+            vec![("if there is no better copy, see what is missing in", dir)]
+        }
+        RestoreError::RestoredFromOlder { other: Some(other), .. } => {
+            vec![("to keep them, stop the restored controller, and restore again from", other)]
+        }
+        RestoreError::AlreadyRestored { dir } if dir == own => {
+            vec![(
+                "only if no controller has started yet, and you give the new log to all of them again, you can correct the restore in",
+                dir,
+            )]
+        }
+        RestoreError::OtherHistory { here, other, own_topics, .. } => {
+            let mut both = Vec::from_iter([here].into_iter().chain(other).zip(own_topics.iter()));
+            both.sort_by_key(|(_, topics)| std::cmp::Reverse(topics.len()));
+            both.into_iter().map(|(dir, _)| ("to see the plan that keeps", dir.as_path())).collect()
+        }
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,454 @@
+//! The plan of a restore and its result, as text and as JSON.
+
+use super::args::RestoreArgs;
+use super::copies::{BadCopy, Copies, KnownCopy};
+use super::first_screen;
+use super::loss::{MissingView, missing_lines};
+use super::new_dir;
+use super::outlook::{self, COSTS_OF_AGE};
+use super::steps::Situation;
+use super::steps::Step;
+use super::steps::steps;
+use crate::base::clock::time_and_age;
+use crate::base::exit::Failure;
+use crate::base::output::Output;
+use crate::base::quoting::{program, quote_absolute};
+use crate::views::findings::{fact, first_ones};
+use crate::views::lists::list;
+use crate::views::lists::nodes;
+use kraftlog::offline::Kind;
+use kraftlog::restore::{Fit, FitReport, RestorePlan};
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// A leader writes records all the time, so a newer one than this means that it may still run.
+const RECENT_MS: i64 = 60_000;
+/// Columns of a line of text. Commands are never broken.
+const LINE_WIDTH: usize = 100;
+
+/// Everything that an operator must know.
+pub(crate) struct Report<'a> {
+    pub(crate) plan: &'a RestorePlan,
+    pub(crate) about: &'a Situation<'a>,
+    copies: &'a Copies,
+    args: &'a RestoreArgs,
+    steps: Vec<Step>,
+    /// The warning about a missing log directory, from the time of the plan.
+    new_dir: Option<String>,
+    now_ms: i64,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PlanView<'a> {
+    restored: bool,
+    copies: &'a [KnownCopy],
+    unusable_copies: &'a [BadCopy],
+    chosen: String,
+    missing: Option<MissingView<'a>>,
+    replayed: bool,
+    quorum: &'static str,
+    age_ms: Option<i64>,
+    costs_of_age: &'static [&'static str],
+    lost: Vec<String>,
+    warnings: Vec<String>,
+    cluster_id: &'a str,
+    node_id: i32,
+    directory_id: String,
+    address: &'a str,
+    metadata_directory: String,
+    in_place: bool,
+    epoch: i32,
+    next_producer_id: i64,
+    comes_back: Vec<String>,
+    fit: Option<&'a FitReport>,
+    survey_step: Option<Step>,
+    steps: Vec<&'a Step>,
+    later_steps: Vec<&'a Step>,
+    command: &'a str,
+}
+
+impl<'a> Report<'a> {
+    pub(crate) fn new(
+        plan: &'a RestorePlan,
+        copies: &'a Copies,
+        about: &'a Situation<'a>,
+        args: &'a RestoreArgs,
+        now_ms: i64,
+    ) -> Report<'a> {
+        Report { plan, about, copies, args, steps: steps(about), new_dir: new_dir::warning(plan), now_ms }
+    }
+
+    /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
+    fn survey_step(&self, is_json: bool) -> Option<Step> {
+        self.is_old().then(|| Step {
+            is_done_after_restore: true,
+            ..self.about.survey(&self.args.command(is_json, &[]))
+        })
+    }
+
+    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final.
+    pub(crate) fn print_choice(&self, is_final: bool, out: &mut Output) -> Result<(), Failure> {
+        match self.plan.fit() {
+            Some(fit) => self.print_fit(fit.report(), out)?,
+            None => self.print_copy(out)?,
+        }
+        let warnings = self.warnings();
+        if !is_final && !warnings.is_empty() {
+            print_section("Before you continue:", &warnings, out)?;
+        } else if let Some(warning) = &self.new_dir {
+            print_wrapped("Warning: ", warning, out)?;
+            out.line("")?;
+        }
+        Ok(())
+    }
+
+    fn print_fit(&self, fit: &FitReport, out: &mut Output) -> Result<(), Failure> {
+        let chosen = self.plan.chosen();
+        let time = chosen
+            .newest_record_ms
+            .map_or_else(String::new, |time| format!(", {}", time_and_age(time, self.now_ms)));
+        let source = if self.args.rebuild {
+            format!("no copy. Cluster {} is rebuilt from the disks.", self.plan.cluster_id())
+        } else {
+            format!("{}, up to offset {}{time}.", chosen.path.display(), chosen.end - 1)
+        };
+        print_wrapped("Chosen: ", &source, out)?;
+        print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
+        let lost = if fit.lost_brokers.is_empty() {
+            String::new()
+        } else {
+            format!(" Lost: {}.", nodes("broker", &fit.lost_brokers))
+        };
+        let uncompared = if fit.is_compared || self.args.accept_uncompared {
+            ""
+        } else {
+            " You also confirm that no producer wrote after an earlier restore without surveys. If one did, survey again, and add --compare-with and the files of all these surveys."
+        };
+        print_wrapped(
+            "Surveys: ",
+            &format!(
+                "{}.{lost} With --yes, you confirm that there is no other broker.{uncompared}",
+                nodes("broker", &fit.brokers)
+            ),
+            out,
+        )?;
+        out.line("")?;
+        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
+        print_section("Does not come back:", &self.lost(), out)?;
+        print_wrapped(
+            "Suspended: ",
+            "retention, compaction, and unclean elections, until you end that in a later step.",
+            out,
+        )?;
+        out.line("")
+    }
+
+    fn print_copy(&self, out: &mut Output) -> Result<(), Failure> {
+        print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
+        let chosen = self.plan.chosen();
+        // Without --older-copy, all of these are refused.
+        let is_wanted = self.plan.missing().is_some()
+            || self.newer_elsewhere().is_some()
+            || chosen.lost_end.is_some()
+            || self.plan.doubts().iter().any(|doubt| doubt.kind == Kind::LostRecords)
+            || !self.copies.bad.is_empty();
+        let why = if is_wanted { "as --older-copy says" } else { "the newest one" };
+        out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
+        print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
+        out.line("")?;
+        if self.is_old() {
+            print_wrapped(
+                "Warning: ",
+                "if the brokers worked after this copy was made, acknowledged records can be lost. Step 0, the survey, prevents that.",
+                out,
+            )?;
+            out.line("")?;
+        }
+        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
+        print_section("What may be lost:", &self.lost(), out)?;
+        if let Some(time) = chosen.newest_record_ms
+            && self.is_old()
+        {
+            out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
+            let head =
+                "If the controllers were lost at that time, this costs nothing. If they worked longer:";
+            print_section(head, &COSTS_OF_AGE.map(str::to_owned), out)?;
+        }
+        Ok(())
+    }
+
+    /// The time since the newest record of the chosen copy.
+    fn age_ms(&self) -> Option<i64> {
+        self.plan.chosen().newest_record_ms.map(|time| self.now_ms.saturating_sub(time))
+    }
+
+    /// True if the partitions on the brokers may have changed since the copy was made, and no surveys say how.
+    fn is_old(&self) -> bool {
+        let chosen = self.plan.chosen();
+        // If the clocks differ, the age is not known.
+        let is_recent = self.age_ms().is_some_and(|age| (0..RECENT_MS).contains(&age));
+        let all_are_compared = !chosen.brokers.is_empty()
+            && self.brokers_not_compared().is_empty()
+            && self.plan.doubts().is_empty();
+        let has_newer = self.plan.missing().is_some() || self.newer_elsewhere().is_some();
+        self.plan.fit().is_none() && (has_newer || !(is_recent || all_are_compared))
+    }
+
+    fn brokers_not_compared(&self) -> BTreeSet<i32> {
+        self.copies.not_compared(self.plan.chosen().brokers.keys().map(|broker| broker.0))
+    }
+
+    /// What the cluster forgets.
+    fn lost(&self) -> Vec<String> {
+        let Some(fit) = self.plan.fit() else { return self.lost_with_copy() };
+        let (chosen, mut lost) = (self.plan.chosen(), first_screen::left_behind(fit.report()));
+        if self.args.rebuild {
+            lost.push("All configs, ACLs, SCRAM users, quotas, and delegation tokens. With an authorizer, only super.users can work.".to_owned());
+        } else if self.args.at.is_some() {
+            let diff =
+                format!("{} diff {} --from {}", program(), quote_absolute(&chosen.path), chosen.end - 1);
+            lost.push(format!("Later changes of configs, users, ACLs, and quotas. To list them: {diff}"));
+        } else {
+            lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
+            let settings = self.plan.missing().filter(|missing| !missing.settings.is_empty());
+            let known = settings.map_or_else(String::new, |missing| {
+                format!(" {} has these: {}.", missing.newer.display(), list(&missing.settings))
+            });
+            lost.push(format!("Changes of configs, users, ACLs, and quotas since the copy was made.{known}"));
+        }
+        let better = if self.args.rebuild {
+            self.copies.good.first()
+        } else {
+            self.newer_elsewhere().filter(|_| self.args.at.is_none())
+        };
+        lost.extend(better.map(|copy| {
+            format!(
+                "The metadata log in {} may have newer configs, users, and ACLs. To keep them, restore from it.",
+                copy.name
+            )
+        }));
+        lost
+    }
+
+    fn lost_with_copy(&self) -> Vec<String> {
+        let chosen = self.plan.chosen();
+        let mut lost = Vec::new();
+        if let Some(missing) = self.plan.missing() {
+            lost.extend(missing_lines(missing));
+        }
+        if let Some(KnownCopy { name, report, .. }) = self.newer_elsewhere() {
+            lost.push(format!(
+                "Records that only the copy in {name} has; what they are is not known. It ends at offset {} in epoch {}, and the chosen copy at offset {} in epoch {}.",
+                report.end_offset, report.last_epoch, chosen.end, chosen.last_epoch
+            ));
+        }
+        if let Some(end) = chosen.lost_end {
+            lost.push(format!(
+                "The records from offset {} to {}: other files of this copy say that it had them. If it was copied from another place, compare the files there.",
+                chosen.end,
+                end.0 - 1
+            ));
+        }
+        lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
+        let newest = chosen.newest_record_ms.map_or_else(String::new, |time| {
+            format!(" The newest record here is from {}.", time_and_age(time, self.now_ms))
+        });
+        lost.push(format!(
+            "Changes of topics, users, configs, and ACLs that only the lost controllers had.{newest}"
+        ));
+        if let Some(offset) = chosen.open_transaction {
+            lost.push(format!(
+                "An unfinished change that begins at offset {offset}. Controllers would also undo it."
+            ));
+        }
+        if let Some(torn) = &chosen.torn {
+            lost.push(format!(
+                "An incomplete write at the end of {}, position {}: it was never complete on that node.",
+                torn.path.display(),
+                torn.position
+            ));
+        }
+        lost
+    }
+
+    /// The newest copy, if it is on another machine and newer than the chosen one.
+    fn newer_elsewhere(&self) -> Option<&KnownCopy> {
+        let chosen = self.plan.chosen();
+        let is_newer = |copy: &&KnownCopy| copy.report.position() > (chosen.last_epoch, chosen.end);
+        self.copies.good.first().filter(|copy| !copy.is_here).filter(is_newer)
+    }
+
+    /// What can make the restore worse than it must be.
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let id = self.plan.voter().id;
+        let old = self.about.old_controllers();
+        let chosen = self.plan.chosen();
+        if !old.is_empty() {
+            let all = old.len() + 1;
+            warnings.push(format!(
+                "If {} of the {all} controllers can still be started, start them instead: then nothing is lost.",
+                all / 2 + 1
+            ));
+        }
+        if self.age_ms().is_some_and(|age| age < RECENT_MS) {
+            warnings.push(
+                "The newest record is less than a minute old, so a controller may still lead. Do not skip step 1."
+                    .to_owned(),
+            );
+        }
+        warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
+        let brokers = self.brokers_not_compared();
+        if !brokers.is_empty() && self.plan.fit().is_none() {
+            warnings.push(format!(
+                "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
+                nodes("broker", &brokers)
+            ));
+        }
+        let controllers = self.copies.not_compared(old.keys().copied());
+        if !controllers.is_empty() {
+            warnings.push(format!(
+                "If the disk of {} can still be read, compare it, too: a controller often has the newest log.",
+                nodes("controller", &controllers)
+            ));
+        }
+        if !self.plan.is_replayed() {
+            warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
+        }
+        if self.plan.is_host_guessed() {
+            warnings.push(format!(
+                "The controller listener has no host name. Other nodes will use {}: check that they can connect to it, or set advertised.listeners.",
+                self.about.address
+            ));
+        }
+        let was_controller = chosen.controllers.keys().any(|known| known.0 == id)
+            || chosen.voters.iter().flat_map(|set| &set.voters).any(|voter| voter.id == id)
+            || self.about.config.static_voters().iter().any(|voter| voter.id.0 == id);
+        if !old.is_empty() && !was_controller {
+            warnings.push(format!(
+                "Node {id} was not a controller of this cluster. Better use the node.id and the address of {}: brokers find it there without a restart, and no old registration stays.",
+                nodes("controller", old.keys())
+            ));
+        }
+        warnings.extend(self.new_dir.clone());
+        warnings
+    }
+
+    /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.
+    fn leader_warning(&self, is_done: bool) -> String {
+        let stop = if is_done {
+            format!("do not start node {}", self.plan.voter().id)
+        } else {
+            "do not restore".to_owned()
+        };
+        format!(
+            "kraftlog cannot see whether a controller still leads this cluster. If one does, {stop}: there would be two leaders. One leads if this command prints a LeaderId:"
+        )
+    }
+
+    /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
+    pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
+        print_steps(self.survey_step(false).as_slice(), is_done, out)?;
+        print_steps(&self.steps, is_done, out)?;
+        print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
+        out.line(format_args!("         {}", self.about.leader_command()))?;
+        out.line("")
+    }
+
+    /// The complete report for programs.
+    pub(super) fn view(&self, is_done: bool) -> PlanView<'_> {
+        let plan = self.plan;
+        let mut warnings = self.warnings();
+        warnings.push(format!("{} {}", self.leader_warning(is_done), self.about.leader_command()));
+        let (later_steps, steps) = self.steps.iter().partition(|step| step.is_later);
+
+        PlanView {
+            restored: is_done,
+            copies: &self.copies.good,
+            unusable_copies: &self.copies.bad,
+            chosen: plan.chosen().path.display().to_string(),
+            missing: plan.missing().map(MissingView::of),
+            replayed: plan.is_replayed(),
+            quorum: plan.quorum().name(),
+            age_ms: self.age_ms(),
+            costs_of_age: if self.is_old() { &COSTS_OF_AGE } else { &[] },
+            lost: self.lost(),
+            warnings,
+            cluster_id: plan.cluster_id(),
+            node_id: plan.voter().id,
+            directory_id: plan.voter().directory_id.to_string(),
+            address: &self.about.address,
+            metadata_directory: plan.metadata_dir().display().to_string(),
+            in_place: plan.is_in_place(),
+            epoch: plan.epoch().0,
+            next_producer_id: plan.next_producer_id(),
+            comes_back: first_screen::comes_back(plan),
+            fit: plan.fit().map(Fit::report),
+            survey_step: self.survey_step(true),
+            steps,
+            later_steps,
+            command: &self.about.command,
+        }
+    }
+}
+
+/// Prints the table of all copies.
+pub(crate) fn print_copies(
+    copies: &Copies,
+    plan: Option<&RestorePlan>,
+    now_ms: i64,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    out.line("Copies of the metadata log, newest first:")?;
+    for line in copies.lines(plan.map(|plan| plan.chosen().path.as_path()), now_ms) {
+        out.line(format_args!("  {line}"))?;
+    }
+    out.line("")
+}
+
+/// Prints a heading, each text as an item in lines that fit into a terminal, and an empty line.
+fn print_section(head: &str, items: &[String], out: &mut Output) -> Result<(), Failure> {
+    out.line(head)?;
+    items.iter().try_for_each(|item| print_wrapped("  - ", item, out))?;
+    out.line("")
+}
+
+/// Prints a text in lines that fit into a terminal. The first one begins with `head`, the others with as many spaces.
+fn print_wrapped(head: &str, text: &str, out: &mut Output) -> Result<(), Failure> {
+    let mut line = head.to_owned();
+    let mut is_first_word = true;
+    for word in text.split(' ') {
+        if !is_first_word && line.chars().count() + 1 + word.chars().count() > LINE_WIDTH {
+            out.line(&line)?;
+            line = " ".repeat(head.len());
+        } else if !is_first_word {
+            line.push(' ');
+        }
+        line.push_str(word);
+        is_first_word = false;
+    }
+    out.line(&line)
+}
+
+/// Prints the steps after the restore if it is done. Otherwise it prints all, but only the titles of those that can wait.
+pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Result<(), Failure> {
+    for step in steps.iter().filter(|step| if is_done { !step.is_done_after_restore } else { !step.is_later })
+    {
+        out.line(format_args!("{}. {}", step.number, step.title))?;
+        for sentence in &step.text {
+            print_wrapped("   ", sentence, out)?;
+        }
+        for command in &step.commands {
+            out.line(format_args!("       {command}"))?;
+        }
+        out.line("")?;
+    }
+    let later =
+        Vec::from_iter(steps.iter().filter(|step| step.is_later && !is_done).map(|step| step.title.clone()));
+    if later.is_empty() {
+        Ok(())
+    } else {
+        print_section("When the cluster works (the restore prints these steps in full):", &later, out)
+    }
+}

@@ -1,0 +1,105 @@
+//! The steps that belong to surveys: the one that asks for them, and those of a restore that has them.
+
+use super::join::{FOLDER, SET_CONFIG};
+use super::situation::Situation;
+use super::step::{Step, step};
+use crate::base::quoting::{program, quote_absolute, quote_path};
+use crate::views::lists::nodes;
+use kraftlog::restore::{FitSummary, SETTINGS_SCRIPT};
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
+
+impl Situation<'_> {
+    /// `own` is the command that has printed this plan.
+    pub(crate) fn survey(&self, own: &str) -> Step {
+        step(
+            "Survey the brokers, if the cluster may have changed since this copy was made.".to_owned(),
+            &[
+                "Only then does the restore keep every record that their disks have. Without surveys, brokers can remove acknowledged records, also those that a stopped broker still has of a deleted topic.",
+                "If no controller leads (step 1), stop all brokers, and keep them from restarting. Run the first two commands on each, and bring the files here. The third one, with a --from for each file, prints a new plan.",
+            ],
+            vec![
+                format!("ID=ITS_NODE_ID {SET_CONFIG}"),
+                format!(r#"{} info -c "$CONFIG" --partitions --output json > "broker-$ID.json""#, program()),
+                format!(r#"{own} --from "broker-$ID.json""#),
+            ],
+        )
+    }
+
+    pub(crate) fn join_brokers(&self, fit: &FitSummary) -> Option<Step> {
+        let own = self.config.node_id().0;
+        let others = Vec::from_iter(fit.brokers.iter().map(|broker| broker.id).filter(|id| *id != own));
+        let accept = if self.accepts_loss && self.is_static { " --accept-loss" } else { "" };
+        (!others.is_empty()).then(|| {
+            step(
+                format!(
+                    "Join {}. Start no broker before it has joined: it could lose records.",
+                    nodes("broker", &others)
+                ),
+                &[&format!("Copy the folder {FOLDER} to each machine, and run there, as root or as the user of Kafka:")],
+                vec![
+                    SET_CONFIG.to_owned(),
+                    format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept} --yes"#, program()),
+                ],
+            )
+        })
+    }
+
+    pub(crate) fn start_joined_brokers(&self, fit: &FitSummary) -> Option<Step> {
+        let runs = |id: &i32| *id == self.config.node_id().0 || self.joining_voters().contains(id);
+        let stopped = Vec::from_iter(fit.brokers.iter().map(|broker| broker.id).filter(|id| !runs(id)));
+        let lost = format!(
+            "Never start {} on old disks: that would remove records.",
+            nodes("the lost broker", &fit.lost_brokers)
+        );
+        (!stopped.is_empty()).then(|| {
+            step(
+                format!("Start {}, in any order.", nodes("broker", &stopped)),
+                &[if fit.lost_brokers.is_empty() { "" } else { &lost }],
+                vec![SET_CONFIG.to_owned(), r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned()],
+            )
+        })
+    }
+
+    pub(crate) fn compare_ends(&self) -> Step {
+        step(
+            "Compare the ends of all partitions with the surveys, when the brokers have run for a minute."
+                .to_owned(),
+            &["Run this on this machine. If clients need a password or TLS, add --command-config FILE."],
+            vec![format!(
+                "kafka-get-offsets.sh {} | {} restore -c {} --compare-ends -",
+                self.broker_option(),
+                program(),
+                quote_path(&self.config_path)
+            )],
+        )
+    }
+
+    pub(crate) fn end_suspension(&self) -> Step {
+        let script =
+            quote_absolute(&self.config.metadata_dir().join(METADATA_PARTITION_DIR).join(SETTINGS_SCRIPT));
+        step(
+            "End the suspension of retention and compaction. Until then, the disks fill.".to_owned(),
+            &[
+                "Read the script first. It has one line for each topic, with the settings of the copy. If one was changed later, correct the line: an old retention removes records for good.",
+                "Topics that the copy did not have keep all records until you add their settings.",
+            ],
+            vec![format!("sh {script} {}", self.broker_option())],
+        )
+    }
+
+    /// In a dynamic quorum, the other nodes with both roles have joined as brokers.
+    pub(crate) fn add_combined_nodes(&self) -> Option<Step> {
+        let combined = self.joined_controllers();
+        (!self.is_static && !combined.is_empty()).then(|| {
+            step(
+                format!("Make {} voters again, one after the other.", nodes("node", &combined)),
+                &["Run this on the machine of each. Wait until its Status is Follower, and stop no node before all have it."],
+                vec![
+                    SET_CONFIG.to_owned(),
+                    format!(r#"kafka-metadata-quorum.sh --command-config "$CONFIG" {} add-controller"#, self.quorum_option()),
+                    format!("{} describe --replication", self.quorum_tool()),
+                ],
+            )
+        })
+    }
+}

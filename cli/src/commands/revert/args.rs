@@ -1,0 +1,223 @@
+//! The command line of `revert`, and the commands that it prints.
+
+use crate::base::exit::{Exit, Failure};
+use crate::base::quoting::{absolute, option, program, quote_printable};
+use crate::options::connection::ConnectionArgs;
+use crate::options::point::{self, Point};
+use crate::options::secrets::SecretArgs;
+use crate::options::selection::{About, Kind, Selection};
+use crate::options::source::ReadArgs;
+use crate::options::threads::Threads;
+use crate::options::wildcards::Pattern;
+use crate::views::sentences::words::Name;
+use clap::{Args, value_parser};
+use kraftlog_image::{ConfigResource, Image};
+use kraftlog_replica::revert::{Destination, Risks, Subject};
+use std::path::{Path, PathBuf};
+
+const RISKS: &str = "Changes that need their own option";
+const KINDS: &str = "Only these kinds, separated by commas: topic, config, topic-config, group-config, client-metrics, acl, quota";
+const TIMEOUT_SECONDS: u32 = 120;
+
+#[derive(Args)]
+#[command(after_help = point::HELP, mut_arg("kind", |arg| arg.hide_possible_values(true).help(KINDS)))]
+pub(crate) struct RevertArgs {
+    /// What has the earlier state: a log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
+    pub(crate) source: PathBuf,
+    /// The earlier state: the offset before the first wrong change in `history`, or a time before it. Default: the end of SOURCE.
+    #[arg(long, value_name = "OFFSET|TIME")]
+    pub(crate) at: Option<Point>,
+    /// Apply the plan.
+    #[arg(long)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
+    /// The cluster may have another id than SOURCE. Replicas are placed anew.
+    #[arg(long, conflicts_with = "broker_config")]
+    pub(crate) other_cluster: bool,
+    /// The expected id of the cluster. Default: that of SOURCE; with --other-cluster, a controller is asked.
+    #[arg(long, short = 't', value_name = "ID", allow_hyphen_values = true)]
+    pub(crate) cluster_id: Option<String>,
+    /// With --yes, a copy of the state before the revert is kept in a new folder of this directory.
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    pub(crate) keep_in: PathBuf,
+    /// Give up after this time without any progress.
+    #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT_SECONDS, value_parser = value_parser!(u32).range(1..))]
+    pub(crate) timeout: u32,
+    #[command(flatten)]
+    pub(crate) secrets: SecretArgs,
+    #[command(flatten)]
+    pub(crate) threads: Threads,
+    #[command(flatten)]
+    pub(crate) read: ReadArgs,
+    /// Remove configs and quotas that are newer.
+    #[arg(long, help_heading = RISKS)]
+    remove_configs: bool,
+    /// Remove ACLs that are newer.
+    #[arg(long, help_heading = RISKS)]
+    remove_acls: bool,
+    /// Change configs so that brokers may delete records, as with a shorter retention.
+    #[arg(long, help_heading = RISKS)]
+    allow_record_loss: bool,
+    #[command(flatten)]
+    selection: Selection,
+    /// All topics, configs, ACLs, and quotas, but no configs of brokers.
+    #[arg(long, conflicts_with_all = ["topic", "principal", "group", "kind"])]
+    all: bool,
+    /// The config of brokers with this name. A controller does not validate it. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    broker_config: Vec<String>,
+}
+
+impl RevertArgs {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        use Kind::{Broker, Controller, Feature, Leader, ProducerId, Token};
+        let is_only_history =
+            |kind: &&Kind| matches!(kind, Broker | Controller | Feature | Leader | ProducerId | Token);
+        let sentence = if let Some(kind) = self.selection.kind.iter().find(is_only_history) {
+            format!(
+                "changes of the kind {} cannot be reverted; choose from topic, config, acl, and quota",
+                kind.name()
+            )
+        } else if !self.has_selection() && self.broker_config.is_empty() {
+            "say what to revert: --topic NAME, --principal NAME, --group NAME, --kind KIND, --broker-config NAME, or --all".to_owned()
+        } else {
+            return Ok(());
+        };
+        Err(Failure::new(Exit::USAGE, "UsageError", sentence))
+    }
+
+    pub(crate) fn selects(&self, subject: Subject<'_>) -> bool {
+        match (subject, about(subject)) {
+            (Subject::Config(_, name), Some((Kind::BrokerConfig, _))) => {
+                self.broker_config.iter().any(|named| named == name)
+            }
+            (_, about) => {
+                self.has_selection() && about.is_some_and(|(kind, about)| self.selection.has(kind, about))
+            }
+        }
+    }
+
+    /// True for what `history` shows with this selection, and a revert leaves alone: configs of brokers, and ACLs that reach further.
+    pub(crate) fn comes_near(&self, subject: Subject<'_>) -> bool {
+        let about = if let Subject::Acl(acl) = subject {
+            Some((Kind::Acl, About::ReachOf(acl)))
+        } else {
+            about(subject)
+        };
+        self.has_selection()
+            && !self.selects(subject)
+            && about.is_some_and(|(kind, about)| self.selection.has(kind, about))
+    }
+
+    /// One sentence for each selected name that the state does not have. It may be mistyped.
+    pub(crate) fn unknown_names(&self, earlier: &Image) -> Vec<String> {
+        let is_unknown =
+            |pattern: &&Pattern| !earlier.topics().iter().any(|topic| pattern.matches(topic.name()));
+        let topics = self.selection.topic.iter().filter(is_unknown).map(|pattern| {
+        format!("That state has no topic {}. Check the name; if it was deleted by then, name an earlier point.", Name(pattern.as_str()))
+    });
+        let of_brokers = Vec::from_iter(
+            earlier.configs().iter().filter(|(resource, _)| resource.resource_type == ConfigResource::BROKER),
+        );
+        let configs = self
+            .broker_config
+            .iter()
+            .filter(|name| of_brokers.iter().all(|(_, configs)| configs.get(name.as_str()).is_none()));
+        topics
+            .chain(configs.map(|name| format!("That state has no config {} of brokers.", Name(name))))
+            .collect()
+    }
+
+    pub(crate) fn accepted(&self) -> Risks {
+        let mut risks = Risks::default();
+        risks.removes_config = self.remove_configs;
+        risks.removes_acl = self.remove_acls;
+        risks.deletes_records = self.allow_record_loss;
+        risks
+    }
+
+    pub(crate) fn destination(&self) -> Destination<'_> {
+        match self.cluster_id.as_deref() {
+            id if self.other_cluster => Destination::OtherCluster(id),
+            Some(id) => Destination::SameClusterWithId(id),
+            None => Destination::SameCluster,
+        }
+    }
+
+    /// The command that applies the plan of this one. It names an offset, because an age would move.
+    pub(crate) fn apply_command(&self, earlier: &Image) -> String {
+        let other_cluster = self.other_cluster.then(|| "--other-cluster".to_owned());
+        let cluster_id = self.cluster_id.as_deref().map(|id| option("cluster-id", id));
+        let more = other_cluster.into_iter().chain(cluster_id).chain(self.read.words());
+        self.command(&self.source, earlier, self.accepted(), more)
+    }
+
+    /// The command that leads back to the state `before` in `kept`.
+    pub(crate) fn undo_command(&self, kept: &Path, before: &Image, risks: Risks) -> String {
+        self.command(kept, before, risks, std::iter::empty())
+    }
+
+    fn command(
+        &self,
+        source: &Path,
+        state: &Image,
+        risks: Risks,
+        more: impl Iterator<Item = String>,
+    ) -> String {
+        let path = |path: &Path| absolute(path).to_string_lossy().into_owned();
+        let mut words = vec![program(), "revert".to_owned(), quote_printable(&path(source))];
+        // A snapshot whose name has no offset has only one state.
+        words.extend(
+            Some(state.provenance().end_offset - 1).filter(|at| *at >= 0).map(|at| format!("--at {at}")),
+        );
+        let Selection { topic, principal, group, kind } = &self.selection;
+        for (name, patterns) in [("topic", topic), ("principal", principal), ("group", group)] {
+            words.extend(patterns.iter().map(|pattern| option(name, pattern.as_str())));
+        }
+        words.extend(kind.iter().map(|kind| option("kind", &kind.name())));
+        words.extend(self.all.then(|| "--all".to_owned()));
+        words.extend(self.broker_config.iter().map(|name| option("broker-config", name)));
+        words.extend(more.chain(self.connection.words()));
+        words.extend((self.keep_in != Path::new(".")).then(|| option("keep-in", &path(&self.keep_in))));
+        words.extend((self.timeout != TIMEOUT_SECONDS).then(|| format!("--timeout {}", self.timeout)));
+        words.extend(options(risks).chain(["--yes"]).map(str::to_owned));
+        words.join(" ")
+    }
+
+    fn has_selection(&self) -> bool {
+        let Selection { topic, principal, group, kind } = &self.selection;
+        self.all || topic.len() + principal.len() + group.len() + kind.len() > 0
+    }
+}
+
+/// The options that accept these risks.
+fn options(risks: Risks) -> impl Iterator<Item = &'static str> {
+    marks(risks).map(|(_, option)| option)
+}
+
+/// Those of them that were not given.
+pub(super) fn missing_options(risks: Risks, accepted: Risks) -> impl Iterator<Item = &'static str> {
+    options(risks).filter(move |option| options(accepted).all(|given| given != *option))
+}
+
+/// What each of these risks is, and its option.
+pub(super) fn marks(risks: Risks) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let all = [
+        (risks.removes_config, ("removes a newer value", "--remove-configs")),
+        (risks.removes_acl, ("removes a newer ACL", "--remove-acls")),
+        (risks.deletes_records, ("MAY DELETE RECORDS", "--allow-record-loss")),
+    ];
+    all.into_iter().filter_map(|(is_there, mark)| is_there.then_some(mark))
+}
+
+fn about(subject: Subject<'_>) -> Option<(Kind, About<'_>)> {
+    Some(match subject {
+        Subject::Topic(name) => (Kind::Topic, About::Topic(name)),
+        Subject::Config(resource, _) => About::config(resource),
+        Subject::Quota(entity) => (Kind::Quota, About::quota(entity)),
+        Subject::Acl(acl) => (Kind::Acl, About::Acl(acl)),
+        Subject::ScramUser(user) => (Kind::User, About::User(&user.name)),
+        _ => return None,
+    })
+}

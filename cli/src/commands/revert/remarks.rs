@@ -1,0 +1,139 @@
+//! What a revert does not bring back, and what it leaves as it is.
+
+use crate::base::exit::Failure;
+use crate::base::output::Output;
+use crate::views::sentences::words::{self, Count, Name, Resource};
+use crate::views::state::names::{MECHANISMS, word};
+use kraftlog_image::{Change, ScramUser};
+use kraftlog_replica::revert::{Alteration, Plan, Remark};
+use serde_json::json;
+
+/// JSON has all names.
+const NAMES_MAX: usize = 10;
+
+/// Each has a name for JSON, the words before its names, and the lines after them.
+struct Section(&'static str, &'static str, &'static [&'static str]);
+
+const DELETED: Section = Section(
+    "deletedTopics",
+    "The records and the group offsets of deleted topics",
+    &[
+        "Such a topic returns empty. It gets a new id, which saved directories do not have.",
+        "A broker keeps its *-delete directories for only 60 seconds. If they still exist, copy them now.",
+        "With them, `kraftlog restore --undelete NAME` brings the records back. Do that instead of this revert: see docs/undo.md.",
+    ],
+);
+const NOT_COPIED: Section = Section(
+    "emptyTopics",
+    "The records and the group offsets of topics",
+    &["Such a topic begins empty, with a new id."],
+);
+const REPLACED: Section = Section(
+    "replacedTopics",
+    "The records and the group offsets of topics that were deleted and created again",
+    &[
+        "The changes below go to the newer topic with that name. It keeps its records.",
+        "The *-delete directories of the old one last only 60 seconds. With them, `kraftlog restore --undelete NAME` brings it back: see docs/undo.md.",
+    ],
+);
+const PASSWORDS: Section =
+    Section("passwords", "The SCRAM passwords of", &["Set them again with kafka-configs.sh."]);
+const LOST: [&Section; 4] = [&DELETED, &NOT_COPIED, &REPLACED, &PASSWORDS];
+
+const NEWER_TOPICS: Section = Section("newerTopics", "Newer topics, with their configs", &[]);
+const NEWER_PARTITIONS: Section = Section("newerPartitions", "Newer partitions of", &[]);
+const NEWER_USERS: Section = Section("newerUsers", "Newer SCRAM users", &[]);
+const MOVED: Section =
+    Section("movedReplicas", "The replicas of", &["kafka-reassign-partitions.sh changes them."]);
+const INTERNAL: Section = Section("internalTopics", "Kafka's own topics, which the brokers create", &[]);
+const UNUSABLE: Section =
+    Section("unusableConfigs", "Configs of Kafka 3.x, or with the ids of other brokers", &[]);
+const BROKER_CONFIGS: Section = Section(
+    "brokerConfigs",
+    "Configs of brokers",
+    &["A controller does not validate them. To revert one, add --broker-config NAME."],
+);
+const WIDER_ACLS: Section = Section(
+    "widerAcls",
+    "ACLs that also apply to other names",
+    &["To revert one, select it by its own name or prefix. The name * is written as '\\*'."],
+);
+const STAYING: [&Section; 8] = [
+    &NEWER_TOPICS,
+    &NEWER_PARTITIONS,
+    &NEWER_USERS,
+    &MOVED,
+    &INTERNAL,
+    &UNUSABLE,
+    &BROKER_CONFIGS,
+    &WIDER_ACLS,
+];
+
+/// `near` has the items that are not selected, and that the user may expect.
+pub(crate) fn print(
+    plan: &Plan,
+    near: &Plan,
+    is_other_cluster: bool,
+    out: &mut Output,
+) -> Result<(), Failure> {
+    let remarks = plan.remarks.iter().filter_map(|remark| of_remark(remark, is_other_cluster));
+    let all = Vec::from_iter(remarks.chain(near.items.iter().filter_map(|item| of_near(&item.alteration))));
+    for (kind, heading, sections) in
+        [("lost", "What cannot return:", &LOST[..]), ("stays", "What stays as it is:", &STAYING)]
+    {
+        let mut heading = Some(heading);
+        for Section(what, text, advice) in sections {
+            let names = Vec::from_iter(
+                all.iter().filter(|(section, _)| section.0 == *what).map(|(_, name)| name.as_str()),
+            );
+            if names.is_empty() {
+                continue;
+            }
+            let (shown, rest) = names.split_at(names.len().min(NAMES_MAX));
+            let rest = if rest.is_empty() { String::new() } else { format!("; and {} more", rest.len()) };
+            heading.take().map_or(Ok(()), |heading| out.line(heading))?;
+            out.line(format_args!("  {text}: {}{rest}", shown.join("; ")))?;
+            advice.iter().try_for_each(|line| out.line(format_args!("    {line}")))?;
+            out.object(
+                &json!({ "kind": kind, "what": what, "text": text, "names": names, "advice": advice }),
+            )?;
+        }
+        if heading.is_none() {
+            out.line("")?;
+        }
+    }
+    Ok(())
+}
+
+fn of_remark(remark: &Remark, is_other_cluster: bool) -> Option<(&'static Section, String)> {
+    let user = |user: &ScramUser| format!("{} ({})", Name(&user.name), word(MECHANISMS, user.mechanism));
+    let (section, topic) = match remark {
+        Remark::DeletedTopic(name) => (if is_other_cluster { &NOT_COPIED } else { &DELETED }, name),
+        Remark::ReplacedTopic(name) => (&REPLACED, name),
+        Remark::NewerTopic(name) => (&NEWER_TOPICS, name),
+        Remark::NewerPartitions(name) => (&NEWER_PARTITIONS, name),
+        Remark::MovedReplicas(name) => return Some((&MOVED, format!("{} (moved)", Name(name)))),
+        Remark::ReplicationFactor(name, Change { before: Some(now), after: Some(earlier) }) => {
+            return Some((&MOVED, format!("{} (has {}, had {earlier})", Name(name), Count(*now, "replica"))));
+        }
+        Remark::InternalTopic(name) => (&INTERNAL, name),
+        Remark::ScramCredential(name) => return Some((&PASSWORDS, user(name))),
+        Remark::NewerScramCredential(name) => return Some((&NEWER_USERS, user(name))),
+        Remark::UnusableConfig(resource, name) => {
+            return Some((&UNUSABLE, format!("{} of {}", Name(name), Resource(resource))));
+        }
+        _ => return None,
+    };
+    Some((section, Name(topic).to_string()))
+}
+
+fn of_near(alteration: &Alteration) -> Option<(&'static Section, String)> {
+    match alteration {
+        Alteration::Config { resource, name, .. } => {
+            Some((&BROKER_CONFIGS, format!("{} of {}", Name(name), Resource(resource))))
+        }
+        Alteration::CreateAcl(acl) => Some((&WIDER_ACLS, format!("{} (removed)", words::acl(acl)))),
+        Alteration::DeleteAcl(acl) => Some((&WIDER_ACLS, format!("{} (newer)", words::acl(acl)))),
+        _ => None,
+    }
+}

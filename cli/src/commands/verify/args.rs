@@ -1,0 +1,44 @@
+//! The command line of `verify`.
+
+use crate::options::point::duration;
+use crate::options::source::PickArgs;
+use crate::options::threads::Threads;
+use clap::Args;
+use kraftlog::verify::VerifyOptions;
+use std::path::PathBuf;
+use std::time::Duration;
+
+#[derive(Args)]
+pub(crate) struct VerifyArgs {
+    /// A log directory, its __cluster_metadata-0, a copy, a backup, or a store. The logs of several are compared.
+    #[arg(value_name = "DIR", required_unless_present = "config")]
+    pub(crate) dirs: Vec<PathBuf>,
+    /// The server.properties file of a node: verify all its log directories.
+    #[arg(long, short, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
+    /// Also replay the log, and compare each snapshot with the result. Of a store, check all backups.
+    #[arg(long)]
+    deep: bool,
+    /// Read beside a running node. Files that grow or vanish are no findings.
+    #[arg(long)]
+    pub(super) live: bool,
+    /// It is a finding if the newest record is older than this, for example 2h.
+    #[arg(long, value_name = "AGE", value_parser = duration)]
+    #[cfg_attr(feature = "backup", arg(conflicts_with = "at"))]
+    pub(super) max_age: Option<Duration>,
+    #[command(flatten)]
+    threads: Threads,
+    #[command(flatten)]
+    pub(super) pick: PickArgs,
+}
+
+impl VerifyArgs {
+    pub(super) fn options(&self) -> VerifyOptions {
+        let mut options = VerifyOptions::default();
+        options.deep = self.deep;
+        options.live = self.live;
+        options.two_threads = true;
+        options.deep_threads = Some(self.threads.count());
+        options
+    }
+}

@@ -1,0 +1,38 @@
+//! Stands for `check` in a build without the feature `backup`.
+
+use super::args::VerifyArgs;
+use super::logs::Logs;
+use crate::base::exit::{Exit, Failure};
+use crate::base::machine::machine;
+use crate::base::output::Output;
+use crate::base::progress::with_bar;
+use crate::options::source::Purpose;
+use crate::views::directory_failure::of_verify;
+use kraftlog::offline::Age;
+use kraftlog::restore::LogCopy;
+use kraftlog::verify::{Target, Verdict, verify};
+use kraftlog_io::{PortableDisk, rt};
+
+pub(super) fn run(args: &VerifyArgs, mut targets: Vec<Target>, out: &mut Output) -> Result<Exit, Failure> {
+    targets.extend(args.pick.open(&args.dirs, Purpose::Show)?.paths().into_iter().map(Target::dir));
+
+    let disk = &*PortableDisk::new();
+    let machine = machine()?;
+    let options = args.options();
+    let report =
+        with_bar(|bar| rt::block_on(verify(disk, &*machine, &targets, options, bar))).map_err(of_verify)?;
+
+    let age = |path| Some(rt::block_on(LogCopy::age(disk, path, args.max_age?, machine.now())));
+    let ages: Vec<Age> = report.nodes.iter().filter_map(|node| age(&node.path)).collect();
+
+    let is_sound = report.verdict() == Verdict::Sound && ages.iter().all(|age| !age.is_too_old);
+    let exit = if is_sound { Exit::SOUND } else { Exit::FINDINGS };
+    exit.after(print(&Logs { report: &report, ages: &ages, is_replayed: options.deep }, args.live, out))
+}
+
+fn print(logs: &Logs<'_>, is_live: bool, out: &mut Output) -> Result<(), Failure> {
+    logs.print(is_live, out)?;
+    out.line(format_args!("Verdict: {}", logs.verdict()))?;
+    out.object(&logs.view(logs.verdict()))?;
+    out.flush()
+}

@@ -1,0 +1,166 @@
+//! The lines of each store, their problems, and the next steps.
+
+use super::logs::why_too_old;
+use crate::base::exit::{Failure, chain};
+use crate::base::output::Output;
+use crate::options::source::lines::summary;
+use crate::views::findings::{fact, first_ones, line as print_line};
+use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict};
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// Text shows this many problems of a line. JSON has all.
+const SHOWN_MAX: usize = 20;
+
+#[derive(Serialize)]
+pub(super) struct StoreView<'a> {
+    verdict: String,
+    deep: bool,
+    store: String,
+    lines: Vec<LineView<'a>>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LineView<'a> {
+    path: String,
+    verdict: String,
+    cluster: Option<&'a str>,
+    backups: usize,
+    newest: Option<String>,
+    start_offset: Option<i64>,
+    end_offset: Option<i64>,
+    last_epoch: Option<i32>,
+    newest_record_ms: Option<i64>,
+    replayed: usize,
+    only_hashed: usize,
+    unfinished: &'a [String],
+    problems: Vec<ProblemView>,
+}
+
+#[derive(Serialize)]
+struct ProblemView {
+    verdict: String,
+    text: String,
+}
+
+impl<'a> StoreView<'a> {
+    pub(super) fn of(store: &'a StoreReport) -> StoreView<'a> {
+        StoreView {
+            verdict: store.verdict().to_string(),
+            deep: store.is_deep,
+            store: store.location.to_string(),
+            lines: store.lines.iter().map(|report| LineView::of(&store.location, report)).collect(),
+        }
+    }
+}
+
+impl<'a> LineView<'a> {
+    fn of(location: &Location, report: &'a LineReport) -> LineView<'a> {
+        let line = &report.line;
+        let newest = line.backups.last();
+
+        LineView {
+            path: location.name_of(&line.name),
+            verdict: report.verdict().to_string(),
+            cluster: newest.map(|one| one.cluster.as_str()),
+            backups: line.backups.len(),
+            newest: newest.map(|one| location.name_of(&line.key(one))),
+            start_offset: report.summary.as_ref().map(|summary| summary.start.0),
+            end_offset: newest.map(|one| one.end.0),
+            last_epoch: newest.map(|one| one.epoch.0),
+            newest_record_ms: newest.map(|one| one.time_s * 1000),
+            replayed: report.replayed,
+            only_hashed: report.only_hashed,
+            unfinished: &line.unfinished,
+            problems: report.problems.iter().flat_map(ProblemView::all).collect(),
+        }
+    }
+}
+
+impl ProblemView {
+    /// One for each finding.
+    fn all(problem: &Problem) -> impl Iterator<Item = ProblemView> {
+        let texts = match problem {
+            Problem::Findings(findings) => first_ones(findings.iter().map(fact)),
+            Problem::Unreadable(error) => vec![chain(error)],
+            Problem::Missing(name) => vec![format!("{name} is missing; only its manifest is left")],
+            Problem::WrittenUnsound(name) => {
+                vec![format!("{name} was not sound when it was written; --identity shows why")]
+            }
+            Problem::Gap(gap) => vec![format!(
+                "gap: no backup has offsets {} to {}. The states before and after it can be restored",
+                gap.start,
+                gap.end - 1
+            )],
+            Problem::TooOld(age) => vec![why_too_old(age)],
+            other => vec![other.verdict().to_string()],
+        };
+
+        texts.into_iter().map(|text| ProblemView { verdict: problem.verdict().to_string(), text })
+    }
+}
+
+pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), Failure> {
+    if store.lines.is_empty() {
+        return print_line(out, format_args!("{} has no line of backups.", store.location));
+    }
+
+    for report in &store.lines {
+        let LineView { path, verdict, replayed, only_hashed, unfinished, problems, .. } =
+            LineView::of(&store.location, report);
+        let content = report.summary.as_ref().map_or_else(|| "no finished backup".to_owned(), summary);
+
+        print_line(out, format_args!("{path}: {verdict}"))?;
+        print_line(out, format_args!("  {content}"))?;
+        out.line(format_args!("  {replayed} replayed, {only_hashed} only compared with the hash"))?;
+        if !unfinished.is_empty() {
+            out.line(format_args!("  {} file(s) of unfinished uploads do not count", unfinished.len()))?;
+        }
+
+        for problem in problems.iter().take(SHOWN_MAX) {
+            print_line(out, format_args!("  {}", problem.text))?;
+        }
+        if problems.len() > SHOWN_MAX {
+            out.line(format_args!("  ... and {} more; --output json has all", problems.len() - SHOWN_MAX))?;
+        }
+        out.line("")?;
+    }
+    Ok(())
+}
+
+/// Each step once, and what was not checked.
+pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Result<(), Failure> {
+    let problems = stores.iter().flat_map(|store| &store.lines).flat_map(|line| &line.problems);
+    let verdicts: BTreeSet<StoreVerdict> =
+        problems.map(Problem::verdict).chain(stores.iter().map(StoreReport::verdict)).collect();
+
+    for step in verdicts.into_iter().filter_map(next_step) {
+        out.line(step)?;
+    }
+    if stores.iter().any(StoreReport::has_unchecked_backups) {
+        out.line("Not checked: the content of the older backups (--deep).")?;
+    }
+    Ok(())
+}
+
+fn next_step(verdict: StoreVerdict) -> Option<&'static str> {
+    Some(match verdict {
+        StoreVerdict::NotReplayed => {
+            "The hashes are right. Without the key, the encrypted backups were not replayed: add --identity FILE."
+        }
+        StoreVerdict::Incomplete => {
+            "To fill a gap, run `kraftlog backup` with this store on a node that still has these records."
+        }
+        StoreVerdict::TooOld => {
+            "Look whether the observer or the job that writes to this store runs. If a cluster is gone for good, move its lines out of the store."
+        }
+        StoreVerdict::Empty => "Check the name of the store, and whether its writer runs.",
+        StoreVerdict::WrongKey => "Add an --identity for each key that the writers have used.",
+        StoreVerdict::NotSound => "`kraftlog verify --deep` with the name of one backup says more.",
+        StoreVerdict::Corrupt => {
+            "Move the named backups with their manifests out of the store, and run `kraftlog backup`. It stores again what the node still has."
+        }
+        _ => return None,
+    })
+}

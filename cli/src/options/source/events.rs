@@ -1,0 +1,34 @@
+//! Shows what a reader tells while it works.
+
+use super::lines::without_manifest;
+use crate::base::exit::chain;
+use crate::base::output::say;
+use crate::base::progress::with_bar_at_hand;
+use kraftlog_backup::{OnRead, ReadEvent};
+
+/// Shows a progress bar and the warnings of `work`.
+pub(crate) fn with_events<T>(work: impl FnOnce(OnRead<'_>) -> T) -> T {
+    with_bar_at_hand(|bar, progress| {
+        work(&|event| match event {
+            ReadEvent::Progress(step) => progress(step),
+            ReadEvent::Checked { done, all, .. } => bar.set_prefix(format!("{} of {all}: ", done + 1)),
+            other => {
+                if let Some(text) = message(other) {
+                    bar.suspend(|| say(text));
+                }
+            }
+        })
+    })
+}
+
+fn message(event: ReadEvent<'_>) -> Option<String> {
+    Some(match event {
+        ReadEvent::Picked(name) => format!("note: reading {name}"),
+        ReadEvent::PassedOver(error) => format!("warning: {}", chain(error)),
+        ReadEvent::WithoutManifest(archive) => format!("warning: {}", without_manifest(archive)),
+        ReadEvent::OneOfSeveralLines { line, lines, .. } => format!(
+            "warning: the store has {lines} lines, each with another history, and this is {line}; `kraftlog verify` lists them"
+        ),
+        _ => return None,
+    })
+}

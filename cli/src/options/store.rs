@@ -1,0 +1,65 @@
+//! How a store is reached, and the exit status and the next step for each error of a backup.
+
+use crate::base::exit::{Exit, Failure, chain, io_cause, next_step};
+use crate::base::quoting::{absolute, printable, program, quote_absolute};
+use clap::Args;
+use kraftlog::ErrorKind;
+use kraftlog_backup::{ArchiveFault, BackupError, Location, Store, StoreOptions};
+use std::io;
+
+pub(crate) const HEADING: &str = "Backups and stores";
+
+#[derive(Args, Clone, Copy)]
+pub(crate) struct StoreArgs {
+    /// Without keys in the AWS_ variables, get credentials from the metadata service of this machine or container.
+    #[arg(long, help_heading = HEADING)]
+    pub(super) aws_metadata_service: bool,
+}
+
+impl StoreArgs {
+    pub(super) fn options(self) -> StoreOptions {
+        let mut options = StoreOptions::default();
+        options.asks_metadata_service = self.aws_metadata_service;
+        options
+    }
+
+    /// A store to which backups are written.
+    pub(crate) fn open(self, location: Location) -> Result<Store, Failure> {
+        let location = match location {
+            Location::Local(path) => Location::Local(absolute(&path)),
+            remote => remote,
+        };
+        Store::open(location, &self.options()).map_err(failure)
+    }
+}
+
+pub(crate) fn failure(error: BackupError) -> Failure {
+    let (exit, name, next) = match &error {
+        BackupError::Archive { source: ArchiveFault::NeedsKey | ArchiveFault::WrongKey, .. } => {
+            (Exit::USAGE, "NoKey", Some("name the file with its secret key: --identity FILE".to_owned()))
+        }
+        BackupError::NoCredentials { .. } => {
+            let next = "profiles in ~/.aws are not read. To use the role of this machine or container, add --aws-metadata-service";
+            (Exit::USAGE, "NoCredentials", Some(next.to_owned()))
+        }
+        BackupError::Unusable { dir, .. } | BackupError::Incomplete { dir, .. } => (
+            Exit::REFUSED,
+            "Refused",
+            Some(format!("see what helps: {} verify --live {}", program(), quote_absolute(dir))),
+        ),
+        BackupError::Request { .. } | BackupError::TooManyObjects { .. } => (Exit::IO, "StoreError", None),
+        _ if error.is_unreadable_backup() => (Exit::IO, "BackupNotReadable", None),
+        BackupError::FailedCheck { .. } => {
+            (Exit::IO, "FailedCheck", Some("run the command again".to_owned()))
+        }
+        BackupError::Io(_) | BackupError::KeyFile(_) => (Exit::IO, "IoError", next_step(&error)),
+        _ if error.kind() == ErrorKind::Refused => (Exit::REFUSED, "Refused", None),
+        _ => (Exit::USAGE, "UsageError", None),
+    };
+
+    let sentence = printable(&chain(&error));
+    let is_full = io_cause(&error).is_some_and(|cause| cause.kind() == io::ErrorKind::StorageFull);
+    let elsewhere = (is_full && sentence.contains(&*std::env::temp_dir().to_string_lossy()))
+        .then(|| "TMPDIR names another place for temporary files".to_owned());
+    Failure::new(exit, name, sentence).with(next).with(elsewhere)
+}

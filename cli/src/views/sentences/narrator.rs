@@ -1,0 +1,253 @@
+//! Prints the selected events, each with its time and its offset.
+
+use super::details::fields;
+pub(crate) use super::leader_sum::At;
+use super::leader_sum::LeaderSum;
+use super::sentence::{Sentence, moves_replicas};
+use crate::base::clock::{local_time, rfc_3339};
+use crate::base::exit::Failure;
+use crate::base::output::Output;
+use crate::base::secrets::Secrets;
+use crate::options::selection::{About, Kind, Selection};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_image::{Broker, Change, Difference, Event, Image, Leadership};
+use serde_json::{Value, json};
+use std::collections::HashMap;
+use std::fmt::Display;
+
+/// A log can name any number of topics that no longer exist.
+const REMEMBERED_TOPICS_MAX: usize = 1 << 18;
+
+pub(crate) struct Narrator {
+    selection: Selection,
+    secrets: Secrets,
+    /// Changes of leaders and ISRs are counted.
+    has_sums: bool,
+    /// Whether each topic is selected. To look up and match its name takes longer than to apply a record.
+    topics: HashMap<Uuid, bool>,
+    /// The bursts that have ended, and wait for their line.
+    earlier: Option<LeaderSum>,
+    burst: Option<LeaderSum>,
+    /// The line of a broker that begins to shut down. It waits for the end of its burst.
+    cause: Option<BrokerLine>,
+    /// While the net result of several records is told: the offset of the first one.
+    net_from: Option<i64>,
+    /// The text of the last second that was printed.
+    second: (i64, String),
+    pub(crate) lines: u64,
+}
+
+struct BrokerLine {
+    at: At,
+    text: String,
+    object: Value,
+}
+
+impl Narrator {
+    pub(crate) fn new(selection: Selection, secrets: Secrets) -> Narrator {
+        let is_of_topics = selection.principal.is_empty() && selection.group.is_empty();
+        Narrator {
+            has_sums: is_of_topics && selection.has_kind(Kind::Broker) && !selection.has_kind(Kind::Leader),
+            selection,
+            secrets,
+            topics: HashMap::new(),
+            earlier: None,
+            burst: None,
+            cause: None,
+            net_from: None,
+            second: (i64::MIN, String::new()),
+            lines: 0,
+        }
+    }
+
+    /// A line may wait for later events, or for [`flush`](Narrator::flush).
+    #[inline]
+    pub(crate) fn tell(&mut self, at: At, event: &Event<'_>, out: &mut Output) -> Result<(), Failure> {
+        match event {
+            Event::Leadership(_) if !self.has_sums => Ok(()),
+            Event::Leadership(change) => {
+                let is_selected = self.selection.topic.is_empty() || self.has_topic_of(change);
+                self.count(at, is_selected.then_some((change.leader, change.changes_isr)), out)
+            }
+            _ => self.tell_other(at, event, out),
+        }
+    }
+
+    /// Tells what differs between two states, if the records between them are not available.
+    pub(crate) fn tell_net(
+        &mut self,
+        before: &Image,
+        after: &Image,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        self.flush(out)?;
+        let (at, mut told) = (
+            At { offset: after.provenance().end_offset - 1, time_ms: after.provenance().timestamp_ms },
+            Ok(()),
+        );
+        self.net_from = Some(before.provenance().end_offset.min(at.offset));
+        before.events(after, |event| {
+            if told.is_ok() {
+                told = self.tell(at, &event, out);
+            }
+        });
+        let told = told.and_then(|()| self.flush(out));
+        self.net_from = None;
+        told
+    }
+
+    /// Prints the lines that wait.
+    pub(crate) fn flush(&mut self, out: &mut Output) -> Result<(), Failure> {
+        self.end_burst(out)?;
+        self.print_earlier(out)
+    }
+
+    fn tell_other(&mut self, at: At, event: &Event<'_>, out: &mut Output) -> Result<(), Failure> {
+        let mut subject = About::event(event);
+        match (event, &mut subject) {
+            (Event::Difference(Difference::Partition(_, _, change)), Some((kind, about))) => {
+                let (before, after) = (change.before.unwrap_or_default(), change.after.unwrap_or_default());
+                let moved = (Some(after.leader).filter(|id| *id != before.leader), before.isr != after.isr);
+                if !moves_replicas(&before, &after) {
+                    if self.has_sums || moved == (None, false) {
+                        return self.count(
+                            at,
+                            self.selection.has(Kind::Broker, *about).then_some(moved),
+                            out,
+                        );
+                    }
+                    *kind = Kind::Leader;
+                } else if !self.selection.has_kind(Kind::Topic) && moved != (None, false) {
+                    *kind = Kind::Leader;
+                }
+            }
+            (Event::Difference(Difference::Broker(_, change)), _)
+                if self.has_sums && self.net_from.is_none() =>
+            {
+                return self.tell_broker(at, event, *change, out);
+            }
+            _ => {}
+        }
+        if subject.is_some_and(|(kind, about)| !self.selection.has(kind, about)) {
+            return Ok(());
+        }
+        self.flush(out)?;
+        let (secrets, kind) =
+            (self.secrets, || subject.map_or("unknown".to_owned(), |(kind, _)| kind.name()));
+        self.print(at, Sentence(event, secrets), || (kind(), fields(event, secrets)), out)
+    }
+
+    fn tell_broker(
+        &mut self,
+        at: At,
+        event: &Event<'_>,
+        change: Change<&Broker>,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        let line = BrokerLine {
+            at,
+            text: Sentence(event, self.secrets).to_string(),
+            object: fields(event, self.secrets),
+        };
+        let begins_shutdown = matches!(change, Change { before: Some(before), after: Some(after) }
+                    if after.in_controlled_shutdown && !before.in_controlled_shutdown);
+        let can_move_leaders = !matches!(change, Change { before: Some(before), after: Some(after) }
+if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced, &after.log_dirs));
+        let own =
+            self.burst.take_if(|burst| can_move_leaders && self.cause.is_none() && burst.is_continued_by(at));
+        self.flush(out)?;
+        if begins_shutdown && own.is_none() {
+            (self.burst, self.cause) = (Some(LeaderSum::at(at)), Some(line));
+            return Ok(());
+        }
+        self.print_broker(line, own.unwrap_or_default(), out)
+    }
+
+    /// A change of another topic is not counted, but it continues a burst.
+    #[inline]
+    fn count(&mut self, at: At, moved: Option<(Option<i32>, bool)>, out: &mut Output) -> Result<(), Failure> {
+        if self.burst.as_ref().is_some_and(|burst| !burst.is_continued_by(at)) {
+            self.end_burst(out)?;
+        }
+        let burst = self.burst.get_or_insert_with(|| LeaderSum::at(at));
+        burst.last = at;
+        moved.into_iter().for_each(|(leader, changes_isr)| burst.count(leader, changes_isr));
+        Ok(())
+    }
+
+    fn end_burst(&mut self, out: &mut Output) -> Result<(), Failure> {
+        let Some(burst) = self.burst.take() else { return Ok(()) };
+        match (self.cause.take(), &mut self.earlier) {
+            (Some(line), _) => self.print_broker(line, burst, out)?,
+            _ if burst.is_empty() => {}
+            (None, Some(earlier)) if earlier.shares_line_with(burst.first) => earlier.add(burst),
+            _ => {
+                self.print_earlier(out)?;
+                self.earlier = Some(burst);
+            }
+        }
+        Ok(())
+    }
+
+    fn print_earlier(&mut self, out: &mut Output) -> Result<(), Failure> {
+        let Some(sum) = self.earlier.take() else { return Ok(()) };
+        let mut object = json!({});
+        sum.add_fields(&mut object);
+        self.print(sum.first, sum.text(), || ("leader-sum".to_owned(), object), out)
+    }
+
+    fn print_broker(
+        &mut self,
+        mut line: BrokerLine,
+        sum: LeaderSum,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        if !sum.is_empty() {
+            line.text = format!("{}: {}", line.text, sum.text());
+            sum.add_fields(&mut line.object);
+        } else if !self.selection.has(Kind::Broker, About::Cluster) {
+            return Ok(());
+        }
+        self.print(line.at, line.text, || (Kind::Broker.name(), line.object), out)
+    }
+
+    fn has_topic_of(&mut self, change: &Leadership<'_>) -> bool {
+        if self.topics.len() == REMEMBERED_TOPICS_MAX {
+            self.topics.clear();
+        }
+        let is_selected = |name| self.selection.has(Kind::Broker, About::Topic(name));
+        *self.topics.entry(change.topic_id).or_insert_with(|| change.topic_name().is_some_and(is_selected))
+    }
+
+    fn print(
+        &mut self,
+        at: At,
+        text: impl Display,
+        kind_and_fields: impl FnOnce() -> (String, Value),
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        self.lines += 1;
+        if out.is_json() {
+            let (kind, mut object) = kind_and_fields();
+            (object["kind"], object["text"]) = (kind.into(), text.to_string().into());
+            at.add_fields(&mut object);
+            self.net_from.inspect(|first| object["firstOffset"] = (*first).into());
+            return out.object_as_it_is(&object);
+        }
+        if self.second.0 != at.time_ms.div_euclid(1000) {
+            self.second = (at.time_ms.div_euclid(1000), local_time(at.time_ms));
+        }
+        let (time, offset) = (&self.second.1, at.offset);
+        match self.net_from {
+            Some(first) => out.line(format_args!("{time}   offsets {first} to {offset}   {text}")),
+            None => out.line(format_args!("{time}   offset {offset}   {text}")),
+        }
+    }
+}
+
+impl At {
+    pub(crate) fn add_fields(self, object: &mut Value) {
+        (object["offset"], object["timestamp"]) = (self.offset.into(), self.time_ms.into());
+        object["time"] = rfc_3339(self.time_ms).into();
+    }
+}
