@@ -2,7 +2,7 @@
 
 use crate::base::clock::{age, local_time, local_zone_name, now_ms};
 use crate::base::exit::{Exit, Failure, chain};
-use crate::base::output::{Output, say, sorted};
+use crate::base::output::{Output, say};
 use crate::base::progress::with_bar_at_hand;
 use crate::base::quoting::printable;
 use crate::options::point::{Point, or_end};
@@ -11,7 +11,8 @@ use crate::options::selection::{Kind, Selection};
 use crate::options::source::{Purpose, ReadArgs, Source};
 use crate::options::threads::Threads;
 use crate::views::findings::sentence;
-use crate::views::sentences::narrator::{At, Narrator};
+use crate::views::sentences::at::{At, AtView};
+use crate::views::sentences::narrator::Narrator;
 use crate::views::state::load::{failure, require_files};
 use clap::Args;
 use indicatif::ProgressDrawTarget;
@@ -55,7 +56,15 @@ struct Teller<'a> {
     doubts: usize,
 }
 
-/// A line of the JSON output that is no change. It gets the fields of its place, too.
+/// A line of the JSON output that is no change.
+#[derive(Serialize)]
+struct LineView<'a> {
+    #[serde(flatten)]
+    note: &'a NoteView<'a>,
+    #[serde(flatten)]
+    at: AtView,
+}
+
 #[derive(Serialize)]
 #[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
 enum NoteView<'a> {
@@ -240,10 +249,8 @@ impl Teller<'_> {
         }
     }
 
-    fn object(&mut self, view: &NoteView<'_>, at: At) -> Result<(), Failure> {
-        let mut object = sorted(view)?;
-        at.add_fields(&mut object);
-        self.out.object_as_it_is(&object)
+    fn object(&mut self, note: &NoteView<'_>, at: At) -> Result<(), Failure> {
+        self.out.object(&LineView { note, at: at.view() })
     }
 
     fn warn(&mut self, dir: &Path, text: &str) -> Result<(), Failure> {

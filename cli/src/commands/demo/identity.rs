@@ -2,9 +2,8 @@
 
 use super::error::Result;
 use super::node;
-use super::report::Report;
+use super::report::{Figures, Report};
 use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node};
-use serde_json::json;
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
@@ -29,12 +28,11 @@ pub(super) fn learn_cluster_id(dir: &Path, cluster_id: &str, report: &mut Report
     let id_after_restart = Node::start_blocking(config)?.cluster_id().get();
 
     report.step(
-        "identity",
         format!(
             "started a broker without a format; it learned the cluster id {cluster_id}, and stored it by an \
              atomic swap of meta.properties"
         ),
-        json!({ "clusterId": id_after_restart.as_deref() }),
+        Figures::Identity { cluster_id: id_after_restart.as_deref().map(str::to_owned) },
         &[
             ("it had no cluster id at its start", id_at_start.is_none()),
             ("a new file has replaced the old one, which was not changed", is_swapped),

@@ -2,7 +2,7 @@
 
 use super::error::Result;
 use super::node;
-use super::report::Report;
+use super::report::{Figures, Report};
 use crate::base::clock::latency;
 use indicatif::HumanBytes;
 use kraftlog::loader::Loader;
@@ -11,7 +11,6 @@ use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_io::Rt;
 use kraftlog_io::rt::block_on;
-use serde_json::json;
 use std::path::Path;
 
 const EPOCH: Epoch = Epoch(1);
@@ -47,7 +46,6 @@ pub(super) fn bootstrap(dir: &Path, machine: &dyn Rt, report: &mut Report<'_>) -
         written.transaction_begins == [first] && written.transaction_ends == [log.end_offset() - 1];
 
     report.step(
-        "bootstrap",
         format!(
             "formatted a second cluster with {USERS} SCRAM users; its first leader wrote {} of bootstrap records \
              as one transaction of {} batches in {}",
@@ -55,7 +53,7 @@ pub(super) fn bootstrap(dir: &Path, machine: &dyn Rt, report: &mut Report<'_>) -
             written.batch_bytes.len(),
             latency(took)
         ),
-        json!({ "users": written.users, "batchBytes": written.batch_bytes, "ms": took.as_secs_f64() * 1e3 }),
+        Figures::Bootstrap { users: written.users, batch_bytes: written.batch_bytes.clone(), ms: took.as_secs_f64() * 1e3 },
         &[
             ("the records are larger than 8 MiB, and each batch is within that limit", bytes > BATCH_BYTES_MAX && batches_fit),
             ("the first record begins the transaction, and the last one ends it", is_one_transaction),
@@ -87,14 +85,13 @@ pub(super) fn load_checkpoint(log: MetadataLog, dir: &Path, report: &mut Report<
     node::close(log)?;
 
     report.step(
-        "image",
         format!(
             "wrote a checkpoint of that cluster; after a restart, its {} became an image (the state in memory) \
              with {users} users in {}",
             HumanBytes(checkpoint.bytes),
             latency(took)
         ),
-        json!({ "bytes": checkpoint.bytes, "users": users, "ms": took.as_secs_f64() * 1e3 }),
+        Figures::Image { bytes: checkpoint.bytes, users, ms: took.as_secs_f64() * 1e3 },
         &[
             ("the image comes from the checkpoint alone", is_from_checkpoint),
             ("it equals the image from the log", users == USERS && image == from_log),

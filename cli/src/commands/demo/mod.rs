@@ -20,18 +20,17 @@ use crate::base::exit::{Exit, Failure, chain, next_step};
 use crate::base::output::Output;
 use crate::base::temporary_dir::TemporaryDir;
 use kraftlog::{DirError, Epoch, OpenError, Voter};
-use report::Report;
+use report::{Report, StepView};
 use serde::Serialize;
 use std::error::Error;
 use std::path::{Path, PathBuf};
 
 #[derive(Serialize)]
-struct DemoView<'a> {
+struct DemoView {
     ok: bool,
-    directory: &'a Path,
+    directory: String,
     kept: bool,
-    /// Each step has keys of its own.
-    steps: Vec<serde_json::Value>,
+    steps: Vec<StepView>,
 }
 
 pub(crate) fn run(args: &DemoArgs, out: &mut Output) -> Result<Exit, Failure> {
@@ -68,7 +67,12 @@ pub(crate) fn run(args: &DemoArgs, out: &mut Output) -> Result<Exit, Failure> {
         return Err(failure.with([format!("the files are in {}", dir.display())]));
     }
 
-    out.object(&DemoView { ok: failed == 0, directory: &dir, kept: args.dir.is_some(), steps })?;
+    out.object(&DemoView {
+        ok: failed == 0,
+        directory: dir.display().to_string(),
+        kept: args.dir.is_some(),
+        steps,
+    })?;
     if failed > 0 {
         return Err(Failure::new(Exit::FINDINGS, "ChecksFailed", format!("{failed} check(s) failed")));
     }

@@ -2,15 +2,95 @@
 
 use super::error::Result;
 use crate::base::output::Output;
-use serde_json::Value;
+use serde::Serialize;
 
 /// Reports each step when it ends.
 pub(crate) struct Report<'o> {
     out: &'o mut Output,
     /// The finished steps, for `--output json`.
-    pub(crate) steps: Vec<Value>,
+    pub(crate) steps: Vec<StepView>,
     /// Number of checks that failed.
     pub(crate) failed: usize,
+}
+
+#[derive(Serialize)]
+pub(crate) struct StepView {
+    #[serde(flatten)]
+    figures: Figures,
+    text: String,
+    checks: Vec<CheckView>,
+}
+
+/// The name of a step, and what it has measured.
+#[derive(Serialize)]
+#[serde(tag = "name", rename_all = "lowercase", rename_all_fields = "camelCase")]
+pub(crate) enum Figures {
+    Format {
+        cluster_id: String,
+        directory_id: String,
+    },
+    Open {
+        backend: &'static str,
+        reason: Option<String>,
+    },
+    Lead {
+        epoch: i32,
+        end_offset: i64,
+    },
+    Append {
+        tasks: u64,
+        records: u64,
+        batches: usize,
+        seconds: f64,
+        syncs: u64,
+        append_median_ms: f64,
+        append_99_ms: f64,
+    },
+    Freeze {
+        id: String,
+        bytes: u64,
+        records: usize,
+    },
+    Kill {
+        acknowledged: usize,
+        closed_clean: bool,
+    },
+    Recover {
+        open_ms: f64,
+        acknowledged: usize,
+        missing: u64,
+        torn_bytes: u64,
+        rewritten_bytes: u64,
+        end_offset: i64,
+    },
+    Load {
+        topics: usize,
+        partitions: usize,
+        ms: f64,
+    },
+    Close {
+        batches_read: u64,
+        end_offset: i64,
+    },
+    Identity {
+        cluster_id: Option<String>,
+    },
+    Bootstrap {
+        users: usize,
+        batch_bytes: Vec<usize>,
+        ms: f64,
+    },
+    Image {
+        bytes: u64,
+        users: usize,
+        ms: f64,
+    },
+}
+
+#[derive(Serialize)]
+struct CheckView {
+    check: &'static str,
+    holds: bool,
 }
 
 impl<'o> Report<'o> {
@@ -18,13 +98,12 @@ impl<'o> Report<'o> {
         Report { out, steps: Vec::new(), failed: 0 }
     }
 
-    /// Reports a finished step: its name, a sentence for people, an object for programs, and its checks.
+    /// Reports a finished step: a sentence for people, figures for programs, and its checks.
     pub(crate) fn step(
         &mut self,
-        name: &str,
         text: String,
-        mut figures: Value,
-        checks: &[(&str, bool)],
+        figures: Figures,
+        checks: &[(&'static str, bool)],
     ) -> Result<()> {
         let number = self.steps.len() + 1;
         self.out.line(format_args!("{number:>2}. {text}")).map_err(|f| f.sentence)?;
@@ -34,16 +113,9 @@ impl<'o> Report<'o> {
             self.failed += usize::from(!passed);
         }
         self.out.flush().map_err(|f| f.sentence)?;
-        let checks: Vec<Value> = checks
-            .iter()
-            .map(|(check, passed)| serde_json::json!({ "check": check, "holds": passed }))
-            .collect();
-        if let Value::Object(figures) = &mut figures {
-            figures.insert("name".to_owned(), name.into());
-            figures.insert("text".to_owned(), text.into());
-            figures.insert("checks".to_owned(), checks.into());
-        }
-        self.steps.push(figures);
+
+        let checks = checks.iter().map(|&(check, holds)| CheckView { check, holds }).collect();
+        self.steps.push(StepView { figures, text, checks });
         Ok(())
     }
 }

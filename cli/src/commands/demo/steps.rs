@@ -5,7 +5,7 @@
 use super::args::DemoArgs;
 use super::error::Result;
 use super::node::Formatted;
-use super::report::Report;
+use super::report::{Figures, Report};
 use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
 use super::{identity, kill, large_cluster, node};
 use crate::base::clock::{latency, per_mille};
@@ -16,7 +16,6 @@ use kraftlog::loader::Loader;
 use kraftlog::{Epoch, MetadataLog, SnapshotId, Voter};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{BackendChoice, Rt, ThreadRt};
-use serde_json::json;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -61,14 +60,16 @@ impl Steps<'_, '_> {
         let formatted = node::format(self.dir, Vec::new(), &*self.machine)?;
         let voter = &formatted.voter;
         self.report.step(
-            "format",
             format!(
                 "formatted {} for controller 1, the only voter of cluster {}, with metadata.version {}",
                 self.dir.display(),
                 formatted.cluster_id,
                 formatted.metadata_version
             ),
-            json!({ "clusterId": formatted.cluster_id, "directoryId": voter.directory_id.to_string() }),
+            Figures::Format {
+                cluster_id: formatted.cluster_id.clone(),
+                directory_id: voter.directory_id.to_string(),
+            },
             &[("meta.properties exists", self.dir.join("meta.properties").is_file())],
         )?;
         Ok(formatted)
@@ -77,9 +78,8 @@ impl Steps<'_, '_> {
     fn open(&mut self) -> Result<MetadataLog> {
         let (log, report) = node::open(self.dir)?;
         self.report.step(
-            "open",
             format!("opened the metadata log with the {} back end", report.backend),
-            json!({ "backend": report.backend.backend, "reason": report.backend.reason }),
+            Figures::Open { backend: report.backend.backend, reason: report.backend.reason },
             &[("the log is empty", log.end_offset().0 == 0)],
         )?;
         Ok(log)
@@ -90,11 +90,10 @@ impl Steps<'_, '_> {
         node::lead(log, epoch, voter)?;
         let message = node::bootstrap(log, epoch, self.dir)?;
         self.report.step(
-            "lead",
             format!(
                 "became leader of epoch {epoch} and wrote the leader change and the bootstrap records ({message})"
             ),
-            json!({ "epoch": epoch.0, "endOffset": log.end_offset().0 }),
+            Figures::Lead { epoch: epoch.0, end_offset: log.end_offset().0 },
             &[("both are durable", log.durable_end() == log.end_offset() && log.end_offset().0 > 1)],
         )
     }
@@ -107,7 +106,6 @@ impl Steps<'_, '_> {
         let records = done.acks.len() as u64 * RECORDS_PER_APPEND;
         let (median, slow) = (per_mille(&done.waits, 500), per_mille(&done.waits, 990));
         self.report.step(
-            "append",
             format!(
                 "{} tasks appended {records} records in {} batches in {seconds:.2} s: {:.0} records/s, {:.1} \
                  batches per sync; latency of an append: {} (median), {} (99th percentile)",
@@ -118,15 +116,15 @@ impl Steps<'_, '_> {
                 latency(median),
                 latency(slow),
             ),
-            json!({
-                "tasks": self.args.tasks,
-                "records": records,
-                "batches": done.acks.len(),
-                "seconds": seconds,
-                "syncs": groups,
-                "appendMedianMs": median.as_secs_f64() * 1e3,
-                "append99Ms": slow.as_secs_f64() * 1e3,
-            }),
+            Figures::Append {
+                tasks: self.args.tasks,
+                records,
+                batches: done.acks.len(),
+                seconds,
+                syncs: groups,
+                append_median_ms: median.as_secs_f64() * 1e3,
+                append_99_ms: slow.as_secs_f64() * 1e3,
+            },
             &[
                 ("every append was acknowledged once, with its own offset", distinct(&done.acks)),
                 ("every acknowledged append is durable", below(&done.acks, log.durable_end().0)),
@@ -143,7 +141,6 @@ impl Steps<'_, '_> {
         let frozen = block_on(loader.write_snapshot())?;
         let took = self.machine.monotonic().saturating_sub(begun);
         self.report.step(
-            "freeze",
             format!(
                 "wrote a snapshot of {} topics and {} partitions at offset {}: {} bytes in {}",
                 topics,
@@ -152,7 +149,11 @@ impl Steps<'_, '_> {
                 frozen.bytes,
                 latency(took)
             ),
-            json!({ "id": frozen.id.to_string(), "bytes": frozen.bytes, "records": image.snapshot_records()?.count() }),
+            Figures::Freeze {
+                id: frozen.id.to_string(),
+                bytes: frozen.bytes,
+                records: image.snapshot_records()?.count(),
+            },
             &[("it contains every topic that was appended", topics == acks.len())],
         )?;
         Ok(frozen.id)
@@ -163,14 +164,13 @@ impl Steps<'_, '_> {
         let acks_before_kill = acks_before_kill(acks.len());
         let killed = kill::run_and_kill(self.dir, EPOCHS[1], voter, self.args.tasks, acks_before_kill)?;
         self.report.step(
-            "kill",
             format!(
                 "closed the log; a child process opened it, became leader of epoch {}, and was killed with \
                  SIGKILL during its appends, after {} acknowledgements",
                 EPOCHS[1],
                 killed.len()
             ),
-            json!({ "acknowledged": killed.len(), "closedClean": clean }),
+            Figures::Kill { acknowledged: killed.len(), closed_clean: clean },
             &[("the log was closed cleanly before", clean)],
         )?;
         Ok(killed)
@@ -183,7 +183,6 @@ impl Steps<'_, '_> {
         let torn = report.torn_tail.as_ref().map_or(0, |tail| tail.bytes);
         let missing = workload::missing(&log, acks)?;
         self.report.step(
-            "recover",
             format!(
                 "opened the log again in {}: {} of {} acknowledged appends are there with the same bytes; \
                  truncated {torn} bytes (torn write), rewrote {} bytes",
@@ -192,14 +191,14 @@ impl Steps<'_, '_> {
                 acks.len(),
                 report.rewritten_bytes,
             ),
-            json!({
-                "openMs": took.as_secs_f64() * 1e3,
-                "acknowledged": acks.len(),
-                "missing": missing,
-                "tornBytes": torn,
-                "rewrittenBytes": report.rewritten_bytes,
-                "endOffset": log.end_offset().0,
-            }),
+            Figures::Recover {
+                open_ms: took.as_secs_f64() * 1e3,
+                acknowledged: acks.len(),
+                missing,
+                torn_bytes: torn,
+                rewritten_bytes: report.rewritten_bytes,
+                end_offset: log.end_offset().0,
+            },
             &[
                 ("no acknowledged append is missing", missing == 0),
                 ("the last epoch is that of the child process", log.last_epoch() == EPOCHS[1]),
@@ -216,7 +215,6 @@ impl Steps<'_, '_> {
         let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
         let took = self.machine.monotonic().saturating_sub(begun);
         self.report.step(
-            "load",
             format!(
                 "became leader of epoch {} and loaded the snapshot and the log: {} topics, {} partitions in {}",
                 EPOCHS[2],
@@ -224,7 +222,7 @@ impl Steps<'_, '_> {
                 partitions,
                 latency(took)
             ),
-            json!({ "topics": topics, "partitions": partitions, "ms": took.as_secs_f64() * 1e3 }),
+            Figures::Load { topics, partitions, ms: took.as_secs_f64() * 1e3 },
             &[
                 ("it started with the snapshot", loader.loaded_snapshot() == Some(snapshot)),
                 ("every acknowledged topic is there", topics >= acks.len()),
@@ -238,9 +236,8 @@ impl Steps<'_, '_> {
         node::close(log)?;
         let (log, report) = node::open(self.dir)?;
         self.report.step(
-            "close",
             format!("closed the log and opened it once more; this read only {} batch(es)", report.batches),
-            json!({ "batchesRead": report.batches, "endOffset": log.end_offset().0 }),
+            Figures::Close { batches_read: report.batches, end_offset: log.end_offset().0 },
             &[("the log end offset is unchanged", log.end_offset() == end)],
         )?;
         node::close(log)?;

@@ -4,11 +4,24 @@ use super::span::Span;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::base::secrets::Secrets;
-use crate::views::sentences::narrator::{At, Narrator};
+use crate::views::sentences::at::{At, AtView};
+use crate::views::sentences::narrator::Narrator;
 use crate::views::state::change::{locate, print_changes};
 use kraftlog_image::Image;
 use kraftlog_replica::ChangeSteps;
+use serde::Serialize;
 use std::collections::HashMap;
+
+/// What a line has in addition to that of `diff`.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PlaceView {
+    #[serde(flatten)]
+    at: AtView,
+    /// Only with `--timestamps`. `time` is then that of the arrival.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    end_offset: Option<i64>,
+}
 
 /// As `history` does. True if there is a line.
 pub(super) fn sentences(
@@ -38,15 +51,17 @@ pub(super) fn differences(
     out: &mut Output,
 ) -> Result<bool, Failure> {
     let places = if out.is_json() { last_batches(before, span) } else { HashMap::new() };
-    let complete = |object: &mut serde_json::Value| {
-        let place = object["path"].as_str().and_then(|path| places.get(path));
-        place.copied().unwrap_or(end_of(&span.to)).add_fields(object);
+    let place_of = |path: &str| {
+        let at = places.get(path).copied().unwrap_or(At::end_of(&span.to));
+        let mut view = PlaceView { at: at.view(), end_offset: None };
+
         if let Some(arrival) = span.time {
-            (object["time"], object["endOffset"]) =
-                (arrival.to_string().into(), span.to.provenance().end_offset.into());
+            view.at.time = Some(arrival.to_string());
+            view.end_offset = Some(span.to.provenance().end_offset);
         }
+        view
     };
-    print_changes(before, &span.to, secrets, complete, out)
+    print_changes(before, &span.to, secrets, place_of, out)
 }
 
 /// For each path, the end of the last batch that has changed it. Empty if only the last batch of the span has changes.
@@ -57,13 +72,9 @@ fn last_batches(before: &Image, span: &Span) -> HashMap<String, At> {
             places.extend(
                 earlier
                     .differences(later)
-                    .map(|difference| (locate(difference, Secrets::Hidden).0, end_of(later))),
+                    .map(|difference| (locate(difference, Secrets::Hidden).0, At::end_of(later))),
             );
         }
     });
     places
-}
-
-fn end_of(image: &Image) -> At {
-    At { offset: image.provenance().end_offset - 1, time_ms: image.provenance().timestamp_ms }
 }

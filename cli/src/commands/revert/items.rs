@@ -6,11 +6,11 @@ use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::base::secrets::{REDACTED, Secrets};
 use crate::options::selection::{About, Kind};
+use crate::views::sentences::details::{Details, Side};
 use crate::views::sentences::words::{self, ConfigChange, Name};
-use crate::views::sentences::{acl_fields, config_fields, definition_fields, quota_fields};
 use kraftlog_image::{Change, ConfigResource, ConfigValue};
-use kraftlog_replica::revert::{Alteration, Item, Plan, Refusal, Risks, Standing};
-use serde_json::{Value, json};
+use kraftlog_replica::revert::{Alteration, Item, NewPartitions, Plan, Refusal, Risks, Standing};
+use serde::Serialize;
 use std::collections::BTreeSet;
 
 pub(crate) struct Items<'a> {
@@ -20,6 +20,47 @@ pub(crate) struct Items<'a> {
     hidden: BTreeSet<&'a str>,
     /// The topics that the plan creates. A large one grows in several steps.
     created: BTreeSet<&'a str>,
+}
+
+#[derive(Serialize)]
+struct ItemView<'a> {
+    kind: String,
+    text: String,
+    status: &'a str,
+    notes: Vec<String>,
+    needs: Vec<&'static str>,
+    reason: Option<String>,
+    #[serde(flatten)]
+    details: ItemDetails<'a>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum ItemDetails<'a> {
+    /// As in `history`.
+    Event(Details),
+    NewPartitions {
+        action: &'static str,
+        topic: &'a str,
+        /// `None` for a new topic.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        before: Option<Side>,
+        after: Side,
+        assignment: Option<&'a [Vec<i32>]>,
+    },
+}
+
+impl<'a> ItemDetails<'a> {
+    fn of_partitions(new: &'a NewPartitions, before: Option<Side>, after: Side) -> ItemDetails<'a> {
+        let action = if before.is_some() { "changed" } else { "added" };
+        ItemDetails::NewPartitions {
+            action,
+            topic: &new.topic,
+            before,
+            after,
+            assignment: new.assignment.as_deref(),
+        }
+    }
 }
 
 impl<'a> Items<'a> {
@@ -84,14 +125,32 @@ impl<'a> Items<'a> {
         reason: Option<String>,
         out: &mut Output,
     ) -> Result<(), Failure> {
-        let (kind, text, mut object) = self.describe(&item.alteration);
-        let mut notes = Vec::from_iter(marks(item.risks).map(|(mark, option)| {
+        let (kind, text, details) = self.describe(&item.alteration);
+        let notes = self.notes(item, status);
+
+        let marks: String = notes.iter().map(|note| format!("   [{note}]")).collect();
+        out.line(format_args!("  {status:7}  {text}{marks}"))?;
+        if let Some(configs) = self.configs_of_new_topic(&item.alteration) {
+            out.line(format_args!("           with {configs}"))?;
+        }
+        if let Some(reason) = &reason {
+            out.line(format_args!("           {}", printable(reason)))?;
+        }
+
+        let needs = missing_options(item.risks, self.accepted).collect();
+        out.object(&ItemView { kind: kind.name(), text, status, notes, needs, reason, details })
+    }
+
+    fn notes(&self, item: &Item, status: &str) -> Vec<String> {
+        let note = |(mark, option): (&str, &str)| {
             if missing_options(item.risks, self.accepted).any(|missing| missing == option) {
                 format!("{mark}: needs {option}")
             } else {
                 mark.to_owned()
             }
-        }));
+        };
+        let mut notes: Vec<String> = marks(item.risks).map(note).collect();
+
         if matches!(&item.alteration, Alteration::AddPartitions(new) if !self.created.contains(&*new.topic)) {
             notes.push("cannot be undone, and keys go to other partitions".to_owned());
         }
@@ -100,68 +159,68 @@ impl<'a> Items<'a> {
         } else if status == "held" && self.accepted.cover(item.risks) {
             notes.push("only together with the other configs of its owner".to_owned());
         }
-        let marks = String::from_iter(notes.iter().map(|note| format!("   [{note}]")));
-        out.line(format_args!("  {status:7}  {text}{marks}"))?;
-        if let Alteration::CreateTopic { new, configs, .. } = &item.alteration
-            && !configs.is_empty()
-        {
-            let resource = &ConfigResource::topic(&new.topic);
-            let configs = configs.iter().map(|(name, value)| {
-                let change = Change { before: None, after: Some(value) };
-                ConfigChange { resource, name, change, secrets: self.secrets, is_exact: true }.result()
-            });
-            out.line(format_args!("           with {}", Vec::from_iter(configs).join("; ")))?;
-        }
-        reason.iter().try_for_each(|reason| out.line(format_args!("           {}", printable(reason))))?;
-        (object["kind"], object["text"], object["status"]) = (kind.name().into(), text.into(), status.into());
-        object["notes"] = notes.into();
-        (object["needs"], object["reason"]) =
-            (missing_options(item.risks, self.accepted).collect(), reason.into());
-        out.object(&object)
+        notes
     }
 
-    fn describe(&self, alteration: &Alteration) -> (Kind, String, Value) {
+    fn configs_of_new_topic(&self, alteration: &Alteration) -> Option<String> {
+        let Alteration::CreateTopic { new, configs, .. } = alteration else { return None };
+        let resource = &ConfigResource::topic(&new.topic);
+
+        let mut texts = Vec::new();
+        for (name, value) in configs {
+            let change = Change { before: None, after: Some(value) };
+            texts.push(
+                ConfigChange { resource, name, change, secrets: self.secrets, is_exact: true }.result(),
+            );
+        }
+        (!texts.is_empty()).then(|| texts.join("; "))
+    }
+
+    fn describe<'i>(&self, alteration: &'i Alteration) -> (Kind, String, ItemDetails<'i>) {
         let secrets = self.secrets;
+
         match alteration {
             Alteration::Config { resource, name, change: Change { before, after }, .. } => {
                 let change = Change { before: before.as_ref(), after: after.as_ref() };
                 let text = ConfigChange { resource, name, change, secrets, is_exact: true }.to_string();
-                (About::config(resource).0, text, config_fields(resource, name, change, secrets))
+
+                let details = Details::config(resource, name, change, secrets);
+                (About::config(resource).0, text, ItemDetails::Event(details))
             }
             Alteration::CreateTopic { new, configs, .. } => {
-                let definition =
-                    words::definition(new.ids.len(), new.replicas.unsigned_abs().into(), configs.len());
+                let replicas = new.replicas.unsigned_abs().into();
+                let definition = words::definition(new.ids.len(), replicas, configs.len());
                 let place = if new.assignment.is_some() { "on its old brokers" } else { "placed anew" };
+                let text = format!("create topic {} ({definition}), {place}", Name(&new.topic));
+
                 let configs = configs.iter().map(|(name, value)| (name, value));
-                let after =
-                    definition_fields(new.ids.len(), new.replicas.unsigned_abs().into(), configs, secrets);
-                let object = json!({ "action": "added", "topic": new.topic, "after": after, "assignment": new.assignment });
-                (Kind::Topic, format!("create topic {} ({definition}), {place}", Name(&new.topic)), object)
+                let after = Side::topic(new.ids.len(), replicas, configs, secrets);
+                (Kind::Topic, text, ItemDetails::of_partitions(new, None, after))
             }
             Alteration::AddPartitions(new) => {
-                let [before, after] =
-                    [new.ids.start, new.ids.end].map(|count| json!({ "partitions": count }));
-                let object = json!({ "action": "changed", "topic": new.topic, "before": before, "after": after, "assignment": new.assignment });
+                let text =
+                    format!("topic {}: {} -> {} partitions", Name(&new.topic), new.ids.start, new.ids.end);
+
+                let side = |end: i32| Side::Partitions { partitions: (0..end).len() };
                 (
                     Kind::Topic,
-                    format!("topic {}: {} -> {} partitions", Name(&new.topic), new.ids.start, new.ids.end),
-                    object,
+                    text,
+                    ItemDetails::of_partitions(new, Some(side(new.ids.start)), side(new.ids.end)),
                 )
             }
             Alteration::Quota { entity, name, change, .. } => {
-                (Kind::Quota, words::quota_change(entity, name, *change), quota_fields(entity, name, *change))
+                let details = Details::quota(entity, name, *change);
+                (Kind::Quota, words::quota_change(entity, name, *change), ItemDetails::Event(details))
             }
-            Alteration::CreateAcl(acl) => (
-                Kind::Acl,
-                format!("add ACL: {}", words::acl(acl)),
-                acl_fields(Change { before: None, after: Some(acl) }),
-            ),
-            Alteration::DeleteAcl(acl) => (
-                Kind::Acl,
-                format!("remove ACL: {}", words::acl(acl)),
-                acl_fields(Change { before: Some(acl), after: None }),
-            ),
-            other => (Kind::Config, format!("{other:?}"), json!({})),
+            Alteration::CreateAcl(acl) => {
+                let details = Details::acl(Change { before: None, after: Some(acl) });
+                (Kind::Acl, format!("add ACL: {}", words::acl(acl)), ItemDetails::Event(details))
+            }
+            Alteration::DeleteAcl(acl) => {
+                let details = Details::acl(Change { before: Some(acl), after: None });
+                (Kind::Acl, format!("remove ACL: {}", words::acl(acl)), ItemDetails::Event(details))
+            }
+            other => (Kind::Config, format!("{other:?}"), ItemDetails::Event(Details::None {})),
         }
     }
 

@@ -6,13 +6,22 @@ use crate::views::sentences::words::{self, Count, Name, Resource};
 use crate::views::state::names::{MECHANISMS, word};
 use kraftlog_image::{Change, ScramUser};
 use kraftlog_replica::revert::{Alteration, Plan, Remark};
-use serde_json::json;
+use serde::Serialize;
 
 /// JSON has all names.
 const NAMES_MAX: usize = 10;
 
 /// Each has a name for JSON, the words before its names, and the lines after them.
 struct Section(&'static str, &'static str, &'static [&'static str]);
+
+#[derive(Serialize)]
+struct SectionView<'a> {
+    kind: &'a str,
+    what: &'a str,
+    text: &'a str,
+    names: Vec<&'a str>,
+    advice: &'a [&'a str],
+}
 
 const DELETED: Section = Section(
     "deletedTopics",
@@ -94,9 +103,7 @@ pub(crate) fn print(
             heading.take().map_or(Ok(()), |heading| out.line(heading))?;
             out.line(format_args!("  {text}: {}{rest}", shown.join("; ")))?;
             advice.iter().try_for_each(|line| out.line(format_args!("    {line}")))?;
-            out.object(
-                &json!({ "kind": kind, "what": what, "text": text, "names": names, "advice": advice }),
-            )?;
+            out.object(&SectionView { kind, what, text, names, advice })?;
         }
         if heading.is_none() {
             out.line("")?;

@@ -8,12 +8,23 @@ use crate::base::quoting::printable;
 use crate::options::wildcards::has_wildcards;
 use crate::views::state::tree::Node;
 use clap::CommandFactory;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 type Done = Result<(), Failure>;
+
+/// A line of the JSON output. The keys of each are in the order of the alphabet.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum LineView<'a> {
+    Path { directory: bool, path: String },
+    File { path: String, value: Value },
+    History { command: &'a str, number: usize },
+    Help { help: &'a str },
+}
 
 /// What lasts from one command to the next.
 pub(crate) struct Session<'a> {
@@ -82,7 +93,7 @@ impl<'a> Session<'a> {
                 let first = self.history.len().saturating_sub(count.unwrap_or(usize::MAX));
                 (1..).zip(self.history.clone()).skip(first).try_for_each(|(number, text)| {
                     self.line(&format!("{number:5}  {text}"))?;
-                    self.object(|| json!({ "number": number, "command": text }))
+                    self.object(|| LineView::History { command: &text, number })
                 })
             }
             Line::Ls { paths } => self.ls(&paths),
@@ -120,7 +131,7 @@ impl<'a> Session<'a> {
         if let Node::File(content) = &place.node {
             let entry = content();
             self.line(&format!("{:indent$}{}", "", entry.text))?;
-            self.object(|| Value::from_iter([("path", place.path().into()), ("value", entry.json)]))?;
+            self.object(|| LineView::File { path: place.path(), value: entry.json })?;
         }
         place.children().iter().try_for_each(|child| {
             self.line(&format!("{:indent$}{}:", "", child.name))?;
@@ -170,11 +181,11 @@ impl<'a> Session<'a> {
 
     fn help(&mut self, text: &str) -> Done {
         self.out.line(text.trim_end())?;
-        self.object(|| json!({ "help": text }))
+        self.object(|| LineView::Help { help: text })
     }
 
     fn path_object(&mut self, place: &Place<'a>) -> Done {
-        self.object(|| json!({ "path": place.path(), "directory": place.node.is_directory() }))
+        self.object(|| LineView::Path { directory: place.node.is_directory(), path: place.path() })
     }
 
     fn line(&mut self, text: &str) -> Done {
@@ -182,7 +193,7 @@ impl<'a> Session<'a> {
         if self.out.is_json() { Ok(()) } else { self.out.line(printable(text)) }
     }
 
-    fn object(&mut self, object: impl FnOnce() -> Value) -> Done {
+    fn object<'v>(&mut self, object: impl FnOnce() -> LineView<'v>) -> Done {
         self.check_interrupt()?;
         if self.out.is_json() { self.out.object_as_it_is(&object()) } else { Ok(()) }
     }

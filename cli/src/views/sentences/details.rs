@@ -1,110 +1,221 @@
-//! The fields of one event in JSON. Values have the form of `diff`.
+//! The keys of one event in JSON. Values have the form of `diff`.
 
 use super::sentence::verb;
 use crate::base::secrets::Secrets;
 use crate::views::state::change::locate;
 use crate::views::state::entry;
 use crate::views::state::names::{MECHANISMS, word};
+use kraftlog_codecs::features::METADATA_VERSION;
 use kraftlog_image::{
     Acl, Change, ConfigResource, ConfigValue, Difference, Event, Quota, QuotaEntity, Settings, Topic,
 };
-use serde_json::{Map, Value, json};
+use serde::Serialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(super) fn fields(event: &Event<'_>, secrets: Secrets) -> Value {
-    match event {
-        Event::TopicCreated { topic, configs, .. } => with_change(
-            of_topic(topic),
-            Change { before: None, after: Some(definition(topic, *configs, secrets)) },
-        ),
-        Event::TopicDeleted { topic, configs, .. } => with_change(
-            of_topic(topic),
-            Change { before: Some(definition(topic, *configs, secrets)), after: None },
-        ),
-        Event::PartitionsAdded { topic, before, .. } => {
-            let counts = Change { before: Some(*before), after: Some(topic.partition_count()) };
-            with_change(of_topic(topic), counts.map(|count| json!({ "partitions": count })))
+/// The keys that depend on the kind of an event.
+#[derive(Serialize)]
+#[serde(untagged, rename_all_fields = "camelCase")]
+pub(crate) enum Details {
+    Change {
+        #[serde(flatten)]
+        of: Changed,
+        action: &'static str,
+        before: Option<Side>,
+        after: Option<Side>,
+    },
+    Election {
+        action: &'static str,
+        node_id: i32,
+        epoch: i32,
+    },
+    Voters {
+        action: &'static str,
+        voters: Vec<i32>,
+    },
+    UnknownRecord {
+        api_key: i16,
+    },
+    None {},
+}
+
+/// The keys that name what has changed.
+#[derive(Serialize)]
+#[serde(untagged, rename_all_fields = "camelCase")]
+pub(crate) enum Changed {
+    Topic {
+        topic: String,
+        topic_id: String,
+    },
+    Partition {
+        topic: String,
+        topic_id: String,
+        partition: i32,
+    },
+    Config {
+        #[serde(flatten)]
+        owner: ConfigOwner,
+        name: String,
+    },
+    Quota {
+        entity: BTreeMap<String, Option<String>>,
+        name: String,
+    },
+    Acl {
+        principal: Option<String>,
+    },
+    User {
+        user: String,
+        mechanism: String,
+    },
+    Node {
+        node_id: i32,
+    },
+    Feature {
+        name: String,
+    },
+    Cluster {},
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ConfigOwner {
+    Topic(String),
+    Group(String),
+    Broker(String),
+    Resource(String),
+}
+
+/// A value before or after a change.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum Side {
+    Topic {
+        partitions: usize,
+        replicas: usize,
+        configs: BTreeMap<String, String>,
+    },
+    Partitions {
+        partitions: usize,
+    },
+    /// As in the tree of `shell`.
+    Entry(Value),
+}
+
+impl Details {
+    pub(super) fn of(event: &Event<'_>, secrets: Secrets) -> Details {
+        match event {
+            Event::TopicCreated { topic, configs, .. } => {
+                let after = Some(Side::of_topic(topic, *configs, secrets));
+                Details::change(Changed::topic(topic), Change { before: None, after })
+            }
+            Event::TopicDeleted { topic, configs, .. } => {
+                let before = Some(Side::of_topic(topic, *configs, secrets));
+                Details::change(Changed::topic(topic), Change { before, after: None })
+            }
+            Event::PartitionsAdded { topic, before, .. } => {
+                let counts = Change { before: Some(*before), after: Some(topic.partition_count()) };
+                Details::change(
+                    Changed::topic(topic),
+                    counts.map(|partitions| Side::Partitions { partitions }),
+                )
+            }
+            Event::Election { leader_id, epoch, .. } => {
+                Details::Election { action: "elected", node_id: *leader_id, epoch: *epoch }
+            }
+            Event::Voters(voters) => Details::Voters { action: "changed", voters: voters.to_vec() },
+            Event::UnknownRecord(api_key) => Details::UnknownRecord { api_key: *api_key },
+            Event::Difference(difference) => Details::of_difference(difference, secrets),
+            _ => Details::None {},
         }
-        Event::Election { leader_id: leader, epoch, .. } => {
-            json!({ "action": "elected", "nodeId": leader, "epoch": epoch })
-        }
-        Event::Voters(voters) => json!({ "action": "changed", "voters": voters }),
-        Event::UnknownRecord(api_key) => json!({ "apiKey": api_key }),
-        Event::Difference(difference) => of_difference(difference, secrets),
-        _ => json!({}),
+    }
+
+    fn of_difference(difference: &Difference<'_>, secrets: Secrets) -> Details {
+        use Difference as D;
+        let changed = match *difference {
+            D::Config(resource, name, change) => return Details::config(resource, name, change, secrets),
+            D::Quota(entity, name, change) => return Details::quota(entity, name, change),
+            D::Acl(_, change) => return Details::acl(change),
+            D::Partition(topic, partition, _) => Changed::Partition {
+                topic: topic.name().to_owned(),
+                topic_id: topic.id().to_string(),
+                partition,
+            },
+            D::ScramCredential(user, _) => Changed::User {
+                user: user.name.to_string(),
+                mechanism: word(MECHANISMS, user.mechanism).to_string(),
+            },
+            D::Broker(node_id, _) | D::Controller(node_id, _) => Changed::Node { node_id },
+            D::Feature(name, _) => Changed::Feature { name: name.to_string() },
+            D::MetadataVersion(_) => Changed::Feature { name: METADATA_VERSION.to_owned() },
+            _ => Changed::Cluster {},
+        };
+
+        let (_, entries) = locate(difference.clone(), secrets);
+        Details::change(changed, entries.map(|entry| Side::Entry(entry.json)))
+    }
+
+    pub(crate) fn config(
+        resource: &ConfigResource,
+        name: &str,
+        change: Change<&ConfigValue>,
+        secrets: Secrets,
+    ) -> Details {
+        let owner = resource.name.to_string();
+        let owner = match resource.resource_type {
+            ConfigResource::TOPIC => ConfigOwner::Topic(owner),
+            ConfigResource::GROUP => ConfigOwner::Group(owner),
+            ConfigResource::BROKER => ConfigOwner::Broker(owner),
+            _ => ConfigOwner::Resource(owner),
+        };
+
+        let shown = change.map(|value| secrets.config(resource.resource_type, name, value.as_str()));
+        Details::change(
+            Changed::Config { owner, name: name.to_owned() },
+            shown.map(|text| Side::Entry(text.into())),
+        )
+    }
+
+    pub(crate) fn quota(entity: &QuotaEntity, name: &str, change: Change<Quota>) -> Details {
+        let entity = entity.parts().map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned))).collect();
+        let sides = change.map(|quota| Side::Entry(entry::quota(quota).json));
+
+        Details::change(Changed::Quota { entity, name: name.to_owned() }, sides)
+    }
+
+    pub(crate) fn acl(change: Change<&Acl>) -> Details {
+        let principal = change.after.or(change.before).map(|acl| acl.principal.to_string());
+        Details::change(Changed::Acl { principal }, change.map(|acl| Side::Entry(entry::acl(acl).json)))
+    }
+
+    fn change(of: Changed, Change { before, after }: Change<Side>) -> Details {
+        let sides = Change { before: before.as_ref(), after: after.as_ref() };
+        Details::Change { of, action: verb(sides, ["added", "changed", "removed"]), before, after }
     }
 }
 
-fn of_difference(difference: &Difference<'_>, secrets: Secrets) -> Value {
-    use Difference as D;
-    let names = match *difference {
-        D::Config(resource, name, change) => return config_fields(resource, name, change, secrets),
-        D::Quota(entity, name, change) => return quota_fields(entity, name, change),
-        D::Acl(_, change) => return acl_fields(change),
-        D::Partition(topic, id, _) => {
-            json!({ "topic": topic.name(), "topicId": topic.id().to_string(), "partition": id })
-        }
-        D::ScramCredential(user, _) => {
-            json!({ "user": *user.name, "mechanism": word(MECHANISMS, user.mechanism) })
-        }
-        D::Broker(id, _) | D::Controller(id, _) => json!({ "nodeId": id }),
-        D::Feature(name, _) => json!({ "name": name }),
-        D::MetadataVersion(_) => json!({ "name": "metadata.version" }),
-        _ => json!({}),
-    };
-    with_change(names, locate(difference.clone(), secrets).1.map(|entry| entry.json))
+impl Changed {
+    fn topic(topic: &Topic) -> Changed {
+        Changed::Topic { topic: topic.name().to_owned(), topic_id: topic.id().to_string() }
+    }
 }
 
-pub(crate) fn config_fields(
-    resource: &ConfigResource,
-    name: &str,
-    change: Change<&ConfigValue>,
-    secrets: Secrets,
-) -> Value {
-    let owner = match resource.resource_type {
-        ConfigResource::TOPIC => "topic",
-        ConfigResource::GROUP => "group",
-        ConfigResource::BROKER => "broker",
-        _ => "resource",
-    };
-    let change = change.map(|value| secrets.config(resource.resource_type, name, value.as_str()).into());
-    with_change(json!({ owner: *resource.name, "name": name }), change)
-}
+impl Side {
+    fn of_topic(topic: &Topic, configs: Option<&Settings<ConfigValue>>, secrets: Secrets) -> Side {
+        let configs = configs.into_iter().flat_map(|configs| configs.iter());
+        Side::topic(topic.partition_count(), topic.replication_factor(), configs, secrets)
+    }
 
-pub(crate) fn quota_fields(entity: &QuotaEntity, name: &str, change: Change<Quota>) -> Value {
-    let entity = Map::from_iter(entity.parts().map(|(kind, name)| (kind.to_owned(), name.into())));
-    with_change(json!({ "entity": entity, "name": name }), change.map(|quota| entry::quota(quota).json))
-}
-
-pub(crate) fn acl_fields(change: Change<&Acl>) -> Value {
-    let principal = change.after.or(change.before).map(|acl| &acl.principal);
-    with_change(json!({ "principal": principal }), change.map(|acl| entry::acl(acl).json))
-}
-
-fn of_topic(topic: &Topic) -> Value {
-    json!({ "topic": topic.name(), "topicId": topic.id().to_string() })
-}
-
-fn definition(topic: &Topic, configs: Option<&Settings<ConfigValue>>, secrets: Secrets) -> Value {
-    let configs = configs.into_iter().flat_map(|configs| configs.iter());
-    definition_fields(topic.partition_count(), topic.replication_factor(), configs, secrets)
-}
-
-pub(crate) fn definition_fields<'a>(
-    partitions: usize,
-    replicas: usize,
-    configs: impl Iterator<Item = (&'a Arc<str>, &'a ConfigValue)>,
-    secrets: Secrets,
-) -> Value {
-    let configs = configs.map(|(name, value)| {
-        (name.to_string(), secrets.config(ConfigResource::TOPIC, name, value.as_str()).into())
-    });
-    json!({ "partitions": partitions, "replicas": replicas, "configs": Map::from_iter(configs) })
-}
-
-fn with_change(mut object: Value, change: Change<Value>) -> Value {
-    let sides = Change { before: change.before.as_ref(), after: change.after.as_ref() };
-    object["action"] = verb(sides, ["added", "changed", "removed"]).into();
-    (object["before"], object["after"]) = (change.before.into(), change.after.into());
-    object
+    pub(crate) fn topic<'a>(
+        partitions: usize,
+        replicas: usize,
+        configs: impl Iterator<Item = (&'a Arc<str>, &'a ConfigValue)>,
+        secrets: Secrets,
+    ) -> Side {
+        let shown = |(name, value): (&Arc<str>, &ConfigValue)| {
+            (name.to_string(), secrets.config(ConfigResource::TOPIC, name, value.as_str()).to_owned())
+        };
+        Side::Topic { partitions, replicas, configs: configs.map(shown).collect() }
+    }
 }

@@ -3,20 +3,14 @@
 //! A controller writes the changes that a broker causes directly before the record of that broker, or, for a controlled shutdown, directly
 //! after it. Such a burst belongs to the line of the broker. All others get a line of their own.
 
+use super::at::At;
 use super::words::Count;
-use serde_json::Value;
+use serde::Serialize;
 
 /// The batches of one large burst follow each other within this time.
 const BURST_PAUSE_MS: i64 = 200;
 /// One line has the bursts of at most this time.
 const LINE_MS: i64 = 60_000;
-
-/// The place of a record.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct At {
-    pub(crate) offset: i64,
-    pub(crate) time_ms: i64,
-}
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct LeaderSum {
@@ -25,6 +19,15 @@ pub(super) struct LeaderSum {
     leaders: u64,
     without_leader: u64,
     isrs: u64,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SumView {
+    leaders_moved: u64,
+    leaders_lost: u64,
+    isrs_changed: u64,
+    last_offset: i64,
 }
 
 impl LeaderSum {
@@ -73,10 +76,12 @@ impl LeaderSum {
         Vec::from_iter(parts.map(|(count, noun, what)| format!("{} {what}", Count(count, noun)))).join(", ")
     }
 
-    pub(super) fn add_fields(&self, object: &mut Value) {
-        object["leadersMoved"] = self.leaders.into();
-        object["leadersLost"] = self.without_leader.into();
-        object["isrsChanged"] = self.isrs.into();
-        object["lastOffset"] = self.last.offset.into();
+    pub(super) fn view(&self) -> SumView {
+        SumView {
+            leaders_moved: self.leaders,
+            leaders_lost: self.without_leader,
+            isrs_changed: self.isrs,
+            last_offset: self.last.offset,
+        }
     }
 }

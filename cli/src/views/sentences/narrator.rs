@@ -1,17 +1,17 @@
 //! Prints the selected events, each with its time and its offset.
 
-use super::details::fields;
-pub(crate) use super::leader_sum::At;
-use super::leader_sum::LeaderSum;
+use super::at::{At, AtView};
+use super::details::Details;
+use super::leader_sum::{LeaderSum, SumView};
 use super::sentence::{Sentence, moves_replicas};
-use crate::base::clock::{local_time, rfc_3339};
+use crate::base::clock::local_time;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::base::secrets::Secrets;
 use crate::options::selection::{About, Kind, Selection};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Broker, Change, Difference, Event, Image, Leadership};
-use serde_json::{Value, json};
+use serde::Serialize;
 use std::collections::HashMap;
 use std::fmt::Display;
 
@@ -40,7 +40,29 @@ pub(crate) struct Narrator {
 struct BrokerLine {
     at: At,
     text: String,
-    object: Value,
+    details: Details,
+}
+
+/// What the JSON of a line has beside its text and its place.
+#[derive(Serialize)]
+struct Content {
+    kind: String,
+    #[serde(flatten)]
+    details: Details,
+    #[serde(flatten)]
+    sum: Option<SumView>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct LineView {
+    #[serde(flatten)]
+    content: Content,
+    text: String,
+    #[serde(flatten)]
+    at: AtView,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_offset: Option<i64>,
 }
 
 impl Narrator {
@@ -81,11 +103,11 @@ impl Narrator {
         out: &mut Output,
     ) -> Result<(), Failure> {
         self.flush(out)?;
-        let (at, mut told) = (
-            At { offset: after.provenance().end_offset - 1, time_ms: after.provenance().timestamp_ms },
-            Ok(()),
-        );
+
+        let at = At::end_of(after);
         self.net_from = Some(before.provenance().end_offset.min(at.offset));
+
+        let mut told = Ok(());
         before.events(after, |event| {
             if told.is_ok() {
                 told = self.tell(at, &event, out);
@@ -132,9 +154,14 @@ impl Narrator {
             return Ok(());
         }
         self.flush(out)?;
-        let (secrets, kind) =
-            (self.secrets, || subject.map_or("unknown".to_owned(), |(kind, _)| kind.name()));
-        self.print(at, Sentence(event, secrets), || (kind(), fields(event, secrets)), out)
+
+        let secrets = self.secrets;
+        let content = || Content {
+            kind: subject.map_or("unknown".to_owned(), |(kind, _)| kind.name()),
+            details: Details::of(event, secrets),
+            sum: None,
+        };
+        self.print(at, Sentence(event, secrets), content, out)
     }
 
     fn tell_broker(
@@ -147,17 +174,22 @@ impl Narrator {
         let line = BrokerLine {
             at,
             text: Sentence(event, self.secrets).to_string(),
-            object: fields(event, self.secrets),
+            details: Details::of(event, self.secrets),
         };
-        let begins_shutdown = matches!(change, Change { before: Some(before), after: Some(after) }
-                    if after.in_controlled_shutdown && !before.in_controlled_shutdown);
-        let can_move_leaders = !matches!(change, Change { before: Some(before), after: Some(after) }
-if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced, &after.log_dirs));
+        let both = change.before.zip(change.after);
+        let begins_shutdown = both
+            .is_some_and(|(before, after)| after.in_controlled_shutdown && !before.in_controlled_shutdown);
+        let can_move_leaders = both.is_none_or(|(before, after)| {
+            before.epoch != after.epoch || before.fenced != after.fenced || before.log_dirs != after.log_dirs
+        });
+
         let own =
             self.burst.take_if(|burst| can_move_leaders && self.cause.is_none() && burst.is_continued_by(at));
         self.flush(out)?;
+
         if begins_shutdown && own.is_none() {
-            (self.burst, self.cause) = (Some(LeaderSum::at(at)), Some(line));
+            self.burst = Some(LeaderSum::at(at));
+            self.cause = Some(line);
             return Ok(());
         }
         self.print_broker(line, own.unwrap_or_default(), out)
@@ -191,24 +223,26 @@ if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced
 
     fn print_earlier(&mut self, out: &mut Output) -> Result<(), Failure> {
         let Some(sum) = self.earlier.take() else { return Ok(()) };
-        let mut object = json!({});
-        sum.add_fields(&mut object);
-        self.print(sum.first, sum.text(), || ("leader-sum".to_owned(), object), out)
+
+        let content =
+            || Content { kind: "leader-sum".to_owned(), details: Details::None {}, sum: Some(sum.view()) };
+        self.print(sum.first, sum.text(), content, out)
     }
 
-    fn print_broker(
-        &mut self,
-        mut line: BrokerLine,
-        sum: LeaderSum,
-        out: &mut Output,
-    ) -> Result<(), Failure> {
-        if !sum.is_empty() {
-            line.text = format!("{}: {}", line.text, sum.text());
-            sum.add_fields(&mut line.object);
-        } else if !self.selection.has(Kind::Broker, About::Cluster) {
+    fn print_broker(&mut self, line: BrokerLine, sum: LeaderSum, out: &mut Output) -> Result<(), Failure> {
+        if sum.is_empty() && !self.selection.has(Kind::Broker, About::Cluster) {
             return Ok(());
         }
-        self.print(line.at, line.text, || (Kind::Broker.name(), line.object), out)
+
+        let BrokerLine { at, text, details } = line;
+        let sum = (!sum.is_empty()).then_some(sum);
+        let text = match sum {
+            Some(sum) => format!("{text}: {}", sum.text()),
+            None => text,
+        };
+
+        let content = || Content { kind: Kind::Broker.name(), details, sum: sum.map(|sum| sum.view()) };
+        self.print(at, text, content, out)
     }
 
     fn has_topic_of(&mut self, change: &Leadership<'_>) -> bool {
@@ -223,17 +257,20 @@ if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced
         &mut self,
         at: At,
         text: impl Display,
-        kind_and_fields: impl FnOnce() -> (String, Value),
+        content: impl FnOnce() -> Content,
         out: &mut Output,
     ) -> Result<(), Failure> {
         self.lines += 1;
         if out.is_json() {
-            let (kind, mut object) = kind_and_fields();
-            (object["kind"], object["text"]) = (kind.into(), text.to_string().into());
-            at.add_fields(&mut object);
-            self.net_from.inspect(|first| object["firstOffset"] = (*first).into());
-            return out.object_as_it_is(&object);
+            let first_offset = self.net_from;
+            return out.object(&LineView {
+                content: content(),
+                text: text.to_string(),
+                at: at.view(),
+                first_offset,
+            });
         }
+
         if self.second.0 != at.time_ms.div_euclid(1000) {
             self.second = (at.time_ms.div_euclid(1000), local_time(at.time_ms));
         }
@@ -242,12 +279,5 @@ if (before.epoch, before.fenced, &before.log_dirs) == (after.epoch, after.fenced
             Some(first) => out.line(format_args!("{time}   offsets {first} to {offset}   {text}")),
             None => out.line(format_args!("{time}   offset {offset}   {text}")),
         }
-    }
-}
-
-impl At {
-    pub(crate) fn add_fields(self, object: &mut Value) {
-        (object["offset"], object["timestamp"]) = (self.offset.into(), self.time_ms.into());
-        object["time"] = rfc_3339(self.time_ms).into();
     }
 }

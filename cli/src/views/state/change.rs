@@ -8,33 +8,43 @@ use crate::base::quoting::printable;
 use crate::base::secrets::Secrets;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_image::{Change, Difference, Image};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
 /// 4.3-IV0. The nodes of this release leave configs that they do not know out of their state.
 const DROPS_CONFIGS: MetadataVersion = MetadataVersion(30);
 
-/// Prints all differences, in JSON with the fields that `complete` adds. True if there is one.
-pub(crate) fn print_changes(
+#[derive(Serialize)]
+struct ChangeView<K> {
+    kind: &'static str,
+    path: String,
+    before: Option<Value>,
+    after: Option<Value>,
+    #[serde(flatten)]
+    more: K,
+}
+
+/// Prints all differences. In JSON, each also has the keys that `more_keys` gives for its path. True if there is one.
+pub(crate) fn print_changes<K: Serialize>(
     before: &Image,
     after: &Image,
     secrets: Secrets,
-    complete: impl Fn(&mut Value),
+    more_keys: impl Fn(&str) -> K,
     out: &mut Output,
 ) -> Result<bool, Failure> {
-    let mut differs = false;
     let drops_configs = before.metadata_version().min(after.metadata_version()) >= Some(DROPS_CONFIGS);
+    let mut differs = false;
     let mut dropped = 0;
+
     for difference in before.differences(after) {
         if drops_configs && is_removed_config(&difference) {
             dropped += 1;
-            continue;
+        } else {
+            print_change(&difference, secrets, &more_keys, out)?;
+            differs = true;
         }
-        let (line, mut object) = describe(&difference, secrets);
-        complete(&mut object);
-        out.line(line)?;
-        out.object_as_it_is(&object)?;
-        differs = true;
     }
+
     if dropped > 0 {
         say(format_args!(
             "note: {dropped} topic config(s) of Kafka 3.x are in only one of the two states; they are not listed, because the cluster ignores them"
@@ -49,8 +59,12 @@ fn is_removed_config(difference: &Difference<'_>) -> bool {
         if resource.is_only_in_kafka_3(name))
 }
 
-/// The line for `Output::line`, with control characters escaped, and the object for `Output::object`.
-fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
+fn print_change<K: Serialize>(
+    difference: &Difference<'_>,
+    secrets: Secrets,
+    more_keys: impl Fn(&str) -> K,
+    out: &mut Output,
+) -> Result<(), Failure> {
     let (path, change) = locate(difference.clone(), secrets);
     let (sign, kind, what) = match (&change.before, &change.after) {
         (Some(before), Some(after)) => ('~', "changed", changed_fields(before, after)),
@@ -58,11 +72,12 @@ fn describe(difference: &Difference<'_>, secrets: Secrets) -> (String, Value) {
         (Some(before), None) => ('-', "removed", before.text.clone()),
         (None, None) => ('~', "changed", format!("{difference:?}")),
     };
+    if !out.is_json() {
+        return out.line(printable(&format!("{sign} {path}: {what}")));
+    }
+
     let Change { before, after } = change.map(|entry| entry.json);
-    (
-        printable(&format!("{sign} {path}: {what}")),
-        json!({ "kind": kind, "path": path, "before": before, "after": after }),
-    )
+    out.object(&ChangeView { kind, more: more_keys(&path), path, before, after })
 }
 
 /// The fields that differ. Both complete values if they have no fields, or differ only in hidden ones.

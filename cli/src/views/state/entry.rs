@@ -10,7 +10,8 @@ use kraftlog_codecs::metadata::Array;
 use kraftlog_image::{
     Acl, Broker, Controller, DelegationToken, Listener, Partition, Provenance, Quota, ScramCredential,
 };
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
@@ -18,6 +19,38 @@ use std::ops::RangeInclusive;
 pub(crate) struct Entry {
     pub(crate) text: String,
     pub(crate) json: Value,
+}
+
+#[derive(Serialize)]
+struct ProvenanceView {
+    offset: i64,
+    epoch: i32,
+    timestamp: i64,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct TokenView<'a> {
+    token_id: &'a str,
+    owner: &'a str,
+    token_requester: &'a str,
+    renewers: &'a [String],
+    issue_timestamp: i64,
+    max_timestamp: i64,
+    expiry_timestamp: i64,
+}
+
+#[derive(Serialize)]
+struct LevelsView {
+    min: i16,
+    max: i16,
+}
+
+impl Entry {
+    /// For a value whose text has another form than its JSON.
+    fn new(text: String, view: &impl Serialize) -> Entry {
+        Entry { text, json: serde_json::to_value(view).expect("a view has only numbers and texts") }
+    }
 }
 
 /// A number or a bool.
@@ -40,10 +73,9 @@ pub(crate) fn migration(state: i8) -> Entry {
 pub(super) fn provenance(provenance: Provenance) -> Entry {
     let Provenance { end_offset, epoch, timestamp_ms, .. } = provenance;
     let offset = end_offset - 1;
-    Entry {
-        text: format!("offset {offset}, epoch {epoch}, time {}", utc(timestamp_ms)),
-        json: json!({ "offset": offset, "epoch": epoch, "timestamp": timestamp_ms }),
-    }
+
+    let text = format!("offset {offset}, epoch {epoch}, time {}", utc(timestamp_ms));
+    Entry::new(text, &ProvenanceView { offset, epoch, timestamp: timestamp_ms })
 }
 
 pub(crate) fn quota(Quota(value): Quota) -> Entry {
@@ -129,19 +161,31 @@ pub(super) fn credential(credential: &ScramCredential, secrets: Secrets) -> Entr
 
 /// The parentheses do not match in Kafka's text either.
 pub(super) fn token(id: &str, token: &DelegationToken) -> Entry {
-    let DelegationToken { owner, requester, renewers, .. } = token;
-    let (issue, max, expiry) = (token.issue_timestamp, token.max_timestamp, token.expiration_timestamp);
-    Entry {
-        text: format!(
-            "DelegationTokenDatatokenId={id}(owner={owner}(tokenRequester={requester}(renewers={}, issueTimestamp={issue}, \
-             maxTimestamp={max}), expiryTimestamp={expiry}",
-            renewers.join(" ")
-        ),
-        json: json!({
-            "tokenId": id, "owner": owner, "tokenRequester": requester, "renewers": renewers,
-            "issueTimestamp": issue, "maxTimestamp": max, "expiryTimestamp": expiry,
-        }),
-    }
+    let DelegationToken {
+        owner,
+        requester,
+        renewers,
+        issue_timestamp,
+        max_timestamp,
+        expiration_timestamp,
+        ..
+    } = token;
+    let text = format!(
+        "DelegationTokenDatatokenId={id}(owner={owner}(tokenRequester={requester}(renewers={}, issueTimestamp={issue_timestamp}, \
+         maxTimestamp={max_timestamp}), expiryTimestamp={expiration_timestamp}",
+        renewers.join(" ")
+    );
+
+    let view = TokenView {
+        token_id: id,
+        owner,
+        token_requester: requester,
+        renewers,
+        issue_timestamp: *issue_timestamp,
+        max_timestamp: *max_timestamp,
+        expiry_timestamp: *expiration_timestamp,
+    };
+    Entry::new(text, &view)
 }
 
 fn listener((name, listener): (&String, &Listener)) -> Entry {
@@ -162,7 +206,7 @@ fn features(features: &BTreeMap<String, RangeInclusive<i16>>) -> Entry {
             (min, i16::MAX) => format!("{min}+"),
             (min, max) => format!("{min}-{max}"),
         };
-        (name.as_str(), Entry { text, json: json!({ "min": levels.start(), "max": levels.end() }) })
+        (name.as_str(), Entry::new(text, &LevelsView { min: *levels.start(), max: *levels.end() }))
     });
     object(["{", ": ", "}"], fields.collect())
 }
