@@ -38,13 +38,12 @@ pub(crate) fn plan_restore(
     }
     let mut reader = Reader::new(options);
 
-    // `deep` replays every backup, and not only the newest one.
+    // With its key, `deep` replays every backup. This program is strict: an old gap would not prevent a restore.
     let mut request = VerifyRequest::new([store]);
     request.options.deep = true;
     let found = reader.verify(&request, &*machine, &warn)?;
     if !found.is_sound() {
-        let verdicts: Vec<String> = found.stores.iter().map(|store| store.verdict().to_string()).collect();
-        return Err(format!("{} is not sound: {}", store.display(), verdicts.join(", ")).into());
+        return Err(format!("{} is not sound: {}", store.display(), found.verdict()).into());
     }
 
     // This refuses a store with several histories, and never takes an older backup for a damaged one.
@@ -53,7 +52,9 @@ pub(crate) fn plan_restore(
 
     let mut inputs = RestoreInputs::default();
     inputs.from.push(source.path().to_path_buf());
-    let (request, _) = block_on(RestoreRequest::read(disk, config, &inputs, "localhost".to_owned()))?;
+    // If the brokers have changed since the backup, their surveys belong into `from`, too.
+    let host = "localhost".to_owned(); // the name of this machine, for a listener without one
+    let (request, _) = block_on(RestoreRequest::read(disk, config, &inputs, host))?;
     let plan = block_on(RestorePlan::make(disk, &request, &mut || machine.random()))?;
 
     for doubt in plan.doubts() {

@@ -36,8 +36,10 @@ pub(crate) fn continuation(
     name: &BackupName,
     backup: &Manifest,
 ) -> Result<Option<Continuation>, BackupError> {
-    let (ours, theirs) = (&origin.directory.report.history, backup.traces.history(name.end));
-    let (log, relation) = (&origin.newest, ours.relation(&theirs));
+    let ours = &origin.directory.report.history;
+    let theirs = backup.traces.history(name.end);
+    let log = &origin.newest;
+    let relation = ours.relation(&theirs);
     let is_restored = log.last_epoch.0.abs_diff(name.epoch.0) >= EPOCH_DISTANCE.unsigned_abs() / 2;
     if backup.cluster_id != origin.cluster_id || is_restored || !relation.may_be_one_history() {
         return Ok(None);
@@ -94,7 +96,8 @@ pub(crate) fn is_overtaken(origin: &Origin, newest: &BackupName) -> bool {
 
 /// In one epoch, a log cannot have forked. In a gap between two, the controllers may have got old disks or a second restore, which keep the old topics.
 fn has_topics_of(origin: &Origin, name: &BackupName, backup: &Manifest, is_after_gap: bool) -> bool {
-    let (ids, epochs) = (&backup.traces.topic_ids, origin.newest.last_epoch.0.abs_diff(name.epoch.0));
+    let ids = &backup.traces.topic_ids;
+    let epochs = origin.newest.last_epoch.0.abs_diff(name.epoch.0);
     let known = ids.iter().filter(|id| id.parse().is_ok_and(|id| origin.topics.contains_key(&id))).count();
     known > 0 && epochs <= ELECTIONS_MAX && (epochs == 0 || !is_after_gap || known == ids.len())
 }

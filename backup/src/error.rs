@@ -105,7 +105,7 @@ impl BackupError {
     }
 
     /// True if a backup or its manifest is damaged, missing, or of a newer release. No key and no further attempt helps.
-    pub fn is_unreadable_backup(&self) -> bool {
+    pub fn is_damaged_or_newer(&self) -> bool {
         matches!(self.obstacle(), Some(Obstacle::Damage | Obstacle::NewerFormat))
     }
 

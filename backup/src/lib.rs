@@ -28,8 +28,9 @@ pub use name::BackupName;
 pub use options::BackupOptions;
 pub use progress::OnProgress;
 pub use read::{
-    LineReport, LineSummary, OnRead, Problem, ReadError, ReadEvent, ReadOptions, Reader, Series, SeriesPart,
-    StoreReport, StoreVerdict, StoredArchive, Verification, VerifyRequest, is_backup,
+    LineReport, LineSummary, OnRead, OverallVerdict, Problem, ReadError, ReadEvent, ReadOptions, Reader,
+    Series, SeriesPart, StoreReport, StoreVerdict, StoredArchive, Verification, VerifyRequest,
+    is_archive_or_store,
 };
 pub use schedule::Schedule;
 pub use source::Source;

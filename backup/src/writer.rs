@@ -108,7 +108,8 @@ impl Store {
             None => new_line(origin, traces.topic_ids.first(), &lines),
         };
         let archive = Archive::of(origin, reach, options, progress)?;
-        let (name, key) = (archive.name().clone(), line.key(archive.name()));
+        let name = archive.name().clone();
+        let key = line.key(archive.name());
         let manifest = Manifest {
             format: FORMAT,
             archive: name.to_string(),
@@ -140,7 +141,8 @@ impl Store {
 
     /// Of several lines, the one with the best evidence, and then the latest.
     fn previous<'a>(&self, origin: &Origin, lines: &'a [Line]) -> Result<Option<Previous<'a>>, BackupError> {
-        let (cluster, mut best) = (cluster_word(&origin.cluster_id), None::<Previous<'_>>);
+        let cluster = cluster_word(&origin.cluster_id);
+        let mut best = None::<Previous<'_>>;
         for line in lines
             .iter()
             .filter(|line| !line.backups.last().is_some_and(|newest| is_overtaken(origin, newest)))

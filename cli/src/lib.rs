@@ -29,7 +29,8 @@ struct Cli {
     output: OutputFormat,
 }
 
-/// Runs the command line of this process.
+/// Runs the command line of this process. It is only for the binary, and no part of the promised API.
+#[doc(hidden)]
 pub fn run() -> ExitCode {
     let (cli, arguments) =
         match command_line::parse::<Cli>(std::env::args_os().collect(), commands::usage_sentence) {

@@ -4,7 +4,7 @@
 //!
 //! Invariant: a packed batch has the same result as its records one by one, also in its errors.
 //!
-//! The threads are those of the caller, and `kraftlog-sort`, which sorts the names at the end. `io/src/buf.rs` and `io/src/heap.rs` manage their memory.
+//! The threads are those of the caller, and `kraftlog-sort`, which sorts the names at the end.
 
 use crate::draft::Draft;
 use crate::error::{Conflict, ReplayError};

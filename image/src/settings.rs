@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 /// The type of a resource that is a topic.
-pub(crate) const TOPIC: i8 = 2;
+pub(crate) const TOPIC: i8 = ConfigRecord::TOPIC;
 
 /// The configs of one resource or the quotas of one entity, by their names.
 pub type Settings<V> = Map<Arc<str>, V>;
@@ -37,11 +37,11 @@ impl ConfigResource {
     /// The type of a topic.
     pub const TOPIC: i8 = TOPIC;
     /// The type of a broker.
-    pub const BROKER: i8 = 4;
+    pub const BROKER: i8 = ConfigRecord::BROKER;
     /// The type of a subscription to the metrics of clients.
-    pub const CLIENT_METRICS: i8 = 16;
+    pub const CLIENT_METRICS: i8 = ConfigRecord::CLIENT_METRICS;
     /// The type of a group.
-    pub const GROUP: i8 = 32;
+    pub const GROUP: i8 = ConfigRecord::GROUP;
 
     /// True if Kafka 3.9 has this config for such a resource, and 4.0 does not.
     pub fn is_only_in_kafka_3(&self, name: &str) -> bool {

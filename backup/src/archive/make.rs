@@ -111,7 +111,8 @@ impl Archive {
         let path = dir.path().join("backup.tar.gz");
         let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
         pack(&origin.source, &content, &mut file, &path, progress)?;
-        let (sum, findings) = (file.finish(), check(origin, &content, &path, dir.path(), progress)?);
+        let sum = file.finish();
+        let findings = check(origin, &content, &path, dir.path(), progress)?;
         let name = BackupName::new(&origin.cluster_id, &content, &sum, false);
         Ok(Archive { _dir: dir, path, name, findings, sum, content })
     }
@@ -142,14 +143,17 @@ fn check(
     progress: OnProgress<'_>,
 ) -> Result<Vec<Finding>, BackupError> {
     let failed = |why: String| BackupError::FailedCheck { dir: origin.source.path().to_path_buf(), why };
-    let (into, file) = (private_dir(scratch)?, File::open(archive).map_err(at(Op::Open, archive))?);
+    let into = private_dir(scratch)?;
+    let file = File::open(archive).map_err(at(Op::Open, archive))?;
     let dir =
         unpack(file, "the archive", &Identities::default(), into.path()).map_err(|error| match error {
             BackupError::Archive { source, .. } => failed(source.to_string()),
             other => other,
         })?;
-    let (disk, mut options) = (PortableDisk::new(), VerifyOptions::default());
-    (options.deep, options.two_threads) = (true, true);
+    let disk = PortableDisk::new();
+    let mut options = VerifyOptions::default();
+    options.deep = true;
+    options.two_threads = true;
     let read = block_on(Directory::read(&*disk, &Target::dir(&dir), options, progress))?;
     let mut findings = read.report.findings.clone();
     for finding in &mut findings {

@@ -17,13 +17,17 @@ pub enum ReadError {
     Verify(#[from] VerifyError),
     /// `unfinished` has the newest archive of each line.
     #[error("{store} has no backup; check the name of the store")]
+    #[non_exhaustive]
     NoBackup { store: String, unfinished: Vec<StoredArchive> },
     #[error("{store} has {} lines of backups, each with another history; name one of them in the place of the store", lines.len())]
+    #[non_exhaustive]
     SeveralLines { store: String, lines: Vec<LineSummary> },
     #[error("no backup in {store} has the state at this point; name another point")]
+    #[non_exhaustive]
     NoSuchPoint { store: String, lines: Vec<LineSummary> },
     #[error("no backup with this state can be read; {} lacks the records from offset {} on, and can be named in the place of the store", older.name, older.end)]
-    OnlyOlder {
+    #[non_exhaustive]
+    OnlyOlderBackup {
         older: StoredArchive,
         #[source]
         cause: Box<BackupError>,
@@ -35,18 +39,18 @@ impl ReadError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             ReadError::Backup(cause) => cause.kind(),
-            ReadError::OnlyOlder { cause, .. } => cause.kind(),
+            ReadError::OnlyOlderBackup { cause, .. } => cause.kind(),
             ReadError::Verify(cause) => cause.kind(),
             ReadError::SeveralLines { .. } => ErrorKind::Refused,
             ReadError::NoBackup { .. } | ReadError::NoSuchPoint { .. } => ErrorKind::Invalid,
         }
     }
 
-    /// See [`BackupError::is_unreadable_backup`].
-    pub fn is_unreadable_backup(&self) -> bool {
+    /// See [`BackupError::is_damaged_or_newer`].
+    pub fn is_damaged_or_newer(&self) -> bool {
         match self {
-            ReadError::Backup(cause) => cause.is_unreadable_backup(),
-            ReadError::OnlyOlder { cause, .. } => cause.is_unreadable_backup(),
+            ReadError::Backup(cause) => cause.is_damaged_or_newer(),
+            ReadError::OnlyOlderBackup { cause, .. } => cause.is_damaged_or_newer(),
             _ => false,
         }
     }

@@ -31,7 +31,7 @@ impl Kind {
         if options.is_standard_input(name) {
             return Ok(Kind::StandardInput);
         }
-        if !is_backup(name) {
+        if !is_archive_or_store(name) {
             return Ok(Kind::Files);
         }
 
@@ -54,7 +54,7 @@ impl Kind {
 impl ReadOptions {
     /// True if a reader needs the keys and the scratch directory for this name.
     pub fn unpacks(&self, name: &Path) -> bool {
-        self.is_standard_input(name) || is_backup(name)
+        self.is_standard_input(name) || is_archive_or_store(name)
     }
 
     fn is_standard_input(&self, name: &Path) -> bool {
@@ -63,7 +63,7 @@ impl ReadOptions {
 }
 
 /// True for a store, an object in S3, and an archive.
-pub fn is_backup(name: &Path) -> bool {
+pub fn is_archive_or_store(name: &Path) -> bool {
     if !name.is_file() {
         let is_remote = |location: &Location| !matches!(location, Location::Local(_));
         return Location::parse(name).is_ok_and(|location| location.is_store() || is_remote(&location));
@@ -86,7 +86,7 @@ pub(super) fn has_name_of_archive(path: &Path) -> bool {
     has_archive_ending(&path.to_string_lossy())
 }
 
-/// A printed command that has this name works in every directory.
+/// Makes a path absolute, so that a printed command works from any directory.
 pub(super) fn from_root(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }

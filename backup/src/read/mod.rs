@@ -1,19 +1,22 @@
-//! The one way from a name to a log: a directory stays one, and an archive or a backup of a store is unpacked.
+//! The one way from a name to a log: a directory is read in place, and an archive or a backup of a store is unpacked.
 //!
 //! `open` gives the log with the state at a point, `series` all backups of a line in their order, and `verify` the verdict. Each backup
 //! of a store is read with its manifest. What keeps it from being read is an `Obstacle` of `error.rs`:
 //!
 //! | obstacle | `open` | `series` | verdict |
 //! | --- | --- | --- | --- |
+//! | no manifest | the archive does not count; warns if it is the newest one | the same | does not count |
 //! | damaged manifest | warns, and relies on the hash in the name | the same | corrupt |
 //! | damaged or missing archive | takes another one with the same state, or fails | leaves a gap; fails if it is the last one | corrupt |
 //! | wrong key | as for damage | as for damage | wrong key |
-//! | no key | as for damage | fails, because a gap is not needed | not replayed; the hash is compared |
+//! | no key | as for damage | fails: with the key, there would be no gap | not replayed; the hash is compared |
 //! | newer format | fails | fails | not sound |
 //!
-//! `attempts` has the first two columns, and `store_check` the third. No older state is ever taken in the place of one that cannot be read.
+//! Any other error, such as a file that this user may not read, ends the call.
+//!
+//! `damage_rules` has the first two columns, and `store_check` the third. No older state is ever taken in the place of one that cannot be read.
 
-mod attempts;
+mod damage_rules;
 mod error;
 mod event;
 mod kind;
@@ -28,10 +31,10 @@ mod verify;
 
 pub use error::ReadError;
 pub use event::{OnRead, ReadEvent, StoredArchive};
-pub use kind::is_backup;
+pub use kind::is_archive_or_store;
 pub use open::Reader;
 pub use options::ReadOptions;
 pub use series::{Series, SeriesPart};
 pub use store_report::{LineReport, Problem, StoreReport, StoreVerdict};
 pub use summary::LineSummary;
-pub use verify::{Verification, VerifyRequest};
+pub use verify::{OverallVerdict, Verification, VerifyRequest};

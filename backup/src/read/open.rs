@@ -1,6 +1,6 @@
 //! From a name to the log that has the state at a point.
 
-use super::attempts::{Attempts, Candidate, download};
+use super::damage_rules::{Attempts, Candidate, download};
 use super::error::ReadError;
 use super::event::{OnRead, ReadEvent};
 use super::kind::{Kind, from_root, has_name_of_archive};
@@ -10,7 +10,7 @@ use super::summary::LineSummary;
 use crate::archive::unpack;
 use crate::error::{ArchiveFault, BackupError, Obstacle, at};
 use crate::line::Line;
-use crate::source::Source;
+use crate::source::{Source, WeakSource};
 use crate::store::Store;
 use kraftlog::io::Op;
 use kraftlog::offline::{Point, Progress, Task};
@@ -36,21 +36,30 @@ const STANDARD_INPUT: &str = "standard input";
 #[derive(Debug)]
 pub struct Reader {
     pub(super) options: ReadOptions,
-    /// What was opened, by its name and the point of a store. A pipe can be read only once, and a writer may add a backup between two calls.
-    opened: Vec<(PathBuf, Option<Point>, Source)>,
+    /// A pipe can be read only once, and a writer may add a backup between two calls.
+    opened: Vec<Opened>,
+}
+
+/// A backup that may still be unpacked.
+#[derive(Debug)]
+struct Opened {
+    name: PathBuf,
+    /// Only for a store.
+    point: Option<Point>,
+    source: WeakSource,
 }
 
 /// Reports the bytes that are read.
 struct Counted<'a>(File, OnRead<'a>);
 
 impl Reader {
-    /// Nothing is read yet.
+    /// A reader with these keys and rules.
     pub fn new(options: ReadOptions) -> Reader {
         Reader { options, opened: Vec::new() }
     }
 
     /// The log for a path or a URL. Of a store, it is the backup with the state at `point`. A path that is neither an archive nor a store
-    /// is returned as it is, also if it does not exist. The same arguments give the same source, as long as the reader lives.
+    /// is returned as it is, also if it does not exist. The same arguments give the same source while the caller keeps it.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -58,21 +67,24 @@ impl Reader {
         let kind = Kind::of(name, &self.options)?;
         let full_name = from_root(name);
         let store_point = matches!(kind, Kind::Store(_)).then_some(point);
-        if let Some((.., source)) =
-            self.opened.iter().find(|known| known.0 == full_name && known.1 == store_point)
-        {
-            return Ok(source.clone());
+
+        let same = self.opened.iter().filter(|known| known.name == full_name && known.point == store_point);
+        if let Some(source) = same.filter_map(|known| known.source.upgrade()).next_back() {
+            return Ok(source);
         }
 
         let source = match kind {
             Kind::Files => return Ok(Source::files(name)),
+            // A source would hide a directory with its name. No file has the name `-`.
+            Kind::StandardInput if Path::new(STANDARD_INPUT).exists() => self.unpack("-", io::stdin())?,
             Kind::StandardInput => self.unpack(STANDARD_INPUT, io::stdin())?,
             Kind::Archive => self.unpack_file(name, on)?,
             Kind::Stored(place, file) => download(&place, &file, None, &self.options, on)?,
             Kind::Store(store) => self.pick(&store, point, on)?,
         };
 
-        self.opened.push((full_name, store_point, source.clone()));
+        self.opened.retain(|known| known.source.upgrade().is_some());
+        self.opened.push(Opened { name: full_name, point: store_point, source: source.downgrade() });
         Ok(source)
     }
 
@@ -139,7 +151,7 @@ impl Reader {
         let Some((unread, cause)) = attempts.failure else { return Ok(None) };
         match line.present().rfind(|older| older.end < unread.end) {
             Some(older) if cause.obstacle() == Some(Obstacle::Damage) => {
-                Err(ReadError::OnlyOlder { older: stored(store, line, older), cause: Box::new(cause) })
+                Err(ReadError::OnlyOlderBackup { older: stored(store, line, older), cause: Box::new(cause) })
             }
             _ => Err(cause.into()),
         }

@@ -22,7 +22,7 @@ pub struct ReadOptions {
 }
 
 impl ReadOptions {
-    /// Without keys.
+    /// For backups that are not encrypted, and for stores with one line.
     pub fn new(scratch: impl Into<PathBuf>) -> ReadOptions {
         ReadOptions {
             scratch: scratch.into(),

@@ -1,6 +1,6 @@
 //! The backups of a line, unpacked one after the other. At most two are on the disk at a time.
 
-use super::attempts::{Attempts, Candidate};
+use super::damage_rules::{Attempts, Candidate};
 use super::error::ReadError;
 use super::event::OnRead;
 use super::kind::Kind;
@@ -24,6 +24,8 @@ pub struct Series<'a> {
     next: Option<Source>,
     /// `None` for a directory or an archive, and after the end of a line.
     line: Option<LineCursor<'a>>,
+    /// Why no part follows the one that was returned last.
+    failure: Option<BackupError>,
 }
 
 /// One log of a [`Series`]. These are the arguments of [`ChangeReader::read`](kraftlog::offline::ChangeReader::read).
@@ -60,7 +62,7 @@ impl Reader {
         on: OnRead<'_>,
     ) -> Result<Series<'_>, ReadError> {
         let Kind::Store(store) = Kind::of(name, &self.options)? else {
-            return Ok(Series { next: Some(self.open(name, Point::End, on)?), line: None });
+            return Ok(Series { next: Some(self.open(name, Point::End, on)?), line: None, failure: None });
         };
 
         let mut lines = readable_lines(&store, &self.options, on)?;
@@ -75,7 +77,7 @@ impl Reader {
             unusable: BTreeSet::new(),
             attempts: Attempts::default(),
         };
-        Ok(Series { next: cursor.advance(on)?, line: Some(cursor) })
+        Ok(Series { next: cursor.advance(on)?, line: Some(cursor), failure: None })
     }
 }
 
@@ -85,6 +87,10 @@ impl Series<'_> {
     /// # Errors
     /// [`ReadError`], also if the newest backup cannot be read. The parts before it are valid.
     pub fn next_part(&mut self, on: OnRead<'_>) -> Result<Option<SeriesPart>, ReadError> {
+        if let Some(error) = self.failure.take() {
+            self.line = None;
+            return Err(error.into());
+        }
         let Some(source) = self.next.take() else {
             self.line.take().map_or(Ok(()), |cursor| cursor.finish(on))?;
             return Ok(None);
@@ -92,7 +98,10 @@ impl Series<'_> {
 
         let mut end = None;
         if let Some(cursor) = &mut self.line {
-            self.next = cursor.advance(on)?;
+            match cursor.advance(on) {
+                Ok(next) => self.next = next,
+                Err(error) => self.failure = Some(error),
+            }
             end = cursor.last.as_ref().filter(|_| self.next.is_some()).map(|next| next.start);
         }
         Ok(Some(SeriesPart { source, end }))

@@ -1,7 +1,8 @@
 //! Checks a store: replays the newest backup of each line, or all, and looks for gaps.
 
-use super::attempts::Candidate;
+use super::damage_rules::Candidate;
 use super::event::{OnRead, ReadEvent, progress_to};
+use super::lines::stored;
 use super::options::ReadOptions;
 use super::store_report::{LineReport, Problem, StoreReport};
 use super::summary::LineSummary;
@@ -69,19 +70,19 @@ impl StoreCheck<'_> {
             if self.options.deep {
                 (self.on)(ReadEvent::Checked { done, all });
             }
-            if !self.add_backup(Candidate { store, line, backup }, &mut report)? {
+            if !self.check_into(Candidate { store, line, backup }, &mut report)? {
                 unusable.insert(backup);
             }
         }
 
-        let missing = line.missing.iter().map(|backup| Candidate { store, line, backup }.name());
+        let missing = line.missing.iter().map(|backup| stored(store, line, backup));
         report.problems.extend(missing.map(Problem::Missing));
         report.problems.extend(line.gaps(|backup| !unusable.contains(backup)).into_iter().map(Problem::Gap));
         Ok(report)
     }
 
-    /// Returns false if the backup cannot be used with any key.
-    fn add_backup(&self, candidate: Candidate<'_>, report: &mut LineReport) -> Result<bool, BackupError> {
+    /// Adds its result to the report. Returns false if the backup cannot be used with any key.
+    fn check_into(&self, candidate: Candidate<'_>, report: &mut LineReport) -> Result<bool, BackupError> {
         match self.check(candidate) {
             Ok(Checked::Replayed(findings)) => {
                 report.replayed += 1;
@@ -89,7 +90,13 @@ impl StoreCheck<'_> {
             }
             Ok(Checked::OnlyHashed { was_sound }) => {
                 report.only_hashed += 1;
-                report.problems.extend((!was_sound).then(|| Problem::WrittenUnsound(candidate.name())));
+                if !was_sound {
+                    report.problems.push(Problem::WrittenUnsound(stored(
+                        self.store,
+                        candidate.line,
+                        candidate.backup,
+                    )));
+                }
             }
             Err(BackupError::Missing { .. })
                 if self.options.deep && self.is_removed(candidate.line, candidate.backup)? => {}

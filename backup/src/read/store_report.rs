@@ -1,5 +1,6 @@
 //! What was found in a store, and its verdict.
 
+use super::event::StoredArchive;
 use super::summary::LineSummary;
 use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
@@ -37,20 +38,20 @@ pub struct LineReport {
     pub problems: Vec<Problem>,
 }
 
-/// Something that is wrong in a line. A text in it is the path or URL of a backup.
+/// Something that is wrong in a line.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Problem {
     /// A backup or its manifest is damaged, has a newer format, or needs another key.
     Unreadable(BackupError),
     /// Only the manifest of this backup is left.
-    Missing(String),
+    Missing(StoredArchive),
     /// No backup that can be read has these offsets.
     Gap(Range<Offset>),
     /// The replay of one backup has found this.
     Findings(Vec<Finding>),
     /// The writer of this backup had findings. Without its key, they are not known.
-    WrittenUnsound(String),
+    WrittenUnsound(StoredArchive),
     /// It is the latest line of its cluster, and is not recent.
     TooOld(Age),
 }
@@ -82,11 +83,6 @@ impl StoreReport {
     pub fn verdict(&self) -> StoreVerdict {
         let finished = self.lines.iter().filter(|line| line.summary.is_some());
         finished.map(LineReport::verdict).max().unwrap_or(StoreVerdict::Empty)
-    }
-
-    /// True if it has backups that were not read.
-    pub fn has_unchecked_backups(&self) -> bool {
-        !self.is_deep && self.lines.iter().any(|report| report.line.backups.len() > 1)
     }
 }
 

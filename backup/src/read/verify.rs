@@ -1,16 +1,19 @@
-//! The verdict on directories, archives, and stores. A store has the same verdict alone and beside other names.
+//! The verdict on directories, archives, and stores. A store gets the same check alone and beside other names.
+//!
+//! Beside others, its newest backup is compared with their logs, too. If that backup cannot be opened, the result is an error.
 
 use super::error::ReadError;
 use super::event::{OnRead, progress_to};
 use super::kind::Kind;
 use super::open::Reader;
 use super::store_check::StoreCheck;
-use super::store_report::StoreReport;
+use super::store_report::{StoreReport, StoreVerdict};
 use crate::source::Source;
 use kraftlog::io::{PortableDisk, Rt, rt::block_on};
 use kraftlog::offline::{self, Age, Point, Report, Target, Verdict, VerifyOptions};
 use kraftlog::restore::LogCopy;
 use kraftlog::verify::verify;
+use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -40,8 +43,27 @@ pub struct Verification {
     pub logs: Option<Report>,
     /// With [`age_max`](VerifyRequest::age_max), one for each of these logs.
     pub ages: Vec<Age>,
-    /// True if these logs were replayed: on request, or because all of them are backups.
+    /// True if these logs were replayed: on request, or because all of them are backups. A store has its own numbers.
     pub is_replayed: bool,
+}
+
+/// The verdict on all names. `Display` has the words of `kraftlog verify`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OverallVerdict {
+    /// A log has findings, or two logs disagree. It is never [`Verdict::Sound`]. This comes first, because a node may run on them.
+    OfLogs(Verdict),
+    /// The worst verdict of the stores. A log that is not recent counts as [`StoreVerdict::TooOld`].
+    OfBackups(StoreVerdict),
+}
+
+impl fmt::Display for OverallVerdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            OverallVerdict::OfLogs(verdict) => verdict.fmt(f),
+            OverallVerdict::OfBackups(verdict) => verdict.fmt(f),
+        }
+    }
 }
 
 impl VerifyRequest {
@@ -52,20 +74,31 @@ impl VerifyRequest {
 }
 
 impl Verification {
-    /// True if nothing wrong was found in any store or log.
+    /// The worst that was found.
+    pub fn verdict(&self) -> OverallVerdict {
+        if let Some(verdict) =
+            self.logs.as_ref().map(Report::verdict).filter(|verdict| *verdict != Verdict::Sound)
+        {
+            return OverallVerdict::OfLogs(verdict);
+        }
+
+        let too_old = self.ages.iter().filter(|age| age.is_too_old).map(|_| StoreVerdict::TooOld);
+        let worst = self.stores.iter().map(StoreReport::verdict).chain(too_old).max();
+        OverallVerdict::OfBackups(worst.unwrap_or(StoreVerdict::Sound))
+    }
+
+    /// True if nothing wrong was found in any store or log. That includes [`StoreVerdict::NotReplayed`], where only hashes were compared.
     pub fn is_sound(&self) -> bool {
-        self.stores.iter().all(|store| store.verdict().is_sound())
-            && self.logs.as_ref().is_none_or(|logs| logs.verdict() == Verdict::Sound)
-            && self.ages.iter().all(|age| !age.is_too_old)
+        matches!(self.verdict(), OverallVerdict::OfBackups(verdict) if verdict.is_sound())
     }
 }
 
 impl Reader {
-    /// Checks each store, directory, and archive, and compares their logs. Nothing is written. `rt` is the clock.
+    /// Checks each store, directory, and archive, and compares their logs. Nothing is changed. `rt` is the clock.
     ///
     /// # Errors
     /// [`ReadError`]. A log that must be compared, and cannot be unpacked, is an error, too: see
-    /// [`is_unreadable_backup`](ReadError::is_unreadable_backup).
+    /// [`is_damaged_or_newer`](ReadError::is_damaged_or_newer).
     pub fn verify(
         &mut self,
         request: &VerifyRequest,

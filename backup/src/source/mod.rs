@@ -14,7 +14,7 @@ use std::fs::Permissions;
 use std::num::NonZeroUsize;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tempfile::TempDir;
 
 /// A directory, a file of a log, or a backup that was unpacked. A [`Reader`](crate::Reader) makes one from a name.
@@ -30,9 +30,20 @@ enum Content {
     Unpacked(Arc<NamedDir>),
 }
 
+/// An unpacked source whose files may be removed.
+#[derive(Debug)]
+pub(crate) struct WeakSource(Weak<NamedDir>);
+
+impl WeakSource {
+    /// `None` after the files are removed, and for a source that was not unpacked.
+    pub(crate) fn upgrade(&self) -> Option<Source> {
+        self.0.upgrade().map(|dir| Source(Content::Unpacked(dir)))
+    }
+}
+
 impl Source {
     /// A directory or a file as it is.
-    pub fn files(path: impl Into<PathBuf>) -> Source {
+    pub(crate) fn files(path: impl Into<PathBuf>) -> Source {
         Source(Content::Files(path.into()))
     }
 
@@ -99,6 +110,10 @@ impl Source {
         progress: OnProgress<'_>,
     ) -> Result<State, StateError> {
         block_on(state_at_with_threads(&*self.disk(), self.path(), point, threads, progress))
+    }
+
+    pub(crate) fn downgrade(&self) -> WeakSource {
+        WeakSource(self.named_dir().map_or_else(Weak::new, Arc::downgrade))
     }
 
     fn named_dir(&self) -> Option<&Arc<NamedDir>> {

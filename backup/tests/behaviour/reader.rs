@@ -68,7 +68,6 @@ fn the_disk_of_a_backup_has_its_name_in_files_and_errors_and_changes_nothing() {
     let (scratch, mut reader) = reader();
     let source = reader.open(&folder.path(""), Point::End, &|_| {}).unwrap();
     let disk = source.disk();
-    drop(reader);
 
     let identity = folder.path(&backups[2].key).join("meta.properties");
     assert_eq!(block_on(disk.open(&identity, OpenHow::Read)).unwrap().path(), identity);
@@ -78,15 +77,40 @@ fn the_disk_of_a_backup_has_its_name_in_files_and_errors_and_changes_nothing() {
     let error = block_on(disk.list(&missing)).unwrap_err();
     assert_eq!((error.kind(), error.path), (IoErrorKind::NotFound, missing));
 
-    assert!(block_on(disk.open(&identity, OpenHow::Write)).is_err());
-    assert!(block_on(disk.remove(&identity)).is_err());
-    assert!(block_on(disk.rename(&identity, &scratch.path().join("moved"))).is_err());
+    let changes = [
+        block_on(disk.open(&identity, OpenHow::Write)).map(drop),
+        block_on(disk.remove(&identity)),
+        block_on(disk.rename(&identity, &scratch.path().join("moved"))),
+    ];
+    for change in changes {
+        assert_eq!(change.unwrap_err().kind(), IoErrorKind::Unsupported);
+    }
 
     // The files last as long as anything can read them.
     drop(source);
     assert!(block_on(disk.stat(&identity)).unwrap().is_some());
     drop(disk);
     assert_eq!(entries(scratch.path()), 0);
+}
+
+#[test]
+fn a_reader_gives_the_same_backup_while_it_is_kept_and_then_a_newer_one() {
+    let folder = Folder::new();
+    let mut node = Node::formatted(1);
+    let mut back_up = || {
+        node.add_topics(1);
+        folder.path(&folder.back_up(node.path()).key)
+    };
+    let (_scratch, mut reader) = reader();
+    let mut open = || reader.open(&folder.path(""), Point::End, &|_| {}).unwrap();
+
+    let first = back_up();
+    let kept = open();
+    let second = back_up();
+    assert_eq!(open().path(), first);
+
+    drop(kept);
+    assert_eq!(open().path(), second);
 }
 
 #[test]
@@ -114,7 +138,7 @@ fn a_reader_takes_neither_another_history_nor_an_older_state_by_itself() {
     std::fs::write(folder.path(&backups[2].key), "cut").unwrap();
     let error = reader.open(&folder.path(""), Point::End, &|_| {}).unwrap_err();
     assert!(
-        matches!(&error, ReadError::OnlyOlder { older, .. } if older.end == backups[1].name.end),
+        matches!(&error, ReadError::OnlyOlderBackup { older, .. } if older.end == backups[1].name.end),
         "{error}"
     );
 

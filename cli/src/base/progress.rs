@@ -16,6 +16,7 @@ pub(crate) fn with_bar_at_hand<T>(work: impl FnOnce(&ProgressBar, &(dyn Fn(Progr
     {
         bar.set_style(style);
     }
+
     let result = work(&bar, &|progress| match progress {
         Progress::Begin(task, bytes) => {
             bar.reset();
@@ -32,6 +33,7 @@ pub(crate) fn with_bar_at_hand<T>(work: impl FnOnce(&ProgressBar, &(dyn Fn(Progr
         Progress::Bytes(bytes) => bar.inc(bytes),
         _ => {}
     });
+
     bar.finish_and_clear();
     result
 }

@@ -32,10 +32,15 @@ pub(crate) fn quote_printable(word: &str) -> String {
     }
     // A shell removes the line ends after the output of a command.
     let start = word.trim_end_matches('\n');
-    let format = String::from_iter(start.bytes().map(|byte| match byte {
-        b' ' | b'/' | b'.' | b':' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => char::from(byte).to_string(),
-        _ => format!("\\{byte:03o}"),
-    }));
+    let format: String = start
+        .bytes()
+        .map(|byte| match byte {
+            b' ' | b'/' | b'.' | b':' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => {
+                char::from(byte).to_string()
+            }
+            _ => format!("\\{byte:03o}"),
+        })
+        .collect();
     format!("\"$(printf '{format}')\"{}", r"$'\n'".repeat(word.len() - start.len()))
 }
 

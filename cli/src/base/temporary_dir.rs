@@ -91,11 +91,13 @@ fn existing() -> MutexGuard<'static, Vec<PathBuf>> {
 
 fn remove_on_signal() -> io::Result<()> {
     let wanted = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| !is_ignored(*signal));
+
     // The disk may hang, so the second signal ends the process at once.
     let is_second = Arc::new(AtomicBool::new(false));
     for signal in wanted.clone() {
         register_conditional_default(signal, Arc::clone(&is_second))?;
     }
+
     let mut signals = Signals::new(wanted)?;
     let wait = move || {
         let Some(signal) = signals.forever().next() else { return };
@@ -107,6 +109,7 @@ fn remove_on_signal() -> io::Result<()> {
         // The process ends here, by the signal, so that a shell script ends, too.
         let _ = emulate_default_handler(signal);
     };
+
     std::thread::Builder::new().name("signals".to_owned()).spawn(wait)?;
     Ok(())
 }

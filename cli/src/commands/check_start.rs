@@ -84,7 +84,8 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
         bar.set_style(style);
     }
     bar.enable_steady_tick(Duration::from_millis(200));
-    let (disk, cluster_id) = (PortableDisk::new(), args.cluster_id.as_deref());
+    let disk = PortableDisk::new();
+    let cluster_id = args.cluster_id.as_deref();
     let check =
         rt::block_on(StartCheck::read(&*disk, &*machine, &config, cluster_id, &|bytes| bar.inc(bytes)));
     bar.finish_and_clear();
@@ -101,7 +102,8 @@ impl Report {
     }
 
     fn effect(&self, finding: &Finding) -> Effect {
-        let (kafka, kraftlog) = (finding.effect(Server::Kafka), finding.effect(Server::Kraftlog));
+        let kafka = finding.effect(Server::Kafka);
+        let kraftlog = finding.effect(Server::Kraftlog);
         match (self.server, &finding.cause) {
             (Some(ServerArg::Kafka), _) => kafka,
             (Some(ServerArg::Kraftlog), _) => kraftlog,

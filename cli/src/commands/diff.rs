@@ -36,7 +36,10 @@ pub(crate) struct DiffArgs {
 pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
     let b = args.b.as_ref().unwrap_or(&args.a);
     let mut sources = args.read.sources(&[&args.a, b], Purpose::Show)?;
-    let before = load(&sources.open(&args.a, args.from)?, args.from, args.threads)?.image;
+
+    // The second name may be the same pipe, which is read only once while its source is kept.
+    let first = sources.open(&args.a, args.from)?;
+    let before = load(&first, args.from, args.threads)?.image;
     let after = load(&sources.open(b, args.to)?, args.to, args.threads)?.image;
 
     let differs = print_changes(&before, &after, args.secrets.get(), |_| {}, out)?;

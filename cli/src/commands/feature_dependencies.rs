@@ -37,7 +37,8 @@ pub(crate) fn run(args: &FeatureDependenciesArgs, out: &mut Output) -> Result<Ex
                  'group.version=1')"
             )));
         };
-        let (name, text) = (name.trim(), level.trim());
+        let name = name.trim();
+        let text = level.trim();
         let level: i16 =
             text.parse().map_err(|_| refuse(format!("Invalid version format: {text} for feature {name}")))?;
         let (shown, needs) = if name == METADATA_VERSION {

@@ -169,7 +169,8 @@ impl Teller<'_> {
     }
 
     fn begin(&mut self, state: Provenance, older_records: Option<Offset>) -> Result<(), Failure> {
-        let (offset, time) = (state.end_offset, local_time(state.timestamp_ms));
+        let offset = state.end_offset;
+        let time = local_time(state.timestamp_ms);
         let is_complete = offset == 0
             || match self.args.since {
                 Some(Point::Offset(since)) => offset <= since,
@@ -195,7 +196,8 @@ impl Teller<'_> {
 
     fn gap(&mut self, from: Provenance, to: Provenance, has_net_result: bool) -> Result<(), Failure> {
         self.narrator.flush(self.out)?;
-        let (first, last) = (from.end_offset, to.end_offset - 1);
+        let first = from.end_offset;
+        let last = to.end_offset - 1;
         let what = if first > last {
             "an election has replaced the last records before this line".to_owned()
         } else {
@@ -221,7 +223,8 @@ impl Teller<'_> {
         let mut sentences =
             Vec::from_iter((self.narrator.lines == 0).then(|| "no change matches".to_owned()));
         if !reader.is_done() && end_offset > 0 {
-            let (time, age) = (local_time(timestamp_ms), age(timestamp_ms, now_ms()));
+            let time = local_time(timestamp_ms);
+            let age = age(timestamp_ms, now_ms());
             sentences
                 .push(format!("the available history ends at offset {}, {time} ({age})", end_offset - 1));
             let open = reader.open_transaction();

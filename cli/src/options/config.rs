@@ -44,7 +44,8 @@ pub(crate) fn require_resolved_dir(config: &NodeConfig) -> Result<(), Failure> {
 
 /// After a failure: what is suspect in a configuration that was accepted, in its directories, and in `other_dirs`.
 pub(crate) fn suspects(config: Option<&Path>, other_dirs: &[PathBuf]) -> Vec<String> {
-    let (mut lines, mut dirs) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut dirs = Vec::new();
     if let Some(config) =
         config.and_then(read_again).and_then(|settings| NodeConfig::from_settings(&settings).ok())
     {

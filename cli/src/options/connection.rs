@@ -30,27 +30,31 @@ impl ConnectionArgs {
     pub(crate) fn read(&self) -> Result<(ConnectionConfig, Settings), Failure> {
         let file = self.config.as_ref().or(self.command_config.as_ref());
         let settings = file.map(|path| read_settings(path)).transpose()?.unwrap_or_default();
+
         let read = if self.config.is_some() {
             ConnectionConfig::of_node_with
         } else {
             ConnectionConfig::of_client_with
         };
+
         let mut java = JavaProperties::from_env();
         self.jaas_config.iter().for_each(|path| java.set_jaas_file(path));
         if self.config.is_none() && settings.written().get("security.protocol").is_none() {
             self.refuse_plaintext_by_mistake(&settings)?;
         }
+
         let connection = read(&settings, java);
         let key = connection.as_ref().map_or_else(SettingError::key, |_| "security.protocol");
         // A password that is still a placeholder is refused under another key, or by the controller.
         let placeholders = settings.placeholders_left().into_iter().filter(|remark| remark.key != key);
-        let remarks = Vec::from_iter(
-            settings.remarks(key).into_iter().chain(placeholders).map(|remark| remark.to_string()),
-        );
+        let remarks: Vec<_> =
+            settings.remarks(key).into_iter().chain(placeholders).map(|remark| remark.to_string()).collect();
+
         let mut connection = connection.map_err(|error| {
             usage(&error).with(remarks.clone()).with(option_for(error.key(), &settings).map(str::to_owned))
         })?;
         remarks.iter().for_each(|remark| say(format_args!("warning: {remark}")));
+
         if !self.bootstrap_controller.is_empty() {
             connection.controllers.clone_from(&self.bootstrap_controller);
         }
@@ -66,7 +70,7 @@ impl ConnectionArgs {
 
     /// These options, for a command that is printed.
     pub(crate) fn words(&self) -> Vec<String> {
-        let addresses = Vec::from_iter(self.bootstrap_controller.iter().map(Address::to_string));
+        let addresses: Vec<_> = self.bootstrap_controller.iter().map(Address::to_string).collect();
         let addresses = (!addresses.is_empty()).then(|| option("bootstrap-controller", &addresses.join(",")));
         let files = [
             ("command-config", &self.command_config),
@@ -81,12 +85,13 @@ impl ConnectionArgs {
 
     /// Without `security.protocol`, the observer connects without TLS and without a login.
     fn refuse_plaintext_by_mistake(&self, settings: &Settings) -> Result<(), Failure> {
-        let remarks = Vec::from_iter(settings.remarks("security.protocol").iter().map(ToString::to_string));
+        let remarks: Vec<_> = settings.remarks("security.protocol").iter().map(ToString::to_string).collect();
         let has_security =
             settings.written().iter().any(|(key, _)| key.starts_with("sasl.") || key.starts_with("ssl."));
         let Some(path) = self.command_config.as_ref().filter(|_| has_security || !remarks.is_empty()) else {
             return Ok(());
         };
+
         let sentence = if settings.written().get("process.roles").is_some() {
             format!(
                 "{} is the file of a node, not of a client; give it with -c in place of --command-config",

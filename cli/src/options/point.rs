@@ -93,12 +93,14 @@ fn time(text: &str, pieces: &Pieces<'_>) -> Result<Timestamp, String> {
     if pieces.offset().is_some() && (!has_zone || text.ends_with("Z[UTC]")) {
         return text.parse().map_err(|_| HELP.to_owned());
     }
+
     let zoned = if has_zone {
         text.parse::<Zoned>().map_err(|error| format!("{error}; {WITH_OFFSET}"))?
     } else {
         let zone = local_zone().map_err(|unknown| format!("{unknown}; {WITH_OFFSET}"))?;
         zone.to_zoned(typed(pieces)).map_err(|_| HELP)?
     };
+
     if pieces.offset().is_none() && zoned.time_zone().to_ambiguous_timestamp(typed(pieces)).is_ambiguous() {
         let taken = zoned.timestamp().display_with_offset(zoned.offset());
         say(format_args!(

@@ -48,7 +48,7 @@ pub(crate) fn failure(error: BackupError) -> Failure {
             Some(format!("see what helps: {} verify --live {}", program(), quote_absolute(dir))),
         ),
         BackupError::Request { .. } | BackupError::TooManyObjects { .. } => (Exit::IO, "StoreError", None),
-        _ if error.is_unreadable_backup() => (Exit::IO, "BackupNotReadable", None),
+        _ if error.is_damaged_or_newer() => (Exit::IO, "BackupNotReadable", None),
         BackupError::FailedCheck { .. } => {
             (Exit::IO, "FailedCheck", Some("run the command again".to_owned()))
         }

@@ -51,7 +51,10 @@ fn wildcards(part: &str) -> Option<Regex> {
     if !has_wildcards(part) {
         return None;
     }
-    let (mut regex, mut is_in_group, mut chars) = (String::new(), false, part.chars());
+
+    let mut regex = String::new();
+    let mut is_in_group = false;
+    let mut chars = part.chars();
     while let Some(c) = chars.next() {
         match (c, is_in_group) {
             ('*', _) => regex += ".*",
@@ -65,5 +68,6 @@ fn wildcards(part: &str) -> Option<Regex> {
             _ => regex += &regex_lite::escape(&c.to_string()),
         }
     }
+
     Regex::new(&format!("(?s)^{regex}$")).ok()
 }

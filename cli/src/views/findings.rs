@@ -102,7 +102,10 @@ pub(crate) fn print_summary(out: &mut Output, node: &NodeReport) -> Result<(), F
         line(out, format_args!("  node {id} of cluster {cluster}{role}"))?;
     }
     let Some(log) = &node.log else { return Ok(()) };
-    let (start, end, epoch, size) = (log.start, log.end, log.last_epoch, HumanBytes(log.bytes));
+    let start = log.start;
+    let end = log.end;
+    let epoch = log.last_epoch;
+    let size = HumanBytes(log.bytes);
     let files = format!("{} segment(s) and {} snapshot(s)", log.segments, log.snapshots.len());
     out.line(format_args!("  log from offset {start} to {end}, epoch {epoch}; {size} in {files}"))
 }

@@ -45,6 +45,6 @@ pub(crate) fn topics_line(name: &str, topics: &[String]) -> String {
 fn first_of(names: &[impl AsRef<str>], max: usize, hint: &str) -> String {
     let more = names.len().saturating_sub(max);
     let rest = if more > 0 { format!(", and {more} more{hint}") } else { String::new() };
-    let shown = Vec::from_iter(names.iter().take(max).map(|name| name.as_ref().escape_debug().to_string()));
+    let shown: Vec<_> = names.iter().take(max).map(|name| name.as_ref().escape_debug().to_string()).collect();
     shown.join(", ") + &rest
 }

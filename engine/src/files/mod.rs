@@ -2,8 +2,6 @@
 //!
 //! The lane that owns a file runs this code. It knows no queue. Of the locks of a log, it takes only that of the contents, to copy
 //! index entries, and never during I/O.
-//!
-//! `read_groups` limits how many fetches read at once.
 
 pub(crate) mod active_segment;
 pub(crate) mod dir;

@@ -16,7 +16,7 @@ pub struct Age {
 }
 
 impl Age {
-    /// Compares. `now` is the time since 1970.
+    /// Compares the time of the newest record with `age_max`. `now` is the time since 1970.
     pub fn new(newest_ms: Option<i64>, age_max: Duration, now: Duration) -> Age {
         let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
         let is_recent = |time_ms: i64| {

@@ -122,10 +122,11 @@ impl Place {
 }
 
 /// The path with the name of the partition directory at its end. The lock is in the directory above, also if `path` is `.` or a link.
+/// A file is none, whatever its name: a disk can show an archive as a directory, and the files beside it do not belong to it.
 fn part_dir_named(path: &Path) -> Option<PathBuf> {
     [path.to_path_buf(), real_path(path)]
         .into_iter()
-        .find(|path| path.ends_with(names::METADATA_PARTITION_DIR))
+        .find(|path| path.ends_with(names::METADATA_PARTITION_DIR) && !path.is_file())
 }
 
 /// The path without links, if it exists on this machine.

@@ -45,6 +45,8 @@ pub struct State {
     pub end: Offset,
     /// Where a transaction begins that has not ended. The image does not have its records.
     pub open_transaction: Option<Offset>,
+    /// The point that was asked for.
+    pub point: Point,
     /// False if the files end before the point.
     pub is_at_point: bool,
     /// The damage or the torn write at which the reading has ended.
@@ -193,6 +195,7 @@ async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State
     Ok(State {
         image,
         end,
+        point,
         open_transaction,
         is_at_point,
         stopped_at,

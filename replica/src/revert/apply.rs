@@ -37,7 +37,7 @@ impl Revert<'_> {
     /// Applies a plan of this revert to the cluster of `config`, and reads the result back. It follows a new leader, and waits while it is
     /// throttled. It gives up after `patience` without any progress. `progress` gets the number of items that were just accepted.
     ///
-    /// The revert, or else `config`, must name the id of the cluster for which the plan was made; otherwise nothing is sent. Give `config`
+    /// The revert or `config` must name the cluster for which the plan was made, and neither another one; otherwise nothing is sent. Give `config`
     /// a new directory, so that the copy of [`live_state`](super::live_state) keeps the state before the revert.
     ///
     /// # Panics
@@ -68,16 +68,23 @@ impl Revert<'_> {
         };
         assert_eq!(run.places.len(), run.items.len(), "each item of a plan has its own target");
 
-        if let Some(id) = self.cluster_id {
-            config.cluster_id = Some(id.to_owned());
+        match self.agreed_cluster_id(&config) {
+            Ok(id) => config.cluster_id = Some(id),
+            Err(error) => return Outcome { items: run.items, read_back: Err(error) },
         }
-        if config.cluster_id.is_none() {
-            return Outcome { items: run.items, read_back: Err(RevertError::NoClusterId) };
-        }
+
         // Nobody needs this copy afterwards, so a failed close loses nothing.
         let (read_back, _) =
             Live::beside(config, patience, |_| {}, async |live| run.rounds(live).await).await;
         Outcome { items: run.items, read_back }
+    }
+
+    fn agreed_cluster_id(&self, config: &ObserverConfig) -> Result<String, RevertError> {
+        match (self.cluster_id, config.cluster_id.as_deref()) {
+            (Some(own), Some(other)) if own != other => Err(RevertError::TwoClusterIds),
+            (Some(id), _) | (None, Some(id)) => Ok(id.to_owned()),
+            (None, None) => Err(RevertError::NoClusterId),
+        }
     }
 }
 

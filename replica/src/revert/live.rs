@@ -34,6 +34,11 @@ pub enum RevertError {
     /// [`ObserverConfig::cluster_id`] is not set.
     #[error("the id of the cluster is not given; set it, so that the plan cannot reach another cluster")]
     NoClusterId,
+    /// [`Revert::cluster_id`](super::Revert::cluster_id) differs from [`ObserverConfig::cluster_id`].
+    #[error(
+        "the revert and its observer name different clusters; give both the id of the cluster for which the plan was made"
+    )]
+    TwoClusterIds,
 }
 
 #[derive(Default)]

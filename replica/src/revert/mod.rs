@@ -1,22 +1,26 @@
 //! Brings topics, configs, quotas, and ACLs of a running cluster back to an earlier state, with Kafka's own requests.
 //!
 //! An observer tells the present state, and reads the result back. Its copy keeps the state before the revert, so a revert to that is the undo.
-//! The functions need a tokio runtime with I/O and time. `kraftlog::offline::state_at` gives the earlier state.
+//! The functions need a tokio runtime with I/O and time. `kraftlog::offline::state_at` gives the earlier state, and for a backup, a `Reader` of
+//! `kraftlog-backup` does.
 //!
 //! `source` checks that state and the cluster. `plan` finds the alterations, with `acls`, and with `loss` for those that may delete records.
 //! `stage` orders them, and `apply` sends them and tries again. Their bytes are in `wire/admin.rs`.
 //!
 //! ```no_run
-//! use kraftlog::offline::{Point, State};
+//! use kraftlog::offline::State;
 //! use kraftlog_replica::revert::{Destination, Revert, Standing, Subject, live_state};
 //! use kraftlog_replica::{ConnectionConfig, ObserverConfig};
 //! use std::time::Duration;
 //!
-//! async fn revert_acls(earlier: State, point: Point, connection: ConnectionConfig) -> Result<(), Box<dyn std::error::Error>> {
+//! async fn revert_acls(earlier: State, connection: ConnectionConfig) -> Result<(), Box<dyn std::error::Error>> {
 //!     // Refuses a point inside a batch, and a source that ends before the time.
 //!     let is_acl = |subject: Subject<'_>| matches!(subject, Subject::Acl(_));
-//!     let mut revert = Revert::from_state(&earlier, point, Destination::SameCluster, &is_acl)?;
+//!     let mut revert = Revert::from_state(&earlier, Destination::SameCluster, &is_acl)?;
 //!     revert.accepted.removes_acl = true;
+//!     for doubt in earlier.stopped_at.iter().chain(&earlier.doubts) {
+//!         println!("the state may be older than you think: {doubt}");
+//!     }
 //!
 //!     let patience = Duration::from_secs(60);
 //!     let mut config = ObserverConfig::new("before", connection);

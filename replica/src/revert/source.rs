@@ -29,31 +29,36 @@ pub enum SourceError {
     #[error(
         "the source ends at offset {last}, so it may lack changes before the time; name a newer copy, or that offset"
     )]
+    #[non_exhaustive]
     EndsBeforeTime { last: Offset, time_ms: i64 },
     /// A part of a batch can be a part of one request, such as a short retention without the policy that came with it.
     #[error(
         "the offsets {} to {} are one batch, and the cluster never had only a part of it; name its last offset, or the one before it",
         batch.start, batch.end - 1
     )]
+    #[non_exhaustive]
     InsideBatch { batch: Range<Offset> },
     #[error("the source is of the cluster {cluster_id:?}; check the id, or revert to another cluster")]
+    #[non_exhaustive]
     OtherCluster { cluster_id: String },
-    #[error("the source does not tell its cluster; name the id of that cluster")]
+    #[error("the source has no cluster id; name the id of its cluster")]
     NoClusterId,
 }
 
 impl<'a> Revert<'a> {
-    /// The way back to a state that was read at `point`, with no risk accepted.
+    /// The way back to a state that was read from files, with no risk accepted.
+    ///
+    /// A state that damage has cut short is accepted, because the cluster has had it. Show [`State::stopped_at`] and [`State::doubts`]
+    /// with the plan.
     ///
     /// # Errors
     /// [`SourceError`], if the cluster never had this state, if it may not be the one that the caller means, or if its cluster is not known.
     pub fn from_state(
         state: &'a State,
-        point: Point,
         destination: Destination<'a>,
         selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync),
     ) -> Result<Revert<'a>, SourceError> {
-        check_point(state, point)?;
+        check_point(state)?;
 
         let mut revert = Revert::new(&state.image, selects);
         revert.cluster_id = cluster_id(state, destination)?;
@@ -62,13 +67,13 @@ impl<'a> Revert<'a> {
     }
 }
 
-fn check_point(state: &State, point: Point) -> Result<(), SourceError> {
+fn check_point(state: &State) -> Result<(), SourceError> {
     if state.image.metadata_version().is_none() {
         return Err(SourceError::NoMetadata);
     }
 
     let end = state.image.provenance();
-    if matches!(point, Point::TimeMs(time_ms) if !state.is_at_point && end.timestamp_ms < time_ms) {
+    if matches!(state.point, Point::TimeMs(time_ms) if !state.is_at_point && end.timestamp_ms < time_ms) {
         return Err(SourceError::EndsBeforeTime {
             last: Offset(end.end_offset - 1),
             time_ms: end.timestamp_ms,

@@ -19,7 +19,8 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Reads the files, if `with_files`. Empty lines and a byte-order mark are skipped.
     pub(super) fn new(typed: Vec<OsString>, with_files: bool) -> Result<Arguments, FileError> {
-        let (mut values, mut origins) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut origins = Vec::new();
         for (position, arg) in typed.iter().enumerate() {
             let Some(path) = file_of(arg).filter(|_| with_files) else {
                 values.push(arg.clone());

@@ -62,8 +62,8 @@ pub(super) fn kafka_sentence(
             Some(format!("unrecognized arguments: {}", shown(args, &text(ContextKind::InvalidArg)?)))
         }
         ErrorKind::ArgumentConflict => {
-            let (mut late, mut early) =
-                (argument(ContextKind::InvalidArg)?, argument(ContextKind::PriorArg)?);
+            let mut late = argument(ContextKind::InvalidArg)?;
+            let mut early = argument(ContextKind::PriorArg)?;
             // Kafka names first the one that comes later on the command line.
             if last_place(args, &late) < last_place(args, &early) {
                 std::mem::swap(&mut late, &mut early);

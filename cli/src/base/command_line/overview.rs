@@ -18,12 +18,14 @@ pub(crate) const TASKS: [(&str, &[&str]); 5] = [
 pub(super) fn by_task(program: Command) -> Command {
     let header = *program.get_styles().get_header();
     let help = Command::new("help").about("Print this message, or the help of a command");
+
     let mut template = StyledStr::new();
     // A `StyledStr` takes every write.
     let _ = writeln!(
         template,
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{header}Commands:{header:#}"
     );
+
     // A script finds the commands in the lines that begin with two spaces, from "Commands:" to the next empty line.
     for (task, names) in TASKS {
         let commands = names.iter().filter_map(|name| match *name {
@@ -33,6 +35,7 @@ pub(super) fn by_task(program: Command) -> Command {
         let _ =
             writeln!(template, " {header}{task}{header:#}\n{}", list(commands).ansi().to_string().trim_end());
     }
+
     let _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
     if let Some(note) = left_out::note_for_help() {
         let _ = write!(template, "\n\n{note}");

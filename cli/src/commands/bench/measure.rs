@@ -75,14 +75,19 @@ pub(crate) fn measure(dir: &Path, time: Duration) -> Result<Measured> {
 }
 
 fn one_client(log: &MetadataLog, plain: &File, time: Duration) -> Result<(Latencies, Latencies)> {
-    let (rt, record) = (log.rt(), record());
-    let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+    let rt = log.rt();
+    let record = record();
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
+
     let timed = |work: &mut dyn FnMut() -> Result<()>| -> Result<Duration> {
         let begun = rt.monotonic();
         work()?;
         Ok(rt.monotonic().saturating_sub(begun))
     };
-    let (begun, mut position) = (rt.monotonic(), 0);
+
+    let begun = rt.monotonic();
+    let mut position = 0;
     while rt.monotonic().saturating_sub(begun) < time && ((ours.len() + theirs.len()) as u64) < RECORDS_MAX {
         for _ in 0..BURST {
             ours.push(timed(&mut || {
@@ -90,6 +95,7 @@ fn one_client(log: &MetadataLog, plain: &File, time: Duration) -> Result<(Latenc
                 Ok(())
             })?);
         }
+
         for _ in 0..BURST {
             theirs.push(timed(&mut || {
                 plain.write_all_at(&record, position)?;
@@ -103,9 +109,11 @@ fn one_client(log: &MetadataLog, plain: &File, time: Duration) -> Result<(Latenc
 
 /// Appends of all clients in one second. Each waits for its own.
 fn many_clients(log: &MetadataLog, time: Duration) -> Result<u64> {
-    let (rt, record) = (log.rt(), record());
+    let rt = log.rt();
+    let record = record();
     let begun = rt.monotonic();
     let started = AtomicU64::new(0);
+
     let client = || -> Result<u64> {
         let mut appends = 0;
         while rt.monotonic().saturating_sub(begun) < time
@@ -116,6 +124,7 @@ fn many_clients(log: &MetadataLog, time: Duration) -> Result<u64> {
         }
         Ok(appends)
     };
+
     let appends = std::thread::scope(|scope| -> Result<u64> {
         let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
         clients.into_iter().map(|client| client.join().map_err(|_| "a client panicked")?).sum()

@@ -63,7 +63,8 @@ impl LatencyView {
 
 /// The end of `kraftlog bench --help`.
 pub(crate) fn help() -> String {
-    let (written, free) = (measure::WRITTEN_BYTES_MAX >> 20, place::FREE_BYTES_MIN >> 30);
+    let written = measure::WRITTEN_BYTES_MAX >> 20;
+    let free = place::FREE_BYTES_MIN >> 30;
     format!(
         "{}\n\
          For a directory in memory, the exit status is 1, too.\n\n\

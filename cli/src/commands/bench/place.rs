@@ -18,6 +18,7 @@ pub(crate) fn parent_of_files(dir: &Path) -> Result<PathBuf, Failure> {
         let text = format!("could not measure {}: it is a file; name a directory on the disk", dir.display());
         return Err(Failure::new(Exit::IO, "IoError", text));
     }
+
     let partition = dir.join(METADATA_PARTITION_DIR);
     let parent = if partition.is_dir() {
         partition
@@ -31,6 +32,7 @@ pub(crate) fn parent_of_files(dir: &Path) -> Result<PathBuf, Failure> {
     } else {
         dir.to_path_buf()
     };
+
     if FileSystem::at(&parent).map_err(|error| failure(dir, &error.cause))?.is_in_memory() {
         let text = format!(
             "{} is in memory, not on a disk: a controller there loses its data when the machine restarts",

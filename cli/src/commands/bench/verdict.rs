@@ -68,7 +68,8 @@ impl Verdict {
 
 /// The limits and exit statuses.
 pub(super) fn help() -> String {
-    let (good, slow) = (GOOD_MAX.as_millis(), SLOW_MAX.as_millis());
+    let good = GOOD_MAX.as_millis();
+    let slow = SLOW_MAX.as_millis();
     format!(
         "Verdict and exit status, by the time within which 99 of 100 appends are durable:\n  \
          good      at most {good} ms   0\n  \

@@ -34,6 +34,7 @@ pub(super) fn run_and_kill(
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
+
     let pipe = child.stdout.take().ok_or("the child process has no standard output")?;
     let mut acks = Vec::new();
     for line in BufReader::new(pipe).lines() {
@@ -42,6 +43,7 @@ pub(super) fn run_and_kill(
             child.kill()?;
         }
     }
+
     let status = child.wait()?;
     if status.signal() != Some(SIGKILL) {
         return Err(format!(
@@ -50,6 +52,7 @@ pub(super) fn run_and_kill(
         )
         .into());
     }
+
     acks.sort_unstable();
     Ok(acks)
 }

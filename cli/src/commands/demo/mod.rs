@@ -50,7 +50,8 @@ pub(crate) fn run(args: &DemoArgs, out: &mut Output) -> Result<Exit, Failure> {
     };
     let mut report = Report::new(out);
     let ran = steps::run(args, &dir, &mut report);
-    let (steps, failed) = (report.steps, report.failed);
+    let steps = report.steps;
+    let failed = report.failed;
     if let Err(error) = ran {
         let failure = Failure::new(exit_of(&*error), "DemoFailed", chain(&*error)).with(next_step(&*error));
         if args.dir.is_none() {

@@ -59,6 +59,7 @@ impl Steps<'_, '_> {
     fn format(&mut self) -> Result<Formatted> {
         let formatted = node::format(self.dir, Vec::new(), &*self.machine)?;
         let voter = &formatted.voter;
+
         self.report.step(
             format!(
                 "formatted {} for controller 1, the only voter of cluster {}, with metadata.version {}",
@@ -101,10 +102,13 @@ impl Steps<'_, '_> {
     fn append(&mut self, log: &MetadataLog) -> Result<Vec<Ack>> {
         let done = append_all(self.args, log, EPOCHS[0])?;
         let metrics = log.metrics();
-        let (groups, batches) = (metrics.groups_committed(), metrics.batches_appended());
+        let groups = metrics.groups_committed();
+        let batches = metrics.batches_appended();
         let seconds = done.took.as_secs_f64();
         let records = done.acks.len() as u64 * RECORDS_PER_APPEND;
-        let (median, slow) = (per_mille(&done.waits, 500), per_mille(&done.waits, 990));
+        let median = per_mille(&done.waits, 500);
+        let slow = per_mille(&done.waits, 990);
+
         self.report.step(
             format!(
                 "{} tasks appended {records} records in {} batches in {seconds:.2} s: {:.0} records/s, {:.1} \
@@ -137,9 +141,11 @@ impl Steps<'_, '_> {
         let begun = self.machine.monotonic();
         let loader = Loader::start_without_node(log)?;
         let image = block_on(loader.wait_for(log.high_watermark()))?;
-        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
+        let topics = image.topics().len();
+        let partitions = image.topics().partition_count();
         let frozen = block_on(loader.write_snapshot())?;
         let took = self.machine.monotonic().saturating_sub(begun);
+
         self.report.step(
             format!(
                 "wrote a snapshot of {} topics and {} partitions at offset {}: {} bytes in {}",
@@ -182,6 +188,7 @@ impl Steps<'_, '_> {
         let took = self.machine.monotonic().saturating_sub(begun);
         let torn = report.torn_tail.as_ref().map_or(0, |tail| tail.bytes);
         let missing = workload::missing(&log, acks)?;
+
         self.report.step(
             format!(
                 "opened the log again in {}: {} of {} acknowledged appends are there with the same bytes; \
@@ -209,11 +216,14 @@ impl Steps<'_, '_> {
 
     fn load(&mut self, log: &MetadataLog, voter: &Voter, snapshot: SnapshotId, acks: &[Ack]) -> Result<()> {
         node::lead(log, EPOCHS[2], voter)?;
+
         let begun = self.machine.monotonic();
         let loader = Loader::start_without_node(log)?;
         let image = block_on(loader.wait_for(log.high_watermark()))?;
-        let (topics, partitions) = (image.topics().len(), image.topics().partition_count());
+        let topics = image.topics().len();
+        let partitions = image.topics().partition_count();
         let took = self.machine.monotonic().saturating_sub(begun);
+
         self.report.step(
             format!(
                 "became leader of epoch {} and loaded the snapshot and the log: {} topics, {} partitions in {}",
@@ -249,6 +259,7 @@ fn append_all(args: &DemoArgs, log: &MetadataLog, epoch: Epoch) -> Result<Append
     let appends = args.records.div_ceil(RECORDS_PER_APPEND);
     let share = |task| appends / args.tasks + u64::from(task < appends % args.tasks);
     let bar = progress_bar(appends * RECORDS_PER_APPEND);
+
     // All tasks share one lock. It is cheap, but the progress bar is not: update it every 100 appends.
     let pending = Mutex::new(0u64);
     let done = workload::append(log, epoch, args.tasks, share, &|_| {
@@ -260,6 +271,7 @@ fn append_all(args: &DemoArgs, log: &MetadataLog, epoch: Epoch) -> Result<Append
         }
         true
     });
+
     bar.finish_and_clear();
     done
 }

@@ -39,6 +39,7 @@ fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
     let topic_id = Uuid::from_halves((1 << 62) | u64::from(epoch.cast_unsigned()) << 32 | task, number);
     let replicas = ArrayBuf::<i32>::of([1])?;
     let directories = ArrayBuf::<Uuid>::of([Uuid::from_halves(1, 1 << 32)])?;
+
     let mut out = Vec::with_capacity(RECORDS_PER_APPEND as usize);
     let mut push = |record: MetadataRecord<'_>, version| -> std::result::Result<(), EncodeError> {
         let mut value = Vec::new();
@@ -46,6 +47,7 @@ fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
         out.push(value);
         Ok(())
     };
+
     push(TopicRecord { name: &name, topic_id, ..TopicRecord::default() }.into(), 0)?;
     for partition_id in 0..PARTITIONS {
         let record = PartitionRecord {
@@ -61,6 +63,7 @@ fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
         };
         push(record.into(), version)?;
     }
+
     let config = ConfigRecord {
         resource_type: TOPIC_RESOURCE,
         resource_name: &name,
@@ -95,9 +98,11 @@ pub(crate) fn append(
     let rt = log.rt();
     let begun = rt.monotonic();
     let stop = AtomicBool::new(false);
+
     let results: Vec<_> = std::thread::scope(|scope| {
         let task = |task| {
-            let (appends, stop) = (&appends, &stop);
+            let appends = &appends;
+            let stop = &stop;
             scope.spawn(move || {
                 let done = run_task(log, &**rt, epoch, task, appends(task), stop, on_ack);
                 if done.is_err() {
@@ -109,12 +114,14 @@ pub(crate) fn append(
         let threads: Vec<_> = (0..tasks).map(task).collect();
         threads.into_iter().map(std::thread::ScopedJoinHandle::join).collect()
     });
+
     let mut appended = Appended { took: rt.monotonic().saturating_sub(begun), ..Appended::default() };
     for result in results {
         let (acks, waits) = result.map_err(|_| "a task panicked")??;
         appended.acks.extend(acks);
         appended.waits.extend(waits);
     }
+
     appended.acks.sort_unstable();
     appended.waits.sort_unstable();
     Ok(appended)
@@ -129,7 +136,8 @@ fn run_task(
     stop: &AtomicBool,
     on_ack: &(dyn Fn(Ack) -> bool + Sync),
 ) -> Result<(Vec<Ack>, Vec<Duration>)> {
-    let (mut acks, mut waits) = (Vec::new(), Vec::new());
+    let mut acks = Vec::new();
+    let mut waits = Vec::new();
     for number in 0..appends {
         let records = records(epoch.0, task, number)?;
         let begun = rt.monotonic();

@@ -66,11 +66,14 @@ impl Batches<'_, '_> {
         let failed = |error: io::Error| io_failure(&self.path.name, "read", &error);
         let mut source = Source::open(file).map_err(failed)?;
         self.printer.begin_file(self.path, source.size(), kind)?;
+
         let is_cut = self.printer.options.bytes_max.is_some_and(|bytes| source.end_at(bytes));
         let progress = progress(source.size());
-        let (mut batches, mut records) = (0u64, 0u64);
+        let mut batches = 0u64;
+        let mut records = 0u64;
         let findings_before = self.printer.findings;
         let mut read_twice = None;
+
         loop {
             progress.set_position(source.position());
             match source.step().map_err(failed)? {
@@ -139,9 +142,11 @@ impl Batches<'_, '_> {
             self.printer.ignore(self.path);
             return Ok(None);
         }
+
         if batches == 0 && !self.printer.options.like_kafka {
             self.printer.text_line("0 batches")?;
         }
+
         if trailing_bytes > 0 && self.is_active {
             if !zero {
                 self.printer.note(format_args!(
@@ -150,6 +155,7 @@ impl Batches<'_, '_> {
             }
             return Ok(None);
         }
+
         if trailing_bytes > 0 {
             let name = self.path.file_name();
             if self.printer.options.bytes_max.is_none() {
@@ -169,6 +175,7 @@ impl Batches<'_, '_> {
             self.printer.finding(text);
             return Ok(Some("TornTail"));
         }
+
         if batches == 0 && matches!(kind, Kind::Checkpoint(..) | Kind::Bootstrap) {
             self.printer.finding(format_args!("SnapshotInvalid: {shown}: the snapshot has no batch"));
             return Ok(Some("SnapshotInvalid"));
@@ -195,10 +202,12 @@ impl Batches<'_, '_> {
         if !self.in_range(&header) {
             return Ok(0);
         }
+
         self.batch_line(position, &header, true);
         if self.records == Records::None {
             return self.printer.flush_if_full().map(|()| 0);
         }
+
         let mut scratch = std::mem::take(&mut self.scratch);
         scratch.clear();
         let bytes = match header.compression() {
@@ -209,6 +218,7 @@ impl Batches<'_, '_> {
             }
             Err(error) => Err(error),
         };
+
         let mut records = 0u64;
         let mut bad = None;
         match bytes {
@@ -227,6 +237,7 @@ impl Batches<'_, '_> {
             }
         }
         self.scratch = scratch;
+
         if let Some((offset, error)) = bad {
             self.printer.damage(self.path, position, header.size() as u64, &error.to_string())?;
             self.printer.finding(format_args!(
@@ -251,14 +262,17 @@ impl Batches<'_, '_> {
         if offset < self.printer.options.offset_from || offset > self.printer.options.offset_to {
             return Ok(());
         }
+
         let like_kafka = self.printer.options.like_kafka;
         if like_kafka {
             self.note_gap(offset);
         }
+
         let mut content = self.content(header, general);
         if self.printer.options.hide_secrets {
             content.hide_secrets();
         }
+
         if self.printer.options.json {
             json::record(&mut self.printer.out, header, general, &content);
         } else if self.printer.options.payload_only {
@@ -266,6 +280,7 @@ impl Batches<'_, '_> {
         } else {
             text::record(&mut self.printer.out, header, general, &content, like_kafka);
         }
+
         if let Content::Bad(error, _) = content {
             self.printer.finding(format_args!(
                 "{}: offset {offset}, in the batch at position {position}: the value cannot be decoded: {error}",

@@ -47,7 +47,10 @@ impl<'a> Content<'a> {
                     config.unknown_tags = Default::default();
                 }
                 MetadataRecord::UserScramCredential(user) => {
-                    (user.salt, user.stored_key, user.server_key, user.unknown_tags) = Default::default();
+                    user.salt = &[];
+                    user.stored_key = &[];
+                    user.server_key = &[];
+                    user.unknown_tags = Default::default();
                 }
                 MetadataRecord::Unknown(unknown) => unknown.body = &[],
                 _ => {}

@@ -80,15 +80,18 @@ impl<'o> Dump<'o> {
     }
 
     fn file(&mut self, path: &DumpPath, size: u64, is_active: bool) -> Result<(), Failure> {
-        let (printer, kind) = (&mut self.printer, Kind::of(&path.local));
+        let printer = &mut self.printer;
+        let kind = Kind::of(&path.local);
         if kind == Kind::Internal || (printer.options.like_kafka && kind.is_ignored_by_kafka(&path.local)) {
             printer.begin_file(path, size, Kind::Foreign)?;
             printer.ignore(path);
             return printer.end_entries(0);
         }
+
         if kind.has_records() || kind == Kind::Foreign {
             return batches::dump(printer, path, kind, input::open(path)?, is_active);
         }
+
         let bytes = input::read_whole(path)?;
         printer.begin_file(path, size, kind)?;
         match kind {

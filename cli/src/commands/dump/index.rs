@@ -38,7 +38,9 @@ pub(super) fn dump(
     let stem = name.split('.').next().unwrap_or_default();
     let index =
         Index { path, bytes, has_times: kind == Kind::TimeIndex, base_offset: stem.parse().unwrap_or(0) };
-    let (work, like_kafka) = (printer.options.index_work, printer.options.like_kafka);
+
+    let work = printer.options.index_work;
+    let like_kafka = printer.options.like_kafka;
     let count = index.entries().count().max(usize::from(like_kafka && index.slots().next().is_some()));
     let is_called_empty = count == 0 && !(like_kafka && index.has_times);
     if is_called_empty {
@@ -47,6 +49,7 @@ pub(super) fn dump(
     if work == IndexWork::Print {
         index.print(printer, count)?;
     }
+
     let fault = index.size_fault().or_else(|| index.order_fault().filter(|_| work == IndexWork::SanityCheck));
     if let Some(fault) = &fault {
         printer.finding(format_args!(
@@ -54,12 +57,14 @@ pub(super) fn dump(
             path.display()
         ));
     }
+
     if work == IndexWork::SanityCheck {
         if fault.is_none() && !is_called_empty {
             printer.text_line(format_args!("{} passed sanity check.", path.display()))?;
         }
         return printer.end_entries(count as u64);
     }
+
     let must_compare = like_kafka || work == IndexWork::Verify;
     match super::input::open(&path.with_file_name(format!("{stem}.log"))) {
         Ok(log) if !index.has_times => index.compare_positions(printer, &log),
@@ -101,13 +106,15 @@ impl Index<'_> {
     }
 
     fn size_fault(&self) -> Option<String> {
-        let (size, entry) = (self.bytes.len(), self.entry_bytes());
-        (size % entry != 0).then(|| format!("size {size} is not a multiple of {entry}"))
+        let size = self.bytes.len();
+        let entry = self.entry_bytes();
+        (!size.is_multiple_of(entry)).then(|| format!("size {size} is not a multiple of {entry}"))
     }
 
     /// Kafka's sanity check takes the end of the file for the last entry.
     fn order_fault(&self) -> Option<String> {
-        let (first, last) = (self.slots().next()?, self.slots().next_back()?);
+        let first = self.slots().next()?;
+        let last = self.slots().next_back()?;
         if self.has_times && last.value < first.value {
             let cause = if last.value == 0 { ", as in every index that was not closed" } else { "" };
             return Some(format!(
@@ -137,12 +144,14 @@ impl Index<'_> {
                 .then(|| format!("  Index timestamp: {}, log timestamp: {time}", entry.value))
         });
         self.report(printer, "Found timestamp mismatch in", mismatches);
+
         let pairs =
             self.entries().zip(self.entries().skip(1)).filter(|(before, entry)| before.value >= entry.value);
         let unordered = pairs.map(|(before, entry)| {
             format!("  Index timestamp: {}, Previously indexed timestamp: {}", entry.value, before.value)
         });
         self.report(printer, "Found out of order timestamp in", unordered);
+
         let missing = self.with_batches(log).filter_map(|(entry, batch)| {
             let last = batch.map_or(-1, |batch| batch.last_offset());
             (last != entry.offset)
@@ -153,7 +162,8 @@ impl Index<'_> {
 
     /// Each entry with the next batch that ends at or after its offset.
     fn with_batches(&self, log: &File) -> impl Iterator<Item = (Entry, Option<BatchHeader>)> {
-        let (mut position, mut batch) = (0, batch_at(log, 0));
+        let mut position = 0;
+        let mut batch = batch_at(log, 0);
         self.entries().map(move |entry| {
             while let Some(before) = batch.filter(|batch| batch.last_offset() < entry.offset) {
                 position += before.size() as i64;

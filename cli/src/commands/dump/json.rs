@@ -18,6 +18,7 @@ pub(super) fn file(out: &mut Vec<u8>, name: &str, bytes: u64, kind: Kind) {
     let mut line = begin(out, "file");
     json::put_str(line.field("name"), name);
     json::put_int(line.field("size"), bytes.cast_signed());
+
     let kind_name = match kind {
         Kind::Log(_) => "log",
         Kind::Checkpoint(..) | Kind::Part(..) => "checkpoint",
@@ -30,6 +31,7 @@ pub(super) fn file(out: &mut Vec<u8>, name: &str, bytes: u64, kind: Kind) {
         Kind::Foreign | Kind::Internal | Kind::Stream => "foreign",
     };
     json::put_str(line.field("type"), kind_name);
+
     match kind {
         Kind::Log(Some(base_offset)) => json::put_int(line.field("baseOffset"), base_offset),
         Kind::Checkpoint(end_offset, epoch) | Kind::Part(end_offset, epoch) => {
@@ -38,6 +40,7 @@ pub(super) fn file(out: &mut Vec<u8>, name: &str, bytes: u64, kind: Kind) {
         }
         _ => {}
     }
+
     line.end();
     out.push(b'\n');
 }
@@ -53,6 +56,7 @@ pub(super) fn batch(out: &mut Vec<u8>, position: u64, header: &BatchHeader, vali
     json::put_int(line.field("size"), header.size() as i64);
     json::put_int(line.field("magic"), 2);
     json::put_int(line.field("crc"), header.crc);
+
     json::put_bool(line.field("valid"), valid);
     json::put_bool(line.field("control"), header.is_control());
     json::put_bool(line.field("transactional"), header.is_transactional());
@@ -60,11 +64,13 @@ pub(super) fn batch(out: &mut Vec<u8>, position: u64, header: &BatchHeader, vali
     json::put_str(line.field("timestampType"), timestamp_type(header));
     json::put_int(line.field("attributes"), header.attributes.0);
     json::put_int(line.field("lastOffsetDelta"), header.last_offset_delta);
+
     json::put_int(line.field("baseTimestamp"), header.base_timestamp);
     json::put_int(line.field("maxTimestamp"), header.max_timestamp);
     json::put_int(line.field("producerId"), header.producer_id);
     json::put_int(line.field("producerEpoch"), header.producer_epoch);
     json::put_int(line.field("baseSequence"), header.base_sequence);
+
     line.end();
     out.push(b'\n');
 }
@@ -84,6 +90,7 @@ pub(super) fn record(
     json::put_bool(line.field("control"), header.is_control());
     json::put_int(line.field("keySize"), size(record.key));
     json::put_int(line.field("valueSize"), size(record.value));
+
     match content {
         Content::Metadata(framed) => metadata(&mut line, framed),
         Content::Control(control) => control_fields(&mut line, control),
@@ -100,6 +107,7 @@ pub(super) fn record(
             put_hex(line.field("value"), value);
         }
     }
+
     line.end();
     out.push(b'\n');
 }

@@ -52,6 +52,7 @@ impl Kind {
     pub(crate) fn of(path: &Path) -> Kind {
         let name = path.file_name().and_then(OsStr::to_str).unwrap_or_default();
         let name = name.strip_suffix(".deleted").unwrap_or(name);
+
         if name == "bootstrap.checkpoint" {
             return Kind::Bootstrap;
         }
@@ -61,6 +62,7 @@ impl Kind {
         if TEXT_FILES.contains(&name.trim_end_matches(names::TEMPORARY_SUFFIX)) {
             return Kind::Text;
         }
+
         let Some((stem, suffix)) = name.split_once('.') else { return Kind::Foreign };
         match suffix {
             "log" => Kind::Log(digits(stem)),

@@ -25,7 +25,7 @@ mod text;
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
-use crate::options::source::{PickArgs, Purpose, is_backup};
+use crate::options::source::{PickArgs, Purpose, is_archive_or_store};
 use clap::Args;
 use files::Dump;
 use options::{IndexWork, Options, Records};
@@ -114,7 +114,7 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
     }
 
     // Here `-` is a segment, and not an archive.
-    let backups: Vec<PathBuf> = args.paths.iter().filter(|path| is_backup(path)).cloned().collect();
+    let backups: Vec<PathBuf> = args.paths.iter().filter(|path| is_archive_or_store(path)).cloned().collect();
     let opened = args.pick.open(&backups, Purpose::Show)?;
     let dump_path = |path: &PathBuf| match backups.iter().zip(&opened.sources).find(|(name, _)| *name == path)
     {

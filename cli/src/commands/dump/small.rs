@@ -74,6 +74,7 @@ fn producer(producer: Producer) -> Entry {
         (super::text::OPTIONAL_OFFSET, producer.transaction_first_offset),
         ("lastTimestamp", timestamp),
     ];
+
     if last_offset >= 0 {
         entry.extend([
             ("firstSequence", (last_sequence.wrapping_sub(offset_delta) & i32::MAX).into()),

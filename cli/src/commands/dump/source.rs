@@ -93,7 +93,8 @@ impl Source {
         self.file.get_mut().seek(SeekFrom::Start(position))?;
         self.file.set_limit(self.size - position);
         self.buf.clear();
-        (self.start, self.position) = (0, position);
+        self.start = 0;
+        self.position = position;
         Ok(())
     }
 
@@ -109,27 +110,32 @@ impl Source {
         if self.available().is_empty() {
             return Ok(Step::End { valid_bytes: self.valid_bytes, trailing_bytes: 0, zero: false });
         }
+
         let header = match BatchHeader::parse(self.available()) {
             Ok(header) if header.size() as u64 <= self.size - position => header,
             Ok(_) => return self.skip(DecodeError::Truncated),
             Err(error) => return self.skip(error),
         };
+
         let size = header.size();
         self.fill(size)?;
         let Ok(batch) = Batch::parse(self.available()) else {
             // The file has become shorter since it was opened.
             return self.skip(DecodeError::Truncated);
         };
+
         let computed = batch.computed_crc();
         if computed != header.crc {
             let by = self.bytes_to_skip(size)?;
             self.advance(by);
             return Ok(Step::Corrupt(position, header, computed));
         }
+
         self.last_offset = header.last_offset();
         let from = self.start;
         self.advance(size);
         self.valid_bytes = self.position;
+
         let bytes = self.buf.get(from..from + size).unwrap_or_default();
         match Batch::parse(bytes) {
             Ok(batch) => Ok(Step::Batch(position, batch)),
@@ -157,6 +163,7 @@ impl Source {
         let position = self.position;
         let mut zero = true;
         let mut from = 1;
+
         loop {
             self.fill(WINDOW_BYTES)?;
             let window = self.available();
@@ -166,6 +173,7 @@ impl Source {
                 let bytes = self.position - position;
                 return Ok(Step::Damage { position, bytes, error });
             }
+
             let len = window.len();
             if len < WINDOW_BYTES {
                 self.advance(len);
@@ -173,6 +181,7 @@ impl Source {
                 let trailing_bytes = self.size - valid_bytes;
                 return Ok(Step::End { valid_bytes, trailing_bytes, zero });
             }
+
             self.advance(len - OVERLAP_BYTES);
             from = 0;
         }
@@ -193,8 +202,10 @@ impl Source {
         if self.buf.len() - self.start >= bytes {
             return Ok(());
         }
+
         self.buf.drain(..self.start);
         self.start = 0;
+
         while self.buf.len() < bytes {
             let before = self.buf.len();
             self.buf.resize(before + READ_BYTES, 0);
@@ -204,6 +215,7 @@ impl Source {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => 0,
                 Err(error) => return Err(error),
             };
+
             self.buf.truncate(before + read);
             if read == 0 && self.file.limit() == 0 {
                 break;
@@ -254,10 +266,12 @@ mod tests {
         let second = batch(1000, &decoy, 1000);
         let mut bytes = [first.clone(), second.clone(), batch(2000, &decoy, 1000)].concat();
         bytes[8..12].copy_from_slice(&i32::MAX.to_be_bytes());
+
         let mut file = tempfile::tempfile().unwrap();
         file.write_all(&bytes).unwrap();
         std::io::Seek::rewind(&mut file).unwrap();
         let mut source = Source::open(file).unwrap();
+
         match source.step().unwrap() {
             Step::Damage { position: 0, bytes, .. } => assert_eq!(bytes, first.len() as u64),
             _ => panic!("the broken length must be damage"),

@@ -54,6 +54,7 @@ pub(super) fn batch(out: &mut Vec<u8>, position: u64, header: &BatchHeader, vali
         // After the largest sequence number comes 0.
         base => ((i64::from(base) + i64::from(header.last_offset_delta)) % (1 << 31)) as i32,
     };
+
     put!(out, "baseOffset: ", header.base_offset, " lastOffset: ", header.last_offset());
     put!(out, " count: ", header.records_count, " baseSequence: ", header.base_sequence);
     put!(out, " lastSequence: ", last_sequence, " producerId: ", header.producer_id);
@@ -65,6 +66,7 @@ pub(super) fn batch(out: &mut Vec<u8>, position: u64, header: &BatchHeader, vali
     } else {
         put!(out, "OptionalLong.empty");
     }
+
     put!(out, " position: ", position.cast_signed(), " ", timestamp_type(header), ": ", header.max_timestamp);
     put!(out, " size: ", header.size() as i64, " magic: 2 compresscodec: ", compression(header));
     put!(out, " crc: ", header.crc, " isvalid: ", valid, "\n");
@@ -84,6 +86,7 @@ pub(super) fn record(
         -1 => -1,
         base => ((i64::from(base) + record.offset - header.base_offset) % (1 << 31)) as i32,
     };
+
     put!(out, "| offset: ", record.offset, " ", timestamp_type(header), ": ", record.timestamp);
     put!(out, " keySize: ", size(record.key), " valueSize: ", size(record.value), " sequence: ", sequence);
     put!(out, " headerKeys: [");
@@ -91,6 +94,7 @@ pub(super) fn record(
         put!(out, if index == 0 { "" } else { "," }, &*String::from_utf8_lossy(key));
     }
     put!(out, "]");
+
     match content {
         Content::Control(ControlRecord::Unknown { type_id, .. }) if like_kafka => {
             put!(out, " controlType: UNKNOWN(", *type_id, ")");
@@ -169,6 +173,7 @@ fn framed_json(out: &mut Vec<u8>, record: MetadataRecord<'_>, version: i16) {
         put!(out, ",\"note\":\"needs a newer kraftlog\"}");
         return;
     }
+
     put!(
         out,
         "{\"type\":\"",

@@ -106,6 +106,7 @@ fn request(args: &FormatArgs) -> Result<FormatRequest, Failure> {
     request.ignore_formatted = args.ignore_formatted;
     request.allow_kraftlog_only = args.allow_kraftlog_only;
     request.experimental_cluster_id_record = args.experimental_cluster_id_record;
+
     request.layout = args.layout.map(|layout| match layout {
         LayoutArg::V4_3 => Layout::V4_3,
         LayoutArg::V4_4 => Layout::V4_4,
@@ -150,6 +151,7 @@ fn failed(plan: &FormatPlan, failure: &FormatFailure) -> Failure {
         report.details.push(format!("tried as user {}", rustix::process::geteuid().as_raw()));
     }
     report.details.extend(next_step(&failure.error));
+
     let list = |dirs: Vec<&Path>| match dirs.is_empty() {
         true => "none".to_owned(),
         false => dirs.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(", "),
@@ -158,6 +160,7 @@ fn failed(plan: &FormatPlan, failure: &FormatFailure) -> Failure {
     let (done, open): (Vec<_>, Vec<_>) =
         plan.dirs().iter().map(|dir| dir.path.as_path()).partition(|dir| is_done(dir));
     report.details.push(format!("formatted: {}; not formatted: {}", list(done), list(open)));
+
     if !failure.done.is_empty() {
         report.details.push("remove the cause, then run the same command again".to_owned());
     }

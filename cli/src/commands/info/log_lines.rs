@@ -37,7 +37,8 @@ pub(super) fn lines(report: &LogReport) -> Vec<String> {
     }
     if let Some(vote) = &report.vote {
         let node = |id: Option<i32>| id.map_or("none".to_owned(), |id| format!("node {id}"));
-        let (leader, voted) = (node(vote.leader_id), node(vote.voted_id));
+        let leader = node(vote.leader_id);
+        let voted = node(vote.voted_id);
         lines.push(format!("quorum-state: epoch {}, leader {leader}, vote for {voted}", vote.epoch));
     }
     if let Some(offset) = report.open_transaction_offset {

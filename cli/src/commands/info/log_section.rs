@@ -67,8 +67,9 @@ impl LogSection {
             ) => {}
             Err(error) => return self.add_unreadable(&error),
         }
+
         let report = &directory.report;
-        let mut doubts = Vec::from_iter(report.doubts());
+        let mut doubts: Vec<_> = report.doubts().collect();
         // What a damaged snapshot does to a start depends on which one it is.
         if doubts.iter().any(|doubt| doubt.kind == Kind::SnapshotInvalid && !doubt.forbids_start()) {
             for finding in damaged_snapshots(disk, &directory.place.part_dir).await.unwrap_or_default() {
@@ -81,6 +82,7 @@ impl LogSection {
                 .push(chain(&finding.cause));
             }
         }
+
         let (problems, warnings): (Vec<_>, Vec<_>) = doubts.into_iter().partition(|doubt| !doubt.is_note());
         self.problems.extend(first_ones(problems.into_iter().map(sentence)));
         self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));

@@ -85,7 +85,7 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     problems.extend(survey.iter().flat_map(|survey| survey.problems.clone()));
 
     // A backup is on the disk of its temporary directory.
-    let unpacked = source.filter(|source| source.local_path() != source.path());
+    let unpacked = source.filter(|source| source.is_backup());
     let existing = ensemble.dirs().iter().filter(|dir| identity::exists(dir));
     let view = InfoView {
         log_directories: existing.map(|dir| dir.path.display().to_string()).collect(),

@@ -86,7 +86,7 @@ pub(super) fn lines(survey: &Survey) -> Vec<String> {
         ));
         let head =
             ["START", "COMMITTED", "END", "EPOCH", "PRODUCER ID", "TOPIC ID", "DIRECTORY"].map(str::to_owned);
-        let rows = Vec::from_iter([head].into_iter().chain(dir.replicas.iter().map(row)));
+        let rows: Vec<_> = [head].into_iter().chain(dir.replicas.iter().map(row)).collect();
         lines.extend(
             table(&rows).into_iter().filter(|_| !dir.replicas.is_empty()).map(|line| format!("  {line}")),
         );

@@ -71,7 +71,8 @@ impl ObserveArgs {
         config.log.load_threads = self.threads.limit;
 
         config.cluster_id.clone_from(&self.cluster_id);
-        (config.node_id, config.once) = (self.node_id.map(NodeId), self.once);
+        config.node_id = self.node_id.map(NodeId);
+        config.once = self.once;
         Ok(config)
     }
 }

@@ -48,6 +48,7 @@ impl ObserveBackupArgs {
                 Ok(None)
             };
         };
+
         let to = Location::parse(path).map_err(failure)?;
         if path == Path::new("-") || to.split_file().is_some() {
             return usage("--backup-to takes a store, not a file; name a folder or s3://BUCKET/PREFIX");
@@ -55,6 +56,7 @@ impl ObserveBackupArgs {
             return usage("--backup-every is at most 1h");
         }
         to.refuse_as_target(dir).map_err(failure)?;
+
         Ok(Some(BackupPlan {
             recipients: self.target.recipients(&to)?,
             store: self.store.open(to)?,

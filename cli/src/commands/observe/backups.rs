@@ -113,7 +113,8 @@ impl Backups {
             events.send(Event::warning(&text));
         }
 
-        let (dir, hold) = (args.dir.clone(), log.retention_hold.insert(hold(&args.dir)).clone());
+        let dir = args.dir.clone();
+        let hold = log.retention_hold.insert(hold(&args.dir)).clone();
         let writer = Writer {
             plan,
             dir,
@@ -148,11 +149,13 @@ impl Backups {
             }
             _ => return,
         };
+
         let mut state = self.shared.lock();
-        let (may_begin, has_changed) =
-            (state.may_begin || (may_begin && !self.is_once), state.has_changed || has_changed);
+        let may_begin = state.may_begin || (may_begin && !self.is_once);
+        let has_changed = state.has_changed || has_changed;
         if (may_begin, has_changed) != (state.may_begin, state.has_changed) {
-            (state.may_begin, state.has_changed) = (may_begin, has_changed);
+            state.may_begin = may_begin;
+            state.has_changed = has_changed;
             self.shared.changed.notify_all();
         }
     }
@@ -186,15 +189,17 @@ impl Writer {
     fn run(mut self, shared: &Shared) -> Result<(), Failure> {
         let mut printed = Vec::new();
         while let Some(is_last) = self.wait(shared) {
-            let (began, uploaded) = (self.clock.monotonic(), Uploaded::default());
-            let (written, uploaded) =
-                (self.write(&|progress| uploaded.add(progress)), uploaded.bytes.into_inner());
+            let began = self.clock.monotonic();
+            let uploaded = Uploaded::default();
+            let written = self.write(&|progress| uploaded.add(progress));
+            let uploaded = uploaded.bytes.into_inner();
             let problems = match written.map_err(failure) {
                 Ok(backup) => {
                     self.plan.schedule.succeeded(began, uploaded);
                     self.update_health(|health| {
-                        let (end_offset, bytes, is_unsound) =
-                            (backup.name.end.0, backup.manifest.bytes, !backup.manifest.is_sound);
+                        let end_offset = backup.name.end.0;
+                        let bytes = backup.manifest.bytes;
+                        let is_unsound = !backup.manifest.is_sound;
                         *health = BackupHealth {
                             checked_at: Some(began),
                             end_offset,
@@ -228,7 +233,7 @@ impl Writer {
     /// Prints the problems that the attempt before did not have. Names of files differ in each attempt, so they are not compared.
     fn warn_once(&self, problems: &[String], printed: &mut Vec<String>) {
         let without_files =
-            |text: &String| String::from_iter(text.split(' ').filter(|word| !word.contains('/')));
+            |text: &String| text.split(' ').filter(|word| !word.contains('/')).collect::<String>();
         let new = problems.iter().filter(|text| !printed.contains(&without_files(text)));
         new.for_each(|text| self.events.send(Event::warning(text)));
         *printed = problems.iter().map(without_files).collect();
@@ -269,7 +274,8 @@ impl Writer {
 
     fn release_log(&self, end: Offset) {
         self.hold.keep_from(end);
-        let (path, end) = (self.dir.join(WORK_DIR).join(END_FILE), format!("{end}\n"));
+        let path = self.dir.join(WORK_DIR).join(END_FILE);
+        let end = format!("{end}\n");
         // With an older hint, the next run keeps more.
         let _ = rt::block_on(atomic::replace(&*PortableDisk::new(), &path, end.as_bytes(), 0o644));
     }

@@ -58,6 +58,7 @@ impl Changes {
             Start::Image(image) => (image.provenance().end_offset, Some(image.clone())),
             Start::Stored(printed) => (printed.end_offset, self.image_at(*printed)),
         };
+
         let last = span.to.provenance().end_offset - 1;
         let is_merged = span.is_merged || matches!(span.from, Start::Stored(_));
         let gap = match before {
@@ -66,19 +67,23 @@ impl Changes {
                 "could not be printed when they arrived, and follow as one difference. It lacks those that were undone in between",
             ),
         };
+
         // The reader of a pipe has had time for the last lines.
         self.store_if_due();
         if let Some(gap) = gap {
             let mut warning = Event::warning(&format!("the changes from offset {first} to {last} {gap}"));
-            (warning.object["firstOffset"], warning.object["lastOffset"]) = (first.into(), last.into());
+            warning.object["firstOffset"] = first.into();
+            warning.object["lastOffset"] = last.into();
             warning.print(out)?;
         }
+
         let has_lines = match (before, &mut self.narrator) {
             (None, _) => true,
             (Some(before), Some(narrator)) => span_lines::sentences(&before, span, narrator, out)?,
             (Some(before), None) => span_lines::differences(&before, span, self.secrets, out)?,
         };
         out.flush()?;
+
         let has_lines = has_lines || self.unstored.is_some_and(|(_, had_lines)| had_lines);
         self.unstored = Some((Printed::up_to(&span.to), has_lines));
         self.store_if_due();
@@ -110,7 +115,8 @@ impl Changes {
         let saved = self.dir.join(EARLIER_STATES).read_dir().into_iter().flatten().flatten();
         let mut places = std::iter::once(self.dir.clone()).chain(saved.map(|entry| entry.path()));
         places.find_map(|place| {
-            let (disk, point) = (PortableDisk::new(), Point::Offset(Offset(printed.end_offset - 1)));
+            let disk = PortableDisk::new();
+            let point = Point::Offset(Offset(printed.end_offset - 1));
             let state =
                 rt::block_on(state_at_with_threads(&*disk, &place, point, self.threads.count(), &|_| {}));
             state.ok().map(|state| state.image).filter(|image| Printed::up_to(image) == printed)

@@ -49,8 +49,10 @@ impl Health {
 
     /// In the text format of OpenMetrics.
     pub(super) fn metrics(&self, now: Duration) -> String {
-        let (status, mut registry) = (&self.status, Registry::with_prefix("kraftlog_observer"));
+        let status = &self.status;
+        let mut registry = Registry::with_prefix("kraftlog_observer");
         let (leader, epoch) = status.leader.map_or((-1, -1), |leader| (leader.node.0, leader.epoch.0));
+
         for (name, help, value) in [
             ("ready", "1 if the copy was complete in the last 10 seconds", self.is_ready(now).into()),
             ("lag_records", "Committed records that the copy is known to lack", status.lag()),
@@ -66,6 +68,7 @@ impl Health {
         ] {
             registry.register(name, help, ConstGauge::<i64>::new(value));
         }
+
         let age = ConstGauge::new(now.saturating_sub(self.fetched_at).as_secs_f64());
         registry.register(
             "last_fetch_age_seconds",
@@ -75,6 +78,7 @@ impl Health {
         registry.register("fetches", "Accepted answers", ConstCounter::new(status.fetches));
         registry.register("failures", "Failed attempts", ConstCounter::new(status.failures));
         self.backups.iter().for_each(|backups| backups.register(&mut registry, now));
+
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = prometheus_client::encoding::text::encode(&mut text, &registry);
@@ -109,11 +113,14 @@ mod tests {
     #[test]
     fn an_observer_whose_fetches_fail_gets_old_and_is_not_ready() {
         let at = Duration::from_secs;
-        let (mut health, mut status) = (Health::new(at(100)), Status::default());
+        let mut health = Health::new(at(100));
+        let mut status = Status::default();
         assert!(!health.is_ready(at(100)));
-        (status.fetches, status.is_caught_up) = (1, true);
+        status.fetches = 1;
+        status.is_caught_up = true;
         health.update(status, at(101));
-        (status.failures, status.is_caught_up) = (1, false);
+        status.failures = 1;
+        status.is_caught_up = false;
         health.update(status, at(110));
         assert!(health.is_ready(at(111)) && !health.is_ready(at(112)));
         assert!(health.metrics(at(131)).contains("\nkraftlog_observer_last_fetch_age_seconds 30.0\n"));

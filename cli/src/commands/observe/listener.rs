@@ -24,7 +24,8 @@ pub(crate) async fn serve(listener: TcpListener, health: watch::Receiver<Health>
             tokio::time::sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let (health, clock) = (health.clone(), Arc::clone(&clock));
+        let health = health.clone();
+        let clock = Arc::clone(&clock);
         let service = service_fn(move |request: Request<_>| {
             std::future::ready(answer(request.uri().path(), &health.borrow(), clock.monotonic()))
         });

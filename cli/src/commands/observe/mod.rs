@@ -212,6 +212,7 @@ fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
         }
         _ => (Exit::IO, "IoError"),
     };
+
     let damaged = (error.kind() == ErrorKind::Corrupt).then(|| {
         let dir = quote_path(&args.dir);
         format!(
@@ -228,6 +229,7 @@ fn failure(error: &ObserveError, args: &ObserveArgs) -> Failure {
         }
         _ => None,
     };
+
     let protects_copy =
         matches!(error, ObserveError::OtherHistory { .. } | ObserveError::OtherCluster { .. });
     let new_line = if protects_copy { args.backup.new_line_steps(&args.dir) } else { Vec::new() };

@@ -184,6 +184,7 @@ fn print_all(
             Job::Progress(progress) => progress.into_iter().for_each(|progress| draw(&mut bar, progress)),
         }
     }
+
     changes.into_iter().for_each(Changes::finish);
     Ok(())
 }

@@ -50,15 +50,18 @@ impl Queue {
                 _ => {}
             }
         }
+
         if matches!(job, Job::Progress(_)) {
             self.jobs.retain(|(_, older)| !matches!(older, Job::Progress(_)));
         }
+
         let bytes = |job: &Job| if let Job::Changes(span) = job { span.batches.len() } else { 0 };
         if let Job::Changes(span) = &mut job
             && self.jobs.iter().map(|(_, job)| bytes(job)).sum::<usize>() > BATCH_BYTES_MAX
         {
             span.batches = Vec::new();
         }
+
         let is_dropped = is_full && matches!(job, Job::Event(_) | Job::Message(_));
         self.jobs.push_back((number, if is_dropped { Job::Dropped(1) } else { job }));
     }
@@ -68,11 +71,14 @@ impl Queue {
     }
 
     pub(super) fn begin_job(&mut self) -> Option<(u64, Job)> {
-        self.jobs.pop_front().inspect(|(number, _)| self.printing = Some(*number))
+        let (number, job) = self.jobs.pop_front()?;
+        self.printing = Some(number);
+        Some((number, job))
     }
 
     pub(super) fn end_job(&mut self) {
-        (self.printing, self.is_stalled) = (None, self.is_stalled && !self.is_empty());
+        self.is_stalled &= !self.is_empty();
+        self.printing = None;
     }
 
     /// True if the job with this number must wait for this stream.

@@ -103,7 +103,8 @@ impl<'a> Report<'a> {
 
     /// Prints the refusals that did not end the command.
     pub(crate) fn print_held(&mut self, fatal: Option<&ObserveError>) {
-        let (held, fatal) = (std::mem::take(&mut self.held), fatal.map(|error| self.describe(error)));
+        let held = std::mem::take(&mut self.held);
+        let fatal = fatal.map(|error| self.describe(error));
         held.iter().filter(|text| Some(*text) != fatal.as_ref()).for_each(|text| self.warn(text));
     }
 
@@ -115,6 +116,7 @@ impl<'a> Report<'a> {
         if report.torn_tail.is_some() || !report.set_aside.is_empty() {
             self.warn(&report.to_string());
         }
+
         let is_plain = !cluster_id.is_empty() && cluster_id.bytes().all(|byte| byte.is_ascii_graphic());
         let id = if is_plain { cluster_id.to_owned() } else { format!("\"{}\"", cluster_id.escape_debug()) };
         let end = report.end.0;
@@ -131,7 +133,8 @@ impl<'a> Report<'a> {
 
     /// The observer waits for this one write of the file: a crash after its next Fetch would otherwise leave a gap that nobody sees.
     fn begin_changes(&mut self, image: &Image) {
-        let (dir, now) = (&self.args.dir, Printed::up_to(image));
+        let dir = &self.args.dir;
+        let now = Printed::up_to(image);
         match on_other_thread(|| Printed::read(dir)) {
             Ok(Some(stored)) if stored == now => return,
             Ok(Some(stored)) if stored.end_offset < now.end_offset => {
@@ -190,11 +193,13 @@ impl<'a> Report<'a> {
         if self.failures.iter().any(|text| text.starts_with(&start)) {
             return;
         }
+
         if self.failures.len() == FAILURES_MAX {
             self.failures.remove(0);
         }
         self.has_caught_up = false;
         self.failures.push(text.clone());
+
         let is_of_one_controller = !matches!(error, ObserveError::Storage { .. });
         let is_awaited = !self.args.once && matches!(error, ObserveError::OtherHistory { .. });
         let may_last =

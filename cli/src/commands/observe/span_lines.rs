@@ -30,7 +30,8 @@ pub(super) fn sentences(
     narrator: &mut Narrator,
     out: &mut Output,
 ) -> Result<bool, Failure> {
-    let (lines, mut told) = (narrator.lines, Ok(()));
+    let lines = narrator.lines;
+    let mut told = Ok(());
     let has_all = ChangeSteps::new(before, &span.to, &span.batches).events(|offset, time_ms, event| {
         if told.is_ok() {
             told = narrator.tell(At { offset, time_ms }, &event, out);

@@ -15,7 +15,8 @@ const LAST_MESSAGE_WAIT: Duration = Duration::from_secs(2);
 /// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
 pub(crate) fn at_signal() -> io::Result<watch::Sender<bool>> {
     let wanted = [SIGINT, SIGTERM].into_iter().chain(Some(SIGHUP).filter(|signal| !is_ignored(*signal)));
-    let (mut signals, stop) = (Signals::new(wanted)?, watch::Sender::new(false));
+    let mut signals = Signals::new(wanted)?;
+    let stop = watch::Sender::new(false);
     let asked = stop.clone();
     std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
         for (earlier, signal) in signals.forever().enumerate() {

@@ -84,10 +84,11 @@ impl RepairArgs {
         ];
         let cluster_id = self.cluster_id.iter().map(|id| format!(" --cluster-id={}", quote(id)));
         self.command()
-            + &String::from_iter(
-                copies.chain(cluster_id).chain(self.pick.read.words().iter().map(|word| format!(" {word}"))),
-            )
-            + &String::from_iter(flags.iter().filter(|flag| flag.0).map(|flag| flag.1))
+            + &copies
+                .chain(cluster_id)
+                .chain(self.pick.read.words().iter().map(|word| format!(" {word}")))
+                .collect::<String>()
+            + &flags.iter().filter(|flag| flag.0).map(|flag| flag.1).collect::<String>()
     }
 
     pub(super) fn command_with_other_disk(&self) -> String {

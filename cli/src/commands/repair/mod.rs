@@ -12,7 +12,7 @@ use crate::base::machine::machine;
 use crate::base::output::Output;
 use crate::base::progress::with_bar;
 use crate::options::config::read_config;
-use crate::options::source::{Purpose, is_backup};
+use crate::options::source::{Purpose, is_archive_or_store};
 use crate::views::directory_failure::of_repair;
 use crate::views::findings::line;
 use kraftlog::repair::{Action, Kept, RepairPlan};
@@ -34,7 +34,7 @@ struct ChangeView {
 }
 
 pub(crate) fn run(args: &RepairArgs, out: &mut Output) -> Result<Exit, Failure> {
-    if let Some(backup) = args.dir.as_ref().filter(|dir| is_backup(dir)) {
+    if let Some(backup) = args.dir.as_ref().filter(|dir| is_archive_or_store(dir)) {
         let path = backup.display();
         return Err(Failure::usage(format_args!(
             "{path} is not a directory; unpack a backup with `tar`, and repair the result"

@@ -89,7 +89,7 @@ fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<()
         matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss | Remedy::Replace)
     };
     print_findings(out, &plan.after.findings, |finding| !has_a_way(finding.remedy))?;
-    print_notes(out, &Vec::from_iter(plan.after.doubts().filter(|doubt| doubt.is_note()).cloned()))?;
+    print_notes(out, &plan.after.doubts().filter(|doubt| doubt.is_note()).cloned().collect::<Vec<_>>())?;
 
     let wanted = plan.after.findings.iter().filter(|finding| {
         matches!(finding.remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss)
@@ -211,7 +211,8 @@ fn print_space(
     args: &RepairArgs,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let (found, size) = (&note.found, HumanBytes(plan.removable_bytes));
+    let found = &note.found;
+    let size = HumanBytes(plan.removable_bytes);
     if frees_space(plan, args) {
         return out.line(format_args!("\nThe disk had {found}, and this frees {size}. `kraftlog check-start` says whether that is enough."));
     }

@@ -23,10 +23,12 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
     if is_of_another(node) {
         return Vec::new();
     }
+
     let has = |remedy| node.findings.iter().any(|finding| finding.remedy == remedy);
     let needs_copy = has(Remedy::Copy) || has(Remedy::CopyOrSnapshot);
     let config = config.map_or("/PATH/OF/server.properties".to_owned(), quote_absolute);
     let mut ways = Vec::new();
+
     if (needs_copy || has(Remedy::CopyOrLoss)) && !has(Remedy::Replace) {
         let mut text = vec![
             "Take what is damaged from another controller, a broker, or the copy of `observe`.",
@@ -52,6 +54,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
             });
         }
     }
+
     if node.path.join(OBSERVER_MARKER).exists() && (needs_copy || has(Remedy::Replace)) {
         let text = vec![
             "This is the copy of `kraftlog observe`. If the quorum works, move it away and start the observer again.",
@@ -121,10 +124,12 @@ fn move_away(files: &str) -> String {
 
 /// `None` if the others are no majority, or if the directory has no identity.
 fn replace(node: &NodeReport, config: &str) -> Option<Way> {
-    let (id, cluster_id) = (node.node_id?, quote(node.cluster_id.as_deref()?));
+    let id = node.node_id?;
+    let cluster_id = quote(node.cluster_id.as_deref()?);
     if node.is_voter() == Some(true) && node.voters.len() < 3 {
         return None;
     }
+
     let file = |name| quote_absolute(&node.path.join(name));
     let mut text = vec![
         "If the other voters have a leader, replace the log of this node. It fetches everything again.",
@@ -132,9 +137,11 @@ fn replace(node: &NodeReport, config: &str) -> Option<Way> {
         "Run the commands one by one, as the user of the node. With TLS or SASL, add --command-config.",
         "Go on only if `describe` shows a leader, and a lag of 0 for every other voter.",
     ];
+
     let describe = format!("{QUORUM_TOOL} describe --replication");
     let mut commands = vec![describe.clone()];
     let start = format!("kafka-server-start.sh -daemon {config}");
+
     if let Some(Some(directory_id)) = node.voters.get(&id) {
         text.extend([
             "The node stops being a voter before it forgets its vote. add-controller fails until it has caught up; repeat it.",
@@ -155,6 +162,7 @@ fn replace(node: &NodeReport, config: &str) -> Option<Way> {
         }
         commands.extend([move_away(&file(METADATA_PARTITION_DIR)), start]);
     }
+
     commands.push(describe);
     Some(Way { name: "replace", text, commands })
 }

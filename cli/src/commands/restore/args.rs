@@ -98,7 +98,7 @@ pub(crate) struct RestoreArgs {
 
 /// What the flags ask for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way<'a> {
+pub(super) enum Action<'a> {
     /// A new log for this controller. The engine knows its ways to that log.
     Restore,
     /// This node takes its part of the restore of another one.
@@ -110,13 +110,13 @@ pub(super) enum Way<'a> {
 }
 
 impl RestoreArgs {
-    pub(super) fn way(&self) -> Way<'_> {
+    pub(super) fn action(&self) -> Action<'_> {
         match &self.compare_ends {
-            Some(input) => Way::CompareEnds(input),
-            None if self.discard_old => Way::DiscardOld,
-            None if self.undo => Way::UndoJoin,
-            None if self.join => Way::Join,
-            None => Way::Restore,
+            Some(input) => Action::CompareEnds(input),
+            None if self.discard_old => Action::DiscardOld,
+            None if self.undo => Action::UndoJoin,
+            None if self.join => Action::Join,
+            None => Action::Restore,
         }
     }
 
@@ -164,6 +164,7 @@ impl RestoreArgs {
             words.extend(values.iter().map(|value| format!("{option}{}{value}", separator(value))));
         };
         let quoted = |texts: &[String]| texts.iter().map(|text| quote(text)).collect();
+
         add("--from", self.from.iter().map(|path| quote_absolute(path)).collect());
         add("--older-copy", self.older_copy.iter().map(|path| quote_absolute(path)).collect());
         add("--cluster-id", quoted(self.cluster_id.as_slice()));
@@ -175,6 +176,7 @@ impl RestoreArgs {
             "--add-scram",
             (1..=self.add_scram.len()).map(|number| format!(r#""${{SCRAM_{number}:?}}""#)).collect(),
         );
+
         add("--lost-broker", self.lost_broker.iter().map(i32::to_string).collect());
         add("--lost-directory", self.lost_directory.iter().map(Uuid::to_string).collect());
         add("--undelete", quoted(&self.undelete));
@@ -187,6 +189,7 @@ impl RestoreArgs {
                 .collect(),
         );
         words.extend(self.read.words());
+
         let flags = [
             (self.accept_uncompared, "--accept-uncompared"),
             (self.drop_expired, "--drop-expired"),
@@ -195,6 +198,7 @@ impl RestoreArgs {
             (self.undo, "--undo"),
             (is_json, "--output json"),
         ];
+
         let flags = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag));
         words.extend(flags.chain(more.iter().copied()).map(str::to_owned));
         words.join(" ")

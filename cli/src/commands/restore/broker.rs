@@ -141,7 +141,9 @@ fn with_advice_if_stuck(node: &Node, failure: Failure) -> Failure {
 
 /// What a join does.
 pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
-    let (mut moved, mut renamed, mut cut) = (Vec::new(), Vec::new(), Vec::new());
+    let mut moved = Vec::new();
+    let mut renamed = Vec::new();
+    let mut cut = Vec::new();
     for task in join.tasks() {
         match &task.action {
             ReplicaAction::Use { new_name, cut_from, cut_before } => {
@@ -151,12 +153,14 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
             _ => moved.push(&task.name),
         }
     }
+
     let about = |what: &str, names: &[&String]| {
         (!names.is_empty()).then(|| format!("{what}: {}", counted(names, "replica")))
     };
     let kept = join.kept_in().into_iter().map(|dir| Some(format!("Kept in: {}", dir.display())));
     let log =
         join.old_log_in().map(|dir| format!("The old metadata log, if there is one: {}", dir.display()));
+
     let lines = [
         about("In use again", &renamed),
         about("Moved to a folder that Kafka ignores", &moved),

@@ -58,7 +58,8 @@ impl Copies {
             match &found.copy {
                 Ok(copy) => {
                     let report = LogReport::of(copy, &request.machine_name);
-                    // Every broker writes this file, and a copy of the metadata log does not need it.
+                    // Every broker writes this file, and a copy of the metadata log does not need it. An archive is never in use,
+                    // so this asks the machine, and not the disk with the unpacked files.
                     let is_used =
                         report.running || found.path.join("recovery-point-offset-checkpoint").exists();
                     copies.good.push(KnownCopy { name, is_here: true, is_used, report });
@@ -87,6 +88,7 @@ impl Copies {
         let chosen = chosen.map(|path| path.display().to_string());
         let mut rows =
             vec![["", "NODE", "ROLE", "EPOCH", "END OFFSET", "NEWEST RECORD", "COPY"].map(str::to_owned)];
+
         for copy in &self.good {
             let report = &copy.report;
             let is_chosen = copy.is_here && chosen.as_ref() == Some(&copy.name);
@@ -105,6 +107,7 @@ impl Copies {
                 place,
             ]);
         }
+
         let mut lines = if self.good.is_empty() { Vec::new() } else { table(&rows) };
         for KnownCopy { name, report, .. } in &self.good {
             lines.extend(

@@ -27,6 +27,7 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
             format!("and {} more; they are shown when these are decided", doubts.len() - DOUBTS_MAX)
         }),
     );
+
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
         lines.push(format!(
             "to survey a broker, stop it and run there: {SURVEY}; then add here: --from broker-ID.json"
@@ -96,12 +97,14 @@ fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> Stri
     } else {
         format!("up to {}", replica.high_watermark)
     };
+
     let epochs = &replica.epochs[replica.epochs.len().saturating_sub(3)..];
     let epochs =
-        Vec::from_iter(epochs.iter().map(|one| format!("{} from {}", one.epoch, one.offset))).join(", ");
+        epochs.iter().map(|one| format!("{} from {}", one.epoch, one.offset)).collect::<Vec<_>>().join(", ");
     let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
     let damage =
         if replica.is_damaged() { "DAMAGED, so that consumers and followers would stop; " } else { "" };
+
     format!(
         "--choose-replica {}   # {damage}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
         quote(&replica_text(*broker, Some(name))),

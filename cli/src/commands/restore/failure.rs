@@ -31,6 +31,7 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         error if io_cause(error).is_some() => (Exit::IO, "IoError"),
         _ => (Exit::REFUSED, "Refused"),
     };
+
     let lost = match error {
         RestoreError::NewerOwnLog { missing } => missing_lines(missing),
         RestoreError::OtherHistory { here, name, other: Some(_), own_topics, .. } => {
@@ -41,16 +42,20 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
             "without any copy, survey each stopped broker ({}), and add --rebuild",
             doubts::SURVEY
         )],
-        RestoreError::NotReplayable { finding, .. } => {
-            Vec::from_iter(finding.offset.filter(|at| at.0 > 0).map(|at| {
+        RestoreError::NotReplayable { finding, .. } => finding
+            .offset
+            .filter(|at| at.0 > 0)
+            .map(|at| {
                 format!(
                     "to restore the state before this record, survey the stopped brokers, and add: --at {}",
                     at - 1
                 )
-            }))
-        }
+            })
+            .into_iter()
+            .collect(),
         _ => Vec::new(),
     };
+
     let sentence = match error {
         RestoreError::Fit(_) => "the metadata cannot be made to fit the disks of the brokers yet:".to_owned(),
         _ => chain(error),

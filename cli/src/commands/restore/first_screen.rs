@@ -12,7 +12,7 @@ pub(super) fn comes_back(plan: &RestorePlan) -> Vec<String> {
     match (plan.fit(), plan.image()) {
         (Some(fit), _) => lines.extend(of_disks(fit.report())),
         (None, Some(image)) => {
-            let names = Vec::from_iter(image.topics().iter_by_name().map(|topic| topic.name()));
+            let names: Vec<_> = image.topics().iter_by_name().map(|topic| topic.name()).collect();
             lines.push(format!(
                 "{} with {}.",
                 counted(&names, "topic"),
@@ -27,9 +27,13 @@ pub(super) fn comes_back(plan: &RestorePlan) -> Vec<String> {
 
 /// What the disks show to be gone, or not in use.
 pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
-    let adopted = Vec::from_iter(
-        report.topics.iter().filter(|topic| topic.is_adopted && !topic.is_internal).map(|topic| &topic.name),
-    );
+    let adopted: Vec<_> = report
+        .topics
+        .iter()
+        .filter(|topic| topic.is_adopted && !topic.is_internal)
+        .map(|topic| &topic.name)
+        .collect();
+
     let describe = |kept: &KeptReplica| {
         let amount = if kept.records > 0 {
             count(kept.records, "record")
@@ -38,7 +42,8 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
         };
         format!("{amount} of {} on {}", short(&kept.name), kept.broker)
     };
-    let kept = Vec::from_iter(report.kept.iter().filter(|kept| !kept.is_other_topic).map(describe));
+    let kept: Vec<_> = report.kept.iter().filter(|kept| !kept.is_other_topic).map(describe).collect();
+
     let has_lost = !report.lost_brokers.is_empty() || !report.partitions_at_risk.is_empty();
     let lost = if report.lost_brokers.is_empty() {
         "the lost disk".to_owned()
@@ -51,6 +56,7 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     } else {
         "Records in a gap".to_owned()
     };
+
     let lines = [
         about(&report.shortened_partitions, "partition", |which| format!("{committed} of {which}.")),
         about(&report.chosen_partitions, "partition", |which| format!("What only the replicas have that you did not choose, of {which}. This can be ACKNOWLEDGED records.")),
@@ -88,17 +94,19 @@ pub(super) fn warnings(report: &FitReport) -> Vec<String> {
 fn of_disks(report: &FitReport) -> Vec<String> {
     let (internal, of_users): (Vec<&FittedTopic>, Vec<_>) =
         report.topics.iter().partition(|topic| topic.is_internal);
-    let names = |topics: &[&FittedTopic]| Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
+    let names = |topics: &[&FittedTopic]| topics.iter().map(|topic| topic.name.clone()).collect::<Vec<_>>();
     let partitions: usize = of_users.iter().map(|topic| topic.ends.len()).sum();
     let records = of_users.iter().map(|topic| topic.records).fold(0, i64::saturating_add);
-    let adopted = Vec::from_iter(of_users.iter().filter(|topic| topic.is_adopted).map(|topic| &topic.name));
+
+    let adopted: Vec<_> = of_users.iter().filter(|topic| topic.is_adopted).map(|topic| &topic.name).collect();
     let found = [
         about(&adopted, "new topic", str::to_owned),
         about(&report.new_partitions, "new partition", str::to_owned),
         about(&report.moved_partitions, "partition", |which| format!("{which} on other brokers")),
         about(&report.revived_partitions, "set-aside partition", str::to_owned),
     ];
-    let found = Vec::from_iter(found.into_iter().flatten());
+    let found: Vec<_> = found.into_iter().flatten().collect();
+
     let lines = [
         Some(format!(
             "{} with {} and up to {}.",

@@ -47,7 +47,9 @@ impl MissingView<'_> {
 }
 
 pub(super) fn missing_lines(missing: &Missing) -> Vec<String> {
-    let (newer, from, last) = (missing.newer.display(), missing.from, missing.to.0 - 1);
+    let newer = missing.newer.display();
+    let from = missing.from;
+    let last = missing.to.0 - 1;
     let mut lines = vec![if missing.is_other_history {
         format!("{newer} has another history from offset {from} on, which is given up. What only it has:")
     } else {
@@ -56,12 +58,14 @@ pub(super) fn missing_lines(missing: &Missing) -> Vec<String> {
             missing.epoch
         )
     }];
+
     let mut add = |what: &str, names: &[String]| {
         lines.extend((!names.is_empty()).then(|| format!("{what}: {}", list(names))))
     };
     add(if missing.is_other_history { "Topics" } else { "New topics" }, &missing.topics);
     add("Deleted topics, which come back without records", &missing.deleted_topics);
     add("Settings", &missing.settings);
+
     if missing.changed_partitions > 0 {
         lines.push(format!(
             "Changes of the replicas or leaders of {} partitions.",

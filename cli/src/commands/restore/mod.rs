@@ -2,11 +2,11 @@
 //!
 //! Without `--yes` it prints the plan and writes nothing, except for `--discard-old`.
 //!
-//! - `args`: the options, and the [`Way`] that they ask for; `usage`: the options that it lacks; `node`: what each way works with;
-//! - the ways: `controller`; `static_join` and `broker` for `--join`; `ends`; `discard`. `interrupted` comes before the first three;
+//! - `args`: the options, and the [`Action`] that they ask for; `usage`: the options that it lacks; `node`: what each action works with;
+//! - the actions: `controller`; `static_join` and `broker` for `--join`; `ends`; `discard`. `interrupted` comes before the first three;
 //! - `planning`: from the options to a plan or a refusal; `failure`: exit status and advice for each error; `doubts`: the refusals of the fit;
 //! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `loss`, `outlook` (the kind of quorum,
-//!   and what an old copy costs), `new_dir`, and `steps/`. `steps_left`: the steps for a log that is restored already;
+//!   and what an old copy costs), `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
 //! - `progress`: what happens while the engine writes; `owner`: gives new files to the user who runs Kafka.
 
 mod args;
@@ -31,13 +31,14 @@ mod static_join;
 mod steps;
 mod steps_left;
 mod usage;
+mod wrap;
 
 pub(crate) use args::RestoreArgs;
 pub(crate) use usage::usage_sentence;
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
-use args::Way;
+use args::Action;
 use kraftlog::restore::BrokerJoin;
 use kraftlog_io::rt;
 use node::Node;
@@ -46,24 +47,24 @@ use std::ops::ControlFlow;
 pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure> {
     let node = Node::open(args)?;
 
-    match args.way() {
-        Way::Restore => after_interruption(&node, controller::restore, out),
-        Way::Join => after_interruption(&node, join, out),
-        Way::UndoJoin => broker::undo(&node, out),
-        Way::CompareEnds(input) => ends::compare(&node, input, out),
-        Way::DiscardOld => discard::discard(&node, out),
+    match args.action() {
+        Action::Restore => after_interruption(&node, controller::restore, out),
+        Action::Join => after_interruption(&node, join, out),
+        Action::UndoJoin => broker::undo(&node, out),
+        Action::CompareEnds(input) => ends::compare(&node, input, out),
+        Action::DiscardOld => discard::discard(&node, out),
     }
 }
 
-/// Takes a way that reads copies, unless an earlier run must be finished in its place.
+/// Takes an action that reads copies, unless an earlier run must be finished in its place.
 fn after_interruption(
     node: &Node,
-    way: fn(&Node, &mut Output) -> Result<Exit, Failure>,
+    action: fn(&Node, &mut Output) -> Result<Exit, Failure>,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     match interrupted::finish(node, out)? {
         ControlFlow::Break(exit) => Ok(exit),
-        ControlFlow::Continue(()) => way(&node.with_sources()?, out),
+        ControlFlow::Continue(()) => action(&node.with_sources()?, out),
     }
 }
 

@@ -46,6 +46,7 @@ impl Owner {
     fn give_in(self, parent: impl AsFd, name: &Path, shown: &Path) -> Result<(), (PathBuf, io::Errno)> {
         let failed = |error| (shown.to_path_buf(), error);
         let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+
         match openat(&parent, name, flags, Mode::empty()) {
             Ok(dir) => {
                 for entry in Dir::read_from(&dir).map_err(failed)? {
@@ -59,7 +60,9 @@ impl Owner {
             Err(io::Errno::NOTDIR | io::Errno::LOOP) => {}
             Err(error) => return Err(failed(error)),
         }
-        let (user, group) = (Uid::from_raw(self.user), Gid::from_raw(self.group));
+
+        let user = Uid::from_raw(self.user);
+        let group = Gid::from_raw(self.group);
         chownat(&parent, name, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW).map_err(failed)
     }
 }

@@ -1,6 +1,6 @@
 //! From the options to the plan of the engine, or to a refusal with the command that can do better.
 
-use super::args::{RestoreArgs, Way};
+use super::args::{Action, RestoreArgs};
 use super::copies::{BadCopy, Copies, KnownCopy};
 use super::failure::failure;
 use super::node::Node;
@@ -40,7 +40,7 @@ pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Copies), Failure> 
     files.iter().for_each(warn_if_running);
 
     request.quorum = args.quorum;
-    request.join = args.way() == Way::Join;
+    request.join = args.action() == Action::Join;
     request.accept_loss = args.accept_loss;
     request.cluster_id = args.cluster_id.clone();
     request.choices = args.choices();
@@ -97,7 +97,7 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
     }
 
     let mut failure = failure(error);
-    if args.way() == Way::Restore && args.older_copy.is_none() {
+    if args.action() == Action::Restore && args.older_copy.is_none() {
         for (what, dir) in offers(error, own, args) {
             failure.details.push(format!("{what} {}:", dir.display()));
             failure.details.push(args.command(is_json, &["--older-copy", &quote_absolute(dir)]));
@@ -133,7 +133,7 @@ fn offers<'a>(error: &'a RestoreError, own: &Path, args: &RestoreArgs) -> Vec<(&
             )]
         }
         RestoreError::OtherHistory { here, other, own_topics, .. } => {
-            let mut both = Vec::from_iter([here].into_iter().chain(other).zip(own_topics.iter()));
+            let mut both: Vec<_> = [here].into_iter().chain(other).zip(own_topics.iter()).collect();
             both.sort_by_key(|(_, topics)| std::cmp::Reverse(topics.len()));
             both.into_iter().map(|(dir, _)| ("to see the plan that keeps", dir.as_path())).collect()
         }

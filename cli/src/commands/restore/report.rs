@@ -9,6 +9,7 @@ use super::outlook::{self, COSTS_OF_AGE};
 use super::steps::Situation;
 use super::steps::Step;
 use super::steps::steps;
+use super::wrap::{print_section, print_with_paths, print_wrapped};
 use crate::base::clock::time_and_age;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
@@ -23,8 +24,6 @@ use std::collections::BTreeSet;
 
 /// A leader writes records all the time, so a newer one than this means that it may still run.
 const RECENT_MS: i64 = 60_000;
-/// Columns of a line of text. Commands are never broken.
-const LINE_WIDTH: usize = 100;
 
 /// Everything that an operator must know.
 pub(crate) struct Report<'a> {
@@ -95,7 +94,7 @@ impl<'a> Report<'a> {
         }
         let warnings = self.warnings();
         if !is_final && !warnings.is_empty() {
-            print_section("Before you continue:", &warnings, out)?;
+            print_section("Before you continue:", &warnings, &self.paths(), out)?;
         } else if let Some(warning) = &self.new_dir {
             print_wrapped("Warning: ", warning, out)?;
             out.line("")?;
@@ -113,8 +112,9 @@ impl<'a> Report<'a> {
         } else {
             format!("{}, up to offset {}{time}.", chosen.path.display(), chosen.end - 1)
         };
-        print_wrapped("Chosen: ", &source, out)?;
+        print_with_paths("Chosen: ", &source, &self.paths(), out)?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
+
         let lost = if fit.lost_brokers.is_empty() {
             String::new()
         } else {
@@ -134,8 +134,9 @@ impl<'a> Report<'a> {
             out,
         )?;
         out.line("")?;
-        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
-        print_section("Does not come back:", &self.lost(), out)?;
+
+        print_section("Comes back:", &first_screen::comes_back(self.plan), &[], out)?;
+        print_section("Does not come back:", &self.lost(), &self.paths(), out)?;
         print_wrapped(
             "Suspended: ",
             "retention, compaction, and unclean elections, until you end that in a later step.",
@@ -146,6 +147,7 @@ impl<'a> Report<'a> {
 
     fn print_copy(&self, out: &mut Output) -> Result<(), Failure> {
         print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
+
         let chosen = self.plan.chosen();
         // Without --older-copy, all of these are refused.
         let is_wanted = self.plan.missing().is_some()
@@ -157,6 +159,7 @@ impl<'a> Report<'a> {
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;
+
         if self.is_old() {
             print_wrapped(
                 "Warning: ",
@@ -165,17 +168,25 @@ impl<'a> Report<'a> {
             )?;
             out.line("")?;
         }
-        print_section("Comes back:", &first_screen::comes_back(self.plan), out)?;
-        print_section("What may be lost:", &self.lost(), out)?;
+
+        print_section("Comes back:", &first_screen::comes_back(self.plan), &[], out)?;
+        print_section("What may be lost:", &self.lost(), &self.paths(), out)?;
+
         if let Some(time) = chosen.newest_record_ms
             && self.is_old()
         {
             out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
             let head =
                 "If the controllers were lost at that time, this costs nothing. If they worked longer:";
-            print_section(head, &COSTS_OF_AGE.map(str::to_owned), out)?;
+            print_section(head, &COSTS_OF_AGE.map(str::to_owned), &[], out)?;
         }
         Ok(())
+    }
+
+    /// The names of all copies.
+    fn paths(&self) -> Vec<&str> {
+        let good = self.copies.good.iter().map(|copy| copy.name.as_str());
+        good.chain(self.copies.bad.iter().map(|copy| copy.name.as_str())).collect()
     }
 
     /// The time since the newest record of the chosen copy.
@@ -202,7 +213,9 @@ impl<'a> Report<'a> {
     /// What the cluster forgets.
     fn lost(&self) -> Vec<String> {
         let Some(fit) = self.plan.fit() else { return self.lost_with_copy() };
-        let (chosen, mut lost) = (self.plan.chosen(), first_screen::left_behind(fit.report()));
+        let chosen = self.plan.chosen();
+        let mut lost = first_screen::left_behind(fit.report());
+
         if self.args.rebuild {
             lost.push("All configs, ACLs, SCRAM users, quotas, and delegation tokens. With an authorizer, only super.users can work.".to_owned());
         } else if self.args.at.is_some() {
@@ -217,6 +230,7 @@ impl<'a> Report<'a> {
             });
             lost.push(format!("Changes of configs, users, ACLs, and quotas since the copy was made.{known}"));
         }
+
         let better = if self.args.rebuild {
             self.copies.good.first()
         } else {
@@ -234,6 +248,7 @@ impl<'a> Report<'a> {
     fn lost_with_copy(&self) -> Vec<String> {
         let chosen = self.plan.chosen();
         let mut lost = Vec::new();
+
         if let Some(missing) = self.plan.missing() {
             lost.extend(missing_lines(missing));
         }
@@ -243,6 +258,7 @@ impl<'a> Report<'a> {
                 report.end_offset, report.last_epoch, chosen.end, chosen.last_epoch
             ));
         }
+
         if let Some(end) = chosen.lost_end {
             lost.push(format!(
                 "The records from offset {} to {}: other files of this copy say that it had them. If it was copied from another place, compare the files there.",
@@ -251,12 +267,14 @@ impl<'a> Report<'a> {
             ));
         }
         lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
+
         let newest = chosen.newest_record_ms.map_or_else(String::new, |time| {
             format!(" The newest record here is from {}.", time_and_age(time, self.now_ms))
         });
         lost.push(format!(
             "Changes of topics, users, configs, and ACLs that only the lost controllers had.{newest}"
         ));
+
         if let Some(offset) = chosen.open_transaction {
             lost.push(format!(
                 "An unfinished change that begins at offset {offset}. Controllers would also undo it."
@@ -285,6 +303,7 @@ impl<'a> Report<'a> {
         let id = self.plan.voter().id;
         let old = self.about.old_controllers();
         let chosen = self.plan.chosen();
+
         if !old.is_empty() {
             let all = old.len() + 1;
             warnings.push(format!(
@@ -292,6 +311,7 @@ impl<'a> Report<'a> {
                 all / 2 + 1
             ));
         }
+
         if self.age_ms().is_some_and(|age| age < RECENT_MS) {
             warnings.push(
                 "The newest record is less than a minute old, so a controller may still lead. Do not skip step 1."
@@ -299,6 +319,7 @@ impl<'a> Report<'a> {
             );
         }
         warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
+
         let brokers = self.brokers_not_compared();
         if !brokers.is_empty() && self.plan.fit().is_none() {
             warnings.push(format!(
@@ -306,6 +327,7 @@ impl<'a> Report<'a> {
                 nodes("broker", &brokers)
             ));
         }
+
         let controllers = self.copies.not_compared(old.keys().copied());
         if !controllers.is_empty() {
             warnings.push(format!(
@@ -313,6 +335,7 @@ impl<'a> Report<'a> {
                 nodes("controller", &controllers)
             ));
         }
+
         if !self.plan.is_replayed() {
             warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
         }
@@ -322,6 +345,7 @@ impl<'a> Report<'a> {
                 self.about.address
             ));
         }
+
         let was_controller = chosen.controllers.keys().any(|known| known.0 == id)
             || chosen.voters.iter().flat_map(|set| &set.voters).any(|voter| voter.id == id)
             || self.about.config.static_voters().iter().any(|voter| voter.id.0 == id);
@@ -407,30 +431,6 @@ pub(crate) fn print_copies(
     out.line("")
 }
 
-/// Prints a heading, each text as an item in lines that fit into a terminal, and an empty line.
-fn print_section(head: &str, items: &[String], out: &mut Output) -> Result<(), Failure> {
-    out.line(head)?;
-    items.iter().try_for_each(|item| print_wrapped("  - ", item, out))?;
-    out.line("")
-}
-
-/// Prints a text in lines that fit into a terminal. The first one begins with `head`, the others with as many spaces.
-fn print_wrapped(head: &str, text: &str, out: &mut Output) -> Result<(), Failure> {
-    let mut line = head.to_owned();
-    let mut is_first_word = true;
-    for word in text.split(' ') {
-        if !is_first_word && line.chars().count() + 1 + word.chars().count() > LINE_WIDTH {
-            out.line(&line)?;
-            line = " ".repeat(head.len());
-        } else if !is_first_word {
-            line.push(' ');
-        }
-        line.push_str(word);
-        is_first_word = false;
-    }
-    out.line(&line)
-}
-
 /// Prints the steps after the restore if it is done. Otherwise it prints all, but only the titles of those that can wait.
 pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Result<(), Failure> {
     for step in steps.iter().filter(|step| if is_done { !step.is_done_after_restore } else { !step.is_later })
@@ -444,11 +444,11 @@ pub(crate) fn print_steps(steps: &[Step], is_done: bool, out: &mut Output) -> Re
         }
         out.line("")?;
     }
-    let later =
-        Vec::from_iter(steps.iter().filter(|step| step.is_later && !is_done).map(|step| step.title.clone()));
+    let later: Vec<_> =
+        steps.iter().filter(|step| step.is_later && !is_done).map(|step| step.title.clone()).collect();
     if later.is_empty() {
         Ok(())
     } else {
-        print_section("When the cluster works (the restore prints these steps in full):", &later, out)
+        print_section("When the cluster works (the restore prints these steps in full):", &later, &[], out)
     }
 }

@@ -1,6 +1,6 @@
 //! What the operator still has to do for a log that is restored already.
 
-use super::args::Way;
+use super::args::Action;
 use super::copies::Copies;
 use super::failure::failure;
 use super::node::Node;
@@ -61,7 +61,7 @@ pub(super) fn print_steps_left(
         belongs_to_root: Owner::new_files_belong_to_root(dir),
         command: node.command(out),
     };
-    let all = if args.way() == Way::Join { steps_after_join(&about) } else { steps(&about) };
+    let all = if args.action() == Action::Join { steps_after_join(&about) } else { steps(&about) };
 
     out.line(format_args!("{sentence} These steps are left:"))?;
     out.line("")?;

@@ -9,7 +9,7 @@ use crate::options::selection::{About, Kind, Selection};
 use crate::options::source::ReadArgs;
 use crate::options::threads::Threads;
 use crate::options::wildcards::Pattern;
-use crate::views::sentences::words::Name;
+use crate::views::sentences::values::Name;
 use clap::{Args, value_parser};
 use kraftlog_image::{ConfigResource, Image};
 use kraftlog_replica::revert::{Destination, Risks, Subject};
@@ -117,9 +117,11 @@ impl RevertArgs {
         let topics = self.selection.topic.iter().filter(is_unknown).map(|pattern| {
         format!("That state has no topic {}. Check the name; if it was deleted by then, name an earlier point.", Name(pattern.as_str()))
     });
-        let of_brokers = Vec::from_iter(
-            earlier.configs().iter().filter(|(resource, _)| resource.resource_type == ConfigResource::BROKER),
-        );
+        let of_brokers: Vec<_> = earlier
+            .configs()
+            .iter()
+            .filter(|(resource, _)| resource.resource_type == ConfigResource::BROKER)
+            .collect();
         let configs = self
             .broker_config
             .iter()
@@ -171,6 +173,7 @@ impl RevertArgs {
         words.extend(
             Some(state.provenance().end_offset - 1).filter(|at| *at >= 0).map(|at| format!("--at {at}")),
         );
+
         let Selection { topic, principal, group, kind } = &self.selection;
         for (name, patterns) in [("topic", topic), ("principal", principal), ("group", group)] {
             words.extend(patterns.iter().map(|pattern| option(name, pattern.as_str())));
@@ -178,6 +181,7 @@ impl RevertArgs {
         words.extend(kind.iter().map(|kind| option("kind", &kind.name())));
         words.extend(self.all.then(|| "--all".to_owned()));
         words.extend(self.broker_config.iter().map(|name| option("broker-config", name)));
+
         words.extend(more.chain(self.connection.words()));
         words.extend((self.keep_in != Path::new(".")).then(|| option("keep-in", &path(&self.keep_in))));
         words.extend((self.timeout != TIMEOUT_SECONDS).then(|| format!("--timeout {}", self.timeout)));

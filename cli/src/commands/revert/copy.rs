@@ -28,7 +28,8 @@ impl ClusterCopy {
 
     /// Gives the closed copy a durable name of its own, and returns that. [`dir`](ClusterCopy::dir) is then free for the next one.
     pub(crate) fn keep(&self) -> Result<PathBuf, Failure> {
-        let (path, time) = (self.temporary.path(), Timestamp::now().strftime("%Y%m%dT%H%M%SZ"));
+        let path = self.temporary.path();
+        let time = Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let (disk, parent) = (PortableDisk::new(), disk::parent(path));
         let kept = parent.join(name.replacen(PREFIX, &format!("{KEPT_PREFIX}{time}-"), 1));

@@ -4,7 +4,7 @@ use super::args::RevertArgs;
 use crate::base::clock::local_time;
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::quoting::printable;
-use crate::views::sentences::words::Name;
+use crate::views::sentences::values::Name;
 use kraftlog_replica::ObserveError;
 use kraftlog_replica::revert::{RevertError, SourceError};
 
@@ -13,14 +13,14 @@ pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
         SourceError::NoMetadata => {
             ("NoMetadata", "has no state of a cluster at this point; name a later one".to_owned())
         }
-        SourceError::EndsBeforeTime { last, time_ms } => {
+        SourceError::EndsBeforeTime { last, time_ms, .. } => {
             let time = local_time(*time_ms);
             let text = format!(
                 "ends at {time}, so it may lack changes before the time of --at. Name a newer copy, or go back to its end with --at {last}"
             );
             ("PointNotAvailable", text)
         }
-        SourceError::InsideBatch { batch } => {
+        SourceError::InsideBatch { batch, .. } => {
             let before = batch.start - 1;
             let last = batch.end - 1;
             let text = format!(
@@ -29,7 +29,7 @@ pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
             );
             ("PointInBatch", text)
         }
-        SourceError::OtherCluster { cluster_id } => (
+        SourceError::OtherCluster { cluster_id, .. } => (
             "OtherCluster",
             format!("is of the cluster {}; for another one, add --other-cluster", Name(cluster_id)),
         ),

@@ -6,8 +6,8 @@ use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::base::secrets::{REDACTED, Secrets};
 use crate::options::selection::{About, Kind};
-use crate::views::sentences::details::{Details, Side};
-use crate::views::sentences::words::{self, ConfigChange, Name};
+use crate::views::sentences::event_json::{Details, Side};
+use crate::views::sentences::values::{self, ConfigChange, Name};
 use kraftlog_image::{Change, ConfigResource, ConfigValue};
 use kraftlog_replica::revert::{Alteration, Item, NewPartitions, Plan, Refusal, Risks, Standing};
 use serde::Serialize;
@@ -65,13 +65,15 @@ impl<'a> ItemDetails<'a> {
 
 impl<'a> Items<'a> {
     pub(crate) fn new(plan: &'a Plan, secrets: Secrets, accepted: Risks) -> Items<'a> {
-        let (mut hidden, mut created) = (BTreeSet::new(), BTreeSet::new());
+        let mut hidden = BTreeSet::new();
+        let mut created = BTreeSet::new();
         let mut add = |resource_type, name: &str, value: &'a ConfigValue| {
             let value = value.as_str();
             hidden.extend(
                 (!value.is_empty() && secrets.config(resource_type, name, value) != value).then_some(value),
             );
         };
+
         for item in &plan.items {
             match &item.alteration {
                 Alteration::Config { resource, name, change, .. } => change
@@ -155,7 +157,7 @@ impl<'a> Items<'a> {
             notes.push("cannot be undone, and keys go to other partitions".to_owned());
         }
         if let Some(acl) = &item.needs_acl {
-            notes.push(format!("may open too much alone: also select {}", words::acl(acl)));
+            notes.push(format!("may open too much alone: also select {}", values::acl(acl)));
         } else if status == "held" && self.accepted.cover(item.risks) {
             notes.push("only together with the other configs of its owner".to_owned());
         }
@@ -189,7 +191,7 @@ impl<'a> Items<'a> {
             }
             Alteration::CreateTopic { new, configs, .. } => {
                 let replicas = new.replicas.unsigned_abs().into();
-                let definition = words::definition(new.ids.len(), replicas, configs.len());
+                let definition = values::definition(new.ids.len(), replicas, configs.len());
                 let place = if new.assignment.is_some() { "on its old brokers" } else { "placed anew" };
                 let text = format!("create topic {} ({definition}), {place}", Name(&new.topic));
 
@@ -210,15 +212,15 @@ impl<'a> Items<'a> {
             }
             Alteration::Quota { entity, name, change, .. } => {
                 let details = Details::quota(entity, name, *change);
-                (Kind::Quota, words::quota_change(entity, name, *change), ItemDetails::Event(details))
+                (Kind::Quota, values::quota_change(entity, name, *change), ItemDetails::Event(details))
             }
             Alteration::CreateAcl(acl) => {
                 let details = Details::acl(Change { before: None, after: Some(acl) });
-                (Kind::Acl, format!("add ACL: {}", words::acl(acl)), ItemDetails::Event(details))
+                (Kind::Acl, format!("add ACL: {}", values::acl(acl)), ItemDetails::Event(details))
             }
             Alteration::DeleteAcl(acl) => {
                 let details = Details::acl(Change { before: Some(acl), after: None });
-                (Kind::Acl, format!("remove ACL: {}", words::acl(acl)), ItemDetails::Event(details))
+                (Kind::Acl, format!("remove ACL: {}", values::acl(acl)), ItemDetails::Event(details))
             }
             other => (Kind::Config, format!("{other:?}"), ItemDetails::Event(Details::None {})),
         }

@@ -15,7 +15,6 @@ pub(crate) use args::RevertArgs;
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::output::{Output, say};
 use crate::base::quoting::printable;
-use crate::options::point::or_end;
 use crate::options::source::Purpose;
 use crate::views::state::load::load;
 use copy::ClusterCopy;
@@ -45,7 +44,7 @@ pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> 
     let source = load(&opened.sources[0], args.at, args.threads)?;
 
     let selects = |subject: Subject<'_>| args.selects(subject);
-    let mut revert = Revert::from_state(&source, or_end(args.at), args.destination(), &selects)
+    let mut revert = Revert::from_state(&source, args.destination(), &selects)
         .map_err(|error| failure::of_source(&error, args))?;
     revert.accepted = args.accepted();
 
@@ -77,9 +76,12 @@ impl Cluster {
         let copy = ClusterCopy::create(args.yes.then_some(&args.keep_in))?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::of(Exit::IO, "IoError", &error))?;
+
         config.dir = copy.dir();
-        let (patience, mut warned) = (Duration::from_secs(args.timeout.into()), 0);
+        let patience = Duration::from_secs(args.timeout.into());
+        let mut warned = 0;
         let bar = ProgressBar::no_length().with_finish(ProgressFinish::AndClear);
+
         let read = runtime.block_on(live_state(config.clone(), patience, |notice| match notice {
             Notice::Retrying(error)
                 if error.kind() == ErrorKind::Retry && warned < config.connection.controllers.len() =>
@@ -100,8 +102,11 @@ impl Cluster {
             _ => {}
         }));
         drop(bar);
+
         let image = read.map_err(|error| failure::of_cluster(&error, args))?;
-        image.incomplete().inspect(|incomplete| say(format_args!("warning: the cluster: {incomplete}")));
+        if let Some(incomplete) = image.incomplete() {
+            say(format_args!("warning: the cluster: {incomplete}"));
+        }
         Ok(Cluster { runtime, config, patience, copy, image })
     }
 

@@ -2,7 +2,7 @@
 
 use crate::base::exit::Failure;
 use crate::base::output::Output;
-use crate::views::sentences::words::{self, Count, Name, Resource};
+use crate::views::sentences::values::{self, Count, Name, Resource};
 use crate::views::state::names::{MECHANISMS, word};
 use kraftlog_image::{Change, ScramUser};
 use kraftlog_replica::revert::{Alteration, Plan, Remark};
@@ -86,15 +86,15 @@ pub(crate) fn print(
     out: &mut Output,
 ) -> Result<(), Failure> {
     let remarks = plan.remarks.iter().filter_map(|remark| of_remark(remark, is_other_cluster));
-    let all = Vec::from_iter(remarks.chain(near.items.iter().filter_map(|item| of_near(&item.alteration))));
+    let all: Vec<_> = remarks.chain(near.items.iter().filter_map(|item| of_near(&item.alteration))).collect();
+
     for (kind, heading, sections) in
         [("lost", "What cannot return:", &LOST[..]), ("stays", "What stays as it is:", &STAYING)]
     {
         let mut heading = Some(heading);
         for Section(what, text, advice) in sections {
-            let names = Vec::from_iter(
-                all.iter().filter(|(section, _)| section.0 == *what).map(|(_, name)| name.as_str()),
-            );
+            let names: Vec<_> =
+                all.iter().filter(|(section, _)| section.0 == *what).map(|(_, name)| name.as_str()).collect();
             if names.is_empty() {
                 continue;
             }
@@ -105,6 +105,7 @@ pub(crate) fn print(
             advice.iter().try_for_each(|line| out.line(format_args!("    {line}")))?;
             out.object(&SectionView { kind, what, text, names, advice })?;
         }
+
         if heading.is_none() {
             out.line("")?;
         }
@@ -139,8 +140,8 @@ fn of_near(alteration: &Alteration) -> Option<(&'static Section, String)> {
         Alteration::Config { resource, name, .. } => {
             Some((&BROKER_CONFIGS, format!("{} of {}", Name(name), Resource(resource))))
         }
-        Alteration::CreateAcl(acl) => Some((&WIDER_ACLS, format!("{} (removed)", words::acl(acl)))),
-        Alteration::DeleteAcl(acl) => Some((&WIDER_ACLS, format!("{} (newer)", words::acl(acl)))),
+        Alteration::CreateAcl(acl) => Some((&WIDER_ACLS, format!("{} (removed)", values::acl(acl)))),
+        Alteration::DeleteAcl(acl) => Some((&WIDER_ACLS, format!("{} (newer)", values::acl(acl)))),
         _ => None,
     }
 }

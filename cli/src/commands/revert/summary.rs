@@ -6,7 +6,7 @@ use crate::base::clock::local_time;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::base::quoting::printable;
-use crate::views::sentences::words::Count;
+use crate::views::sentences::values::Count;
 use kraftlog_image::Image;
 use kraftlog_replica::revert::{Item, Outcome, Plan, Remark, Revert, Risks, Standing};
 use serde::Serialize;
@@ -28,8 +28,10 @@ pub(crate) fn print_states(
     live: &Image,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let (to, from) = (earlier.provenance(), live.provenance());
-    let (offset, live_offset) = (to.end_offset - 1, from.end_offset - 1);
+    let to = earlier.provenance();
+    let from = live.provenance();
+    let offset = to.end_offset - 1;
+    let live_offset = from.end_offset - 1;
     out.line(format_args!(
         "Back to the state at offset {offset}, {}. The cluster is at offset {live_offset}.",
         local_time(to.timestamp_ms)
@@ -52,7 +54,8 @@ pub(crate) fn print_plan(
     out: &mut Output,
 ) -> Result<(), Failure> {
     plan.items.iter().try_for_each(|item| items.print_planned(item, out))?;
-    let held = Vec::from_iter(plan.items.iter().filter(|item| item.is_held));
+
+    let held: Vec<_> = plan.items.iter().filter(|item| item.is_held).collect();
     let planned = plan.items.len() - held.len();
     if plan.items.is_empty() {
         let hint = if args.at.is_none() {
@@ -68,6 +71,7 @@ pub(crate) fn print_plan(
             held.len()
         ))?;
     }
+
     let needs = print_needs(&held, revert.accepted, out)?;
     if !args.other_cluster
         && plan
@@ -78,11 +82,13 @@ pub(crate) fn print_plan(
     {
         out.line("The records of deleted topics do not return: read the beginning of this plan first.")?;
     }
+
     let command = (!plan.items.is_empty()).then(|| args.apply_command(revert.earlier));
     command
         .iter()
         .filter(|_| !args.yes && planned > 0)
         .try_for_each(|command| out.line(format_args!("To apply the plan:\n  {command}")))?;
+
     out.object(&SummaryView::Plan { planned, held: held.len(), needs, apply: command })?;
     out.flush()
 }
@@ -109,17 +115,22 @@ pub(crate) fn print_outcome(
         outcome.items.iter().partition(|(_, standing)| matches!(standing, Standing::Done));
     done.iter().chain(&left).try_for_each(|(item, standing)| items.print_result(item, standing, out))?;
     out.line(format_args!("\n{} done and read back, {} not done.", Count(done.len(), "change"), left.len()))?;
+
     let unread = outcome.read_back.as_ref().err().map(|error| printable(&chain(error)));
     unread
         .iter()
         .try_for_each(|error| out.line(format_args!("The cluster could not be read again: {error}")))?;
-    let held = Vec::from_iter(
-        left.iter().filter(|(_, standing)| matches!(standing, Standing::Held)).map(|(item, _)| item),
-    );
+
+    let held: Vec<_> = left
+        .iter()
+        .filter(|(_, standing)| matches!(standing, Standing::Held))
+        .map(|(item, _)| item)
+        .collect();
     if held.len() < left.len() {
         out.line(format_args!("When the cause is gone, this sends what still differs:\n  {again}"))?;
     }
     let needs = print_needs(&held, accepted, out)?;
+
     out.object(&SummaryView::Result {
         done: done.len(),
         not_done: left.len(),

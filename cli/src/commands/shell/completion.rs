@@ -23,6 +23,7 @@ impl Completer for Completion<'_> {
     ) -> rustyline::Result<(usize, Vec<Pair>)> {
         let (start, word) = extract_word(line, cursor, ESCAPE, |c| c == ' ');
         let (directory, beginning) = word.split_at(word.rfind('/').map_or(0, |slash| slash + 1));
+
         let names: Vec<(String, &str)> = if ["", "man"].contains(&line[..start].trim()) {
             Line::command().get_subcommands().map(|command| (command.get_name().to_owned(), " ")).collect()
         } else {
@@ -38,6 +39,7 @@ impl Completer for Completion<'_> {
                 })
                 .collect()
         };
+
         let beginning = unescape(beginning, ESCAPE);
         let pairs =
             names.into_iter().filter(|(name, _)| name.starts_with(&*beginning)).map(|(name, end)| Pair {

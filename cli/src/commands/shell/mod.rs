@@ -50,7 +50,7 @@ pub(crate) fn run(args: &ShellArgs, out: &mut Output) -> Result<Exit, Failure> {
     // With --snapshot, the first positional argument belongs to the command.
     let mut words = args.snapshot.iter().chain(&args.path).chain(&args.command);
     let path = words.next().expect("one of the two arguments is required");
-    let words = Vec::from_iter(words.map(|word| word.to_string_lossy().into_owned()));
+    let words: Vec<_> = words.map(|word| word.to_string_lossy().into_owned()).collect();
     refuse_second_path(Path::new(path), &words)?;
     let line = Line::of(words)?;
 
@@ -72,6 +72,7 @@ fn refuse_second_path(first: &Path, words: &[String]) -> Result<(), Failure> {
     else {
         return Ok(());
     };
+
     let sentence = format!(
         "the shell reads one file or one directory, but {} follows {}; name only one",
         quote_path(Path::new(second)),

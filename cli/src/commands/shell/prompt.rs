@@ -41,6 +41,7 @@ fn terminal(mut session: Session<'_>) -> Result<Exit, Failure> {
     let mut editor = Editor::<Completion<'_>, DefaultHistory>::with_config(config).map_err(unreadable)?;
     signal_hook::flag::register(signal_hook::consts::SIGINT, Arc::clone(&session.interrupted))
         .map_err(unreadable)?;
+
     say("`help` lists the commands, Tab completes names, and Ctrl-D leaves the shell.");
     while !session.has_ended {
         editor.set_helper(Some(Completion(Rc::clone(&session.current))));

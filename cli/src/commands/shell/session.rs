@@ -42,7 +42,8 @@ pub(crate) struct Session<'a> {
 
 impl<'a> Session<'a> {
     pub(crate) fn new(root: Node<'a>, out: &'a mut Output) -> Session<'a> {
-        let (current, interrupted) = (Place::root(root), Arc::default());
+        let current = Place::root(root);
+        let interrupted = Arc::default();
         Session {
             out,
             current,
@@ -146,11 +147,13 @@ impl<'a> Session<'a> {
     }
 
     fn ls(&mut self, paths: &[String]) -> Done {
-        let (mut files, mut directories) = (Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut directories = Vec::new();
         self.each("ls", paths, |_, _, place| {
             if place.node.is_directory() { &mut directories } else { &mut files }.push(place);
             Ok(())
         })?;
+
         self.columns(&files)?;
         for (index, directory) in directories.iter().enumerate() {
             let children = directory.children();
@@ -166,7 +169,7 @@ impl<'a> Session<'a> {
     }
 
     fn columns(&mut self, places: &[Rc<Place<'a>>]) -> Done {
-        let names = Vec::from_iter(places.iter().map(|place| printable(&place.name)));
+        let names: Vec<_> = places.iter().map(|place| printable(&place.name)).collect();
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0) + 2;
         let rows = names.len().div_ceil((self.width / width).max(1));
         for row in 0..rows {

@@ -11,8 +11,8 @@ use crate::options::source::Purpose;
 use crate::options::source::events::with_events;
 use crate::options::source::failure::failure;
 use crate::views::directory_failure::of_verify;
-use kraftlog::verify::{Target, Verdict};
-use kraftlog_backup::{ReadError, StoreReport, Verification, VerifyRequest};
+use kraftlog::verify::Target;
+use kraftlog_backup::{ReadError, Verification, VerifyRequest};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -44,7 +44,7 @@ fn failed(error: ReadError, at: Option<Point>) -> Failure {
     match error {
         ReadError::Verify(cause) => of_verify(cause),
         // A damaged archive is a verdict.
-        _ if error.is_unreadable_backup() => Failure { exit: Exit::FINDINGS, ..failure(error, at) },
+        _ if error.is_damaged_or_newer() => Failure { exit: Exit::FINDINGS, ..failure(error, at) },
         _ => failure(error, at),
     }
 }
@@ -70,24 +70,11 @@ fn print(
         out.line("Not checked: the other backups of the store (leave out --at).")?;
     }
 
-    let verdict = verdict(logs.as_ref(), &found.stores);
+    let verdict = found.verdict().to_string();
     out.line(format_args!("Verdict: {verdict}"))?;
     let mut stores: Vec<StoreView<'_>> = found.stores.iter().map(StoreView::of).collect();
     match &logs {
         Some(logs) => out.object(&VerificationView { logs: logs.view(verdict), stores }),
         None => out.object(&stores.remove(0)),
-    }
-}
-
-/// One word for all. That of the logs comes first, because a node may run on them.
-fn verdict(logs: Option<&Logs<'_>>, stores: &[StoreReport]) -> String {
-    let of_stores = stores.iter().map(StoreReport::verdict).max();
-
-    match (logs, of_stores) {
-        (Some(logs), Some(worst)) if logs.report.verdict() != Verdict::Sound || worst.is_sound() => {
-            logs.verdict()
-        }
-        (_, Some(worst)) => worst.to_string(),
-        (logs, None) => logs.map(Logs::verdict).unwrap_or_default(),
     }
 }

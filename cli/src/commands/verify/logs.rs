@@ -53,13 +53,6 @@ struct ComparisonView<'a> {
 }
 
 impl<'a> Logs<'a> {
-    pub(super) fn verdict(&self) -> String {
-        match self.report.verdict() {
-            Verdict::Sound if self.ages.iter().any(|age| age.is_too_old) => "too old".to_owned(),
-            verdict => verdict.to_string(),
-        }
-    }
-
     /// Prints all but the verdict.
     pub(super) fn print(&self, is_live: bool, out: &mut Output) -> Result<(), Failure> {
         if is_live {

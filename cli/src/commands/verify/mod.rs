@@ -1,7 +1,7 @@
 //! `verify`: prints what the libraries find in directories, archives, and stores. Nothing is written, not even a lock file.
 
 mod args;
-#[cfg_attr(not(feature = "backup"), path = "check_directories.rs")]
+#[cfg_attr(not(feature = "backup"), path = "no_backup_check.rs")]
 mod check;
 mod logs;
 #[cfg(feature = "backup")]

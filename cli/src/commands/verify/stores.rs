@@ -5,7 +5,7 @@ use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::options::source::lines::summary;
 use crate::views::findings::{fact, first_ones, line as print_line};
-use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict};
+use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -84,8 +84,10 @@ impl ProblemView {
         let texts = match problem {
             Problem::Findings(findings) => first_ones(findings.iter().map(fact)),
             Problem::Unreadable(error) => vec![chain(error)],
-            Problem::Missing(name) => vec![format!("{name} is missing; only its manifest is left")],
-            Problem::WrittenUnsound(name) => {
+            Problem::Missing(StoredArchive { name, .. }) => {
+                vec![format!("{name} is missing; only its manifest is left")]
+            }
+            Problem::WrittenUnsound(StoredArchive { name, .. }) => {
                 vec![format!("{name} was not sound when it was written; --identity shows why")]
             }
             Problem::Gap(gap) => vec![format!(
@@ -138,7 +140,9 @@ pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Resu
     for step in verdicts.into_iter().filter_map(next_step) {
         out.line(step)?;
     }
-    if stores.iter().any(StoreReport::has_unchecked_backups) {
+
+    let mut partly_read = stores.iter().filter(|store| !store.is_deep).flat_map(|store| &store.lines);
+    if partly_read.any(|report| report.line.backups.len() > 1) {
         out.line("Not checked: the content of the older backups (--deep).")?;
     }
     Ok(())

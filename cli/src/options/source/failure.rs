@@ -11,7 +11,7 @@ use kraftlog_backup::ReadError;
 pub(crate) fn failure(error: ReadError, at: Option<Point>) -> Failure {
     match error {
         ReadError::Backup(cause) => store::failure(cause),
-        ReadError::OnlyOlder { older, cause } => {
+        ReadError::OnlyOlderBackup { older, cause, .. } => {
             let next = format!(
                 "the backup before it lacks the records from offset {} on. To use it, name it in the place of the store: {}",
                 older.end,
@@ -22,7 +22,7 @@ pub(crate) fn failure(error: ReadError, at: Option<Point>) -> Failure {
         ReadError::NoBackup { ref unfinished, .. } => {
             Failure::new(Exit::IO, "NoBackup", &error).with(unfinished.iter().map(without_manifest))
         }
-        ReadError::SeveralLines { store, lines } => {
+        ReadError::SeveralLines { store, lines, .. } => {
             let sentence = format!(
                 "{store} has {} lines of backups, each with another history. The latest one may be an empty cluster. \
                 Name one of them in the place of the store:",
@@ -30,7 +30,7 @@ pub(crate) fn failure(error: ReadError, at: Option<Point>) -> Failure {
             );
             Failure::new(Exit::REFUSED, "SeveralLines", sentence).with(choices(&lines))
         }
-        ReadError::NoSuchPoint { store, lines } => {
+        ReadError::NoSuchPoint { store, lines, .. } => {
             let at = name_or_end(at);
             let sentence = format!(
                 "no backup in {store} has the state at {at}; `kraftlog verify` shows its gaps. It has:"

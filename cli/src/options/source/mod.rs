@@ -12,7 +12,7 @@ mod purpose;
 mod reader;
 
 pub(crate) use purpose::Purpose;
-pub(crate) use reader::{PickArgs, ReadArgs, Source, is_backup};
+pub(crate) use reader::{PickArgs, ReadArgs, Source, is_archive_or_store};
 
 use super::point::Point;
 use crate::base::exit::Failure;

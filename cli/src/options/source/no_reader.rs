@@ -69,6 +69,10 @@ impl Source {
         &self.0
     }
 
+    pub(crate) fn is_backup(&self) -> bool {
+        false
+    }
+
     pub(crate) fn disk(&self) -> Arc<dyn Disk> {
         PortableDisk::new()
     }
@@ -87,7 +91,7 @@ impl Source {
     }
 }
 
-pub(crate) fn is_backup(_: &Path) -> bool {
+pub(crate) fn is_archive_or_store(_: &Path) -> bool {
     false
 }
 

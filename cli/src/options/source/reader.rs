@@ -1,6 +1,6 @@
 //! The options for backups and stores, and the [`Reader`] that they describe.
 
-pub(crate) use kraftlog_backup::{Source, is_backup};
+pub(crate) use kraftlog_backup::{Source, is_archive_or_store};
 
 use super::events::with_events;
 use super::failure::failure;

@@ -4,7 +4,7 @@
 //! after it. Such a burst belongs to the line of the broker. All others get a line of their own.
 
 use super::at::At;
-use super::words::Count;
+use super::values::Count;
 use serde::Serialize;
 
 /// The batches of one large burst follow each other within this time.
@@ -73,7 +73,10 @@ impl LeaderSum {
             (self.isrs, "ISR", "changed"),
         ];
         let parts = parts.into_iter().filter(|(count, ..)| *count > 0);
-        Vec::from_iter(parts.map(|(count, noun, what)| format!("{} {what}", Count(count, noun)))).join(", ")
+        parts
+            .map(|(count, noun, what)| format!("{} {what}", Count(count, noun)))
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     pub(super) fn view(&self) -> SumView {

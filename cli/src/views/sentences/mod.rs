@@ -1,11 +1,11 @@
 //! Changes of a cluster as sentences, for `history`, `observe --sentences`, and `revert`.
 //!
-//! `words` writes names and values. `sentence` is one event as text, and `details` as JSON. `narrator` prints
-//! them with their place (`at`), and `leader_sum` sums up the changes of leaders.
+//! `event_text` has the sentence of each event, and `event_json` its keys. `values` writes the names and values in a sentence. `narrator`
+//! prints the events with their place (`at`), and `leader_sum` sums up the changes of leaders.
 
 pub(crate) mod at;
-pub(crate) mod details;
+pub(crate) mod event_json;
+mod event_text;
 mod leader_sum;
 pub(crate) mod narrator;
-mod sentence;
-pub(crate) mod words;
+pub(crate) mod values;

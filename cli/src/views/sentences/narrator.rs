@@ -1,9 +1,9 @@
 //! Prints the selected events, each with its time and its offset.
 
 use super::at::{At, AtView};
-use super::details::Details;
+use super::event_json::Details;
+use super::event_text::{Sentence, moves_replicas};
 use super::leader_sum::{LeaderSum, SumView};
-use super::sentence::{Sentence, moves_replicas};
 use crate::base::clock::local_time;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
@@ -128,7 +128,8 @@ impl Narrator {
         let mut subject = About::event(event);
         match (event, &mut subject) {
             (Event::Difference(Difference::Partition(_, _, change)), Some((kind, about))) => {
-                let (before, after) = (change.before.unwrap_or_default(), change.after.unwrap_or_default());
+                let before = change.before.unwrap_or_default();
+                let after = change.after.unwrap_or_default();
                 let moved = (Some(after.leader).filter(|id| *id != before.leader), before.isr != after.isr);
                 if !moves_replicas(&before, &after) {
                     if self.has_sums || moved == (None, false) {
@@ -274,7 +275,8 @@ impl Narrator {
         if self.second.0 != at.time_ms.div_euclid(1000) {
             self.second = (at.time_ms.div_euclid(1000), local_time(at.time_ms));
         }
-        let (time, offset) = (&self.second.1, at.offset);
+        let time = &self.second.1;
+        let offset = at.offset;
         match self.net_from {
             Some(first) => out.line(format_args!("{time}   offsets {first} to {offset}   {text}")),
             None => out.line(format_args!("{time}   offset {offset}   {text}")),

@@ -148,7 +148,7 @@ pub(crate) fn acl(acl: &Acl) -> Entry {
 pub(super) fn credential(credential: &ScramCredential, secrets: Secrets) -> Entry {
     let key = |bytes: &[u8]| match secrets {
         Secrets::Hidden => text(REDACTED),
-        Secrets::Shown => text(String::from_iter(bytes.iter().map(|byte| format!("{byte:02x}")))),
+        Secrets::Shown => text(bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>()),
     };
     let fields = vec![
         ("salt", key(&credential.salt)),
@@ -223,7 +223,7 @@ fn list(items: impl Iterator<Item = Entry>) -> Entry {
 }
 
 fn object([open, equals, close]: [&str; 3], fields: Vec<(&str, Entry)>) -> Entry {
-    let texts = Vec::from_iter(fields.iter().map(|(name, value)| [name, equals, &value.text].concat()));
+    let texts: Vec<_> = fields.iter().map(|(name, value)| [name, equals, &value.text].concat()).collect();
     let json = fields.into_iter().map(|(name, value)| (name, value.json)).collect();
     Entry { text: [open, &texts.join(", "), close].concat(), json }
 }

@@ -27,6 +27,7 @@ impl<'a> Node<'a> {
             ("byName", directory(|| image.topics().iter().map(|each| (each.name(), topic(each))))),
         ];
         let next_producer_id = file(|| scalar(image.next_producer_id().unwrap_or(-1)));
+
         let parts = vec![
             ("provenance", file(|| entry::provenance(image.provenance()))),
             ("features", features(image)),

@@ -102,3 +102,40 @@ fn a_store_has_its_verdict_beside_other_names() {
         [&json, &json["stores"][0], &json["stores"][1], &json["directories"][1]].map(|part| &part["verdict"]);
     assert_eq!(verdicts, ["corrupt", "corrupt", "sound", "sound"]);
 }
+
+#[test]
+fn a_store_that_was_not_replayed_is_not_called_sound_beside_a_directory() {
+    let place = place();
+    back_up(&place, &format!("early --to store --recipient {RECIPIENT}"));
+    back_up(&place, "late --to store");
+
+    run(&place, "verify --deep store", 0, "Verdict: not replayed");
+    run(&place, "verify --deep store late", 0, "Verdict: not replayed");
+}
+
+#[test]
+fn history_prints_all_that_comes_before_a_backup_of_a_newer_format() {
+    let place = place();
+    for (name, capture) in [("first", "n1-running"), ("second", "n1-killed")] {
+        place.unpack(&format!("lived-4.4.0/{capture}"), name);
+    }
+    back_up(&place, "first --to store");
+    let expected = run(&place, "history store", 0, "").out;
+
+    let newer = back_up(&place, "second --to store");
+    place.write(&format!("{newer}.json"), r#"{"format":999}"#);
+    assert_eq!(run(&place, "history store", 3, "999").out, expected);
+}
+
+#[test]
+fn an_archive_takes_nothing_from_the_files_around_it_and_hides_none() {
+    let place = place();
+    let pack = "mkdir beside && cp early/meta.properties beside && tar czf beside/__cluster_metadata-0 -C late/__cluster_metadata-0 .";
+    assert_eq!(place.shell(pack).code, 0);
+    run(&place, "restore -c F --from beside/__cluster_metadata-0", 2, "--cluster-id");
+
+    let damage = "cp -r late 'standard input' && echo damage >'standard input/meta.properties' && tar czf late.tgz late";
+    assert_eq!(place.shell(damage).code, 0);
+    let verify = format!("{} verify 'standard input' - <late.tgz", crate::support::binary().display());
+    assert_eq!(place.shell(&verify).code, 1);
+}

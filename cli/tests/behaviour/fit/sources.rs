@@ -101,3 +101,28 @@ fn a_newer_metadata_log_in_a_survey_is_given_up_only_on_request() {
     succeeded(cluster.place.shell(&format!("{} --yes", refusal.lines().last().unwrap())));
     assert_eq!(cluster.partition("orders", 0).0, 11);
 }
+
+#[test]
+fn a_newer_copy_under_the_same_name_is_restored_and_its_name_stays_on_one_line() {
+    let mut cluster = Cluster::new();
+    cluster.topic("orders", 1, &[&[11]]);
+    cluster.replica("11a/orders-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+
+    let name = "a name with spaces ".repeat(6) + "copy.tar.gz";
+    let restore = |cluster: &Cluster| {
+        succeeded(cluster.place.shell(&format!("tar czf '{name}' backup")));
+        let surveys = ["--from", "11.json", "--from", "12.json", "--from", "13.json"];
+        succeeded(
+            cluster
+                .place
+                .run(&[&["restore", "-c", "F", "--yes", "--older-copy", &name][..], &surveys].concat()),
+        )
+    };
+    assert!(restore(&cluster).lines().any(|line| line.starts_with("Chosen: ") && line.contains(&name)));
+    assert!(restore(&cluster).contains("Nothing to restore"));
+
+    cluster.config("orders", "max.message.bytes", "5000");
+    assert!(restore(&cluster).contains("Restored: node"));
+    assert!(succeeded(cluster.place.run(&["shell", "d1", "tree", "/image/configs"])).contains("5000"));
+}

@@ -15,3 +15,14 @@ schema! {
         value: Option<&'a str> = Some(""),
     }
 }
+
+impl ConfigRecord<'_> {
+    /// The resource type of a topic.
+    pub const TOPIC: i8 = 2;
+    /// The resource type of a broker.
+    pub const BROKER: i8 = 4;
+    /// The resource type of a subscription to the metrics of clients.
+    pub const CLIENT_METRICS: i8 = 16;
+    /// The resource type of a group.
+    pub const GROUP: i8 = 32;
+}

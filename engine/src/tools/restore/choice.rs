@@ -15,7 +15,6 @@ use kraftlog_io::Disk;
 pub(super) enum Extent {
     Whole,
     /// Up to an earlier point. Then it does not matter what comes after the end of the copy.
-    #[cfg_attr(not(feature = "image"), expect(dead_code, reason = "an earlier point needs the image"))]
     Part,
 }
 

@@ -320,7 +320,7 @@ pub enum RestoreError {
     Report {
         path: PathBuf,
         #[source]
-        cause: super::report_error::ReportError,
+        cause: super::info_report::error::ReportError,
     },
     #[error("{} is a copy, and a rebuild takes only surveys; a copy brings back more, so restore from it", dir.display())]
     CopyInRebuild { dir: PathBuf },

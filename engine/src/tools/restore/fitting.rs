@@ -23,7 +23,7 @@ use crate::offline::judge::no_log::has_partitions;
 use crate::offline::place::real_path;
 use crate::offline::progress::OnProgress;
 use crate::offline::{Point, Survey};
-use crate::values::ids::{Epoch, NodeId, SnapshotId, VoterSet};
+use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId, VoterSet};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Image;
@@ -104,20 +104,23 @@ impl Fitting {
     ) -> Result<bool, RestoreError> {
         let Some(own) = request.own_copy() else { return Ok(false) };
         let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
-        let (brokers, has_run) = (fitted_brokers(&request.surveys), own.last_epoch > Epoch(summary.epoch));
+        let brokers = fitted_brokers(&request.surveys);
+        let has_run = own.last_epoch > Epoch(summary.epoch);
+
         let last_join = BrokerJoin::last(disk, &request.config).await?;
         // The join of a node that is a broker, too, may have been undone.
         let has_joined =
             last_join.is_some() || brokers.iter().all(|broker| broker.id != request.config.node_id().0);
         // The hash has no passwords, so they may be other ones.
         let may_differ = matches!(&request.source, RestoreSource::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
-        if summary.brokers == brokers
-            && summary.options_hash == options_hash(request)
-            && !may_differ
-            && has_joined
-        {
+        // The hashes of 0.1.1 do not have the end of the named copy.
+        let has_options = [named_end(request), None]
+            .into_iter()
+            .any(|end| options_hash(request, end) == summary.options_hash);
+        if summary.brokers == brokers && has_options && !may_differ && has_joined {
             return Ok(true);
         }
+
         match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
             Some(broker) => Err(RestoreError::OldSurvey { node_id: NodeId(broker.id) }),
             None => Ok(false),
@@ -219,7 +222,7 @@ impl Fitting {
             version: VERSION,
             epoch: epoch.0,
             is_static: quorum == QuorumKind::Static,
-            options_hash: options_hash(request),
+            options_hash: options_hash(request, named_end(request)),
             removed_topics: input.deleted_topics.iter().map(Uuid::to_string).collect(),
             brokers: fitted_brokers(&request.surveys),
             lost_brokers: fit.report().lost_brokers.clone(),
@@ -351,18 +354,29 @@ pub(super) async fn before_unused_fit(
 }
 
 fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
-    let mut brokers = Vec::from_iter(surveys.iter().map(|survey| FittedBroker {
-        id: survey.node_id,
-        is_controller: survey.settings.is_controller,
-        address: survey.settings.address.clone(),
-        survey_hash: XxHash64::oneshot(0, &serde_json::to_vec(survey).expect("all keys are texts")),
-    }));
+    let mut brokers: Vec<_> = surveys
+        .iter()
+        .map(|survey| FittedBroker {
+            id: survey.node_id,
+            is_controller: survey.settings.is_controller,
+            address: survey.settings.address.clone(),
+            survey_hash: XxHash64::oneshot(0, &serde_json::to_vec(survey).expect("all keys are texts")),
+        })
+        .collect();
     brokers.sort_by_key(|broker| broker.id);
     brokers
 }
 
+/// Where the copy ends that the caller has named. A newer one may take its name. `None` for the node's own log, which a restore changes.
+fn named_end(request: &RestoreRequest) -> Option<(Epoch, Offset)> {
+    let named = request.older_copy.as_deref().filter(|path| *path != request.config.metadata_dir())?;
+    let copy = request.usable().into_iter().find(|copy| copy.path == named)?;
+
+    Some((copy.last_epoch, copy.end))
+}
+
 /// Of everything that changes the result, except passwords.
-fn options_hash(request: &RestoreRequest) -> u64 {
+fn options_hash(request: &RestoreRequest, named_end: Option<(Epoch, Offset)>) -> u64 {
     let FitChoices {
         lost_brokers,
         lost_directories,
@@ -378,10 +392,15 @@ fn options_hash(request: &RestoreRequest) -> u64 {
         RestoreSource::At(Point::TimeMs(time_ms)) => json!({ "timeMs": time_ms }),
         RestoreSource::Rebuild(rebuild) => json!([rebuild.release_version, rebuild.features]),
     };
-    let ids = [lost_directories, topics].map(|ids| Vec::from_iter(ids.iter().map(Uuid::to_string)));
-    let replicas = Vec::from_iter(replicas.iter().map(|choice| (choice.broker, &choice.name)));
+    let ids = [lost_directories, topics].map(|ids| ids.iter().map(Uuid::to_string).collect::<Vec<_>>());
+    let replicas: Vec<_> = replicas.iter().map(|choice| (choice.broker, &choice.name)).collect();
     let older = request.older_copy.as_deref().map(|path| real_path(path).display().to_string());
+    let older = match named_end {
+        Some((epoch, end)) => json!([older, epoch.0, end.0]),
+        None => json!(older),
+    };
     let quorum = request.quorum.map(QuorumKind::name);
+
     let options = json!([
         source,
         lost_brokers,

@@ -1,8 +1,8 @@
 //! From the paths that an operator names to a request: copies, the reports of other machines, and surveys.
 
 use super::error::RestoreError;
-use super::log_report::{LogReport, OwnerRole};
-use super::report_file::ReportFile;
+use super::info_report::fields::{LogReport, OwnerRole};
+use super::info_report::read::ReportFile;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
 use crate::node::NodeConfig;
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct RestoreInputs {
-    /// Each is a directory with a copy, or a [`ReportFile`].
+    /// Each is a directory with a copy, or a [`ReportFile`]. For a backup, take path and disk from a `Source` of `kraftlog-backup`.
     pub from: Vec<PathBuf>,
     /// See [`RestoreRequest::older_copy`]. It need not be in `from`.
     pub older_copy: Option<PathBuf>,
@@ -27,7 +27,8 @@ impl RestoreRequest {
     /// As [`find`](RestoreRequest::find), and fills in all that the inputs show: the logs on other machines, the surveys, the brokers
     /// that need one, and the host name of this controller. It also recognizes the directory of the node under another name.
     ///
-    /// Returns the files that it has read, too. Their surveys are in the request.
+    /// Returns the files that it has read, too, without their surveys: these have moved into the request. Only the copies are read
+    /// through `disk`. Reports are files of this machine, and the call blocks while it reads them.
     ///
     /// # Errors
     /// [`RestoreError::Report`], [`RestoreError::CopyInRebuild`], and those of `find`.

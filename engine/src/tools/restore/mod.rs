@@ -7,7 +7,7 @@
 //! - `copy`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
 //! - `choice`: which copy is used; `difference/`, `missing`: what an older one lacks ([`Missing`]);
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
-//! - `inputs`: a request from the paths that an operator names; `log_report`, `report_file`: the copies on other machines;
+//! - `inputs`: a request from the paths that an operator names; `info_report/`: the copies on other machines;
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
 //! - `ways`: one function for each way from a request to a `plan` ([`RestorePlan::make`]), with the steps of `planner`. It refuses all
 //!   that can be refused, and writes nothing; `result`: judges the new log;
@@ -70,12 +70,12 @@ mod fit;
 #[cfg(feature = "image")]
 mod fitting;
 #[cfg(feature = "image")]
+mod info_report;
+#[cfg(feature = "image")]
 mod inputs;
 mod install;
 #[cfg(feature = "image")]
 mod json_file;
-#[cfg(feature = "image")]
-mod log_report;
 mod missing;
 #[cfg(not(feature = "image"))]
 mod no_fitting;
@@ -83,10 +83,6 @@ mod old_files;
 mod plan;
 mod planner;
 mod quorum;
-#[cfg(feature = "image")]
-mod report_error;
-#[cfg(feature = "image")]
-mod report_file;
 mod request;
 mod result;
 #[cfg(feature = "image")]
@@ -123,10 +119,10 @@ pub use {
         BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport, FittedTopic,
         KeptReplica, ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicSide, fit,
     },
+    info_report::error::ReportError,
+    info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
+    info_report::read::ReportFile,
     inputs::RestoreInputs,
-    log_report::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
-    report_error::ReportError,
-    report_file::ReportFile,
     source::{Rebuild, RestoreSource},
     summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT},
 };

@@ -216,25 +216,26 @@ fn refuse_running(request: &RestoreRequest) -> Result<(), RestoreError> {
     Ok(())
 }
 
-/// The node has the log already. It is told to start only if its directory is sound. Otherwise an only voter may restore what is left.
-pub(super) fn refuse_needless(request: &RestoreRequest, may_restore_again: bool) -> Result<(), RestoreError> {
+/// The node has the log already. It is told to start only if its directory is sound.
+pub(super) fn refuse_needless(request: &RestoreRequest) -> Result<(), RestoreError> {
+    let Some(own) = request.own_copy() else { return Ok(()) };
     let dir = request.config.metadata_dir().to_path_buf();
-    let node_id = request.config.node_id();
-    let own = request.own_copy();
-    let finding = own.and_then(|own| {
-        own.report.findings.iter().find(|finding| !matches!(finding.remedy, Remedy::Advice(_)))
-    });
 
-    match (own, finding) {
-        (Some(_), None) => Err(RestoreError::NotNeeded { node_id, dir }),
-        (Some(own), Some(finding)) if !may_restore_again || request.older_copy.is_none() => {
-            Err(RestoreError::Unsound {
-                dir,
-                finding: Box::new(finding.clone()),
-                lacks_records: own.loss().is_some(),
-            })
-        }
-        _ => Ok(()),
+    Err(match own.report.findings.iter().find(|finding| !matches!(finding.remedy, Remedy::Advice(_))) {
+        None => RestoreError::NotNeeded { node_id: request.config.node_id(), dir },
+        Some(finding) => RestoreError::Unsound {
+            dir,
+            finding: Box::new(finding.clone()),
+            lacks_records: own.loss().is_some(),
+        },
+    })
+}
+
+/// The same, but an only voter may name its own damaged log, and restore what is left of it.
+pub(super) fn refuse_needless_for_only_voter(request: &RestoreRequest) -> Result<(), RestoreError> {
+    match refuse_needless(request) {
+        Err(RestoreError::Unsound { .. }) if request.older_copy.is_some() => Ok(()),
+        other => other,
     }
 }
 

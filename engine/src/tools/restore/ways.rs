@@ -3,7 +3,7 @@
 use super::choice::{self, Extent};
 use super::error::RestoreError;
 use super::plan::RestorePlan;
-use super::planner::{Decision, Numbers, Planner, refuse_needless};
+use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::static_join;
@@ -28,28 +28,33 @@ enum Way {
     /// A copy, made to fit the disks of the brokers.
     #[cfg(feature = "image")]
     Surveys,
-    /// The same for an earlier state of the copy.
+    /// An earlier state of a copy, made to fit the disks.
     #[cfg(feature = "image")]
     Earlier(Point),
-    /// The same for the state of a new cluster, without a copy.
+    /// The state of a new cluster, made to fit the disks. It needs no copy.
     #[cfg(feature = "image")]
     Rebuild(Rebuild),
 }
 
 impl Way {
-    fn of(request: &RestoreRequest) -> Way {
-        if request.join {
-            return Way::Join;
-        }
+    #[cfg(feature = "image")]
+    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
+        let has_surveys = !request.surveys.is_empty() || request.choices != Default::default();
 
-        #[cfg(feature = "image")]
-        match &request.source {
-            RestoreSource::At(point) => return Way::Earlier(*point),
-            RestoreSource::Rebuild(rebuild) => return Way::Rebuild(rebuild.clone()),
-            RestoreSource::Copy if request.surveys.is_empty() && request.choices == Default::default() => {}
-            RestoreSource::Copy => return Way::Surveys,
-        }
-        Way::Copy
+        Ok(match &request.source {
+            RestoreSource::Copy if request.join => Way::Join,
+            // A controller that joins must get the same log as the others.
+            _ if request.join => return Err(RestoreError::NotOneCopy),
+            RestoreSource::Copy if has_surveys => Way::Surveys,
+            RestoreSource::Copy => Way::Copy,
+            RestoreSource::At(point) => Way::Earlier(*point),
+            RestoreSource::Rebuild(rebuild) => Way::Rebuild(rebuild.clone()),
+        })
+    }
+
+    #[cfg(not(feature = "image"))]
+    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
+        Ok(if request.join { Way::Join } else { Way::Copy })
     }
 }
 
@@ -92,7 +97,7 @@ impl RestorePlan {
     ) -> Result<RestorePlan, RestoreError> {
         let planner = Planner::new(disk, request, random, progress).await?;
 
-        match Way::of(request) {
+        match Way::of(request)? {
             Way::Copy => planner.copy().await,
             Way::Join => planner.join().await,
             #[cfg(feature = "image")]
@@ -117,8 +122,10 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let cluster_id = self.cluster_id(&copy)?;
         let replayed = self.fitting.replay(disk, &copy).await?;
-        if is_restored || self.is_only_voter(&copy) {
-            refuse_needless(request, !is_restored)?;
+        if is_restored {
+            refuse_needless(request)?;
+        } else if self.is_only_voter(&copy) {
+            refuse_needless_for_only_voter(request)?;
         }
 
         let mut decision = Decision::new(copy, quorum, cluster_id, replayed);
@@ -149,7 +156,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let cluster_id = self.cluster_id(restored)?;
         let replayed = self.fitting.replay(disk, restored).await?;
         if has_joined {
-            refuse_needless(request, false)?;
+            refuse_needless(request)?;
         }
 
         let mut decision = Decision::new(restored.clone(), quorum, cluster_id, replayed);
@@ -182,7 +189,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
             None => (whole.clone(), self.fitting.replay(disk, &whole).await?),
         };
         if is_fitted {
-            refuse_needless(request, false)?;
+            refuse_needless(request)?;
         }
 
         let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
@@ -200,7 +207,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let compared = choice::compare(disk, request, &whole).await?;
         if check_fit(disk, request, &whole, quorum).await? {
-            refuse_needless(request, false)?;
+            refuse_needless(request)?;
         }
         choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
 
@@ -218,7 +225,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let quorum = self.quorum(&new, request.quorum).await?;
 
         if Fitting::check_repetition(disk, request).await? {
-            refuse_needless(request, false)?;
+            refuse_needless(request)?;
         }
 
         let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);

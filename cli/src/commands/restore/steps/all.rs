@@ -36,11 +36,13 @@ pub(crate) fn steps_after_join(about: &Situation<'_>) -> Vec<Step> {
 pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
     let stop_brokers = about.stop_brokers().filter(|_| about.fit.is_none());
     let before = [Some(about.find_leader()), about.stop_controllers(), stop_brokers, Some(about.restore())];
+
     let mut after = vec![
         (!about.is_static).then(|| about.configure()),
         about.save_restored_log(),
         about.give_restored_log(),
     ];
+
     let mut later = Vec::new();
     if let Some(fit) = about.fit {
         after.extend([
@@ -67,6 +69,7 @@ pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
             about.discard_old_files(),
         ]);
     }
+
     let before = before.into_iter().flatten().map(|step| Step { is_done_after_restore: true, ..step });
     let later = later.into_iter().flatten().map(|step| Step { is_later: true, ..step });
     let all = before.chain(after.into_iter().flatten()).chain(later);
@@ -106,6 +109,7 @@ impl Situation<'_> {
         if old.is_empty() {
             return None;
         }
+
         // Without a controller, a normal stop of a broker takes 5 minutes.
         let is_broker = |id: &i32| self.copy.brokers.contains_key(&NodeId(*id));
         let command = |(id, address): (&i32, &Option<String>)| {
@@ -113,6 +117,7 @@ impl Situation<'_> {
             let place = address.as_ref().map_or_else(String::new, |address| format!("   # {address}"));
             format!("{signal}kafka-server-stop.sh --node-id={id}{place}")
         };
+
         Some(step(
             format!(
                 "Stop {}, and keep {} stopped.",
@@ -173,6 +178,7 @@ impl Situation<'_> {
     fn start(&self) -> Step {
         let id = self.config.node_id();
         let others = self.joining_voters();
+
         let (title, mut commands) = if others.is_empty() {
             (
                 format!("Start node {id}. After some seconds, LeaderId must be {id}."),
@@ -186,6 +192,7 @@ impl Situation<'_> {
             )
         };
         commands.push(format!("{} describe --status", self.quorum_tool()));
+
         step(
             title,
             &[
@@ -213,10 +220,12 @@ impl Situation<'_> {
         if longer.is_empty() {
             return None;
         }
+
         let command = |(id, copy): (&i32, &&KnownCopy)| {
             let dir = self.dir_of(*id).unwrap_or_else(|| PathBuf::from(ANY_LOG_DIR));
             format!("{}{}", self.set_log_aside(&id.to_string(), &quote_path(&dir)), machine_of(copy))
         };
+
         Some(step(
             format!(
                 "Empty __cluster_metadata-0 of {} before the start, with this command.",
@@ -272,17 +281,20 @@ impl Situation<'_> {
     }
 
     fn add_controllers(&self) -> Option<Step> {
-        let (mut old, combined) = (self.old_controllers(), self.joined_controllers());
+        let mut old = self.old_controllers();
+        let combined = self.joined_controllers();
         old.retain(|id, _| !combined.contains(id));
         if self.is_static || (old.is_empty() && !combined.is_empty()) {
             return None;
         }
+
         let title = if old.is_empty() {
             "Add more controllers: with three, the cluster survives the loss of one.".to_owned()
         } else {
             let order = if old.len() == 1 { "" } else { ", one after the other" };
             format!("Add {} again{order}.", nodes("controller", old.keys()))
         };
+
         let id = old.keys().next().map_or("NODE_ID".to_owned(), i32::to_string);
         // Directories that survived keep their identity. Seen with 4.4.0 and 4.0.2, also for a node that is a broker, too.
         let mut commands = vec![
@@ -293,6 +305,7 @@ impl Situation<'_> {
                 quote(self.cluster_id)
             ),
         ];
+
         let joins = self.copy.metadata_version.is_some_and(|level| level >= JOINS_BY_ITSELF);
         if joins {
             let line = "controller.quorum.auto.join.enable=true";
@@ -302,6 +315,7 @@ impl Situation<'_> {
                 r#"grep -qsx {line} "${{CONFIG:?}}" || {{ {keep} && printf '\n{line}\n' >> "$CONFIG"; }}"#
             ));
         }
+
         commands.push(r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned());
         if !joins {
             commands.push(format!(
@@ -310,6 +324,7 @@ impl Situation<'_> {
             ));
         }
         commands.push(format!("{} describe --replication", self.quorum_tool()));
+
         Some(step(
             title,
             &[

@@ -20,12 +20,14 @@ impl Situation<'_> {
                 servers.push(address);
             }
         }
+
         let line = format!("{SERVERS}={}", servers.join(","));
         let show =
             format!(r"grep '^\s*controller.quorum' {}   # expected: {line}", quote_path(&self.config_path));
         if !self.config.static_voters().is_empty() {
             return self.replace_voters(&line, show);
         }
+
         let is_listed = self.config.bootstrap_servers().contains(&self.address);
         step(
             format!("Check the configuration of every node: {} must be a bootstrap server.", self.address),
@@ -43,6 +45,7 @@ impl Situation<'_> {
         let path = &self.config_path;
         // A pipe cannot be read again.
         let content = path.is_file().then(|| kraftlog::settings::read_file(path).ok()).flatten();
+
         let keep = copy_beside(&quote_path(path));
         let (how, commands) = if content.as_deref().is_some_and(is_fit_for_sed) {
             let sed = format!("{keep} && sed -i -E {} {}", quote(&sed_script(line)), quote_path(path));
@@ -56,6 +59,7 @@ impl Situation<'_> {
                 vec![keep],
             )
         };
+
         step(
             "Change the configuration of every node, also of the brokers.".to_owned(),
             &[
@@ -80,6 +84,7 @@ fn sed_script(line: &str) -> String {
 fn is_fit_for_sed(content: &[u8]) -> bool {
     let mut edited = Vec::new();
     let mut lines = content.split_inclusive(|byte| *byte == b'\n');
+
     while let Some(mut line) = lines.next() {
         let key =
             line.trim_ascii_start().split(|byte| byte.is_ascii_whitespace() || b"=:".contains(byte)).next();
@@ -93,6 +98,7 @@ fn is_fit_for_sed(content: &[u8]) -> bool {
         }
         edited.extend_from_slice(format!("{SERVERS}=new\n").as_bytes());
     }
+
     let (Ok(mut before), Ok(after)) = (Properties::parse(content), Properties::parse(&edited)) else {
         return false;
     };

@@ -27,8 +27,9 @@ impl Situation<'_> {
 
     pub(crate) fn join_brokers(&self, fit: &FitSummary) -> Option<Step> {
         let own = self.config.node_id().0;
-        let others = Vec::from_iter(fit.brokers.iter().map(|broker| broker.id).filter(|id| *id != own));
+        let others: Vec<_> = fit.brokers.iter().map(|broker| broker.id).filter(|id| *id != own).collect();
         let accept = if self.accepts_loss && self.is_static { " --accept-loss" } else { "" };
+
         (!others.is_empty()).then(|| {
             step(
                 format!(
@@ -46,7 +47,7 @@ impl Situation<'_> {
 
     pub(crate) fn start_joined_brokers(&self, fit: &FitSummary) -> Option<Step> {
         let runs = |id: &i32| *id == self.config.node_id().0 || self.joining_voters().contains(id);
-        let stopped = Vec::from_iter(fit.brokers.iter().map(|broker| broker.id).filter(|id| !runs(id)));
+        let stopped: Vec<_> = fit.brokers.iter().map(|broker| broker.id).filter(|id| !runs(id)).collect();
         let lost = format!(
             "Never start {} on old disks: that would remove records.",
             nodes("the lost broker", &fit.lost_brokers)

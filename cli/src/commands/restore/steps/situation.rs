@@ -50,6 +50,7 @@ impl Situation<'_> {
             all.extend(copy.report.node_id.map(|id| (id, None)));
         }
         all.extend(self.joined_controllers().into_iter().map(|id| (id, None)));
+
         for (NodeId(id), endpoints) in &self.copy.controllers {
             all.insert(*id, self.config.controller_endpoint(endpoints).map(Endpoint::address));
         }
@@ -59,6 +60,7 @@ impl Situation<'_> {
         for voter in self.config.static_voters() {
             all.insert(voter.id.0, Some(static_address(voter)));
         }
+
         all.remove(&self.config.node_id().0);
         all
     }

@@ -93,7 +93,14 @@ impl Round {
         let said = self.run(&format!("{verify} {}", names.join(" ")));
         self.forbid(passes(&said) && !are_sound, &said, "verify passes several names, but not each of them");
         self.forbid(!passes(&said) && are_sound, &said, "verify passes each name, but not all of them");
-        self.forbid(said.code > 1, &said, "verify has no verdict on several names");
+
+        // Without the newest backup of a name, the logs cannot be compared. That is an error with the status of a finding.
+        let can_open = |name: &&str| match STORES.iter().position(|store| store == name) {
+            Some(number) => self.story.stores[number].newest().is_readable(),
+            None => *name != FILE || !self.story.file.is_damaged,
+        };
+        let lacks_verdict = names.iter().all(can_open) && !said.out.contains("\nVerdict: ");
+        self.forbid(said.code > 1 || lacks_verdict, &said, "verify has no verdict on several names");
     }
 
     fn read_newest_state(&mut self, store: &Store) {

@@ -156,13 +156,14 @@ impl Store {
         let number = dice.below(self.0.len());
         let backup = &mut self.0[number];
 
-        let what = match dice.below(8) {
+        let what = match dice.below(9) {
             0..3 => backup.archive.suffer(dice),
             3 => backup.archive.remove(),
             _ if backup.manifest != Manifest::Sound => "stays as it is",
             4 => backup.set_manifest(Manifest::Removed, |_| {}),
             5 => backup.set_manifest(Manifest::Damaged, |manifest| manifest["archive"] = "another".into()),
             6 => backup.set_manifest(Manifest::Damaged, |manifest| *manifest = Value::Null),
+            7 => backup.set_manifest(Manifest::Damaged, |manifest| manifest["bytes"] = 1000.into()),
             _ => backup.set_manifest(Manifest::Newer, |manifest| manifest["format"] = 999.into()),
         };
         format!("backup {number} {what}")

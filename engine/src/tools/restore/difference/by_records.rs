@@ -1,12 +1,10 @@
 //! The changes between two states without an image. It skips the records that it does not know, and finds no conflicts.
 
-use super::changes::{
-    Changes, TOPIC, acl_name, config_name, feature_name, quota_name, token_name, user_name,
-};
+use super::changes::{Changes, acl_name, config_name, feature_name, quota_name, token_name, user_name};
 use crate::tools::restore::copy::LogCopy;
 use crate::values::ids::Offset;
 use kraftlog_codecs::features::Feature;
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, IoError};
 use std::collections::HashMap;
@@ -92,7 +90,7 @@ impl State {
 
         let mut state = State::default();
         let add = |offset: Option<Offset>, record: MetadataRecord<'_>| {
-            if !offset.is_some_and(|offset| transactions.hide(offset)) {
+            if !offset.is_some_and(|offset| transactions.has_no_effect(offset)) {
                 state.add(record);
             }
         };
@@ -124,7 +122,9 @@ impl State {
             }
             MetadataRecord::Config(config) => {
                 let settings = match config.resource_type {
-                    TOPIC => self.topic_configs.entry(config.resource_name.to_owned()).or_default(),
+                    ConfigRecord::TOPIC => {
+                        self.topic_configs.entry(config.resource_name.to_owned()).or_default()
+                    }
                     _ => &mut self.other_settings,
                 };
                 set(
@@ -166,7 +166,9 @@ fn add_other_setting(settings: &mut Settings, record: MetadataRecord<'_>) {
             );
         }
         MetadataRecord::DelegationToken(token) => {
-            set(settings, token_name(token.token_id), Some(token.expiration_timestamp));
+            let renewers: Vec<&str> = token.renewers.iter().collect();
+            let times = [token.issue_timestamp, token.max_timestamp, token.expiration_timestamp];
+            set(settings, token_name(token.token_id), Some((token.owner, token.requester, renewers, times)));
         }
         MetadataRecord::RemoveDelegationToken(token) => {
             settings.remove(&token_name(token.token_id));
@@ -224,7 +226,7 @@ impl Transactions {
         }
     }
 
-    pub(super) fn hide(&self, offset: Offset) -> bool {
+    pub(super) fn has_no_effect(&self, offset: Offset) -> bool {
         let next = self.aborted.partition_point(|aborted| aborted.end <= offset);
         let is_aborted = self.aborted.get(next).is_some_and(|aborted| aborted.contains(&offset));
 

@@ -1,13 +1,8 @@
 //! What differs between two states, and what each setting is called.
 
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The types of the resources of configs.
-pub(super) const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
-const CLIENT_METRICS: i8 = 16;
-const GROUP: i8 = 32;
 
 /// From an old state to a new one. The configs of a deleted topic are no changes of their own, unless another topic has its name now.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -64,10 +59,10 @@ impl Changes {
 
 pub(super) fn config_name(resource_type: i8, resource: &str, name: &str) -> String {
     let kind = match resource_type {
-        TOPIC => "topic",
-        BROKER => "broker",
-        CLIENT_METRICS => "client metrics",
-        GROUP => "group",
+        ConfigRecord::TOPIC => "topic",
+        ConfigRecord::BROKER => "broker",
+        ConfigRecord::CLIENT_METRICS => "client metrics",
+        ConfigRecord::GROUP => "group",
         _ => "resource",
     };
 

@@ -5,10 +5,10 @@ use super::by_records::{self, State, Transactions};
 use super::changes::Changes;
 use crate::values::ids::Offset;
 use kraftlog_codecs::metadata::{
-    AbortTransactionRecord, AccessControlEntryRecord, ArrayBuf, BeginTransactionRecord, ConfigRecord,
-    EndTransactionRecord, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord,
-    RemoveAccessControlEntryRecord, RemoveTopicRecord, RemoveUserScramCredentialRecord, TopicRecord,
-    UserScramCredentialRecord,
+    AbortTransactionRecord, AccessControlEntryRecord, ArrayBuf, BeginTransactionRecord, ClientQuotaRecord,
+    ConfigRecord, DelegationTokenRecord, EndTransactionRecord, FeatureLevelRecord, MetadataRecord,
+    PartitionChangeRecord, PartitionRecord, RemoveAccessControlEntryRecord, RemoveDelegationTokenRecord,
+    RemoveTopicRecord, RemoveUserScramCredentialRecord, TopicRecord, UserScramCredentialRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Image, Replayer};
@@ -41,7 +41,7 @@ impl Log {
 
     fn set_retention(&mut self, resource_name: &str, value: Option<&str>) {
         self.push(ConfigRecord {
-            resource_type: 2,
+            resource_type: ConfigRecord::TOPIC,
             resource_name,
             name: "retention.ms",
             value,
@@ -56,8 +56,9 @@ impl Log {
         let topic = image.topics().by_name(name).map(|topic| topic.id());
         let acl = dice.choice(image.acls().keys().copied().collect::<Vec<_>>());
         let new_id = Uuid::random(&mut || dice.u64(..));
+        let token = image.delegation_tokens().get(name);
 
-        match (dice.u8(..8), topic, acl) {
+        match (dice.u8(..11), topic, acl) {
             (0..4, None, _) => self.create_topic(name, new_id),
             (0, Some(topic_id), _) => self.push(RemoveTopicRecord { topic_id, ..Default::default() }),
             (1, Some(topic_id), _) => {
@@ -73,6 +74,32 @@ impl Log {
             (6, ..) => {
                 self.push(FeatureLevelRecord { name, feature_level: dice.i16(0..3), ..Default::default() })
             }
+            (7, ..) => {
+                let value = dice.choice([None, Some("1"), Some("2")]).flatten();
+                self.push(ConfigRecord {
+                    resource_type: ConfigRecord::BROKER,
+                    name,
+                    value,
+                    ..Default::default()
+                })
+            }
+            (8, ..) => self.push(ClientQuotaRecord {
+                key: name,
+                value: dice.u8(..2).into(),
+                remove: dice.bool(),
+                ..Default::default()
+            }),
+            (9, ..) if token.is_some() && dice.bool() => {
+                self.push(RemoveDelegationTokenRecord { token_id: name, ..Default::default() })
+            }
+            (9, ..) => self.push(DelegationTokenRecord {
+                token_id: name,
+                owner: "User:ann",
+                requester: "User:ann",
+                max_timestamp: dice.i64(0..2),
+                expiration_timestamp: dice.i64(0..2),
+                ..Default::default()
+            }),
             _ if dice.bool() => self.push(RemoveUserScramCredentialRecord { name, ..Default::default() }),
             _ => self.push(UserScramCredentialRecord {
                 name,
@@ -101,7 +128,7 @@ impl Log {
         }
 
         let mut state = State::default();
-        for (_, record) in records.filter(|(offset, _)| !transactions.hide(*offset)) {
+        for (_, record) in records.filter(|(offset, _)| !transactions.has_no_effect(*offset)) {
             state.add(record);
         }
         state

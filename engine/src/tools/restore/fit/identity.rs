@@ -97,6 +97,7 @@ impl Candidate<'_> {
             brokers: Vec::from_iter(BTreeSet::from_iter(replicas.iter().map(|one| one.broker))),
             is_in_use: self.disks.is_in_use(),
             records: self.disks.records(),
+            // The public field has -1 for an unknown time, as a survey does.
             last_batch_ms: replicas.iter().filter_map(|one| one.log.last_batch_ms()).max().unwrap_or(-1),
         }
     }

@@ -23,17 +23,17 @@ pub(super) struct Leader<'a> {
 }
 
 /// The replica that can lead without the loss of a committed record, or else the one that the operator has chosen.
-/// Of equal ones, it is that with the lowest `preference`. `name` is what a choice calls a replica.
+/// `name` is what a choice calls a replica. `old` are the replicas in the copy.
 pub(super) fn choose<'a>(
     all: &[Found<'a>],
     choices: &[ReplicaChoice],
     name: impl Fn(&Found<'_>) -> String,
-    preference: impl Fn(&Found<'_>) -> u32,
+    old: &[i32],
 ) -> Option<Leader<'a>> {
     let mut ranked = all.to_vec();
     ranked.sort_by_key(|one| {
         let is_live = one.state == PartitionDirState::Live;
-        (Reverse(one.log.end()), one.log.gap().is_some(), one.log.start(), !is_live, preference(one))
+        (Reverse(one.log.end()), one.log.gap().is_some(), one.log.start(), !is_live, preference(one, old))
     });
 
     let has_all = |leader: &Leader<'_>| all.iter().all(|other| leader.copy_start(other).is_some());
@@ -49,6 +49,17 @@ pub(super) fn choose<'a>(
     };
     let chosen = choices.iter().find_map(|choice| ranked.iter().find(|one| is_meant(one, choice)))?;
     Some(Leader::new(*chosen, all))
+}
+
+/// Of equal replicas, the one with the lowest number leads: the first one in the copy.
+fn preference(replica: &Found<'_>, old: &[i32]) -> u32 {
+    if let Some((place, _)) = (0..).zip(old).find(|(_, known)| **known == replica.broker) {
+        return place;
+    }
+
+    // Without an order in the copy, this spreads the leaders over the brokers.
+    let mixed = replica.broker.cast_unsigned() ^ replica.partition.cast_unsigned().wrapping_mul(0x85eb_ca6b);
+    mixed.wrapping_mul(0x9e37_79b9) | 1 << 16
 }
 
 /// See [`Doubt::Diverged`](super::Doubt::Diverged).

@@ -55,9 +55,7 @@ impl Fitter<'_> {
         let old_order = old.as_deref().unwrap_or_default();
 
         let side_name = |one: &Found<'_>| self.side_name(one, all);
-        let leader = leader::choose(all, &self.input.choices.replicas, side_name, |one| {
-            preference(one.broker, id, old_order)
-        });
+        let leader = leader::choose(all, &self.input.choices.replicas, side_name, old_order);
         if leader.is_none() && !all.is_empty() {
             self.add_doubt(shape.partition_name(id), all);
             return None;
@@ -179,15 +177,4 @@ impl Fitter<'_> {
 pub(super) fn old_replicas(partition: &Partition<'_>) -> Vec<i32> {
     let is_removed = |broker: i32| partition.removing_replicas.iter().any(|other| other == broker);
     partition.replicas.iter().filter(|broker| !is_removed(*broker)).collect()
-}
-
-/// Of equal replicas, the one with the lowest number leads: the first one in the copy.
-fn preference(broker: i32, partition: i32, old: &[i32]) -> u32 {
-    if let Some((place, _)) = (0..).zip(old).find(|(_, known)| **known == broker) {
-        return place;
-    }
-
-    // Without an order in the copy, this spreads the leaders over the brokers.
-    let mixed = broker.cast_unsigned() ^ partition.cast_unsigned().wrapping_mul(0x85eb_ca6b);
-    mixed.wrapping_mul(0x9e37_79b9) | 1 << 16
 }

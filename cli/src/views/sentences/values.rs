@@ -87,8 +87,8 @@ impl ConfigChange<'_> {
     /// As in `retention.ms 43 minutes (2592000)`.
     #[cfg(feature = "observe")]
     pub(crate) fn result(&self) -> String {
-        let (text, mut result) =
-            (self.change.after.map(ConfigValue::as_str), format!("{} ", Name(self.name)));
+        let text = self.change.after.map(ConfigValue::as_str);
+        let mut result = format!("{} ", Name(self.name));
         let _ = text.map_or(Value::Default, |text| self.value(text)).write(text, &mut result);
         result
     }
@@ -140,13 +140,15 @@ pub(crate) fn quota_change(entity: &QuotaEntity, name: &str, change: Change<Quot
         Some(name) => format!("{} {}", Name(kind), Name(name)),
         None => format!("the default {}", Name(kind)),
     };
-    let mut parts = Vec::from_iter(entity.parts().map(part));
+    let mut parts: Vec<_> = entity.parts().map(part).collect();
     parts.reverse();
+
     let value = |quota: Option<Quota>| match quota {
         Some(Quota(value)) if value.abs() < 1e18 => value.to_string(),
         Some(quota) => entry::quota(quota).text,
         None => "none".to_owned(),
     };
+
     format!(
         "quota of {}: {} {} -> {}",
         parts.join(" and "),
@@ -160,8 +162,8 @@ pub(crate) fn quota_change(entity: &QuotaEntity, name: &str, change: Change<Quot
 pub(crate) fn acl(acl: &Acl) -> String {
     let [permission, resource] = [word(PERMISSIONS, acl.permission_type), word(RESOURCES, acl.resource_type)]
         .map(|word| word.to_lowercase().replace('_', " "));
-    let (prefix, name) =
-        (if acl.pattern_type == Acl::PREFIXED { " with the prefix" } else { "" }, Name(&acl.resource_name));
+    let prefix = if acl.pattern_type == Acl::PREFIXED { " with the prefix" } else { "" };
+    let name = Name(&acl.resource_name);
     let host = if acl.host == "*" { String::new() } else { format!(" from {}", Name(&acl.host)) };
     format!(
         "{permission} {} {} on {resource}{prefix} {name}{host}",
@@ -182,6 +184,6 @@ pub(crate) fn definition(partitions: usize, replicas: usize, configs: usize) -> 
 
 /// As in `11,12`.
 pub(crate) fn ids(ids: impl IntoIterator<Item = i32>) -> String {
-    let ids = Vec::from_iter(ids.into_iter().map(|id| id.to_string()));
+    let ids: Vec<_> = ids.into_iter().map(|id| id.to_string()).collect();
     if ids.is_empty() { "none".to_owned() } else { ids.join(",") }
 }

@@ -2,10 +2,10 @@
 //!
 //! `kraftlog info --output json` prints it, and a restore reads it again, so the names of the fields do not change.
 
-use super::copy::LogCopy;
-use super::facts::CopyRole;
-use super::request::CopyPosition;
 use crate::offline::{EpochStart, History};
+use crate::tools::restore::copy::LogCopy;
+use crate::tools::restore::facts::CopyRole;
+use crate::tools::restore::request::CopyPosition;
 use crate::values::ids::{Endpoint, Epoch, Offset, SnapshotId, Voter};
 use kraftlog_codecs::features::MetadataVersion;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct LogReport {
-    /// The directory, from the root.
+    /// The directory, as an absolute path.
     pub path: String,
     /// The machine on which it is.
     pub host: String,
@@ -122,7 +122,7 @@ pub struct VoterReport {
     pub addresses: Vec<String>,
 }
 
-/// A [`TornEnd`](super::TornEnd) in a [`LogReport`].
+/// A [`TornEnd`](crate::restore::TornEnd) in a [`LogReport`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -162,7 +162,7 @@ impl LogReport {
         };
 
         LogReport {
-            path: from_root(&copy.path).display().to_string(),
+            path: absolute_if_local(&copy.path).display().to_string(),
             host: host.to_owned(),
             cluster_id: identity.and_then(|props| props.cluster_id.clone()),
             node_id: identity.and_then(|props| props.node_id),
@@ -229,7 +229,7 @@ impl LogReport {
     }
 
     /// `name` is for messages.
-    pub(super) fn to_position(&self, name: String) -> CopyPosition {
+    pub(crate) fn to_position(&self, name: String) -> CopyPosition {
         CopyPosition {
             name,
             cluster_id: self.cluster_id.clone(),
@@ -241,7 +241,7 @@ impl LogReport {
     }
 
     /// Its epochs, if the report has them.
-    pub(super) fn history(&self) -> Option<History> {
+    pub(crate) fn history(&self) -> Option<History> {
         let start =
             |one: &EpochReport| EpochStart::new(Epoch(one.epoch), Offset(one.offset), one.crc, one.is_first);
         let starts = self.epochs.as_ref()?.iter().map(start).collect();
@@ -253,7 +253,7 @@ impl LogReport {
 }
 
 impl OwnerRole {
-    pub(super) fn of(copy: &LogCopy) -> OwnerRole {
+    pub(crate) fn of(copy: &LogCopy) -> OwnerRole {
         match copy.role {
             CopyRole::Controller => OwnerRole::Controller,
             CopyRole::Broker => OwnerRole::Broker,
@@ -268,7 +268,7 @@ impl OwnerRole {
         matches!(self, OwnerRole::Controller | OwnerRole::Combined)
     }
 
-    pub(super) fn is_broker(self) -> bool {
+    pub(crate) fn is_broker(self) -> bool {
         matches!(self, OwnerRole::Broker | OwnerRole::Combined)
     }
 
@@ -284,8 +284,8 @@ impl OwnerRole {
     }
 }
 
-/// What is no path of this machine, such as the URL of a backup, stays as it is.
-fn from_root(path: &Path) -> PathBuf {
+/// A name that is not a local path, such as the URL of a backup, stays as it is.
+fn absolute_if_local(path: &Path) -> PathBuf {
     let absolute = std::path::absolute(path).ok().filter(|_| path.exists());
     absolute.unwrap_or_else(|| path.to_path_buf())
 }

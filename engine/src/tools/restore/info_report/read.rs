@@ -1,7 +1,7 @@
 //! Reads the saved output of `kraftlog info --output json`. Such a file may come from anywhere, so its size, texts, and numbers are checked.
 
-use super::log_report::LogReport;
-use super::report_error::{BYTES_MAX, ReportError};
+use super::error::{BYTES_MAX, ReportError};
+use super::fields::LogReport;
 use crate::offline::{Survey, SurveyPool};
 use crate::settings::{FileFault, read_file};
 use crate::values::ids::NodeId;

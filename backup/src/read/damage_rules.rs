@@ -5,14 +5,14 @@ use super::options::ReadOptions;
 use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
 use crate::manifest::Manifest;
-use crate::name::BackupName;
+use crate::name::{BackupName, MANIFEST_SUFFIX};
 use crate::source::Source;
 use crate::store::Store;
 
 /// What the attempts so far have shown.
 #[derive(Debug, Default)]
 pub(super) struct Attempts {
-    /// The backup of the last attempt, if it cannot be read. Nobody was told yet, because it may be the result.
+    /// The backup of the last attempt, if it cannot be read. It is not reported yet, because it is the error if no other backup works.
     pub(super) failure: Option<(BackupName, BackupError)>,
     pub(super) lacks_key: bool,
 }
@@ -50,7 +50,7 @@ impl Attempts {
             on(ReadEvent::PassedOver(&earlier));
         }
 
-        let error = match candidate.unpack(manifest.as_ref(), options, on) {
+        let error = match candidate.unpack_despite_manifest(manifest.as_ref(), options, on) {
             Ok(source) => return Ok(Some(source)),
             Err(error) => error,
         };
@@ -82,6 +82,30 @@ impl Candidate<'_> {
         on: OnRead<'_>,
     ) -> Result<Source, BackupError> {
         download(self.store, &self.line.key(self.backup), manifest, options, on)
+    }
+
+    /// If the archive fits the hash in its name, but not its manifest, then the manifest is damaged.
+    fn unpack_despite_manifest(
+        self,
+        manifest: Option<&Manifest>,
+        options: &ReadOptions,
+        on: OnRead<'_>,
+    ) -> Result<Source, BackupError> {
+        let error = match self.unpack(manifest, options, on) {
+            Err(error @ BackupError::Damaged { .. }) if manifest.is_some() => error,
+            other => return other,
+        };
+
+        match self.unpack(None, options, on) {
+            Err(BackupError::Damaged { .. }) => Err(error),
+            Err(other) => Err(other),
+            Ok(source) => {
+                let name = format!("{}{MANIFEST_SUFFIX}", self.name());
+                let why = "it has another size or hash than its archive".to_owned();
+                on(ReadEvent::PassedOver(&BackupError::Damaged { name, why }));
+                Ok(source)
+            }
+        }
     }
 }
 

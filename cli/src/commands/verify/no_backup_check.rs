@@ -25,14 +25,18 @@ pub(super) fn run(args: &VerifyArgs, mut targets: Vec<Target>, out: &mut Output)
     let age = |path| Some(rt::block_on(LogCopy::age(disk, path, args.max_age?, machine.now())));
     let ages: Vec<Age> = report.nodes.iter().filter_map(|node| age(&node.path)).collect();
 
-    let is_sound = report.verdict() == Verdict::Sound && ages.iter().all(|age| !age.is_too_old);
-    let exit = if is_sound { Exit::SOUND } else { Exit::FINDINGS };
-    exit.after(print(&Logs { report: &report, ages: &ages, is_replayed: options.deep }, args.live, out))
+    let (exit, verdict) = match report.verdict() {
+        Verdict::Sound if ages.iter().any(|age| age.is_too_old) => (Exit::FINDINGS, "too old".to_owned()),
+        Verdict::Sound => (Exit::SOUND, Verdict::Sound.to_string()),
+        verdict => (Exit::FINDINGS, verdict.to_string()),
+    };
+    let logs = Logs { report: &report, ages: &ages, is_replayed: options.deep };
+    exit.after(print(&logs, verdict, args.live, out))
 }
 
-fn print(logs: &Logs<'_>, is_live: bool, out: &mut Output) -> Result<(), Failure> {
+fn print(logs: &Logs<'_>, verdict: String, is_live: bool, out: &mut Output) -> Result<(), Failure> {
     logs.print(is_live, out)?;
-    out.line(format_args!("Verdict: {}", logs.verdict()))?;
-    out.object(&logs.view(logs.verdict()))?;
+    out.line(format_args!("Verdict: {verdict}"))?;
+    out.object(&logs.view(verdict))?;
     out.flush()
 }

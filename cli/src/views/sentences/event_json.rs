@@ -1,6 +1,6 @@
 //! The keys of one event in JSON. Values have the form of `diff`.
 
-use super::sentence::verb;
+use super::event_text::verb;
 use crate::base::secrets::Secrets;
 use crate::views::state::change::locate;
 use crate::views::state::entry;

@@ -1,6 +1,6 @@
 //! One event as one sentence.
 
-use super::words::{self, ConfigChange, Name, ids};
+use super::values::{self, ConfigChange, Name, ids};
 use crate::base::secrets::Secrets;
 use crate::views::state::entry;
 use crate::views::state::names::{MECHANISMS, word};
@@ -16,7 +16,7 @@ impl Display for Sentence<'_> {
                 let verb = if matches!(self.0, Event::TopicCreated { .. }) { "created" } else { "deleted" };
                 let configs = configs.map_or(0, |configs| configs.len());
                 let definition =
-                    words::definition(topic.partition_count(), topic.replication_factor(), configs);
+                    values::definition(topic.partition_count(), topic.replication_factor(), configs);
                 write!(f, "topic {} {verb} ({definition})", Name(topic.name()))
             }
             Event::PartitionsAdded { topic, before, .. } => {
@@ -50,9 +50,9 @@ fn of_difference(f: &mut Formatter<'_>, difference: &Difference<'_>, secrets: Se
         D::Config(resource, name, change) => {
             ConfigChange { resource, name, change, secrets, is_exact: false }.fmt(f)
         }
-        D::Quota(entity, name, change) => f.write_str(&words::quota_change(entity, name, change)),
-        D::Acl(_, Change { after: Some(acl), .. }) => write!(f, "ACL added: {}", words::acl(acl)),
-        D::Acl(_, Change { before: Some(acl), .. }) => write!(f, "ACL removed: {}", words::acl(acl)),
+        D::Quota(entity, name, change) => f.write_str(&values::quota_change(entity, name, change)),
+        D::Acl(_, Change { after: Some(acl), .. }) => write!(f, "ACL added: {}", values::acl(acl)),
+        D::Acl(_, Change { before: Some(acl), .. }) => write!(f, "ACL removed: {}", values::acl(acl)),
         D::Partition(topic, id, ref change) => {
             write!(f, "topic {}: partition {id}", Name(topic.name()))?;
             match (&change.before, &change.after) {
@@ -96,6 +96,7 @@ fn partition(f: &mut Formatter<'_>, before: &Partition<'_>, after: &Partition<'_
             write!(f, " has moved, replicas {old} -> {new}")
         };
     }
+
     if before.leader != after.leader {
         let leader = |partition: &Partition<'_>| ids(Some(partition.leader).filter(|id| *id >= 0));
         let is_unclean = after.leader_recovery_state > before.leader_recovery_state;
