@@ -106,11 +106,13 @@ fn a_store_has_its_verdict_beside_other_names() {
 #[test]
 fn a_store_that_was_not_replayed_is_not_called_sound_beside_a_directory() {
     let place = place();
-    back_up(&place, &format!("early --to store --recipient {RECIPIENT}"));
-    back_up(&place, "late --to store");
+    place.unpack("single-node-4.4.0/two-runs", "first");
+    place.unpack("single-node-4.4.0/three-runs", "second");
+    back_up(&place, &format!("first --to store --recipient {RECIPIENT}"));
+    back_up(&place, "second --to store");
 
     run(&place, "verify --deep store", 0, "Verdict: not replayed");
-    run(&place, "verify --deep store late", 0, "Verdict: not replayed");
+    run(&place, "verify --deep store second", 0, "Verdict: not replayed");
 }
 
 #[test]

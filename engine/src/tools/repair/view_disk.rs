@@ -3,7 +3,9 @@
 use super::view::{OpenPieces, Pieces, View};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::error::Result;
-use kraftlog_io::{Allocate, AppendSyncError, BoxFuture, Disk, Entry, EntryKind, File, IoError, Op, OpenHow};
+use kraftlog_io::{
+    Allocate, AppendSyncError, BoxFuture, Disk, Entry, EntryKind, File, IoError, LockHolder, Op, OpenHow,
+};
 use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -21,6 +23,10 @@ macro_rules! never_called {
 impl Disk for View<'_> {
     fn backend(&self) -> &'static str {
         self.disk.backend()
+    }
+
+    fn lock_holder(&self, dir: &Path) -> Result<Option<LockHolder>> {
+        self.disk.lock_holder(dir)
     }
 
     fn open<'a>(&'a self, path: &'a Path, how: OpenHow) -> BoxFuture<'a, Result<Arc<dyn File>>> {

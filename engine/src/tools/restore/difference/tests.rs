@@ -36,7 +36,16 @@ impl Log {
         let replicas = brokers.array();
 
         self.push(TopicRecord { name, topic_id, ..Default::default() });
-        self.push(PartitionRecord { topic_id, replicas, isr: replicas, leader: 1, ..Default::default() });
+        self.push(PartitionRecord {
+            topic_id,
+            partition_id: 0,
+            replicas,
+            isr: replicas,
+            leader: 1,
+            leader_epoch: 0,
+            partition_epoch: 0,
+            ..Default::default()
+        });
     }
 
     fn set_retention(&mut self, resource_name: &str, value: Option<&str>) {
@@ -61,9 +70,12 @@ impl Log {
         match (dice.u8(..11), topic, acl) {
             (0..4, None, _) => self.create_topic(name, new_id),
             (0, Some(topic_id), _) => self.push(RemoveTopicRecord { topic_id, ..Default::default() }),
-            (1, Some(topic_id), _) => {
-                self.push(PartitionChangeRecord { topic_id, leader: 2, ..Default::default() })
-            }
+            (1, Some(topic_id), _) => self.push(PartitionChangeRecord {
+                topic_id,
+                partition_id: 0,
+                leader: 2,
+                ..Default::default()
+            }),
             (2 | 3, Some(_), _) => {
                 self.set_retention(name, dice.choice([None, Some("1"), Some("2")]).flatten())
             }
