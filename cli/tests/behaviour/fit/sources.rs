@@ -4,6 +4,7 @@ use super::cluster::*;
 use crate::support::ID;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use serde_json::{Value, json};
+use twox_hash::XxHash64;
 
 /// Follows the row "only the partitions on the brokers".
 #[test]
@@ -125,4 +126,21 @@ fn a_newer_copy_under_the_same_name_is_restored_and_its_name_stays_on_one_line()
     cluster.config("orders", "max.message.bytes", "5000");
     assert!(restore(&cluster).contains("Restored: node"));
     assert!(succeeded(cluster.place.run(&["shell", "d1", "tree", "/image/configs"])).contains("5000"));
+}
+
+/// The hash of that release has the path of the named copy, but not its end.
+#[test]
+fn a_restore_that_0_1_1_has_made_from_a_named_copy_is_not_repeated() {
+    let cluster = Cluster::new();
+    cluster.survey_all();
+    cluster.restore("--older-copy backup");
+
+    let copy = cluster.place.path("backup").canonicalize().unwrap();
+    let options = json!([null, [], [], [[], []], [], false, false, copy, null]);
+    let file = "d1/__cluster_metadata-0/kraftlog.fit";
+    let mut summary: Value = serde_json::from_slice(&cluster.place.read(file)).unwrap();
+    summary["optionsHash"] = XxHash64::oneshot(0, options.to_string().as_bytes()).into();
+    cluster.place.write(file, summary.to_string());
+
+    assert!(succeeded(cluster.run("--older-copy backup")).contains("Nothing to restore"));
 }
