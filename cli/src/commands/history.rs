@@ -78,7 +78,7 @@ pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure>
     | (Some(Point::Time(since)), Some(Point::Time(until))) = (args.since, args.until)
         && since > until
     {
-        return Err(Failure::new(Exit::USAGE, "UsageError", "--since is after --until; exchange them"));
+        return Err(Failure::usage("--since is after --until; exchange them"));
     }
 
     let mut options = ChangeOptions::default();

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 /// Reads a properties file.
 pub(crate) fn read_settings(path: &Path) -> Result<Settings, Failure> {
     Settings::read(path).map_err(|error| match error.fault {
-        FileFault::Syntax(_) => Failure::new(Exit::USAGE, "UsageError", error),
+        FileFault::Syntax(_) => Failure::usage(error),
         _ => Failure::new(Exit::IO, "IoError", format!("could not open the configuration file {error}")),
     })
 }
@@ -20,7 +20,7 @@ pub(crate) fn read_settings(path: &Path) -> Result<Settings, Failure> {
 pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
     let settings = read_settings(path)?;
     let config = NodeConfig::from_settings(&settings)
-        .map_err(|error| Failure::new(Exit::USAGE, "UsageError", &error).with(error.details(&settings)))?;
+        .map_err(|error| Failure::usage(&error).with(error.details(&settings)))?;
     for remark in config.remarks().iter().filter(|remark| !is_doubled(remark)) {
         say(format_args!("warning: {remark}"));
     }

@@ -59,9 +59,7 @@ impl ConnectionArgs {
             connection.controllers.clone_from(&self.bootstrap_controller);
         }
         if connection.controllers.is_empty() {
-            return Err(Failure::new(
-                Exit::USAGE,
-                "UsageError",
+            return Err(Failure::usage(
                 "the configuration names no controller; add --bootstrap-controller HOST:PORT",
             ));
         }
@@ -103,7 +101,7 @@ impl ConnectionArgs {
                 path.display()
             )
         };
-        Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(remarks))
+        Err(Failure::usage(sentence).with(remarks))
     }
 }
 

@@ -98,7 +98,7 @@ pub(crate) fn run_child(args: &DemoChildArgs) -> Result<Exit, Failure> {
 }
 
 fn voter_of(args: &DemoChildArgs) -> Result<Voter, Failure> {
-    let directory_id = args.directory_id.parse().map_err(|e| Failure::new(Exit::USAGE, "UsageError", e))?;
+    let directory_id = args.directory_id.parse().map_err(Failure::usage)?;
     Ok(Voter {
         id: 1,
         directory_id,

@@ -106,9 +106,8 @@ struct KafkaArgs {
 
 pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
     let kafka = &args.kafka;
-    let usage = |text: &str| Failure::new(Exit::USAGE, "UsageError", text);
     if let Some(option) = kafka.other_decoder() {
-        return Err(usage(&format!(
+        return Err(Failure::usage(format!(
             "--{option} does not apply to a metadata directory; use kafka-dump-log for it"
         )));
     }
@@ -126,7 +125,7 @@ pub(crate) fn run(args: &DumpArgs, out: &mut Output) -> Result<Exit, Failure> {
     let files = kafka.files.iter().filter(|file| !file.is_empty()).map(java_path).map(DumpPath::plain);
     let paths: Vec<DumpPath> = files.chain(args.paths.iter().map(dump_path)).collect();
     if paths.is_empty() {
-        return Err(usage("--files names no file"));
+        return Err(Failure::usage("--files names no file"));
     }
 
     let options = Options {

@@ -1,7 +1,7 @@
 //! The command line of `observe`, and the files that it names.
 
 use super::backup_args::ObserveBackupArgs;
-use crate::base::exit::{Exit, Failure};
+use crate::base::exit::Failure;
 use crate::options::connection::{ConnectionArgs, usage};
 use crate::options::secrets::SecretArgs;
 use crate::options::threads::Threads;
@@ -63,7 +63,7 @@ impl ObserveArgs {
                 "--dir {} is a URL, but the copy needs a directory of this machine; name one, and give the URL to --backup-to",
                 self.dir.display()
             );
-            return Err(Failure::new(Exit::USAGE, "UsageError", sentence));
+            return Err(Failure::usage(sentence));
         }
         let (connection, settings) = self.connection.read()?;
         let mut config = ObserverConfig::new(&self.dir, connection);

@@ -1,6 +1,6 @@
 //! The options of `observe` for backups.
 
-use crate::base::exit::{Exit, Failure};
+use crate::base::exit::Failure;
 use crate::base::quoting::{absolute, quote};
 use crate::options::backup_target::TargetArgs;
 use crate::options::keep::Keep;
@@ -40,7 +40,7 @@ pub(crate) struct BackupPlan {
 impl ObserveBackupArgs {
     /// Checks all that needs no request.
     pub(crate) fn plan(&self, dir: &Path) -> Result<Option<BackupPlan>, Failure> {
-        let usage = |text: &str| Err(Failure::new(Exit::USAGE, "UsageError", text));
+        let usage = |text: &str| Err(Failure::usage(text));
         let Some(path) = &self.backup_to else {
             return if self.target.is_used() {
                 usage("--recipient, --no-encryption, and --keep need --backup-to")

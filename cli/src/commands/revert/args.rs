@@ -1,6 +1,6 @@
 //! The command line of `revert`, and the commands that it prints.
 
-use crate::base::exit::{Exit, Failure};
+use crate::base::exit::Failure;
 use crate::base::quoting::{absolute, option, program, quote_printable};
 use crate::options::connection::ConnectionArgs;
 use crate::options::point::{self, Point};
@@ -84,7 +84,7 @@ impl RevertArgs {
         } else {
             return Ok(());
         };
-        Err(Failure::new(Exit::USAGE, "UsageError", sentence))
+        Err(Failure::usage(sentence))
     }
 
     pub(crate) fn selects(&self, subject: Subject<'_>) -> bool {

@@ -1,6 +1,6 @@
 //! The commands of the shell and their arguments.
 
-use crate::base::exit::{Exit, Failure};
+use crate::base::exit::Failure;
 use crate::base::quoting::printable;
 use clap::{CommandFactory, Parser};
 
@@ -52,12 +52,15 @@ impl Line {
     pub(crate) fn of(words: Vec<String>) -> Result<Option<Line>, Failure> {
         let Some(name) = words.first() else { return Ok(None) };
         Line::manual(name)?;
-        Line::try_parse_from(words).map(Some).map_err(|error| usage(error.to_string().trim_end()))
+        Line::try_parse_from(words).map(Some).map_err(|error| Failure::usage(error.to_string().trim_end()))
     }
 
     /// The command of a line with the quotes of a POSIX shell.
     pub(super) fn typed(text: &str) -> Result<Option<Line>, Failure> {
-        Line::of(shlex::split(text).ok_or_else(|| usage("the line ends inside quotes or after a backslash"))?)
+        Line::of(
+            shlex::split(text)
+                .ok_or_else(|| Failure::usage("the line ends inside quotes or after a backslash"))?,
+        )
     }
 
     /// The help text of a command.
@@ -65,11 +68,8 @@ impl Line {
         let help = Line::command()
             .find_subcommand(name)
             .map(|command| command.clone().disable_help_flag(true).render_help());
-        let unknown = || usage(&format!("unknown command {}; `help` lists the commands", printable(name)));
+        let unknown =
+            || Failure::usage(format!("unknown command {}; `help` lists the commands", printable(name)));
         help.map(|help| help.to_string()).ok_or_else(unknown)
     }
-}
-
-fn usage(text: &str) -> Failure {
-    Failure::new(Exit::USAGE, "UsageError", text)
 }

@@ -84,5 +84,5 @@ fn refuse_second_path(first: &Path, words: &[String]) -> Result<(), Failure> {
             quote_path(&kraftlog_io::disk::parent(first))
         )
     });
-    Err(Failure::new(Exit::USAGE, "UsageError", sentence).with(all))
+    Err(Failure::usage(sentence).with(all))
 }
