@@ -4,6 +4,7 @@
 mod config_packer;
 mod difference;
 mod draft;
+pub mod effects;
 mod entry;
 mod error;
 mod event;

@@ -1,85 +1,9 @@
 //! Which changes of configs can make brokers delete records.
-//!
-//! The default of a config is in the files of the brokers, so it is not known. A change from or to it counts, unless the other value
-//! decides alone.
 
-use kraftlog::image::{Change, ConfigValue};
+use kraftlog::image::{Change, ConfigValue, effects};
 
-/// The names are those of topics. The names of brokers have `log.` or `log.cleaner.` before them.
 pub(super) fn may_delete_records(name: &str, change: &Change<ConfigValue>) -> bool {
     let [before, after] =
-        [&change.before, &change.after].map(|value| value.as_ref().map(|value| value.as_str().trim()));
-    of_values(name, before, after)
-}
-
-fn of_values(name: &str, before: Option<&str>, after: Option<&str>) -> bool {
-    let is = |value: Option<&str>, word: &str| value.is_some_and(|value| value.eq_ignore_ascii_case(word));
-    match name.strip_prefix("log.cleaner.").or(name.strip_prefix("log.")).unwrap_or(name) {
-        "retention.ms"
-        | "retention.minutes"
-        | "retention.hours"
-        | "retention.bytes"
-        | "local.retention.ms"
-        | "local.retention.bytes"
-        | "delete.retention.ms"
-        | "min.compaction.lag.ms"
-        | "max.compaction.lag.ms" => limit(after).unwrap_or(0) < limit(before).unwrap_or(i64::MAX),
-        // Retention and compaction spare the active segment, so a smaller one gives them records that are there now.
-        "segment.ms"
-        | "segment.bytes"
-        | "segment.index.bytes"
-        | "roll.ms"
-        | "roll.hours"
-        | "index.size.max.bytes"
-        | "min.cleanable.dirty.ratio"
-        | "min.cleanable.ratio" => number(after).unwrap_or(0.0) < number(before).unwrap_or(f64::MAX),
-        "segment.jitter.ms" | "roll.jitter.ms" => {
-            number(after).unwrap_or(f64::MAX) > number(before).unwrap_or(0.0)
-        }
-        "cleanup.policy" => {
-            let had = |policy| before.is_some_and(|before| policies(before).any(|old| old == policy));
-            after.map_or(!had("delete") || !had("compact"), |after| !policies(after).all(had))
-        }
-        "remote.storage.enable" => is(before, "true") && !is(after, "true"),
-        "remote.log.delete.on.disable" => is(after, "true"),
-        // A replica that lacks records can become the leader.
-        "unclean.leader.election.enable" => !is(before, "true") && !is(after, "false"),
-        _ => false,
-    }
-}
-
-/// -1 means no limit, and -2 the value of another config.
-fn limit(value: Option<&str>) -> Option<i64> {
-    value?.parse().ok().filter(|limit| *limit >= -1).map(|limit| if limit == -1 { i64::MAX } else { limit })
-}
-
-fn number(value: Option<&str>) -> Option<f64> {
-    value?.parse().ok().filter(|number: &f64| number.is_finite())
-}
-
-fn policies(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim).filter(|policy| !policy.is_empty())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::of_values;
-
-    #[test]
-    fn only_changes_that_keep_every_record_are_safe() {
-        let table = "retention.ms 9 10 safe; retention.ms 10 9 loss; retention.ms -1 9 loss; retention.ms default -1 safe; \
-            retention.ms default 9 loss; retention.ms 9 default loss; retention.ms nonsense 9 loss; retention.bytes 9 -1 safe; \
-            log.retention.bytes 10 9 loss; log.cleaner.min.compaction.lag.ms 10 9 loss; local.retention.ms -2 9 loss; \
-            cleanup.policy compact,delete compact safe; cleanup.policy compact delete loss; cleanup.policy delete compact loss; \
-            cleanup.policy default compact loss; cleanup.policy compact default loss; cleanup.policy delete,compact default safe; \
-            remote.storage.enable true default loss; remote.storage.enable false true safe; remote.log.delete.on.disable false TRUE loss; \
-            unclean.leader.election.enable false default loss; unclean.leader.election.enable true default safe; \
-            segment.ms 10 9 loss; segment.bytes 9 10 safe; min.cleanable.dirty.ratio 0.5 0.1 loss; segment.jitter.ms 0 9 loss; \
-            segment.jitter.ms default 0 safe; max.message.bytes 10 9 safe";
-        for row in table.split("; ") {
-            let words = Vec::from_iter(row.split(' '));
-            let value = |at: usize| Some(words[at]).filter(|word| *word != "default");
-            assert_eq!(of_values(words[0], value(1), value(2)), words[3] == "loss", "{row}");
-        }
-    }
+        [&change.before, &change.after].map(|value| value.as_ref().map(ConfigValue::as_str));
+    effects::may_delete_records(name, before, after)
 }

@@ -1,0 +1,11 @@
+//! What a state means for the clients of a cluster: who may do what, and which records stay. No I/O.
+//!
+//! Some settings are only in the files of the nodes. The results say where one of these decides.
+
+mod access;
+mod retention;
+mod topic_setting;
+
+pub use access::{Access, AccessRequest, HostRange, access};
+pub use retention::{RETENTION_SETTINGS, may_delete_records, may_keep_less};
+pub use topic_setting::{Origin, TopicSetting, broker_config_of, topic_config_of};

@@ -1,0 +1,105 @@
+//! The value of a config that applies to a topic: its own, or a dynamic default of the brokers.
+
+use crate::image::Image;
+use crate::settings::{ConfigResource, ConfigValue};
+
+/// Each config of a topic that has a default, and the dynamic config of the brokers that sets it.
+const DEFAULTS: [(&str, &str); 30] = [
+    ("cleanup.policy", "log.cleanup.policy"),
+    ("compression.gzip.level", "compression.gzip.level"),
+    ("compression.lz4.level", "compression.lz4.level"),
+    ("compression.type", "compression.type"),
+    ("compression.zstd.level", "compression.zstd.level"),
+    ("delete.retention.ms", "log.cleaner.delete.retention.ms"),
+    ("file.delete.delay.ms", "log.segment.delete.delay.ms"),
+    ("flush.messages", "log.flush.interval.messages"),
+    ("flush.ms", "log.flush.interval.ms"),
+    ("index.interval.bytes", "log.index.interval.bytes"),
+    ("local.retention.bytes", "log.local.retention.bytes"),
+    ("local.retention.ms", "log.local.retention.ms"),
+    ("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"),
+    ("max.decompressed.message.bytes", "max.decompressed.message.bytes"),
+    ("max.message.bytes", "message.max.bytes"),
+    ("message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms"),
+    ("message.timestamp.before.max.ms", "log.message.timestamp.before.max.ms"),
+    ("message.timestamp.type", "log.message.timestamp.type"),
+    ("min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio"),
+    ("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"),
+    ("min.insync.replicas", "min.insync.replicas"),
+    ("preallocate", "log.preallocate"),
+    ("remote.copy.lag.bytes", "log.remote.copy.lag.bytes"),
+    ("remote.copy.lag.ms", "log.remote.copy.lag.ms"),
+    ("retention.bytes", "log.retention.bytes"),
+    ("retention.ms", "log.retention.ms"),
+    ("segment.bytes", "log.segment.bytes"),
+    ("segment.index.bytes", "log.index.size.max.bytes"),
+    ("segment.jitter.ms", "log.roll.jitter.ms"),
+    ("segment.ms", "log.roll.ms"),
+];
+/// It has one name for both, and is not about the files of a log.
+const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+
+/// A value that applies to a topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TopicSetting<'a> {
+    /// The value.
+    pub value: &'a ConfigValue,
+    /// Where it is set.
+    pub origin: Origin,
+}
+
+/// Where a value is set. The first one is the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Origin {
+    /// On the topic.
+    Topic,
+    /// On the broker with this id.
+    Broker(i32),
+    /// As the default of all brokers.
+    Cluster,
+}
+
+/// The name of the config of brokers that is the default of this config of topics.
+pub fn broker_config_of(topic_config: &str) -> Option<&'static str> {
+    pairs().find(|(name, _)| *name == topic_config).map(|(_, name)| name)
+}
+
+/// The name of the config of topics whose default this config of brokers is.
+pub fn topic_config_of(broker_config: &str) -> Option<&'static str> {
+    pairs().find(|(_, name)| *name == broker_config).map(|(name, _)| name)
+}
+
+fn pairs() -> impl Iterator<Item = (&'static str, &'static str)> {
+    DEFAULTS.into_iter().chain([(UNCLEAN_ELECTION, UNCLEAN_ELECTION)])
+}
+
+impl Image {
+    /// The value of the config `name` for the replicas of a topic on `broker`. With `None`, that is a broker without configs of its own.
+    ///
+    /// Returns `None` if the file of the broker decides, or Kafka's default. No log shows these.
+    pub fn topic_setting(&self, topic: &str, broker: Option<i32>, name: &str) -> Option<TopicSetting<'_>> {
+        let mut origins =
+            [Origin::Topic].into_iter().chain(broker.map(Origin::Broker)).chain([Origin::Cluster]);
+
+        origins.find_map(|origin| {
+            let name = if origin == Origin::Topic { name } else { broker_config_of(name)? };
+            let value = self.configs().get(&origin.resource(topic))?.get(name)?;
+            Some(TopicSetting { value, origin })
+        })
+    }
+}
+
+impl Origin {
+    /// The owner of the configs that are set there.
+    pub fn resource(self, topic: &str) -> ConfigResource {
+        let of_brokers =
+            |name: &str| ConfigResource { resource_type: ConfigResource::BROKER, name: name.into() };
+
+        match self {
+            Origin::Topic => ConfigResource::topic(topic),
+            Origin::Broker(id) => of_brokers(&id.to_string()),
+            Origin::Cluster => of_brokers(""),
+        }
+    }
+}
