@@ -193,6 +193,8 @@ pub use values::outcome::open_report::{NoSpace, OpenReport, Scanned, StateFault,
 pub use values::outcome::read::{Fetched, Isolation, ReadError};
 pub use values::outcome::truncate::TruncateError;
 pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};
+#[cfg(feature = "image")]
+pub use values::plan_id::{ParsePlanIdError, PlanId};
 pub use values::position::{EpochEnd, Validity};
 
 /// The crate of [`Bytes`], and of the buffers of [`io::File`].

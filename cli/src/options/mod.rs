@@ -7,6 +7,7 @@ pub(crate) mod config;
 pub(crate) mod connection;
 #[cfg(feature = "backup")]
 pub(crate) mod keep;
+pub(crate) mod plan;
 pub(crate) mod point;
 pub(crate) mod secrets;
 pub(crate) mod selection;

@@ -9,5 +9,7 @@ pub(crate) mod error;
 pub(crate) mod hold;
 pub(crate) mod ids;
 pub(crate) mod outcome;
+#[cfg(feature = "image")]
+pub(crate) mod plan_id;
 pub(crate) mod position;
 pub(crate) mod snapshot;

@@ -32,7 +32,7 @@ const LAYERS: [(&str, &[&str]); 7] = [
         &[
             "error group prefetch name_order tree tree_difference map",
             "replica_codes partition entry page topics settings secrets security nodes incomplete",
-            "image difference event loss",
+            "image difference event loss effects",
             "new_topics new_settings topic_editor waiting_changes config_packer pack draft records",
             "replay load write journal",
         ],

@@ -86,6 +86,8 @@ mod quorum;
 mod request;
 mod result;
 #[cfg(feature = "image")]
+pub mod settings_script;
+#[cfg(feature = "image")]
 mod snapshot_state;
 #[cfg(feature = "image")]
 mod source;
@@ -123,6 +125,7 @@ pub use {
     info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
     info_report::read::ReportFile,
     inputs::RestoreInputs,
+    settings_script::SETTINGS_SCRIPT,
     source::{Rebuild, RestoreSource},
-    summary::{FitSummary, FittedBroker, SETTINGS_SCRIPT},
+    summary::{FitSummary, FittedBroker},
 };
