@@ -1,7 +1,7 @@
 //! The decision of Kafka's `StandardAuthorizer` for a principal that is not in `super.users`.
 
 use crate::security::Acl;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 const ANY_NAME: &str = "*";
 const ANY_PRINCIPAL: &str = "User:*";
@@ -100,11 +100,16 @@ impl Access {
 
 impl Acl {
     /// True if it applies to this resource, by its name, by a prefix, or by `*`.
+    ///
+    /// As in Kafka, `*` does not apply to a longer name that begins with `*`, which a group can have.
     pub fn has_resource(&self, resource_type: i8, name: &str) -> bool {
         self.resource_type == resource_type
             && match self.pattern_type {
                 Acl::PREFIXED => name.starts_with(&self.resource_name),
-                _ => self.resource_name == name || self.resource_name == ANY_NAME,
+                _ => {
+                    self.resource_name == name
+                        || (self.resource_name == ANY_NAME && !name.starts_with(ANY_NAME))
+                }
             }
     }
 
@@ -137,8 +142,9 @@ impl HostRange {
             return Some(HostRange { first: address, last: address });
         };
 
-        let bits: u32 = bits.parse().ok()?;
-        match address.parse().ok()? {
+        // Java reads `-0` as 0.
+        let bits = u32::try_from(bits.parse::<i32>().ok()?).ok()?;
+        match address_of_block(address)? {
             IpAddr::V4(address) if bits <= u32::BITS => {
                 let (address, rest) = (address.to_bits(), u32::MAX.checked_shr(bits).unwrap_or(0));
                 Some(HostRange {
@@ -157,9 +163,32 @@ impl HostRange {
         }
     }
 
+    /// For Java, a client with a mapped address such as `::ffff:10.0.0.1` has an IPv4 address.
     fn has(self, host: IpAddr) -> bool {
-        (self.first..=self.last).contains(&host)
+        (self.first..=self.last).contains(&host.to_canonical())
     }
+}
+
+/// Kafka takes more forms than Rust does: zeros before a number, and brackets and a zone for IPv6.
+fn address_of_block(text: &str) -> Option<IpAddr> {
+    if !text.contains(':') {
+        let numbers: Vec<u8> = text.split('.').map(|number| number.parse().ok()).collect::<Option<_>>()?;
+        return Some(Ipv4Addr::from(<[u8; 4]>::try_from(numbers).ok()?).into());
+    }
+
+    let text = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let text = text.split_once('%').map_or(text, |(address, _zone)| address);
+    let groups = Vec::from_iter(text.split(':').map(without_leading_zeros));
+    groups.join(":").parse::<Ipv6Addr>().ok().map(IpAddr::V6)
+}
+
+fn without_leading_zeros(mut group: &str) -> &str {
+    while let Some(rest) =
+        group.strip_prefix('0').filter(|rest| rest.starts_with(|c: char| c.is_ascii_hexdigit()))
+    {
+        group = rest;
+    }
+    group
 }
 
 /// Kafka compares texts, and Java writes all groups of an IPv6 address.

@@ -1,5 +1,7 @@
 //! Compares the metadata image with Kafka's: for random histories, and for the directories of real Kafkas.
 
+#[cfg(test)]
+mod access_tests;
 pub(crate) mod dice;
 pub mod digest;
 #[cfg(test)]
