@@ -2,6 +2,7 @@
 
 use super::hooks;
 use openssl::error::ErrorStack;
+use openssl::nid::Nid;
 use openssl::pkey::Id;
 use openssl::ssl::{SslContextBuilder, SslVerifyMode};
 use openssl::x509::store::X509StoreBuilder;
@@ -20,13 +21,14 @@ pub(super) fn install(builder: &mut SslContextBuilder, trusted: Vec<X509>) -> Re
     builder.set_verify_cert_store(store.build())?;
     // Each certificate of a truststore is trusted, not only roots.
     builder.verify_param_mut().set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
+    builder.verify_param_mut().set_flags(X509VerifyFlags::POLICY_CHECK)?;
     builder.set_verify_callback(SslVerifyMode::PEER, move |is_valid, check| {
         let result = adjusted(is_valid, check, &trusted);
         result
             .inspect(|result| check.set_error(*result))
             .map_or(is_valid, |result| result == X509VerifyResult::OK)
     });
-    hooks::use_common_name_without_dns_names(builder);
+    hooks::use_names_and_policies_as_java(builder);
     builder.set_security_level(SECURITY_LEVEL);
     Ok(())
 }
@@ -37,16 +39,42 @@ fn adjusted(is_valid: bool, check: &X509StoreContextRef, trusted: &[X509]) -> Op
     let is_trusted = || trusted.iter().any(|other| other == current);
     if is_valid {
         let is_unfit = has_short_key(current) || (!is_issuer && !hooks::may_sign(current) && !is_trusted());
-        return is_unfit.then_some(X509VerifyResult::APPLICATION_VERIFICATION);
+        return if is_unfit {
+            Some(X509VerifyResult::APPLICATION_VERIFICATION)
+        } else if is_issuer {
+            // At the end of a chain, OpenSSL also takes a key usage or a Netscape type in the place of basic constraints.
+            (!hooks::may_be_ca(current)).then(hooks::invalid_ca)
+        } else {
+            broken_constraint(current, check)
+        };
     }
     let is_excused = match check.error().as_raw() {
         // An issuer in the truststore has no dates (RFC 5280, 6.1.1).
         X509_V_ERR_CERT_HAS_EXPIRED | X509_V_ERR_CERT_NOT_YET_VALID => is_issuer && is_trusted(),
-        // The usage that counts is that of the server, and not even that if it is pinned. An issuer that is no CA has another error.
+        // The usage that counts is that of the server, and not even that if it is pinned. An issuer that is no CA is refused for that.
         X509_V_ERR_INVALID_PURPOSE => is_issuer || is_trusted() || hooks::has_any_usage(current),
         _ => false,
     };
     is_excused.then_some(X509VerifyResult::OK)
+}
+
+/// OpenSSL applies name constraints to a common name only if it has a dot. Java also applies them to a name such as `localhost`.
+fn broken_constraint(server: &X509Ref, check: &X509StoreContextRef) -> Option<X509VerifyResult> {
+    let common_name =
+        server.subject_name().entries_by_nid(Nid::COMMONNAME).last()?.data().to_string().ok()?;
+    let is_label = common_name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    if !is_label || hooks::has_dns_names(server) {
+        return None;
+    }
+
+    // The last certificate is the trusted one, whose constraints Java ignores.
+    let chain = check.chain()?;
+    let intermediates = chain.iter().take(chain.len().saturating_sub(1)).skip(1);
+    intermediates
+        .map(|issuer| {
+            hooks::check_dns_name(issuer, &common_name).unwrap_or(X509VerifyResult::APPLICATION_VERIFICATION)
+        })
+        .find(|result| *result != X509VerifyResult::OK)
 }
 
 fn has_short_key(certificate: &X509Ref) -> bool {

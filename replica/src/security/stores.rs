@@ -21,6 +21,8 @@ const ITERATIONS_MAX: u64 = 15_000_000;
 
 /// The configured certificates, or else those of Java's property, or else those of the system. At least one.
 pub(super) fn trusted(keys: &Keys<'_>, java: &JavaProperties) -> Result<Vec<X509>, SettingError> {
+    refuse_both(keys, TRUSTSTORE, INLINE_TRUSTED)?;
+
     let budget = &mut Budget::new(ITERATIONS_MAX);
     let (source, trusted, advice) = if let Some(text) = keys.get(INLINE_TRUSTED)? {
         (INLINE_TRUSTED, inline(keys, INLINE_TRUSTED, text)?.trusted, "set it to certificates in PEM")
@@ -57,6 +59,8 @@ pub(super) fn trusted(keys: &Keys<'_>, java: &JavaProperties) -> Result<Vec<X509
 
 /// The client certificates. None if no key store is configured, or if it has no key.
 pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
+    refuse_both(keys, KEYSTORE, INLINE_KEY)?;
+
     let budget = &mut Budget::new(ITERATIONS_MAX);
     let (source, store) = match keys.get(INLINE_KEY)? {
         Some(key) => {
@@ -87,6 +91,14 @@ pub(super) fn own(keys: &Keys<'_>) -> Result<Vec<Identity>, SettingError> {
         error => keys.error(source, error),
     };
     entries.into_iter().map(|entry| entry.unlock(password, budget).map_err(failed)).collect()
+}
+
+/// One of the two would be ignored.
+fn refuse_both(keys: &Keys<'_>, location: &str, inline: &str) -> Result<(), SettingError> {
+    if keys.get(inline)?.is_some() && keys.get(location)?.is_some() {
+        return Err(keys.error(location, format!("{inline} is set, too; remove one of them")));
+    }
+    Ok(())
 }
 
 fn inline(keys: &Keys<'_>, key: &str, text: &str) -> Result<Store, SettingError> {

@@ -12,6 +12,7 @@ use std::net::IpAddr;
 
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const SUITES: &str = "ssl.cipher.suites";
+const REVOCATION: &str = "com.sun.net.ssl.checkRevocation";
 /// For TLS 1.2. The default of OpenSSL lacks the suites for DSA, which old versions of keytool choose.
 const DEFAULT_SUITES: &str = "HIGH:!aNULL:!eNULL:!PSK:!SRP";
 
@@ -23,6 +24,14 @@ pub(crate) struct Tls {
 
 impl Tls {
     pub(super) fn read(keys: &Keys<'_>, java: &JavaProperties) -> Result<Tls, SettingError> {
+        if java.get(REVOCATION).is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            let cause = format!(
+                "Java's options have -D{REVOCATION}=true, but the check for revoked certificates is not supported. \
+                To connect without it, add -D{REVOCATION}=false at the end of KAFKA_OPTS for this program"
+            );
+            return Err(keys.error("security.protocol", cause));
+        }
+
         let failed = |error: ErrorStack| {
             keys.error("security.protocol", format!("TLS is not available: {}", reason(&error)))
         };

@@ -77,6 +77,31 @@ fn the_manual_names_each_file_with_another_verdict() {
     }
 }
 
+/// A revoked certificate was accepted, although this property was set. Java reads it once, so `tests/clients` cannot have it.
+#[test]
+fn the_check_for_revocation_is_refused_and_the_advice_connects_without_it() {
+    let place = Place::empty();
+    let (_leader, plain) = quorum_behind(&place, &listen().1);
+    let (socket, address) = listen();
+    Listener::start("tls", socket, &plain, None);
+
+    place.write("ca.pem", key_file("ca.pem"));
+    place.write("client", "security.protocol=SSL\nssl.truststore.location=ca.pem");
+    let observe = |options: &str| {
+        let mut command =
+            place.command(&["observe", "--once", "--dir", "copy", "--command-config", "client"]);
+        command.args(["--bootstrap-controller", &address]);
+        command.env("JAVA_TOOL_OPTIONS", "-Dcom.sun.net.ssl.checkRevocation=TRUE").env("KAFKA_OPTS", options);
+        Ran::from(command.output().unwrap())
+    };
+
+    let refused = observe("").expect(2, "revoked certificates is not supported");
+    assert!(!place.path("copy").exists());
+
+    let advice = refused.err.split_once(", add ").unwrap().1;
+    observe(advice.split_once(" at the end of KAFKA_OPTS").unwrap().0).expect(0, "");
+}
+
 #[test]
 fn a_store_above_a_limit_is_refused() {
     let place = Place::new(
