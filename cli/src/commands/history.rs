@@ -5,7 +5,7 @@ use crate::base::exit::{Exit, Failure, chain};
 use crate::base::output::{Output, say};
 use crate::base::progress::with_bar_at_hand;
 use crate::base::quoting::printable;
-use crate::options::point::{Point, or_end};
+use crate::options::point::{Point, Until, or_end};
 use crate::options::secrets::SecretArgs;
 use crate::options::selection::{Kind, Selection};
 use crate::options::source::{Purpose, ReadArgs, Source};
@@ -26,6 +26,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 const POINTS: &str = "OFFSET|TIME is an offset, a time (2026-11-30T22:00Z; without a zone it is local time), or an age (90m, 12h, 2d).";
+const REACHES_SINCE: &str = "the available history reaches back to --since";
 const DOUBTS_MAX: usize = 5;
 
 #[derive(Args)]
@@ -36,9 +37,9 @@ pub(crate) struct HistoryArgs {
     /// Begin with the record at this point.
     #[arg(long, value_name = "OFFSET|TIME")]
     since: Option<Point>,
-    /// End with the record at this point.
+    /// End with the record at this point. A time includes all of its second, minute, or day.
     #[arg(long, value_name = "OFFSET|TIME")]
-    until: Option<Point>,
+    until: Option<Until>,
     #[command(flatten)]
     secrets: SecretArgs,
     #[command(flatten)]
@@ -49,11 +50,19 @@ pub(crate) struct HistoryArgs {
     selection: Selection,
 }
 
+impl HistoryArgs {
+    fn until(&self) -> Option<Point> {
+        self.until.map(|Until(point)| point)
+    }
+}
+
 struct Teller<'a> {
     args: &'a HistoryArgs,
     narrator: Narrator,
     out: &'a mut Output,
     doubts: usize,
+    /// The beginning of a history that reaches back to `--since`. It is told when it is known whether the log has that point.
+    untold_begin: Option<At>,
 }
 
 /// A line of the JSON output that is no change.
@@ -75,7 +84,7 @@ enum NoteView<'a> {
 
 pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure> {
     if let (Some(Point::Offset(since)), Some(Point::Offset(until)))
-    | (Some(Point::Time(since)), Some(Point::Time(until))) = (args.since, args.until)
+    | (Some(Point::Time(since)), Some(Point::Time(until))) = (args.since, args.until())
         && since > until
     {
         return Err(Failure::usage("--since is after --until; exchange them"));
@@ -83,19 +92,22 @@ pub(crate) fn run(args: &HistoryArgs, out: &mut Output) -> Result<Exit, Failure>
 
     let mut options = ChangeOptions::default();
     options.since = args.since.map(Into::into);
-    options.until = or_end(args.until);
+    options.until = or_end(args.until());
     options.compares_partitions = args.selection.has_kind(Kind::Leader);
     options.threads = args.threads.count();
     let mut reader = ChangeReader::new(options);
 
     let narrator = Narrator::new(args.selection.clone(), args.secrets.get());
-    let mut teller = Teller { args, narrator, out, doubts: 0 };
+    let mut teller = Teller { args, narrator, out, doubts: 0, untold_begin: None };
     let mut sources = args.read.sources(&[&args.source], Purpose::Show)?;
     let read = sources.each_part(&args.source, args.since, |source, end| {
         teller.read(&mut reader, source, end)?;
         Ok(if reader.is_done() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     });
 
+    if read.is_err() {
+        teller.tell_begin(REACHES_SINCE)?;
+    }
     teller.flush()?;
     read.and_then(|()| teller.end(&reader)).map(|()| Exit::SOUND)
 }
@@ -119,6 +131,14 @@ impl Teller<'_> {
                     bar.finish_and_clear();
                     bar.set_draw_target(ProgressDrawTarget::hidden());
                 }
+                let is_news = matches!(passage, Passage::Change { .. } | Passage::Gap { .. });
+                if is_news && self.untold_begin.is_some() {
+                    printed = bar.suspend(|| self.tell_begin(REACHES_SINCE));
+                    if printed.is_err() {
+                        return ControlFlow::Break(());
+                    }
+                }
+
                 let told = match passage {
                     Passage::Change { offset, time_ms, ref event, .. } => {
                         self.narrator.tell(At { offset: offset.0, time_ms }, event, self.out)
@@ -177,21 +197,56 @@ impl Teller<'_> {
                 Some(Point::Time(since)) => state.timestamp_ms < since,
                 None => false,
             };
-        let mut text = match (offset, is_complete) {
-            (0, _) => "the history begins with the first record of the cluster".to_owned(),
-            (_, true) => "the available history reaches back to --since".to_owned(),
-            _ => format!(
+        let at = At { offset, time_ms: state.timestamp_ms };
+        if is_complete && offset > 0 {
+            self.untold_begin = Some(at);
+            return Ok(());
+        }
+
+        let mut text = if is_complete {
+            "the history begins with the first record of the cluster".to_owned()
+        } else {
+            format!(
                 "the available history begins at offset {offset}, after {time}; earlier changes are not shown"
-            ),
+            )
         };
         if let Some(first) = older_records.filter(|_| !is_complete) {
             text += &format!(
                 ". The log has records from offset {first} on, but no state before them; `kraftlog dump` shows them"
             );
         }
-        let at = At { offset, time_ms: state.timestamp_ms };
         self.note(&text);
         self.object(&NoteView::Begin { text: &text, is_complete }, at)
+    }
+
+    fn tell_begin(&mut self, text: &str) -> Result<(), Failure> {
+        let Some(at) = self.untold_begin.take() else { return Ok(()) };
+        self.note(text);
+        self.object(&NoteView::Begin { text, is_complete: true }, at)
+    }
+
+    /// For a history that was read to its end. Digits alone are an offset, but people also write dates and times like that.
+    fn check_offsets(&mut self, end_offset: i64) -> Result<(), Failure> {
+        let after_end = |point| match point {
+            Some(Point::Offset(offset)) if offset >= end_offset => Some(offset),
+            _ => None,
+        };
+        let since = after_end(self.args.since);
+        let until = after_end(self.args.until());
+        self.tell_begin(if since.is_some() {
+            "the available history ends before --since"
+        } else {
+            REACHES_SINCE
+        })?;
+
+        for (option, offset) in [("--since", since), ("--until", until)] {
+            let Some(offset) = offset else { continue };
+            self.flush()?;
+            say(format_args!(
+                "warning: {option} {offset} is an offset after the end of the available history; write a time as 2026-11-30 or 2026-11-30T22:00"
+            ));
+        }
+        Ok(())
     }
 
     fn gap(&mut self, from: Provenance, to: Provenance, has_net_result: bool) -> Result<(), Failure> {
@@ -220,6 +275,12 @@ impl Teller<'_> {
 
     fn end(&mut self, reader: &ChangeReader) -> Result<(), Failure> {
         let Provenance { end_offset, timestamp_ms, .. } = reader.position().unwrap_or_default();
+        if reader.is_done() {
+            self.tell_begin(REACHES_SINCE)?;
+        } else {
+            self.check_offsets(end_offset)?;
+        }
+
         let mut sentences =
             Vec::from_iter((self.narrator.lines == 0).then(|| "no change matches".to_owned()));
         if !reader.is_done() && end_offset > 0 {

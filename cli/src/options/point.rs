@@ -2,8 +2,9 @@
 
 use crate::base::clock::{local_zone, utc};
 use crate::base::output::say;
-use jiff::{Span, SpanRelativeTo, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces};
+use jiff::{Span, SpanRelativeTo, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
 use kraftlog::{Offset, offline};
+use regex_lite::Regex;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -21,22 +22,24 @@ pub(crate) enum Point {
     Time(i64),
 }
 
+/// The end of a range. A time includes all of the unit that was typed: `2026-11-30` ends with that day, and `22:00` with that minute.
+#[derive(Clone, Copy)]
+pub(crate) struct Until(pub(crate) Point);
+
 impl FromStr for Point {
     type Err = String;
 
     /// Prints a warning if a change of the clocks makes the time ambiguous.
     fn from_str(text: &str) -> Result<Point, String> {
-        if let Ok(offset) = text.parse() {
-            return (0..i64::MAX)
-                .contains(&offset)
-                .then_some(Point::Offset(offset))
-                .ok_or_else(|| HELP.to_owned());
-        }
-        let time = match Pieces::parse(text) {
-            Ok(pieces) => time(text, &pieces)?,
-            Err(_) => age(text)?,
-        };
-        Ok(Point::Time(time.as_millisecond()))
+        parse(text).map(|(first, _)| first)
+    }
+}
+
+impl FromStr for Until {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Until, String> {
+        parse(text).map(|(_, last)| Until(last))
     }
 }
 
@@ -87,11 +90,60 @@ pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
         .ok_or("write a number above zero and its unit, such as 90s, 15m, 12h, or 30d")
 }
 
-fn time(text: &str, pieces: &Pieces<'_>) -> Result<Timestamp, String> {
+/// The first and the last point that a text means. They differ only for a time with a date.
+fn parse(text: &str) -> Result<(Point, Point), String> {
+    if let Ok(offset) = text.parse() {
+        let point = Point::Offset(offset);
+        return (0..i64::MAX).contains(&offset).then_some((point, point)).ok_or_else(|| HELP.to_owned());
+    }
+
+    let text = &in_iso_form(text);
+    let Ok(pieces) = Pieces::parse(text) else {
+        let point = Point::Time(age(text)?.as_millisecond());
+        return Ok((point, point));
+    };
+
+    let start = time(text, &pieces)?;
+    let first_ms = start.timestamp().as_millisecond();
+    let next_ms = if pieces.time().is_some() {
+        first_ms + unit_ms(text)
+    } else {
+        // A day has 23 or 25 hours if the clocks are changed.
+        let tomorrow = start.tomorrow().and_then(|day| day.start_of_day());
+        tomorrow.map_or(first_ms + 1, |day| day.timestamp().as_millisecond())
+    };
+    Ok((Point::Time(first_ms), Point::Time(next_ms - 1)))
+}
+
+/// People leave out the zero before an hour, and `date` and `git` print a blank before the offset.
+fn in_iso_form(text: &str) -> String {
+    let usual = Regex::new(r"^(\d{4}-\d\d-\d\d[Tt ]) *(\d\d?)(:[\d:.,]+) *(Z|UTC|[+-][\d:]+)?$");
+    let Some(parts) = usual.expect("the expression is valid").captures(text) else { return text.to_owned() };
+
+    let offset = parts.get(4).map_or("", |offset| offset.as_str()).replace("UTC", "Z");
+    format!("{}{:0>2}{}{offset}", &parts[1], &parts[2], &parts[3])
+}
+
+/// The length of the last unit in a date with a time.
+fn unit_ms(text: &str) -> i64 {
+    let (_, time) = text.split_once(['T', 't', ' ']).unwrap_or_default();
+    let clock = time.chars().take_while(|c| c.is_ascii_digit() || ":.,".contains(*c));
+
+    match clock.filter(char::is_ascii_digit).count() {
+        2 => 3_600_000,
+        4 => 60_000,
+        6 => 1_000,
+        7 => 100,
+        8 => 10,
+        _ => 1,
+    }
+}
+
+fn time(text: &str, pieces: &Pieces<'_>) -> Result<Zoned, String> {
     let has_zone = pieces.time_zone_annotation().is_some();
     // The form that we print needs no database of zones.
     if pieces.offset().is_some() && (!has_zone || text.ends_with("Z[UTC]")) {
-        return text.parse().map_err(|_| HELP.to_owned());
+        return text.parse().map(|time: Timestamp| time.to_zoned(TimeZone::UTC)).map_err(|_| HELP.to_owned());
     }
 
     let zoned = if has_zone {
@@ -107,7 +159,7 @@ fn time(text: &str, pieces: &Pieces<'_>) -> Result<Timestamp, String> {
             "warning: the clocks were changed, so {text} exists twice or not at all; it is taken as {taken}. For another time, {WITH_OFFSET}"
         ));
     }
-    Ok(zoned.timestamp())
+    Ok(zoned)
 }
 
 fn typed(pieces: &Pieces<'_>) -> DateTime {
@@ -117,7 +169,13 @@ fn typed(pieces: &Pieces<'_>) -> DateTime {
 fn age(text: &str) -> Result<Timestamp, String> {
     // As a span, 14:30:00 would be 14.5 hours.
     if text.contains(':') && !text.contains(char::is_alphabetic) {
-        return Err(format!("a time needs its date, and an age its unit. {HELP}"));
+        let has_date = text.split(':').next().is_some_and(|start| start.trim().contains(' '));
+        let why = if has_date {
+            "this is no valid date and time"
+        } else {
+            "a time needs its date, and an age its unit"
+        };
+        return Err(format!("{why}. {HELP}"));
     }
     let time = text.parse::<Span>().and_then(|span| Zoned::now().checked_sub(span.abs()));
     time.map(|time| time.timestamp()).map_err(|_| HELP.to_owned())
