@@ -16,7 +16,7 @@ pub(crate) struct InfoArgs {
     /// Also list the replicas in all log directories. For a stopped broker, the JSON output is the survey that `restore` takes.
     #[arg(long)]
     pub(crate) partitions: bool,
-    /// The surveys of the other brokers. Reads all records, so that `restore` can compare the replicas completely. It asks for this
+    /// The surveys of the other brokers, or a folder with them as *.json. Reads all records, so that `restore` can compare the replicas completely. It asks for this
     /// after an earlier restore without surveys.
     #[arg(long, value_name = "FILE", num_args = 1.., requires = "partitions", value_parser = ValueParser::path_buf())]
     pub(crate) compare_with: Vec<PathBuf>,

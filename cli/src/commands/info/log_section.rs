@@ -17,6 +17,8 @@ pub(super) struct LogSection {
     /// `None` if there is no log, or if it cannot be read.
     pub(super) report: Option<LogReport>,
     pub(super) problems: Vec<String>,
+    /// True if the log is gone, and `problems` says nothing else.
+    pub(super) is_only_lost: bool,
     pub(super) warnings: Vec<String>,
     /// Directories with old files that a restore has kept.
     pub(super) old_files: Vec<String>,
@@ -84,10 +86,15 @@ impl LogSection {
         }
 
         let (problems, warnings): (Vec<_>, Vec<_>) = doubts.into_iter().partition(|doubt| !doubt.is_note());
+        self.is_only_lost = self.report.is_none()
+            && self.problems.is_empty()
+            && !problems.is_empty()
+            && problems.iter().all(|problem| problem.kind == Kind::LostRecords);
         self.problems.extend(first_ones(problems.into_iter().map(sentence)));
         self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));
     }
 
+    /// `ReportFile` recognizes the beginning of this sentence, and of the next one.
     fn add_unreadable(&mut self, error: &dyn std::error::Error) {
         self.problems.push(format!("The metadata log cannot be read: {}", chain(error)));
     }

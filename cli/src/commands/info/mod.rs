@@ -16,8 +16,10 @@ pub(crate) use args::InfoArgs;
 
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::output::{Output, say, sorted};
+use crate::base::quoting::printable;
 use crate::options::config::read_config;
 use crate::options::source::{Purpose, Source};
+use crate::views::lists::count;
 use crate::views::log_dir::{LogDirView, Properties, properties};
 use backend::BackendView;
 use identity::Named;
@@ -105,7 +107,31 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
         say(format_args!("note: back end of the metadata log: {}", backend.text));
     }
     out.object_as_it_is(&ReportView { info: sorted(&view)?, survey: survey.as_ref() })?;
-    Ok(if view.problems.is_empty() { Exit::SOUND } else { Exit::FINDINGS })
+    Ok(conclude(&view.problems, &log, survey.as_ref()))
+}
+
+/// A survey is made for a node that has lost its metadata log, so that loss alone does not fail it. The output is usually in a file,
+/// so a note tells whether it can be used.
+fn conclude(problems: &[String], log: &LogSection, survey: Option<&Survey>) -> Exit {
+    let Some(first) = problems.first() else { return Exit::SOUND };
+    if survey.is_none_or(|survey| survey.running || !survey.problems.is_empty()) {
+        return Exit::FINDINGS;
+    }
+
+    if log.is_only_lost && problems == log.problems {
+        say(
+            "note: the survey is complete. This node has lost its metadata log, which a survey does not need",
+        );
+        return Exit::SOUND;
+    }
+
+    say(format_args!(
+        "note: the survey is complete. The exit status is 1 for {} beside it: {}{}",
+        count(problems.len(), "problem"),
+        printable(first),
+        if problems.len() > 1 { " (the report has the others)" } else { "" }
+    ));
+    Exit::FINDINGS
 }
 
 impl Target {

@@ -24,8 +24,8 @@ pub(super) fn read(
     is_json: bool,
 ) -> Result<Survey, Failure> {
     let mut pool = SurveyPool::default();
-    let others: Vec<Survey> =
-        files.iter().map(|path| read_other(path, &mut pool)).collect::<Result<_, _>>()?;
+    let paths = files.iter().flat_map(|path| files_of(path));
+    let others: Vec<Survey> = paths.map(|path| read_other(&path, &mut pool)).collect::<Result<_, _>>()?;
     drop(pool);
 
     let mut survey = with_bar(|bar| rt::block_on(Survey::read(disk, config, bar)));
@@ -51,10 +51,20 @@ pub(super) fn read(
     Ok(survey)
 }
 
+/// The surveys in a folder, or else the path itself.
+fn files_of(path: &Path) -> Vec<PathBuf> {
+    let files = ReportFile::paths_in(path);
+    if files.is_empty() { vec![path.to_path_buf()] } else { files }
+}
+
 fn read_other(path: &Path, pool: &mut SurveyPool) -> Result<Survey, Failure> {
     let unusable = |why| report_file::unusable(COMPARE_WITH, path, why);
     match path.metadata() {
-        Ok(about) if about.is_dir() => return Err(unusable("it is a folder; name the surveys in it")),
+        Ok(about) if about.is_dir() => {
+            return Err(unusable(
+                "it is a folder with a metadata log or without *.json files; name the surveys",
+            ));
+        }
         Ok(about) if about.is_file() && about.len() == 0 => {
             return Err(unusable(
                 "it is empty; the output of this command must go to a file that is not named here",

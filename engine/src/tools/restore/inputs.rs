@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct RestoreInputs {
-    /// Each is a directory with a copy, or a [`ReportFile`]. For a backup, take path and disk from a `Source` of `kraftlog-backup`.
+    /// Each is a directory with a copy, a [`ReportFile`], or a [folder of them](ReportFile::paths_in).
+    /// For a backup, take path and disk from a `Source` of `kraftlog-backup`.
     pub from: Vec<PathBuf>,
     /// See [`RestoreRequest::older_copy`]. It need not be in `from`.
     pub older_copy: Option<PathBuf>,
@@ -45,9 +46,13 @@ impl RestoreRequest {
 
         for path in &inputs.from {
             let is_dir = matches!(disk.stat(path).await, Ok(Some(entry)) if entry.kind == EntryKind::Dir);
-            if !is_dir {
-                let file = ReportFile::read(path, &mut pool);
-                files.push(file.map_err(|cause| RestoreError::Report { path: path.clone(), cause })?);
+            let reports = if is_dir { ReportFile::paths_in(path) } else { vec![path.clone()] };
+
+            if !reports.is_empty() {
+                for path in reports {
+                    let file = ReportFile::read(&path, &mut pool);
+                    files.push(file.map_err(|cause| RestoreError::Report { path, cause })?);
+                }
             } else if matches!(inputs.source, RestoreSource::Rebuild(_)) {
                 return Err(RestoreError::CopyInRebuild { dir: path.clone() });
             } else {

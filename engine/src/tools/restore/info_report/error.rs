@@ -20,7 +20,9 @@ pub enum ReportError {
     File(FileFault),
     #[error("it is larger than {} GiB", BYTES_MAX >> 30)]
     TooLarge,
-    #[error("it is neither a directory nor the output of `kraftlog info DIR --output json`: {text}")]
+    #[error(
+        "it is not a report: {text}. Save the standard output of `kraftlog info -c FILE --partitions --output json`; on a node that is no broker, leave out --partitions"
+    )]
     Syntax { text: String },
     #[error("`kraftlog info` found no metadata log on that machine{}", problem.as_ref().map_or(String::new(), |text| format!(": {text}")))]
     NoLog { problem: Option<String> },
