@@ -1,15 +1,20 @@
 //! Gives new files to the user who runs Kafka, if the command runs as root.
 
+use kraftlog_codecs::names::META_PROPERTIES;
 use rustix::fs::{AtFlags, CWD, Dir, Gid, Mode, OFlags, Uid, chownat, openat};
 use rustix::io;
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+/// The name of `meta.properties` during a join.
+const JOINING_IDENTITY: &str = "kraftlog.joining";
+
 /// The owner of the directories of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Owner {
     user: u32,
     group: u32,
@@ -18,15 +23,20 @@ pub(crate) struct Owner {
 impl Owner {
     /// The owner that new files in `dir` need. `None` if the files belong to the right user without a change.
     ///
-    /// If `dir` does not exist, this is the owner of the nearest directory above. A directory of root may be what an
-    /// interrupted restore has created, so the one above it counts, too.
+    /// The first owner that is not root counts: that of `dir`, of its identity, of most of its other entries, and of its parent. A
+    /// directory of root may be a mount point that Kafka writes through its group, or what an interrupted restore has created. If `dir`
+    /// does not exist, the nearest two directories above it count, but not their entries.
     pub(crate) fn of(dir: &Path) -> Option<Owner> {
         if !rustix::process::geteuid().is_root() {
             return None;
         }
         let dir = std::path::absolute(dir).ok()?;
-        let existing: Vec<Owner> = dir.ancestors().filter_map(read).take(2).collect();
-        existing.into_iter().find(|owner| owner.user != 0)
+        let is_user = |owner: &Owner| owner.user != 0;
+
+        let own = [dir.clone(), dir.join(META_PROPERTIES), dir.join(JOINING_IDENTITY)];
+        let of_own = own.iter().filter_map(|path| read(path)).find(is_user);
+        let of_above = || dir.ancestors().filter_map(read).take(2).find(is_user);
+        of_own.or_else(|| of_most_entries(&dir)).or_else(of_above)
     }
 
     /// True if new files in `dir` belong to root.
@@ -67,7 +77,18 @@ impl Owner {
     }
 }
 
-fn read(dir: &Path) -> Option<Owner> {
-    let about = std::fs::metadata(dir).ok()?;
+/// Entries of root do not count.
+fn of_most_entries(dir: &Path) -> Option<Owner> {
+    let entries = std::fs::read_dir(dir).ok()?.flatten();
+    let mut counts: BTreeMap<Owner, usize> = BTreeMap::new();
+
+    for about in entries.filter_map(|entry| entry.metadata().ok()).filter(|about| about.uid() != 0) {
+        *counts.entry(Owner { user: about.uid(), group: about.gid() }).or_default() += 1;
+    }
+    counts.into_iter().max_by_key(|(_, count)| *count).map(|(owner, _)| owner)
+}
+
+fn read(path: &Path) -> Option<Owner> {
+    let about = std::fs::metadata(path).ok()?;
     Some(Owner { user: about.uid(), group: about.gid() })
 }

@@ -108,6 +108,9 @@ pub enum Cause {
     /// Damage for which there is no other cause. The name is that of its kind.
     #[error("{0}")]
     Judged(Box<crate::offline::Finding>),
+    /// `voters` has each as `id@host:port`.
+    #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}; a leader stores the new address, so move one controller at a time; if most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
+    OtherVoterAddress { configured: String, voters: Vec<String> },
 }
 
 fn way_out(is_redundant: bool) -> &'static str {
@@ -158,6 +161,7 @@ impl Cause {
             Cause::LeaderWithoutVoters { .. } => "LeaderWithoutVoters",
             Cause::NoVoters { .. } => "NoVoters",
             Cause::OtherDirectoryId { .. } => "OtherDirectoryId",
+            Cause::OtherVoterAddress { .. } => "OtherVoterAddress",
             Cause::ForeignDirectory { .. } => "ForeignDirectory",
             Cause::DuplicatePartition { .. } => "DuplicatePartition",
             Cause::OffsetsDamaged { .. } => "OffsetsDamaged",

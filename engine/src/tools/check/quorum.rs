@@ -5,9 +5,10 @@ use super::finding::{Effect, Finding};
 use super::log::LogFacts;
 use crate::node::{Ensemble, LoopbackVoter, NodeConfig, ProcessRole};
 use crate::offline::NodeReport;
-use crate::values::ids::Offset;
+use crate::values::ids::{Offset, Voter, VoterSet};
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Returns true if the node is a voter.
 pub(super) fn check(
@@ -58,7 +59,47 @@ pub(super) fn check(
     if log.vote.is_none() && log.end > Offset::ZERO && !is_alone {
         findings.push(Finding::both(Effect::Warning, Cause::VoteMissing { path }));
     }
+    // An only voter elects itself at any address.
+    if expected != Uuid::ZERO && !is_alone {
+        findings.extend(other_address(config, set, own).map(|cause| Finding::both(Effect::Warning, cause)));
+    }
     true
+}
+
+/// Compares the first controller listener with the address of `own` in a dynamic voter set. No name is looked up.
+fn other_address(config: &NodeConfig, set: &VoterSet, own: &Voter) -> Option<Cause> {
+    let listener = config.controller_listeners().first()?;
+    let stored = config.controller_endpoint(&own.endpoints)?;
+
+    // The operator has followed the advice for a loopback address.
+    let loopback = LoopbackVoter::find(config, set);
+    let is_corrected = matches!(&loopback[..], [voter] if voter.is_corrected(config));
+    let has_host = listener.host.as_ref().is_none_or(|host| is_same_host(host, &stored.host));
+    if (has_host || is_corrected) && listener.port == i32::from(stored.port) {
+        return None;
+    }
+
+    let configured = match &listener.host {
+        Some(host) if host.contains(':') => format!("[{host}]:{}", listener.port),
+        Some(host) => format!("{host}:{}", listener.port),
+        None => format!("port {}", listener.port),
+    };
+    let name = |voter: &Voter| {
+        Some(format!("{}@{}", voter.id, config.controller_endpoint(&voter.endpoints)?.address()))
+    };
+    Some(Cause::OtherVoterAddress { configured, voters: set.voters.iter().filter_map(name).collect() })
+}
+
+fn is_same_host(one: &str, other: &str) -> bool {
+    let plain = |host: &str| {
+        let name = host.trim_matches(['[', ']', '.']).to_ascii_lowercase();
+        match name.parse::<IpAddr>() {
+            Ok(ip) if ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST => "localhost".to_owned(),
+            Ok(ip) => ip.to_string(),
+            Err(_) => name,
+        }
+    };
+    plain(one) == plain(other)
 }
 
 /// For a log that cannot be replayed: true if the voters that are left in its files have this directory.

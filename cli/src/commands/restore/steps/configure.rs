@@ -14,14 +14,7 @@ const SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 impl Situation<'_> {
     pub(crate) fn configure(&self) -> Step {
-        let mut servers = vec![self.address.clone()];
-        for address in self.old_controllers().into_values().flatten() {
-            if !servers.contains(&address) {
-                servers.push(address);
-            }
-        }
-
-        let line = format!("{SERVERS}={}", servers.join(","));
+        let line = format!("{SERVERS}={}", self.expected_servers().join(","));
         let show =
             format!(r"grep '^\s*controller.quorum' {}   # expected: {line}", quote_path(&self.config_path));
         if !self.config.static_voters().is_empty() {
@@ -38,6 +31,26 @@ impl Situation<'_> {
             ],
             vec![show],
         )
+    }
+
+    /// This controller, and the others that will join it. If the configuration has an address that the old quorum did not have, the
+    /// controllers have moved, and their old addresses are of no use.
+    fn expected_servers(&self) -> Vec<String> {
+        let mut known = vec![self.address.clone()];
+        for address in self.old_controllers().into_values().flatten() {
+            if !known.contains(&address) {
+                known.push(address);
+            }
+        }
+
+        // Kafka does not use the bootstrap servers beside static voters.
+        let configured = self.config.bootstrap_servers();
+        if !self.config.static_voters().is_empty() || configured.iter().all(|server| known.contains(server)) {
+            return known;
+        }
+
+        let own = Some(&self.address).filter(|own| !configured.contains(own));
+        own.into_iter().chain(configured).cloned().collect()
     }
 
     /// `show` is the command that prints the result.

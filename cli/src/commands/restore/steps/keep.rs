@@ -20,6 +20,15 @@ pub(crate) fn copy_beside(file: &str) -> String {
     format!(r#"cp -p {file} "$(mktemp {file}.old-XXXXXX)""#)
 }
 
+/// Succeeds if the `meta.properties` in `dir` has this node id. Both are words of the shell. The machine may not have kraftlog.
+///
+/// As in Kafka, a line may end with CR, `:` or a blank may follow a key, the last line with a key counts, and a file of version 0 or
+/// without a version has `broker.id`.
+fn belongs_to(id: &str, dir: &str) -> String {
+    let program = r#"{v[$1]=$2} END {n=v[v["version"]+0 ? "node.id" : "broker.id"]; exit (n=="" || n!=id)}"#;
+    format!(r"tr '\r\f:=' '\n   ' < {dir}/{META_PROPERTIES} | awk -v id={id} '{program}'")
+}
+
 impl Situation<'_> {
     /// Where another node keeps its old metadata log, from its log directory.
     ///
@@ -30,19 +39,21 @@ impl Situation<'_> {
     }
 
     /// Moves the metadata log of a log directory away, but only if it belongs to this node. Both are words of the shell. With the
-    /// identity in it, the folder is a copy that `--from` accepts.
+    /// identity in it, the folder is a copy that `--from` accepts. If it moves nothing, it says so and fails.
     pub(crate) fn set_log_aside(&self, id: &str, dir: &str) -> String {
         let folder = self.folder_of_old_log();
         format!(
-            "grep -qsx node.id={id} {dir}/{META_PROPERTIES} && (cd {dir} && OLD={folder} && mkdir $OLD && cp -p {META_PROPERTIES} $OLD \
-             && find {METADATA_PARTITION_DIR}/ -maxdepth 1 ! -type d -exec mv -t $OLD {{}} +)"
+            "{} && (cd {dir} && OLD={folder} && mkdir $OLD && cp -p {META_PROPERTIES} $OLD \
+             && find {METADATA_PARTITION_DIR}/ -maxdepth 1 ! -type d -exec mv -t $OLD {{}} + && ls $OLD | grep -qvx {META_PROPERTIES}) \
+             || {{ echo The log of node {id} was not moved. >&2; false; }}",
+            belongs_to(id, dir)
         )
     }
 
     /// Explains [`set_log_aside`](Self::set_log_aside).
     pub(crate) fn about_log_aside(&self) -> String {
         format!(
-            "The old files stay in {}, which Kafka ignores. If this folder exists, the command changes nothing: rename it first if it is from an earlier restore.",
+            "The old files stay in {}, which Kafka ignores. The command says so if it moves nothing: the directory has no log, or belongs to another node, or this folder exists. Rename the folder first if it is from an earlier restore.",
             self.folder_of_old_log()
         )
     }
