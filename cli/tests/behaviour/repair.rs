@@ -15,6 +15,12 @@ pub(crate) fn printed_command(text: &str, with: &str) -> String {
     line.rsplit("  ").next().unwrap().to_owned()
 }
 
+/// Runs a command that was printed after a repair, and then the command of its plan.
+pub(crate) fn follow_printed(place: &Place, text: &str, with: &str) -> i32 {
+    let plan = place.shell(&printed_command(text, with)).expect(0, "Nothing was changed");
+    place.shell(&printed_command(&plan.out, "--yes")).code
+}
+
 #[test]
 fn the_printed_commands_repair_undo_and_discard() {
     let place = prepared("three_runs; damage $MIDDLE 600; mv copy \"it's a copy\"");
@@ -22,10 +28,10 @@ fn the_printed_commands_repair_undo_and_discard() {
     let repair = printed_command(&place.run(&["repair", "d", "--from", "it's a copy"]).out, "--yes");
     let done = place.shell(&repair).out;
     assert!(done.contains("Repaired. The directory is sound.") && done.contains(KEPT), "{done}");
-    assert_eq!(place.shell(&printed_command(&done, "--undo")).code, 0);
+    assert_eq!(follow_printed(&place, &done, "--undo"), 0);
     assert!(place.tree() == damaged);
     assert_eq!(place.shell(&repair).code, 0);
-    assert_eq!(place.shell(&printed_command(&done, "--discard")).code, 0);
+    assert_eq!(follow_printed(&place, &done, "--discard"), 0);
     assert!(!place.path(KEPT).exists() && node_tree(&place, "d") == node_tree(&place, "it's a copy"));
     assert_eq!(unchanged_json(&place, &UNDO).0, 5);
 }
@@ -143,7 +149,7 @@ fn a_damaged_file_of_offsets_is_found_in_each_log_directory_and_set_aside_with_i
         assert!(done.out.contains(cost) && !place.path(file).exists(), "{file}: {}", done.out);
     }
     assert_eq!([place.run(&["verify", "-c", "c"]).code, place.run(&["check-start", "-c", "c"]).code], [0, 0]);
-    assert_eq!(place.shell(&printed_command(&done.out, "--undo")).code, 0);
+    assert_eq!(follow_printed(&place, &done.out, "--undo"), 0);
     assert!(place.tree() == damaged);
 }
 

@@ -1,7 +1,7 @@
 //! `repair --keep-in`: on a full disk, and with a directory that several nodes share.
 
 use super::check_start_table::prepared;
-use super::repair::printed_command;
+use super::repair::follow_printed;
 use super::support::{ID, OTHER_ID, Place};
 use super::verify::unchanged_json;
 
@@ -103,7 +103,7 @@ fn a_missing_directory_is_created_but_not_its_parent_and_not_in_a_log_directory(
     assert_eq!(unchanged_json(&place, &["repair", "d", "--keep-in", "kept"]).0, 0);
     let done = place.run(&["repair", "d", "--keep-in", "kept", "--yes"]).out;
     assert_eq!(kept(&place).len(), 1);
-    assert_eq!((place.shell(&printed_command(&done, "--discard")).code, kept(&place).len()), (0, 0));
+    assert_eq!((follow_printed(&place, &done, "--discard"), kept(&place).len()), (0, 0));
 }
 
 /// Runs a script in which `full/d` is a copy of `d` on a full disk, and `$0` the binary. `None` if that is not possible here.

@@ -3,10 +3,12 @@
 use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::base::quoting::{program, quote, quote_absolute};
+use crate::options::plan::{self, PlanArg};
 use crate::options::source::PickArgs;
 use crate::views::directory_failure::of_repair;
 use crate::views::findings::line;
 use clap::Args;
+use kraftlog::PlanId;
 use kraftlog::repair::{RepairError, RepairOptions};
 use kraftlog_io::IoErrorKind;
 use std::path::PathBuf;
@@ -44,6 +46,8 @@ pub(crate) struct RepairArgs {
     /// Remove the old bytes that repairs have kept. The node may be running.
     #[arg(long, conflicts_with_all = ["from", "start_at_snapshot", "rebuild_identity"])]
     pub(super) discard: bool,
+    #[command(flatten)]
+    plan: PlanArg,
     /// Do it. Without this, only the plan is printed.
     #[arg(long)]
     pub(super) yes: bool,
@@ -72,7 +76,7 @@ impl RepairArgs {
         format!("{} repair{}", program(), String::from_iter(words))
     }
 
-    /// The complete command line, without `--yes`.
+    /// The complete command line, without `--plan` and `--yes`.
     pub(super) fn full_command(&self) -> String {
         let copies = self.from.iter().map(|path| format!(" --from {}", quote_absolute(path)));
         let flags = [
@@ -106,11 +110,23 @@ impl RepairArgs {
         of_repair(error).with((is_full && self.keep_in.is_none()).then_some(way))
     }
 
-    pub(super) fn print_outcome(&self, out: &mut Output, done: &str) -> Result<(), Failure> {
+    /// With `--plan`, refuses the plan `now` unless it is within the one that was read.
+    pub(super) fn check_plan(
+        &self,
+        now: PlanId,
+        is_within: impl FnOnce(PlanId) -> bool,
+    ) -> Result<(), Failure> {
+        if self.plan.id.is_some_and(is_within) {
+            return Ok(());
+        }
+        self.plan.check(now, || self.full_command())
+    }
+
+    pub(super) fn print_outcome(&self, out: &mut Output, id: PlanId, done: &str) -> Result<(), Failure> {
         if self.yes {
             return out.line(format_args!("\n{done}"));
         }
         out.line("\nNothing was changed. To do this:")?;
-        line(out, format_args!("  {} --yes", self.full_command()))
+        line(out, format_args!("  {} {} --yes", self.full_command(), plan::words(id)))
     }
 }

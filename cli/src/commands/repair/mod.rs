@@ -15,6 +15,7 @@ use crate::options::config::read_config;
 use crate::options::source::{Purpose, is_archive_or_store};
 use crate::views::directory_failure::of_repair;
 use crate::views::findings::line;
+use kraftlog::PlanId;
 use kraftlog::repair::{Action, Kept, RepairPlan};
 use kraftlog::verify::Target;
 use kraftlog_io::{Disk, PortableDisk, rt};
@@ -22,7 +23,9 @@ use serde::Serialize;
 
 /// The JSON output of `--undo` and `--discard`.
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct KeptView {
+    plan_id: PlanId,
     applied: bool,
     changes: Vec<ChangeView>,
 }
@@ -65,6 +68,7 @@ fn repair(disk: &dyn Disk, target: &Target, args: &RepairArgs, out: &mut Output)
     let machine = machine()?;
     let plan = with_bar(|bar| rt::block_on(RepairPlan::new(disk, &*machine, target, &args.options(), bar)))
         .map_err(|error| args.failure(error))?;
+    args.check_plan(plan.id(), |read| plan.is_within(read))?;
 
     if args.yes && plan.is_possible() {
         with_bar(|bar| rt::block_on(plan.apply(disk, &*machine, bar)))
@@ -77,6 +81,8 @@ fn repair(disk: &dyn Disk, target: &Target, args: &RepairArgs, out: &mut Output)
 
 fn undo(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Result<KeptView, Failure> {
     let plan = with_bar(|bar| rt::block_on(kept.plan_undo(disk, bar))).map_err(of_repair)?;
+    args.check_plan(plan.id(), |read| plan.is_within(read))?;
+
     let machine = machine()?;
     if args.yes {
         with_bar(|bar| rt::block_on(plan.apply(disk, &*machine, bar))).map_err(of_repair)?;
@@ -89,11 +95,14 @@ fn undo(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Res
         changes.push(ChangeView { action, file: path.display().to_string() });
     }
 
-    args.print_outcome(out, "Undone. The files have the bytes from before the repair.")?;
-    Ok(KeptView { applied: args.yes, changes })
+    args.print_outcome(out, plan.id(), "Undone. The files have the bytes from before the repair.")?;
+    Ok(KeptView { plan_id: plan.id(), applied: args.yes, changes })
 }
 
 fn discard(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> Result<KeptView, Failure> {
+    let plan_id = kept.id();
+    args.check_plan(plan_id, |read| kept.is_within(read))?;
+
     let folders = kept.folders().iter().map(|folder| folder.display().to_string());
     let changes: Vec<_> = folders.map(|file| ChangeView { action: "remove", file }).collect();
     for folder in kept.other_folders() {
@@ -112,7 +121,7 @@ fn discard(disk: &dyn Disk, kept: Kept, args: &RepairArgs, out: &mut Output) -> 
             "No repair of this node has kept anything here. If it had --keep-in, give the same option.",
         )?;
     } else {
-        args.print_outcome(out, "Discarded. These repairs cannot be undone any more.")?;
+        args.print_outcome(out, plan_id, "Discarded. These repairs cannot be undone any more.")?;
     }
-    Ok(KeptView { applied: args.yes && !changes.is_empty(), changes })
+    Ok(KeptView { plan_id, applied: args.yes && !changes.is_empty(), changes })
 }

@@ -8,9 +8,9 @@ use crate::base::output::Output;
 use crate::base::quoting::{program, quote_absolute};
 use crate::views::findings::{NodeView, line, print_findings, print_notes, print_summary};
 use indicatif::HumanBytes;
-use kraftlog::Epoch;
 use kraftlog::repair::{Change, RepairPlan};
 use kraftlog::verify::{Finding, Kind, NodeReport, Remedy};
+use kraftlog::{Epoch, PlanId};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -18,6 +18,9 @@ use std::path::Path;
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct PlanView {
+    /// Only for a plan with changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    plan_id: Option<PlanId>,
     possible: bool,
     applied: bool,
     changes: Vec<ChangeView>,
@@ -62,6 +65,7 @@ pub(super) fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> R
         reasons: change.reasons.to_vec(),
     });
     out.object(&PlanView {
+        plan_id: plan.kept().map(|_| plan.id()),
         possible: plan.is_possible(),
         applied: args.yes && plan.kept().is_some(),
         changes: changes.collect(),
@@ -196,11 +200,12 @@ fn print_changes(
     }
     line(out, format_args!("  keep      the old bytes in {} ({})", folder.display(), HumanBytes(bytes)))?;
 
-    args.print_outcome(out, &format!("Repaired. The directory is {}.", plan.after.verdict()))?;
+    args.print_outcome(out, plan.id(), &format!("Repaired. The directory is {}.", plan.after.verdict()))?;
     if args.yes {
+        // Both also concern other repairs, so they show their plans first.
         let command = args.command();
-        line(out, format_args!("  Before the node starts, you can undo this:  {command} --undo --yes"))?;
-        line(out, format_args!("  When the node works, remove the old bytes:  {command} --discard --yes"))?;
+        line(out, format_args!("  Before the node starts, you can undo this:  {command} --undo"))?;
+        line(out, format_args!("  When the node works, remove the old bytes:  {command} --discard"))?;
     }
     Ok(())
 }

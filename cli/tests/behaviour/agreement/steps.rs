@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 
 /// These are steps for other nodes, or for later.
 const NOT_FOLLOWED: &[&str] = &["--join", "--undo", "--discard", "--discard-old", "--keep-in"];
-const WITH_VALUE: &[&str] = &["-c", "--from", "--older-copy", "--cluster-id", "--quorum", "--output"];
+const WITH_VALUE: &[&str] =
+    &["-c", "--from", "--older-copy", "--cluster-id", "--quorum", "--output", "--plan"];
 
 /// A command without `--yes` and `--output`. Equal commands give equal values.
 #[derive(Clone, PartialEq)]
@@ -36,7 +37,7 @@ impl Step {
                 dir => (String::new(), Some(dir)),
             };
             let value = value.map(|value| fill(round, &name, value));
-            if name != "--yes" && name != "--output" {
+            if name != "--yes" && name != "--output" && name != "--plan" {
                 step.options.insert((name, value));
             }
         }

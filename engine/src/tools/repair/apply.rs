@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 pub(super) struct Writes {
     store: Store,
     pub(super) folder: PathBuf,
-    journal: Journal,
+    pub(super) journal: Journal,
     edits: BTreeMap<PathBuf, Edit>,
 }
 

@@ -33,6 +33,7 @@ mod lock;
 mod old_files;
 mod owner;
 mod plan;
+mod plan_id;
 mod store;
 mod transfer;
 mod undo;

@@ -4,11 +4,12 @@ use super::apply::Writes;
 use super::change::Change;
 use super::error::RepairError;
 use super::from_copy::{Source, require_same_quorum};
-use super::journal::node_files;
+use super::journal::{Journal, node_files};
 use super::store::Store;
 use super::transfer::Transfer;
 use super::view::{Pieces, View};
-use super::{identity, old_files};
+use super::{identity, old_files, plan_id};
+use crate::PlanId;
 use crate::offline::finding::Fix;
 use crate::offline::judge::node;
 use crate::offline::place::{Place, real_path};
@@ -56,6 +57,8 @@ pub struct RepairPlan {
     pub removable_bytes: u64,
     store: Store,
     writes: Option<Writes>,
+    /// The interrupted repairs of which this is the rest.
+    continues: Vec<PlanId>,
 }
 
 impl RepairPlan {
@@ -99,7 +102,32 @@ impl RepairPlan {
         } else {
             None
         };
-        Ok(RepairPlan { before, after, copies, removable_bytes, store, writes })
+
+        let mut continues = Vec::new();
+        if let Some(writes) = &writes {
+            let add = |earlier: &Journal| {
+                if plan_id::is_rest_of(&writes.journal, earlier) {
+                    continues.push(plan_id::of_repair(place, &earlier.steps, &after));
+                }
+            };
+            store.each_journal(disk, add).await?;
+        }
+        Ok(RepairPlan { before, after, copies, removable_bytes, store, writes, continues })
+    }
+
+    /// Returns a digest of the changes: the name of each file, and its bytes before and after.
+    ///
+    /// It does not depend on where the old bytes are kept, on the path of a copy, or on the time and a random directory id in a new
+    /// `meta.properties`.
+    pub fn id(&self) -> PlanId {
+        let steps = self.writes.as_ref().map_or(&[][..], |writes| &writes.journal.steps);
+        plan_id::of_repair(&self.store.place, steps, &self.after)
+    }
+
+    /// Returns true if it changes nothing that the plan with this [`id`](RepairPlan::id) has not shown: it is that plan, or its rest
+    /// after an interruption, or it has no changes.
+    pub fn is_within(&self, read: PlanId) -> bool {
+        self.writes.is_none() || self.id() == read || self.continues.contains(&read)
     }
 
     /// Returns true if only findings with [`Remedy::Advice`] remain. Otherwise the plan has no changes.

@@ -120,6 +120,20 @@ impl Store {
         Ok(folders)
     }
 
+    /// Visits the journals of all nodes with this path. One that cannot be read is left out: a repair does not need it.
+    pub(super) async fn each_journal(
+        &self,
+        disk: &dyn Disk,
+        mut visit: impl FnMut(&Journal),
+    ) -> Result<(), IoError> {
+        for folder in self.list(disk).await? {
+            if let Ok(Some(journal)) = self.journal(disk, &folder.path).await {
+                visit(&journal);
+            }
+        }
+        Ok(())
+    }
+
     /// `repaired` is the node after the repair.
     pub(super) async fn next_folder(
         &self,

@@ -22,7 +22,7 @@ pub(super) const TEMPORARY: &str = "kraftlog.repair.tmp";
 pub(super) const PRIVATE_MODE: u32 = 0o600;
 
 /// Identifies a content.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Fingerprint {
     pub(super) len: u64,
     pub(super) hash: u64,

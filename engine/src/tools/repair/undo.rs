@@ -2,27 +2,37 @@
 //!
 //! An undo takes the steps of a repair in reverse, each durably, and then removes the journal. It accepts every state that an
 //! interrupted repair or undo leaves, and no other.
+//!
+//! An undo of several repairs first leaves its id in their folders, as the name of an empty file. After an interruption, some journals
+//! are gone, and only these marks show that the others belong to the same plan.
 
 use super::apply::stored;
 use super::change::Action;
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step, node_files};
 use super::lock::lock_unchanged;
+use super::plan_id;
 use super::store::{FileKinds, Folders, JOURNAL, JOURNAL_BYTES_MAX, Store, remove_folder};
-use super::transfer::{CHUNK_BYTES, Transfer};
+use super::transfer::{CHUNK_BYTES, PRIVATE_MODE, Transfer};
 use super::view::{Pieces, View};
+use crate::PlanId;
 use crate::offline::place::{Place, Target};
 use crate::offline::progress::{Progress, Task};
 use crate::recover::found::small_file;
 use bytes::BytesMut;
-use kraftlog_io::{Disk, IoError, OpenHow, Rt};
+use kraftlog_io::{Disk, IoError, IoErrorKind, OpenHow, Rt};
 use std::path::{Path, PathBuf};
+
+/// The id of an undo follows it in the name of a mark.
+const MARK_PREFIX: &str = "undo-";
 
 /// The old bytes that the repairs of one node have kept.
 #[derive(Debug)]
 pub struct Kept {
     store: Store,
     folders: Folders,
+    /// A digest of the newest journal in them.
+    newest: Option<PlanId>,
 }
 
 impl Kept {
@@ -35,7 +45,20 @@ impl Kept {
         if store.is_outside() && disk.stat(&store.dir).await?.is_none() {
             return Err(RepairError::NothingToUndo { dir: store.dir });
         }
-        Ok(Kept { folders: store.folders(disk).await?, store })
+        let folders = store.folders(disk).await?;
+        Ok(Kept { newest: newest_journal(disk, &folders.own).await, folders, store })
+    }
+
+    /// Returns the id of a [`discard`](Kept::discard). It names the newest repair, so each later repair changes it.
+    ///
+    /// A discard begins with the oldest repair, so an interruption does not change the id.
+    pub fn id(&self) -> PlanId {
+        PlanId::of(&("discard", self.newest))
+    }
+
+    /// Returns true if a discard ends no undo that the one with this [`id`](Kept::id) would have left.
+    pub fn is_within(&self, read: PlanId) -> bool {
+        self.newest.is_none() || self.id() == read
     }
 
     /// Returns one folder for each repair, oldest first.
@@ -68,7 +91,7 @@ impl Kept {
         disk: &dyn Disk,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<UndoPlan, RepairError> {
-        let (Kept { store, folders: Folders { own: folders, .. } }, transfer, mut view) =
+        let (Kept { store, folders: Folders { own: folders, .. }, .. }, transfer, mut view) =
             (self, Transfer { disk, progress }, View::new(disk));
         store.place.refuse_if_locked(disk)?;
         if folders.is_empty() {
@@ -94,7 +117,8 @@ impl Kept {
             repairs.push((folder, journal));
         }
         transfer.require_space(&store.place.home, &space).await?;
-        Ok(UndoPlan { store, files, repairs })
+        let continues = common_marks(disk, &repairs).await?;
+        Ok(UndoPlan { store, files, repairs, continues })
     }
 }
 
@@ -105,9 +129,24 @@ pub struct UndoPlan {
     files: NodeFiles,
     /// Newest first.
     repairs: Vec<(PathBuf, Journal)>,
+    /// The interrupted undos of which this is the rest.
+    continues: Vec<PlanId>,
 }
 
 impl UndoPlan {
+    /// Returns a digest of the repairs that it takes back: the name of each file, and its bytes before and after.
+    pub fn id(&self) -> PlanId {
+        let ids =
+            self.repairs.iter().map(|(_, journal)| plan_id::of_steps(&self.store.place, &journal.steps));
+        PlanId::of(&("undo", Vec::from_iter(ids)))
+    }
+
+    /// Returns true if it changes nothing that the undo with this [`id`](UndoPlan::id) has not shown: it is that undo, or its rest
+    /// after an interruption.
+    pub fn is_within(&self, read: PlanId) -> bool {
+        self.repairs.is_empty() || self.id() == read || self.continues.contains(&read)
+    }
+
     /// Returns the files in the order of the undo, each with what the repair did to it.
     pub fn files(&self) -> impl Iterator<Item = (&Path, Action)> {
         self.repairs
@@ -132,6 +171,9 @@ impl UndoPlan {
         let transfer = Transfer { disk, progress };
         let _locks = lock_unchanged(transfer, rt, &self.store.place, &self.files).await?;
         self.store.clean_up(transfer).await?;
+        for (folder, _) in self.repairs.iter().skip(1) {
+            mark(disk, folder, self.id()).await?;
+        }
         for (folder, journal) in &self.repairs {
             for step in journal.steps.iter().rev() {
                 put_back(transfer, step, &self.store.kept_file(folder, step))
@@ -142,6 +184,42 @@ impl UndoPlan {
         }
         Ok(())
     }
+}
+
+/// `None` if no folder has a journal. A discard must also work if one cannot be read.
+async fn newest_journal(disk: &dyn Disk, folders: &[PathBuf]) -> Option<PlanId> {
+    for folder in folders.iter().rev() {
+        match small_file(disk, &folder.join(JOURNAL), JOURNAL_BYTES_MAX).await {
+            Ok(None) => {}
+            Ok(Some(bytes)) => return Some(PlanId::of(&&bytes[..])),
+            Err(_) => return Some(PlanId::of(&folder.file_name())),
+        }
+    }
+    None
+}
+
+/// Notes durably that the undo with this id includes the repair in `folder`.
+async fn mark(disk: &dyn Disk, folder: &Path, id: PlanId) -> Result<(), IoError> {
+    let path = folder.join(format!("{MARK_PREFIX}{id}"));
+    if disk.stat(&path).await?.is_none() {
+        match disk.open(&path, OpenHow::CreateNew { mode: PRIVATE_MODE }).await {
+            // The undo frees space. Without the mark, only a continuation needs a new plan.
+            Err(error) if error.kind() == IoErrorKind::NoSpace => return Ok(()),
+            created => drop(created?),
+        }
+    }
+    disk.sync_dir(folder).await
+}
+
+/// The ids of the undos that include all of these repairs.
+async fn common_marks(disk: &dyn Disk, repairs: &[(PathBuf, Journal)]) -> Result<Vec<PlanId>, IoError> {
+    let mut common: Option<Vec<PlanId>> = None;
+    for (folder, _) in repairs {
+        let entries = disk.list(folder).await?;
+        let ids = entries.iter().filter_map(|entry| entry.name.strip_prefix(MARK_PREFIX)?.parse().ok());
+        common = Some(ids.filter(|id| common.as_ref().is_none_or(|common| common.contains(id))).collect());
+    }
+    Ok(common.unwrap_or_default())
 }
 
 /// Undoes one repair in the view. Returns the space that each step takes and frees.
