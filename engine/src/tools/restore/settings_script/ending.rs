@@ -1,0 +1,120 @@
+//! The state that a script asks of a running cluster. A revert to that state ends the suspension.
+
+use super::super::fit::SUSPENDED_SETTINGS;
+use super::{ScriptError, SettingsScript};
+use crate::offline::history::EPOCH_DISTANCE;
+use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
+use kraftlog_image::{ConfigResource, ConfigValue, Image, Replayer};
+
+/// The end of a suspension.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Ending {
+    /// The present state with the settings of the script.
+    pub wanted: Image,
+    /// What the script has, and that state does not.
+    pub skipped: Vec<Skipped>,
+    live: Image,
+}
+
+/// A part of a script that is not applied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Skipped {
+    /// The cluster has no topic with this name.
+    MissingTopic(String),
+    /// This topic no longer has the suspended value for this key. Somebody has set it after the restore, so it is newer than the script.
+    ChangedSetting(String, String),
+}
+
+impl SettingsScript {
+    /// The id of the only cluster that the script may change. `named` is the one that the caller expects.
+    ///
+    /// # Errors
+    /// [`ScriptError::OtherCluster`] and [`ScriptError::NoClusterId`].
+    pub fn agreed_cluster_id<'a>(&'a self, named: Option<&'a str>) -> Result<&'a str, ScriptError> {
+        match (self.cluster_id.as_deref(), named) {
+            (Some(own), Some(named)) if own != named => {
+                Err(ScriptError::OtherCluster { cluster_id: own.to_owned() })
+            }
+            (own, named) => own.or(named).ok_or(ScriptError::NoClusterId),
+        }
+    }
+
+    /// What the script asks of the cluster with the state `live`.
+    ///
+    /// # Errors
+    /// [`ScriptError::OtherRestore`] and [`ScriptError::TooLarge`].
+    pub fn ending(&self, live: &Image) -> Result<Ending, ScriptError> {
+        let cluster_epoch = live.provenance().epoch;
+        let has_epoch = |epoch: i32| (epoch..epoch.saturating_add(EPOCH_DISTANCE)).contains(&cluster_epoch);
+        if let Some(epoch) = self.epoch.filter(|epoch| !has_epoch(*epoch)) {
+            return Err(ScriptError::OtherRestore { epoch, cluster_epoch });
+        }
+
+        let (mut records, mut skipped) = (Vec::new(), Vec::new());
+        for (topic, settings) in &self.topics {
+            if live.topics().by_name(topic).is_none() {
+                skipped.push(Skipped::MissingTopic(topic.clone()));
+                continue;
+            }
+            for (key, wanted) in settings {
+                let now = value(live, &ConfigResource::topic(topic), key);
+                if now == wanted.as_deref() {
+                    continue;
+                }
+                if SUSPENDED_SETTINGS.iter().any(|(name, suspended)| name == key && now != Some(suspended)) {
+                    skipped.push(Skipped::ChangedSetting(topic.clone(), key.clone()));
+                } else {
+                    records.push(record(topic, key, wanted.as_deref()).ok_or(ScriptError::TooLarge)?);
+                }
+            }
+        }
+
+        let wanted = with_records(live, &records).ok_or(ScriptError::TooLarge)?;
+        Ok(Ending { wanted, skipped, live: live.clone() })
+    }
+}
+
+impl Ending {
+    /// True if it changes this config. Select only these for the revert, because others may change the rest meanwhile.
+    pub fn changes(&self, resource: &ConfigResource, name: &str) -> bool {
+        value(&self.live, resource, name) != value(&self.wanted, resource, name)
+    }
+}
+
+fn value<'a>(image: &'a Image, resource: &ConfigResource, key: &str) -> Option<&'a str> {
+    image.configs().get(resource)?.get(key).map(ConfigValue::as_str)
+}
+
+fn record(topic: &str, name: &str, value: Option<&str>) -> Option<Vec<u8>> {
+    let record = ConfigRecord {
+        resource_type: ConfigRecord::TOPIC,
+        resource_name: topic,
+        name,
+        value,
+        ..ConfigRecord::default()
+    };
+    let mut bytes = Vec::new();
+    MetadataRecord::from(record).encode(0, &mut bytes).ok()?;
+    Some(bytes)
+}
+
+fn with_records(image: &Image, records: &[Vec<u8>]) -> Option<Image> {
+    let mut replayer = Replayer::new(image.clone());
+    let mut records = records.iter().peekable();
+
+    while records.peek().is_some() {
+        let mut bytes = Vec::new();
+        let options = BatchOptions::data(replayer.next_offset(), image.provenance().epoch, 0);
+        let mut batch = BatchBuilder::new(&mut bytes, options);
+        while records.next_if(|record| batch.append(None, record).is_ok()).is_some() {}
+        if batch.is_empty() {
+            return None;
+        }
+        batch.finish();
+        replayer.apply_batch(&Batch::parse(&bytes).ok()?).ok()?;
+    }
+    Some(replayer.image().clone())
+}
