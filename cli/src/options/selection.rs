@@ -2,6 +2,7 @@
 
 use crate::options::wildcards::Pattern;
 use clap::{Args, ValueEnum};
+use kraftlog_image::effects::topic_config_of;
 use kraftlog_image::{Acl, ConfigResource, Difference, Event, QuotaEntity};
 use std::convert::Infallible;
 
@@ -9,7 +10,7 @@ use std::convert::Infallible;
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "Selection")]
 pub(crate) struct Selection {
-    /// Only this topic, its configs, and its ACLs. The wildcards are *, ?, and {a,b}. Can be repeated.
+    /// Only this topic, its configs, and its ACLs; history also has the defaults of brokers for topics. The wildcards are *, ?, and {a,b}. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = |text: &str| Ok::<_, Infallible>(Pattern::list(text)))]
     pub(crate) topic: Vec<Pattern>,
     /// Only the ACLs, quotas, and credentials of this principal, as User:alice or alice. With wildcards; can be repeated.
@@ -57,6 +58,8 @@ pub(crate) enum Kind {
 pub(crate) enum About<'a> {
     Cluster,
     Topic(&'a str),
+    /// Each topic, because it may inherit this default of brokers.
+    AnyTopic,
     Group(&'a str),
     /// Without `User:`.
     User(&'a str),
@@ -127,6 +130,11 @@ impl<'a> About<'a> {
         };
         Some(match difference {
             D::Partition(topic, ..) => (Kind::Topic, About::Topic(topic.name())),
+            D::Config(resource, name, _)
+                if resource.resource_type == ConfigResource::BROKER && topic_config_of(name).is_some() =>
+            {
+                (Kind::BrokerConfig, About::AnyTopic)
+            }
             D::Config(resource, ..) => About::config(resource),
             D::Quota(entity, ..) => (Kind::Quota, About::quota(entity)),
             D::Acl(_, change) => (Kind::Acl, About::ReachOf(change.after.or(change.before)?)),
@@ -144,6 +152,7 @@ impl<'a> About<'a> {
     fn has_resource(self, resource_type: i8, pattern: &Pattern) -> bool {
         match (self, resource_type) {
             (About::Topic(name), Acl::TOPIC) | (About::Group(name), Acl::GROUP) => pattern.matches(name),
+            (About::AnyTopic, Acl::TOPIC) => true,
             (About::Acl(acl), _) => acl.resource_type == resource_type && pattern.matches(&acl.resource_name),
             (About::ReachOf(acl), _) if acl.resource_type == resource_type => {
                 let name = &acl.resource_name;
@@ -166,7 +175,7 @@ impl<'a> About<'a> {
             }
             About::ReachOf(acl) if acl.principal == "User:*" => true,
             About::Acl(acl) | About::ReachOf(acl) => About::Principal(&acl.principal).has_principal(pattern),
-            About::Cluster | About::Topic(_) | About::Group(_) => false,
+            About::Cluster | About::Topic(_) | About::AnyTopic | About::Group(_) => false,
         }
     }
 }

@@ -1,8 +1,10 @@
 //! Sends the items of a plan in rounds.
 //!
-//! Each round reads the state of the cluster, plans again, and sends what is in both plans. So a lost answer does no harm, each risk is
+//! Each round reads the state of the cluster, plans again, and sends what the first plan covers. So a lost answer does no harm, each risk is
 //! judged on the present values, and nothing is sent that the first plan has not shown. An item is done only if a state has its result.
 
+use super::binding::Shown;
+use super::effect::Effect;
 use super::live::{Live, PATIENCE_MAX, RevertError};
 use super::outcome::{Outcome, Standing};
 use super::plan::{Item, Plan, Revert};
@@ -14,13 +16,15 @@ use crate::error::ControllerFault;
 use crate::net::{Network, Tcp};
 use crate::wire::{Address, Alteration, Request, Response};
 use kraftlog::Leader;
-use kraftlog::image::Image;
+use kraftlog::image::{ConfigResource, Image, Topic};
 use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 struct Run<'a, P> {
     revert: &'a Revert<'a>,
+    /// The items that may be sent.
+    shown: Shown<'a>,
     items: Vec<(Item, Standing)>,
     places: HashMap<Target, usize>,
     network: Tcp,
@@ -53,11 +57,10 @@ impl Revert<'_> {
         progress: impl FnMut(usize),
     ) -> Outcome {
         let patience = patience.min(PATIENCE_MAX);
-        let first =
-            |item: &Item| (item.clone(), if item.is_held { Standing::Held } else { Standing::NotSent });
         let mut run = Run {
             revert: self,
-            items: plan.items.iter().map(first).collect(),
+            shown: Shown::new(plan, plan.items.iter().filter(|item| !item.is_held)),
+            items: plan.items.iter().map(|item| (item.clone(), unsent(item))).collect(),
             places: plan.items.iter().map(|item| Target::of(&item.alteration)).zip(0..).collect(),
             network: Tcp::new(&config.connection),
             progress,
@@ -76,6 +79,7 @@ impl Revert<'_> {
         // Nobody needs this copy afterwards, so a failed close loses nothing.
         let (read_back, _) =
             Live::beside(config, patience, |_| {}, async |live| run.rounds(live).await).await;
+        run.mark_unconfirmed();
         Outcome { items: run.items, read_back }
     }
 
@@ -135,9 +139,8 @@ impl<P: FnMut(usize)> Run<'_, P> {
     /// Returns the places of the items to send, and the items that only the new plan has.
     fn plan_again(&mut self, image: &Image, has_new_acls: bool) -> (Vec<usize>, Vec<Item>) {
         let (mut pending, mut unplanned) = (Vec::new(), Vec::new());
-        let mut items = self.revert.plan(image).items;
-        self.revert.hold(&mut items, |item| self.places.contains_key(&Target::of(&item.alteration)));
-        for item in items {
+        let mut has_later_parts = false;
+        for item in self.revert.plan_covered(image, &self.shown).items {
             let Some(at) = self.places.get(&Target::of(&item.alteration)).copied() else {
                 unplanned.push(item);
                 continue;
@@ -150,13 +153,22 @@ impl<P: FnMut(usize)> Run<'_, P> {
                 || (has_new_acls && lacked_acl)
             {
                 if item.is_held {
-                    self.items[at].1 = Standing::Held;
+                    self.items[at].1 = unsent(&item);
+                } else if is_later_part(&item.alteration, image) {
+                    has_later_parts = true;
                 } else {
                     pending.push(at);
                 }
                 self.items[at].0 = item;
             }
         }
+
+        // The next round has those parts, and they come before the quotas and the ACLs.
+        let is_early = |at: &usize| Stage::of(&self.items[*at].0.alteration) <= Stage::Partitions;
+        if has_later_parts && pending.iter().any(is_early) {
+            pending.retain(is_early);
+        }
+
         // The first one has the earliest stage, so all others wait, too.
         let waits = |at: &usize| matches!(&self.items[*at], (item, Standing::AwaitsAcls) if self.awaits_acls(Stage::of(&item.alteration)));
         if pending.first().is_some_and(waits) {
@@ -165,10 +177,34 @@ impl<P: FnMut(usize)> Run<'_, P> {
         (pending, unplanned)
     }
 
+    /// A broker that refuses one value ignores all changes that came with it.
+    fn mark_unconfirmed(&mut self) {
+        let is_in_doubt = |(item, standing): &(Item, Standing)| {
+            let may_be_stored =
+                matches!(standing, Standing::Done | Standing::Accepted | Standing::Unanswered(_));
+            may_be_stored && item.effects.contains(&Effect::MayBeRefused)
+        };
+        if !self.items.iter().any(is_in_doubt) {
+            return;
+        }
+
+        for (item, standing) in &mut self.items {
+            let is_of_brokers = matches!(&item.alteration, Alteration::Config { resource, .. } if resource.resource_type == ConfigResource::BROKER);
+            if is_of_brokers && matches!(standing, Standing::Done) {
+                *standing = Standing::Unconfirmed;
+            }
+        }
+    }
+
+    /// No stage waits for an item that will not be sent: the effects of the others were judged without it.
     fn awaits_acls(&self, stage: Stage) -> bool {
         self.items.iter().any(|(item, standing)| {
             let other = Stage::of(&item.alteration);
-            other.has_acls() && other < stage && !matches!(standing, Standing::Done | Standing::Accepted)
+            let is_settled = matches!(
+                standing,
+                Standing::Done | Standing::Accepted | Standing::Held | Standing::NotPlanned
+            );
+            other.has_acls() && other < stage && !is_settled
         })
     }
 
@@ -198,6 +234,21 @@ impl<P: FnMut(usize)> Run<'_, P> {
         }
         all_accepted
     }
+}
+
+fn unsent(item: &Item) -> Standing {
+    match (item.is_new, item.is_held) {
+        (true, _) => Standing::NotPlanned,
+        (false, true) => Standing::Held,
+        (false, false) => Standing::NotSent,
+    }
+}
+
+/// A request names the total number of partitions. So it would also add those of an earlier part that has failed.
+fn is_later_part(alteration: &Alteration, image: &Image) -> bool {
+    let Alteration::AddPartitions(new) = alteration else { return false };
+    let count = image.topics().by_name(&new.topic).map_or(0, Topic::partition_count);
+    count < (0..new.ids.start).len()
 }
 
 /// The standing of each alteration of a request, and the time for which the controller throttles.

@@ -39,6 +39,8 @@
 
 mod acls;
 mod apply;
+mod binding;
+mod effect;
 mod live;
 mod loss;
 mod outcome;
@@ -50,6 +52,7 @@ mod stage;
 mod target;
 
 pub use crate::wire::{Alteration, NewPartitions};
+pub use effect::Effect;
 pub use live::{RevertError, live_state};
 pub use outcome::{Outcome, Refusal, Standing};
 pub use plan::{Item, Plan, Remark, Revert, Risks, Subject};

@@ -31,6 +31,9 @@ pub enum Standing {
     AwaitsAcls,
     /// The controller has accepted it, but its result was not seen.
     Accepted,
+    /// It is a config of brokers, and the log has its result. But the brokers may ignore it, because this or another config of the
+    /// revert has [`Effect::MayBeRefused`](super::Effect::MayBeRefused).
+    Unconfirmed,
     /// The controller has refused it.
     Refused(Refusal),
     /// The last request with it got no answer. It may still be applied.

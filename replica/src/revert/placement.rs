@@ -1,7 +1,7 @@
 //! The number and the place of the replicas of partitions that are created again.
 
 use crate::wire::NewPartitions;
-use kraftlog::image::{Image, Topic};
+use kraftlog::image::{Broker, Image, Topic};
 
 /// A controller takes at most 10,000 records for one request. A larger topic grows in several.
 pub(super) const PARTITIONS_MAX: usize = 4000;
@@ -15,7 +15,10 @@ pub(super) fn missing(earlier: &Topic, now: Option<&Topic>, live: Option<&Image>
     let is_usable = |brokers: &Vec<i32>| {
         let registered = Vec::from_iter(brokers.iter().filter_map(|id| live?.brokers().get(id)));
         let has_leader = registered.iter().any(|broker| !broker.fenced && !broker.in_controlled_shutdown);
-        brokers.len() == factor && registered.len() == factor && has_leader
+        brokers.len() == factor
+            && registered.len() == factor
+            && has_leader
+            && !registered.into_iter().any(is_cordoned)
     };
     let (keeps_places, mut start) = (old.iter().all(is_usable), had);
     let mut parts = Vec::new();
@@ -31,4 +34,10 @@ pub(super) fn missing(earlier: &Topic, now: Option<&Topic>, live: Option<&Image>
         start = end;
     }
     parts
+}
+
+/// Kafka refuses a new replica on a broker whose directories are all cordoned.
+fn is_cordoned(broker: &Broker) -> bool {
+    let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+    !cordoned.is_empty() && broker.log_dirs.iter().all(|dir| cordoned.contains(dir))
 }

@@ -3,13 +3,17 @@
 //! Topics are compared by their names, and ACLs by their content: what is created again gets a new id.
 
 use super::acls;
+use super::binding::Shown;
+use super::effect::Effect;
 use super::loss::may_delete_records;
 use super::placement;
 use super::stage::Stage;
 use crate::wire::Alteration;
 use kraftlog::codecs::features::MetadataVersion;
 use kraftlog::codecs::names;
-use kraftlog::image::{Acl, Change, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
+use kraftlog::image::{
+    Acl, Change, ConfigResource, ConfigValue, Difference, Image, QuotaEntity, ScramUser, Topic,
+};
 
 /// Brokers, or their plugin for tiered storage, create these. The number of their partitions decides where the state of each group or transaction is.
 const INTERNAL_TOPICS: [&str; 4] = [
@@ -34,6 +38,8 @@ pub struct Revert<'a> {
     pub selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync),
     /// The state is that of another cluster. Replicas are then placed anew; the configs of brokers and Kafka's own topics are left alone.
     pub is_other_cluster: bool,
+    /// The controller places the replicas of new partitions, also if their old brokers can be used.
+    pub places_anew: bool,
     /// Items with other risks are held.
     pub accepted: Risks,
     /// If it is known, [`apply`](Revert::apply) changes only the cluster with this id. Give it to the observer of the plan, too.
@@ -86,9 +92,17 @@ pub struct Item {
     pub alteration: Alteration,
     /// What it takes away.
     pub risks: Risks,
-    /// This ACL differs, too, and is not selected. Without its change, the item may grant access that neither state grants.
+    /// What else it does. This does not depend on the accepted risks.
+    pub effects: Vec<Effect>,
+    /// This ACL differs, too, and the plan does not change it. Without its change, the item would grant access that neither state
+    /// grants, or deny access that both grant.
     pub needs_acl: Option<Acl>,
-    /// It is not sent: it needs an ACL, has a risk that is not accepted, or may delete records and belongs together with an item that has one.
+    /// For a config that goes from or to its default: the present dynamic defaults, each with its owner.
+    pub defaults: Vec<(ConfigResource, ConfigValue)>,
+    /// The plan that was read does not cover it. See [`Revert::plan_within`].
+    pub is_new: bool,
+    /// It is not sent: it is new, has a risk that is not accepted or an effect that [holds](Effect::holds) it, or may delete records and
+    /// belongs together with such an item.
     pub is_held: bool,
 }
 
@@ -122,11 +136,46 @@ impl<'a> Revert<'a> {
     /// For the cluster that had this state, and with no risk accepted. It checks nothing, so use it for an image of
     /// [`live_state`](super::live_state). For a state from files, use [`from_state`](Revert::from_state).
     pub fn new(earlier: &'a Image, selects: &'a (dyn Fn(Subject<'_>) -> bool + Sync)) -> Revert<'a> {
-        Revert { earlier, selects, is_other_cluster: false, accepted: Risks::default(), cluster_id: None }
+        Revert {
+            earlier,
+            selects,
+            is_other_cluster: false,
+            places_anew: false,
+            accepted: Risks::default(),
+            cluster_id: None,
+        }
     }
 
     /// Compares the earlier state with the present one.
     pub fn plan(&self, live: &Image) -> Plan {
+        let mut plan = self.differences(live);
+        self.judge(&mut plan.items, live);
+        plan
+    }
+
+    /// The same, for a revert that may do only what the plan `shown` has shown. Use it to continue after a failure.
+    ///
+    /// That plan covers an item if it has the same alteration, from the same value, with all its risks and kinds of effects. Each other
+    /// item is [new](Item::is_new), and the rest is judged without it.
+    pub fn plan_within(&self, live: &Image, shown: &Plan) -> Plan {
+        self.plan_covered(live, &Shown::new(shown, shown.items.iter()))
+    }
+
+    pub(super) fn plan_covered(&self, live: &Image, shown: &Shown<'_>) -> Plan {
+        let mut plan = self.differences(live);
+        shown.mark_others(&mut plan);
+
+        // Without one item, another one can have a new effect.
+        loop {
+            self.judge(&mut plan.items, live);
+            if !shown.mark_others(&mut plan) {
+                return plan;
+            }
+        }
+    }
+
+    /// The items have no effects yet.
+    fn differences(&self, live: &Image) -> Plan {
         let mut plan = Plan::default();
         for topic in
             self.earlier.topics().iter_by_name().filter(|topic| (self.selects)(Subject::Topic(topic.name())))
@@ -149,13 +198,13 @@ impl<'a> Revert<'a> {
             plan.add(alteration).needs_acl = needs_acl;
         }
         plan.items.sort_by_key(|item| Stage::of(&item.alteration));
-        self.hold(&mut plan.items, |_| true);
         plan
     }
 
     fn topic(&self, topic: &Topic, live: &Image, plan: &mut Plan) {
         let (name, now) = (topic.name(), live.topics().by_name(topic.name()));
-        let missing = placement::missing(topic, now, (!self.is_other_cluster).then_some(live));
+        let missing =
+            placement::missing(topic, now, (!self.is_other_cluster && !self.places_anew).then_some(live));
         if INTERNAL_TOPICS.contains(&name) {
             return plan.remarks.extend((!missing.is_empty()).then(|| Remark::InternalTopic(name.into())));
         }
@@ -261,17 +310,25 @@ impl<'a> Revert<'a> {
         !(is_unknown || (self.is_other_cluster && THROTTLED_REPLICAS.contains(&name)))
     }
 
-    /// A part of the configs of a resource can delete more than both states: the old policy with the new retention.
-    pub(super) fn hold(&self, items: &mut [Item], is_planned: impl Fn(&Item) -> bool) {
+    /// Finds the effects of the items, and which ones are held.
+    fn judge(&self, items: &mut [Item], _live: &Image) {
+        let is_held =
+            |item: &Item| item.needs_acl.is_some() || item.is_blocked() || !self.accepted.cover(item.risks);
+
+        // A part of the configs of a resource can delete more than both states: the old policy with the new retention.
         for of_owner in items.chunk_by_mut(|one, next| one.alteration.has_same_owner(&next.alteration)) {
-            let is_partial =
-                of_owner.iter().any(|item| !self.accepted.cover(item.risks) || !is_planned(item));
+            let is_partial = of_owner.iter().any(is_held);
             for item in of_owner {
-                item.is_held = item.needs_acl.is_some()
-                    || !self.accepted.cover(item.risks)
-                    || (is_partial && item.risks.deletes_records);
+                item.is_held = is_held(item) || (is_partial && item.risks.deletes_records);
             }
         }
+    }
+}
+
+impl Item {
+    /// True if it is not sent, whichever risks are accepted.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.is_new || self.effects.iter().any(Effect::holds)
     }
 }
 
@@ -320,7 +377,15 @@ impl Plan {
             Alteration::DeleteAcl(_) => risks.removes_acl = true,
             Alteration::CreateTopic { .. } | Alteration::AddPartitions(_) | Alteration::CreateAcl(_) => {}
         }
-        self.items.push(Item { alteration, risks, needs_acl: None, is_held: true });
+        self.items.push(Item {
+            alteration,
+            risks,
+            effects: Vec::new(),
+            needs_acl: None,
+            defaults: Vec::new(),
+            is_new: false,
+            is_held: true,
+        });
         self.items.last_mut().expect("it was just added")
     }
 }

@@ -1,8 +1,8 @@
-//! The command line of `revert`, and the commands that it prints.
+//! The command line of `revert`.
 
 use crate::base::exit::Failure;
-use crate::base::quoting::{absolute, option, program, quote_printable};
 use crate::options::connection::ConnectionArgs;
+use crate::options::plan::PlanArg;
 use crate::options::point::{self, Point};
 use crate::options::secrets::SecretArgs;
 use crate::options::selection::{About, Kind, Selection};
@@ -11,13 +11,14 @@ use crate::options::threads::Threads;
 use crate::options::wildcards::Pattern;
 use crate::views::sentences::values::Name;
 use clap::{Args, value_parser};
+use kraftlog_image::effects::{Origin, topic_config_of};
 use kraftlog_image::{ConfigResource, Image};
 use kraftlog_replica::revert::{Destination, Risks, Subject};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const RISKS: &str = "Changes that need their own option";
 const KINDS: &str = "Only these kinds, separated by commas: topic, config, topic-config, group-config, client-metrics, acl, quota";
-const TIMEOUT_SECONDS: u32 = 120;
+pub(super) const TIMEOUT_SECONDS: u32 = 120;
 
 #[derive(Args)]
 #[command(after_help = point::HELP, mut_arg("kind", |arg| arg.hide_possible_values(true).help(KINDS)))]
@@ -31,10 +32,18 @@ pub(crate) struct RevertArgs {
     #[arg(long)]
     pub(crate) yes: bool,
     #[command(flatten)]
+    pub(crate) plan: PlanArg,
+    /// SOURCE is the kraftlog.settings.sh of a restore, or an edited copy. Give the topics its settings, also if brokers then delete records.
+    #[arg(long, conflicts_with_all = ["at", "other_cluster", "place_anew", "all", "topic", "principal", "group", "kind", "broker_config"])]
+    pub(crate) end_suspension: bool,
+    #[command(flatten)]
     pub(crate) connection: ConnectionArgs,
     /// The cluster may have another id than SOURCE. Replicas are placed anew.
     #[arg(long, conflicts_with = "broker_config")]
     pub(crate) other_cluster: bool,
+    /// Let the controller place the replicas of topics and partitions that return. Default: their old brokers, if these can be used.
+    #[arg(long)]
+    pub(crate) place_anew: bool,
     /// The expected id of the cluster. Default: that of SOURCE; with --other-cluster, a controller is asked.
     #[arg(long, short = 't', value_name = "ID", allow_hyphen_values = true)]
     pub(crate) cluster_id: Option<String>,
@@ -60,13 +69,13 @@ pub(crate) struct RevertArgs {
     #[arg(long, help_heading = RISKS)]
     allow_record_loss: bool,
     #[command(flatten)]
-    selection: Selection,
+    pub(super) selection: Selection,
     /// All topics, configs, ACLs, and quotas, but no configs of brokers.
     #[arg(long, conflicts_with_all = ["topic", "principal", "group", "kind"])]
-    all: bool,
+    pub(super) all: bool,
     /// The config of brokers with this name. A controller does not validate it. Can be repeated.
     #[arg(long, value_name = "NAME")]
-    broker_config: Vec<String>,
+    pub(super) broker_config: Vec<String>,
 }
 
 impl RevertArgs {
@@ -79,7 +88,7 @@ impl RevertArgs {
                 "changes of the kind {} cannot be reverted; choose from topic, config, acl, and quota",
                 kind.name()
             )
-        } else if !self.has_selection() && self.broker_config.is_empty() {
+        } else if !self.has_selection() && self.broker_config.is_empty() && !self.end_suspension {
             "say what to revert: --topic NAME, --principal NAME, --group NAME, --kind KIND, --broker-config NAME, or --all".to_owned()
         } else {
             return Ok(());
@@ -87,8 +96,10 @@ impl RevertArgs {
         Err(Failure::usage(sentence))
     }
 
+    /// With `--end-suspension`, this is the selection of the undo.
     pub(crate) fn selects(&self, subject: Subject<'_>) -> bool {
         match (subject, about(subject)) {
+            (_, about) if self.end_suspension => matches!(about, Some((Kind::TopicConfig, _))),
             (Subject::Config(_, name), Some((Kind::BrokerConfig, _))) => {
                 self.broker_config.iter().any(|named| named == name)
             }
@@ -99,11 +110,15 @@ impl RevertArgs {
     }
 
     /// True for what `history` shows with this selection, and a revert leaves alone: configs of brokers, and ACLs that reach further.
-    pub(crate) fn comes_near(&self, subject: Subject<'_>) -> bool {
-        let about = if let Subject::Acl(acl) = subject {
-            Some((Kind::Acl, About::ReachOf(acl)))
-        } else {
-            about(subject)
+    pub(crate) fn comes_near(&self, subject: Subject<'_>, earlier: &Image, live: &Image) -> bool {
+        let about = match subject {
+            Subject::Acl(acl) => Some((Kind::Acl, About::ReachOf(acl))),
+            Subject::Config(resource, name)
+                if resource.resource_type == ConfigResource::BROKER && !self.selection.topic.is_empty() =>
+            {
+                return !self.selects(subject) && self.is_inherited(resource, name, [earlier, live]);
+            }
+            _ => about(subject),
         };
         self.has_selection()
             && !self.selects(subject)
@@ -133,9 +148,9 @@ impl RevertArgs {
 
     pub(crate) fn accepted(&self) -> Risks {
         let mut risks = Risks::default();
-        risks.removes_config = self.remove_configs;
+        risks.removes_config = self.remove_configs || self.end_suspension;
         risks.removes_acl = self.remove_acls;
-        risks.deletes_records = self.allow_record_loss;
+        risks.deletes_records = self.allow_record_loss || self.end_suspension;
         risks
     }
 
@@ -147,46 +162,22 @@ impl RevertArgs {
         }
     }
 
-    /// The command that applies the plan of this one. It names an offset, because an age would move.
-    pub(crate) fn apply_command(&self, earlier: &Image) -> String {
-        let other_cluster = self.other_cluster.then(|| "--other-cluster".to_owned());
-        let cluster_id = self.cluster_id.as_deref().map(|id| option("cluster-id", id));
-        let more = other_cluster.into_iter().chain(cluster_id).chain(self.read.words());
-        self.command(&self.source, earlier, self.accepted(), more)
-    }
+    /// True if a selected topic takes its value from this config of brokers, in one of the states.
+    fn is_inherited(&self, resource: &ConfigResource, name: &str, states: [&Image; 2]) -> bool {
+        let Some(key) = topic_config_of(name) else { return false };
+        let inherits = |topic: &str, state: &Image| {
+            let setting = state.topic_setting(topic, resource.name.parse().ok(), key);
+            setting.is_none_or(|setting| setting.origin != Origin::Topic)
+        };
+        let is_selected = |topic: &str| {
+            [Kind::Topic, Kind::TopicConfig, Kind::BrokerConfig]
+                .iter()
+                .any(|kind| self.selection.has(*kind, About::Topic(topic)))
+        };
 
-    /// The command that leads back to the state `before` in `kept`.
-    pub(crate) fn undo_command(&self, kept: &Path, before: &Image, risks: Risks) -> String {
-        self.command(kept, before, risks, std::iter::empty())
-    }
-
-    fn command(
-        &self,
-        source: &Path,
-        state: &Image,
-        risks: Risks,
-        more: impl Iterator<Item = String>,
-    ) -> String {
-        let path = |path: &Path| absolute(path).to_string_lossy().into_owned();
-        let mut words = vec![program(), "revert".to_owned(), quote_printable(&path(source))];
-        // A snapshot whose name has no offset has only one state.
-        words.extend(
-            Some(state.provenance().end_offset - 1).filter(|at| *at >= 0).map(|at| format!("--at {at}")),
-        );
-
-        let Selection { topic, principal, group, kind } = &self.selection;
-        for (name, patterns) in [("topic", topic), ("principal", principal), ("group", group)] {
-            words.extend(patterns.iter().map(|pattern| option(name, pattern.as_str())));
-        }
-        words.extend(kind.iter().map(|kind| option("kind", &kind.name())));
-        words.extend(self.all.then(|| "--all".to_owned()));
-        words.extend(self.broker_config.iter().map(|name| option("broker-config", name)));
-
-        words.extend(more.chain(self.connection.words()));
-        words.extend((self.keep_in != Path::new(".")).then(|| option("keep-in", &path(&self.keep_in))));
-        words.extend((self.timeout != TIMEOUT_SECONDS).then(|| format!("--timeout {}", self.timeout)));
-        words.extend(options(risks).chain(["--yes"]).map(str::to_owned));
-        words.join(" ")
+        states.iter().any(|state| {
+            state.topics().iter().any(|topic| is_selected(topic.name()) && inherits(topic.name(), state))
+        })
     }
 
     fn has_selection(&self) -> bool {
@@ -196,7 +187,7 @@ impl RevertArgs {
 }
 
 /// The options that accept these risks.
-fn options(risks: Risks) -> impl Iterator<Item = &'static str> {
+pub(super) fn options(risks: Risks) -> impl Iterator<Item = &'static str> {
     marks(risks).map(|(_, option)| option)
 }
 

@@ -3,10 +3,14 @@
 use crate::base::exit::{Exit, Failure, next_step};
 use crate::base::temporary_dir::{PREFIX, TemporaryDir};
 use jiff::Timestamp;
+use kraftlog::offline::{Point, state_at};
+use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, disk, rt};
 use std::path::{Path, PathBuf};
 
 const KEPT_PREFIX: &str = "kraftlog.before-revert-";
+/// Each copy that is read takes as long as the start of a node.
+const COPIES_READ_MAX: usize = 20;
 
 pub(crate) struct ClusterCopy {
     temporary: TemporaryDir,
@@ -42,4 +46,19 @@ impl ClusterCopy {
             .map(|()| kept)
             .map_err(|error| Failure::of(Exit::IO, "IoError", &error).with(next_step(&error)))
     }
+}
+
+/// The states of this cluster that earlier reverts have kept in `keep_in`, the newest first. A copy that cannot be read is left out.
+pub(super) fn kept_states(keep_in: &Path, cluster_id: Option<&str>) -> impl Iterator<Item = Image> {
+    let entries = keep_in.read_dir().into_iter().flatten().flatten();
+    let is_kept = |entry: &std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with(KEPT_PREFIX);
+    let mut dirs = Vec::from_iter(entries.filter(is_kept).map(|entry| entry.path()));
+    // A name begins with its time.
+    dirs.sort();
+
+    let disk = PortableDisk::new();
+    dirs.into_iter().rev().take(COPIES_READ_MAX).filter_map(move |dir| {
+        let state = rt::block_on(state_at(&*disk, &dir, Point::End, &|_| {})).ok()?;
+        (state.cluster_id.as_deref() == cluster_id).then_some(state.image)
+    })
 }

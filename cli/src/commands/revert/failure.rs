@@ -5,6 +5,7 @@ use crate::base::clock::local_time;
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::quoting::printable;
 use crate::views::sentences::values::Name;
+use kraftlog::restore::settings_script::ScriptError;
 use kraftlog_replica::ObserveError;
 use kraftlog_replica::revert::{RevertError, SourceError};
 
@@ -43,11 +44,27 @@ pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
     Failure::new(Exit::REFUSED, name, format!("{} {text}", printable(&args.source.to_string_lossy())))
 }
 
+pub(super) fn of_script(error: &ScriptError, args: &RevertArgs) -> Failure {
+    let (name, text) = match error {
+        ScriptError::NoClusterId => {
+            ("NoClusterId", "it does not tell its cluster; name the cluster with --cluster-id".to_owned())
+        }
+        ScriptError::OtherCluster { .. } => ("OtherCluster", error.to_string()),
+        ScriptError::OtherRestore { .. } => ("OtherRestore", error.to_string()),
+        _ => ("BadScript", error.to_string()),
+    };
+
+    let sentence = printable(&format!("{} cannot be used: {text}", args.source.display()));
+    Failure::new(Exit::REFUSED, name, sentence).with(["nothing was changed".to_owned()])
+}
+
 pub(super) fn of_cluster(error: &RevertError, args: &RevertArgs) -> Failure {
     let (exit, name) = match error {
         RevertError::Observer(ObserveError::OtherCluster { address, cluster_id }) => {
             let advice = if args.other_cluster {
                 "check the address and --cluster-id"
+            } else if args.end_suspension {
+                "check the address, and use the script of that cluster's restore"
             } else {
                 "check the address. To bring this state into another cluster, add --other-cluster"
             };

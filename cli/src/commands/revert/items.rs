@@ -1,17 +1,29 @@
 //! The items of a revert as lines: in the plan, and with what has become of them.
 
 use super::args::{marks, missing_options};
+use super::effects::EffectView;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::base::secrets::{REDACTED, Secrets};
 use crate::options::selection::{About, Kind};
 use crate::views::sentences::event_json::{Details, Side};
-use crate::views::sentences::values::{self, ConfigChange, Name};
-use kraftlog_image::{Change, ConfigResource, ConfigValue};
-use kraftlog_replica::revert::{Alteration, Item, NewPartitions, Plan, Refusal, Risks, Standing};
+use crate::views::sentences::values::{self, ConfigChange, Name, Resource};
+use kraftlog_image::{Acl, Change, ConfigResource, ConfigValue};
+use kraftlog_replica::revert::{Alteration, Effect, Item, NewPartitions, Plan, Refusal, Risks, Standing};
 use serde::Serialize;
 use std::collections::BTreeSet;
+
+const NOT_PLANNED: &str = "the cluster has changed during the revert, and the plan has not shown this";
+const UNCONFIRMED: &str = "the log has it, but the brokers may refuse a config of this revert, and then ignore all; \
+    check them with kafka-configs.sh --describe --all";
+
+/// An item, and what has become of it.
+pub(super) struct Row<'i> {
+    pub(super) item: &'i Item,
+    pub(super) status: &'static str,
+    reason: Option<String>,
+}
 
 pub(crate) struct Items<'a> {
     secrets: Secrets,
@@ -20,6 +32,8 @@ pub(crate) struct Items<'a> {
     hidden: BTreeSet<&'a str>,
     /// The topics that the plan creates. A large one grows in several steps.
     created: BTreeSet<&'a str>,
+    /// The ACLs that are selected.
+    acls: BTreeSet<&'a Acl>,
 }
 
 #[derive(Serialize)]
@@ -29,7 +43,8 @@ struct ItemView<'a> {
     status: &'a str,
     notes: Vec<String>,
     needs: Vec<&'static str>,
-    reason: Option<String>,
+    reason: Option<&'a str>,
+    effects: Vec<EffectView>,
     #[serde(flatten)]
     details: ItemDetails<'a>,
 }
@@ -63,10 +78,20 @@ impl<'a> ItemDetails<'a> {
     }
 }
 
+impl Row<'_> {
+    pub(super) fn planned(item: &Item) -> Row<'_> {
+        if item.is_new {
+            return Row { item, status: "left", reason: Some(NOT_PLANNED.to_owned()) };
+        }
+        Row { item, status: if item.is_held { "held" } else { "planned" }, reason: None }
+    }
+}
+
 impl<'a> Items<'a> {
     pub(crate) fn new(plan: &'a Plan, secrets: Secrets, accepted: Risks) -> Items<'a> {
         let mut hidden = BTreeSet::new();
         let mut created = BTreeSet::new();
+        let mut acls = BTreeSet::new();
         let mut add = |resource_type, name: &str, value: &'a ConfigValue| {
             let value = value.as_str();
             hidden.extend(
@@ -85,22 +110,16 @@ impl<'a> Items<'a> {
                     created.insert(&*new.topic);
                     configs.iter().for_each(|(name, value)| add(ConfigResource::TOPIC, name, value))
                 }
+                Alteration::CreateAcl(acl) | Alteration::DeleteAcl(acl) => {
+                    acls.insert(acl);
+                }
                 _ => {}
             }
         }
-        Items { secrets, accepted, hidden, created }
+        Items { secrets, accepted, hidden, created, acls }
     }
 
-    pub(crate) fn print_planned(&self, item: &Item, out: &mut Output) -> Result<(), Failure> {
-        self.print(item, if item.is_held { "held" } else { "planned" }, None, out)
-    }
-
-    pub(crate) fn print_result(
-        &self,
-        item: &Item,
-        standing: &Standing,
-        out: &mut Output,
-    ) -> Result<(), Failure> {
+    pub(super) fn result<'i>(&self, item: &'i Item, standing: &Standing) -> Row<'i> {
         let (status, reason) = match standing {
             Standing::Done => ("done", None),
             Standing::Held => ("held", None),
@@ -108,42 +127,76 @@ impl<'a> Items<'a> {
             Standing::Accepted => {
                 ("unknown", Some("the controller has accepted it, but the result was not seen".to_owned()))
             }
+            Standing::Unconfirmed => ("unknown", Some(UNCONFIRMED.to_owned())),
             Standing::Unanswered(fault) => {
                 ("unknown", Some(format!("the controller has not confirmed it: {}", chain(fault))))
             }
             Standing::AwaitsAcls => {
                 ("left", Some("it waits for another change of an ACL, which is not done".to_owned()))
             }
-            Standing::NotPlanned => ("left", Some("the cluster has changed during the revert".to_owned())),
+            Standing::NotPlanned => ("left", Some(NOT_PLANNED.to_owned())),
             _ => ("left", Some("it was not sent".to_owned())),
         };
-        self.print(item, status, reason, out)
+        Row { item, status, reason }
     }
 
-    fn print(
-        &self,
-        item: &Item,
-        status: &str,
-        reason: Option<String>,
-        out: &mut Output,
-    ) -> Result<(), Failure> {
-        let (kind, text, details) = self.describe(&item.alteration);
-        let notes = self.notes(item, status);
+    pub(super) fn print(&self, row: &Row<'_>, out: &mut Output) -> Result<(), Failure> {
+        let Row { item, status, reason } = row;
+        let (kind, text, details) = self.describe(item);
 
-        let marks: String = notes.iter().map(|note| format!("   [{note}]")).collect();
-        out.line(format_args!("  {status:7}  {text}{marks}"))?;
-        if let Some(configs) = self.configs_of_new_topic(&item.alteration) {
-            out.line(format_args!("           with {configs}"))?;
-        }
-        if let Some(reason) = &reason {
-            out.line(format_args!("           {}", printable(reason)))?;
-        }
+        out.line(format_args!("  {status:7}  {text}{}", self.marks(row)))?;
+        self.more_lines(row).iter().try_for_each(|line| out.line(format_args!("           {line}")))?;
 
-        let needs = missing_options(item.risks, self.accepted).collect();
-        out.object(&ItemView { kind: kind.name(), text, status, notes, needs, reason, details })
+        out.object(&ItemView {
+            kind: kind.name(),
+            text,
+            status,
+            notes: self.notes(row),
+            needs: missing_options(item.risks, self.accepted).collect(),
+            reason: reason.as_deref(),
+            effects: self.effects(item).collect(),
+            details,
+        })
     }
 
-    fn notes(&self, item: &Item, status: &str) -> Vec<String> {
+    /// The end of the first line of a row.
+    pub(super) fn marks(&self, row: &Row<'_>) -> String {
+        self.notes(row).iter().map(|note| format!("   [{note}]")).collect()
+    }
+
+    /// The lines after the first one.
+    pub(super) fn more_lines(&self, row: &Row<'_>) -> Vec<String> {
+        let configs =
+            self.configs_of_new_topic(&row.item.alteration).map(|configs| format!("with {configs}"));
+        let effects = self.effects(row.item).map(|effect| effect.text);
+        configs.into_iter().chain(effects).chain(row.reason.as_deref().map(printable)).collect()
+    }
+
+    /// As in `retention.ms unlimited -> default (now 1 hour)`. `None` if the item is not about a config.
+    pub(super) fn config_change(&self, item: &Item) -> Option<String> {
+        let Alteration::Config { resource, name, change, .. } = &item.alteration else { return None };
+        let of = |change| ConfigChange { resource, name, change, secrets: self.secrets, is_exact: true };
+
+        let mut defaults = Vec::new();
+        for (owner, value) in &item.defaults {
+            let place =
+                if owner.name.is_empty() { String::new() } else { format!(" on {}", Resource(owner)) };
+            defaults.push(of(Change { before: None, after: Some(value) }).value_after() + &place);
+        }
+        let about_default =
+            if defaults.is_empty() { String::new() } else { format!(" (now {})", defaults.join("; ")) };
+
+        let mut text = String::new();
+        let change = Change { before: change.before.as_ref(), after: change.after.as_ref() };
+        of(change).write_change(&about_default, &mut text).ok()?;
+        Some(text)
+    }
+
+    fn effects(&self, item: &Item) -> impl Iterator<Item = EffectView> {
+        item.effects.iter().map(|effect| EffectView::new(effect, self.secrets))
+    }
+
+    fn notes(&self, &Row { item, status, .. }: &Row<'_>) -> Vec<String> {
         let note = |(mark, option): (&str, &str)| {
             if missing_options(item.risks, self.accepted).any(|missing| missing == option) {
                 format!("{mark}: needs {option}")
@@ -157,8 +210,14 @@ impl<'a> Items<'a> {
             notes.push("cannot be undone, and keys go to other partitions".to_owned());
         }
         if let Some(acl) = &item.needs_acl {
-            notes.push(format!("may open too much alone: also select {}", values::acl(acl)));
-        } else if status == "held" && self.accepted.cover(item.risks) {
+            let closes = item.effects.iter().any(|effect| matches!(effect, Effect::ClosesAccess(_)));
+            let verb = if closes { "close" } else { "open" };
+            let advice = if self.acls.contains(acl) { "it needs the change of" } else { "also select" };
+            notes.push(format!("may {verb} too much alone: {advice} {}", values::acl(acl)));
+        } else if status == "held"
+            && self.accepted.cover(item.risks)
+            && !item.effects.iter().any(Effect::holds)
+        {
             notes.push("only together with the other configs of its owner".to_owned());
         }
         notes
@@ -178,13 +237,14 @@ impl<'a> Items<'a> {
         (!texts.is_empty()).then(|| texts.join("; "))
     }
 
-    fn describe<'i>(&self, alteration: &'i Alteration) -> (Kind, String, ItemDetails<'i>) {
+    fn describe<'i>(&self, item: &'i Item) -> (Kind, String, ItemDetails<'i>) {
         let secrets = self.secrets;
 
-        match alteration {
+        match &item.alteration {
             Alteration::Config { resource, name, change: Change { before, after }, .. } => {
                 let change = Change { before: before.as_ref(), after: after.as_ref() };
-                let text = ConfigChange { resource, name, change, secrets, is_exact: true }.to_string();
+                let text =
+                    format!("{}: {}", Resource(resource), self.config_change(item).unwrap_or_default());
 
                 let details = Details::config(resource, name, change, secrets);
                 (About::config(resource).0, text, ItemDetails::Event(details))

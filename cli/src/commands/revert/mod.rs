@@ -1,31 +1,35 @@
 //! `revert`: brings topics, configs, ACLs, and quotas of a running cluster back to an earlier state.
 //!
-//! `kraftlog_replica::revert` decides. `copy` keeps the state before the revert, and `args` makes the command that goes back to it.
-//! `summary`, `items`, and `remarks` print.
+//! `kraftlog_replica::revert` decides. `goal` reads SOURCE, `copy` keeps the state before the revert, and `commands` makes the commands that
+//! apply, continue, and undo it. `summary`, `items`, `effects`, `suspension`, and `remarks` print.
 
 mod args;
+mod commands;
 mod copy;
+mod effects;
 mod failure;
+mod goal;
 mod items;
 mod remarks;
 mod summary;
+mod suspension;
 
 pub(crate) use args::RevertArgs;
 
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::output::{Output, say};
 use crate::base::quoting::printable;
-use crate::options::source::Purpose;
-use crate::views::state::load::load;
-use copy::ClusterCopy;
+use crate::options::plan;
+use commands::Command;
+use copy::{ClusterCopy, kept_states};
+use goal::{Goal, Wanted};
 use indicatif::{ProgressBar, ProgressFinish};
-use items::Items;
-use kraftlog::ErrorKind;
+use kraftlog::{ErrorKind, PlanId};
 use kraftlog_image::Image;
-use kraftlog_replica::revert::{Plan, Revert, Standing, Subject, live_state};
+use kraftlog_replica::revert::{Outcome, Plan, Revert, Standing, Subject, live_state};
 use kraftlog_replica::{Notice, ObserverConfig};
 use std::time::Duration;
-use summary::{print_kept, print_outcome, print_plan, print_states, print_undo};
+use summary::{Summary, print_states, print_undo};
 use tokio::runtime::Runtime;
 
 /// The cluster, as it was when the plan was made.
@@ -40,35 +44,42 @@ struct Cluster {
 pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> {
     args.check()?;
     let (connection, _) = args.connection.read()?;
-    let opened = args.read.open(std::slice::from_ref(&args.source), args.at, Purpose::Change)?;
-    let source = load(&opened.sources[0], args.at, args.threads)?;
-
-    let selects = |subject: Subject<'_>| args.selects(subject);
-    let mut revert = Revert::from_state(&source, args.destination(), &selects)
-        .map_err(|error| failure::of_source(&error, args))?;
-    revert.accepted = args.accepted();
+    let goal = Goal::read(args)?;
 
     let mut config = ObserverConfig::new("", connection);
-    config.cluster_id = revert.cluster_id.map(str::to_owned);
+    config.cluster_id = goal.cluster_id(args)?.map(str::to_owned);
     config.log.load_threads = args.threads.limit;
     let cluster = Cluster::read(args, config)?;
 
-    let comes_near = |subject: Subject<'_>| args.comes_near(subject);
-    let mut near = revert;
-    near.selects = &comes_near;
-    let plan = revert.plan(&cluster.image);
-    let items = Items::new(&plan, args.secrets.get(), revert.accepted);
-    let printed = remarks::print(&plan, &near.plan(&cluster.image), args.other_cluster, out)
-        .and_then(|()| print_states(args, &source.image, &cluster.image, out));
+    let wanted = goal.wanted(&cluster.image, args)?;
+    let selects = |subject: Subject<'_>| wanted.selects(subject, args);
+    let revert = wanted.revert(args, &selects);
+    let command = Command::same(args, revert.earlier);
+
+    let mut plan = revert.plan(&cluster.image);
+    let present_id = plan.id();
+    let id = args.plan.id.unwrap_or(present_id);
+    if id != present_id {
+        let next = ["read the new plan:".to_owned(), command.to_plan().to_owned()];
+        let shown = cluster.begun_plan(id, &goal, args).ok_or_else(|| plan::changed(id).with(next))?;
+        plan = revert.plan_within(&cluster.image, &shown);
+    }
+
+    let printed = match &wanted {
+        Wanted::Earlier(_) => remarks::print(&plan, &revert, &cluster.image, args, out),
+        Wanted::Ending(ending) => remarks::print_skipped(&ending.skipped, out),
+    };
+    let printed = printed.and_then(|()| print_states(args, revert.earlier, &cluster.image, out));
+    let summary = Summary::new(args, &plan, id, command);
 
     if !args.yes || plan.items.iter().all(|item| item.is_held) {
         let exit = if args.yes && !plan.items.is_empty() { Exit::FINDINGS } else { Exit::SOUND };
-        return exit.after(printed.and_then(|()| print_plan(args, &revert, &plan, &items, out)));
+        return exit.after(printed.and_then(|()| summary.print_plan(out)));
     }
 
     // A closed pipe is no success here.
     Exit::FINDINGS.after(printed.and_then(|()| out.flush()))?;
-    cluster.apply(args, &revert, &plan, &items, out)
+    cluster.apply(args, &revert, &plan, &summary, out)
 }
 
 impl Cluster {
@@ -110,23 +121,35 @@ impl Cluster {
         Ok(Cluster { runtime, config, patience, copy, image })
     }
 
+    /// The plan with this id, if an earlier run has begun to apply it. That run has kept the state for which the plan was made.
+    fn begun_plan(&self, id: PlanId, goal: &Goal, args: &RevertArgs) -> Option<Plan> {
+        let plan_for = |before: Image| {
+            let wanted = goal.wanted(&before, args).ok()?;
+            let selects = |subject: Subject<'_>| wanted.selects(subject, args);
+            Some(wanted.revert(args, &selects).plan(&before))
+        };
+
+        let states = kept_states(&args.keep_in, self.config.cluster_id.as_deref());
+        states.filter_map(plan_for).find(|plan| plan.id() == id)
+    }
+
     fn apply(
         self,
         args: &RevertArgs,
         revert: &Revert<'_>,
         plan: &Plan,
-        items: &Items<'_>,
+        summary: &Summary<'_>,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
         let Cluster { runtime, config, patience, copy, image: before } = self;
         let dir = copy.keep()?;
         let kept = dir.to_string_lossy();
-        let again = args.apply_command(revert.earlier);
 
-        let mut undo = Revert::new(&before, revert.selects);
+        let selects = |subject: Subject<'_>| args.selects(subject);
+        let mut undo = Revert::new(&before, &selects);
         undo.accepted = plan.risks_of_undo();
-        let command = args.undo_command(&dir, &before, undo.accepted);
-        Exit::FINDINGS.after(print_kept(&kept, &again, &command, out))?;
+        let command = Command::undo(args, &dir, &before, undo.accepted);
+        Exit::FINDINGS.after(summary.print_kept(&kept, &command, out))?;
 
         let count = plan.items.iter().filter(|item| !item.is_held).count();
         let bar = ProgressBar::new(count as u64).with_finish(ProgressFinish::AndClear);
@@ -136,12 +159,23 @@ impl Cluster {
         // The lookup of a host name may still run.
         runtime.shutdown_background();
 
-        let is_done = outcome.items.iter().all(|(_, standing)| matches!(standing, Standing::Done));
-        let exit = if is_done { Exit::SOUND } else { Exit::FINDINGS };
-        let undo = outcome.read_back.as_ref().map(|after| undo.plan(after)).unwrap_or_default();
-        exit.after(
-            print_outcome(&outcome, items, revert.accepted, &again, out)
-                .and_then(|()| print_undo(&undo, &command, &kept, out)),
-        )
+        let undo = outcome.read_back.as_ref().ok().map(|after| undo.plan(after));
+        let printed = summary.print_outcome(&outcome, out);
+        exit_of(&outcome, args).after(printed.and_then(|()| print_undo(undo.as_ref(), &command, &kept, out)))
+    }
+}
+
+fn exit_of(outcome: &Outcome, args: &RevertArgs) -> Exit {
+    let mut standings = outcome.items.iter().map(|(_, standing)| standing);
+    let lacks_acl =
+        |standing: &Standing| matches!(standing, Standing::Refused(refusal) if refusal.lacks_acl());
+
+    if standings.clone().all(|standing| matches!(standing, Standing::Done)) {
+        Exit::SOUND
+    } else if args.end_suspension && standings.all(lacks_acl) {
+        // As for a principal that may not read the log. The script then tries the principal of its other options.
+        Exit::USAGE
+    } else {
+        Exit::FINDINGS
     }
 }

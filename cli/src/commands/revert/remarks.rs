@@ -1,11 +1,13 @@
 //! What a revert does not bring back, and what it leaves as it is.
 
+use super::args::RevertArgs;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
-use crate::views::sentences::values::{self, Count, Name, Resource};
+use crate::views::sentences::values::{self, ConfigChange, Count, Name, Resource};
 use crate::views::state::names::{MECHANISMS, word};
-use kraftlog_image::{Change, ScramUser};
-use kraftlog_replica::revert::{Alteration, Plan, Remark};
+use kraftlog::restore::settings_script::Skipped;
+use kraftlog_image::{Change, Image, ScramUser};
+use kraftlog_replica::revert::{Alteration, Plan, Remark, Revert, Subject};
 use serde::Serialize;
 
 /// JSON has all names.
@@ -67,7 +69,19 @@ const WIDER_ACLS: Section = Section(
     "ACLs that also apply to other names",
     &["To revert one, select it by its own name or prefix. The name * is written as '\\*'."],
 );
-const STAYING: [&Section; 8] = [
+const INHERITED: Section = Section(
+    "inheritedDefaults",
+    "Changed defaults of brokers that a selected topic inherits",
+    &["To revert one for all topics, add --broker-config NAME."],
+);
+const MISSING_TOPICS: Section =
+    Section("missingTopics", "Topics of the script that the cluster does not have", &[]);
+const NOT_SUSPENDED: Section = Section(
+    "changedSettings",
+    "Settings that somebody has changed since the restore",
+    &["They are newer than the script. kafka-configs.sh changes them."],
+);
+const STAYING: [&Section; 11] = [
     &NEWER_TOPICS,
     &NEWER_PARTITIONS,
     &NEWER_USERS,
@@ -75,19 +89,43 @@ const STAYING: [&Section; 8] = [
     &INTERNAL,
     &UNUSABLE,
     &BROKER_CONFIGS,
+    &INHERITED,
     &WIDER_ACLS,
+    &MISSING_TOPICS,
+    &NOT_SUSPENDED,
 ];
 
-/// `near` has the items that are not selected, and that the user may expect.
-pub(crate) fn print(
+pub(super) fn print(
     plan: &Plan,
-    near: &Plan,
-    is_other_cluster: bool,
+    revert: &Revert<'_>,
+    live: &Image,
+    args: &RevertArgs,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let remarks = plan.remarks.iter().filter_map(|remark| of_remark(remark, is_other_cluster));
-    let all: Vec<_> = remarks.chain(near.items.iter().filter_map(|item| of_near(&item.alteration))).collect();
+    // These items are not selected, but the user may expect them.
+    let comes_near = |subject: Subject<'_>| args.comes_near(subject, revert.earlier, live);
+    let mut near = *revert;
+    near.selects = &comes_near;
+    let near = near.plan(live);
 
+    let remarks = plan.remarks.iter().filter_map(|remark| of_remark(remark, args.other_cluster));
+    let near = near.items.iter().filter_map(|item| of_near(&item.alteration, args));
+    print_sections(&Vec::from_iter(remarks.chain(near)), out)
+}
+
+/// What the end of a suspension leaves out.
+pub(super) fn print_skipped(skipped: &[Skipped], out: &mut Output) -> Result<(), Failure> {
+    let all = skipped.iter().filter_map(|skipped| match skipped {
+        Skipped::MissingTopic(topic) => Some((&MISSING_TOPICS, Name(topic).to_string())),
+        Skipped::ChangedSetting(topic, key) => {
+            Some((&NOT_SUSPENDED, format!("{} of topic {}", Name(key), Name(topic))))
+        }
+        _ => None,
+    });
+    print_sections(&Vec::from_iter(all), out)
+}
+
+fn print_sections(all: &[(&Section, String)], out: &mut Output) -> Result<(), Failure> {
     for (kind, heading, sections) in
         [("lost", "What cannot return:", &LOST[..]), ("stays", "What stays as it is:", &STAYING)]
     {
@@ -135,8 +173,16 @@ fn of_remark(remark: &Remark, is_other_cluster: bool) -> Option<(&'static Sectio
     Some((section, Name(topic).to_string()))
 }
 
-fn of_near(alteration: &Alteration) -> Option<(&'static Section, String)> {
+fn of_near(alteration: &Alteration, args: &RevertArgs) -> Option<(&'static Section, String)> {
     match alteration {
+        Alteration::Config { resource, name, change, .. } if !args.selection.topic.is_empty() => {
+            let [now, earlier] = [&change.before, &change.after].map(|value| {
+                let change = Change { before: None, after: value.as_ref() };
+                ConfigChange { resource, name, change, secrets: args.secrets.get(), is_exact: true }
+                    .value_after()
+            });
+            Some((&INHERITED, format!("{} of {} (is {now}, was {earlier})", Name(name), Resource(resource))))
+        }
         Alteration::Config { resource, name, .. } => {
             Some((&BROKER_CONFIGS, format!("{} of {}", Name(name), Resource(resource))))
         }

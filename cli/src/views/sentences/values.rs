@@ -73,22 +73,37 @@ impl Display for Resource<'_> {
 
 impl Display for ConfigChange<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let texts = [self.change.before, self.change.after].map(|value| value.map(ConfigValue::as_str));
-        let [before, after] = texts.map(|text| text.map_or(Value::Default, |text| self.value(text)));
-        let is_exact = self.is_exact || before == after;
-        write!(f, "{}: {} ", Resource(self.resource), Name(self.name))?;
-        before.write(texts[0].filter(|_| is_exact), f)?;
-        f.write_str(" -> ")?;
-        after.write(texts[1].filter(|_| is_exact), f)
+        write!(f, "{}: ", Resource(self.resource))?;
+        self.write_change("", f)
     }
 }
 
 impl ConfigChange<'_> {
+    /// As in `retention.ms unlimited -> default`. `about_default` follows the word `default`.
+    pub(crate) fn write_change(&self, about_default: &str, f: &mut impl fmt::Write) -> fmt::Result {
+        let texts = [self.change.before, self.change.after].map(|value| value.map(ConfigValue::as_str));
+        let [before, after] = texts.map(|text| text.map_or(Value::Default, |text| self.value(text)));
+        let is_exact = self.is_exact || before == after;
+        let [note_before, note_after] = texts.map(|text| if text.is_none() { about_default } else { "" });
+
+        write!(f, "{} ", Name(self.name))?;
+        before.write(texts[0].filter(|_| is_exact), f)?;
+        write!(f, "{note_before} -> ")?;
+        after.write(texts[1].filter(|_| is_exact), f)?;
+        f.write_str(note_after)
+    }
+
     /// As in `retention.ms 43 minutes (2592000)`.
     #[cfg(feature = "observe")]
     pub(crate) fn result(&self) -> String {
+        format!("{} {}", Name(self.name), self.value_after())
+    }
+
+    /// As in `43 minutes (2592000)`.
+    #[cfg(feature = "observe")]
+    pub(crate) fn value_after(&self) -> String {
         let text = self.change.after.map(ConfigValue::as_str);
-        let mut result = format!("{} ", Name(self.name));
+        let mut result = String::new();
         let _ = text.map_or(Value::Default, |text| self.value(text)).write(text, &mut result);
         result
     }
@@ -161,7 +176,7 @@ pub(crate) fn quota_change(entity: &QuotaEntity, name: &str, change: Change<Quot
 /// As in `allow User:alice READ on topic payments`.
 pub(crate) fn acl(acl: &Acl) -> String {
     let [permission, resource] = [word(PERMISSIONS, acl.permission_type), word(RESOURCES, acl.resource_type)]
-        .map(|word| word.to_lowercase().replace('_', " "));
+        .map(|word| lower_case(&word));
     let prefix = if acl.pattern_type == Acl::PREFIXED { " with the prefix" } else { "" };
     let name = Name(&acl.resource_name);
     let host = if acl.host == "*" { String::new() } else { format!(" from {}", Name(&acl.host)) };
@@ -170,6 +185,11 @@ pub(crate) fn acl(acl: &Acl) -> String {
         Name(&acl.principal),
         word(OPERATIONS, acl.operation)
     )
+}
+
+/// A constant of Kafka as words.
+pub(crate) fn lower_case(constant: &str) -> String {
+    constant.to_lowercase().replace('_', " ")
 }
 
 /// As in `2 partitions, 2 replicas, 3 configs`.
