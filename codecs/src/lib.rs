@@ -34,5 +34,6 @@ pub mod quorum;
 pub mod quoted;
 pub mod tagged;
 mod text_lines;
+pub mod transactions;
 pub mod uuid;
 pub mod varint;

@@ -27,7 +27,7 @@ use std::collections::VecDeque;
 use std::fmt;
 
 /// `ConfigResource.Type.BROKER` in Kafka.
-pub(crate) const BROKER_RESOURCE: i8 = ConfigRecord::BROKER;
+const BROKER_RESOURCE: i8 = ConfigRecord::BROKER;
 /// The length of one read from the beginning of the log.
 const READ_BYTES_MAX: usize = 64 << 10;
 /// A bootstrap waits for the disk while more bytes than this are not durable. It is what one sync takes by default.

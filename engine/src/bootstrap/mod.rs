@@ -24,8 +24,6 @@ mod summary;
 mod upgrade;
 mod writes;
 
-#[cfg(feature = "image")]
-pub(crate) use activate::BROKER_RESOURCE;
 pub(crate) use activate::records_of_leader;
 pub(crate) use file::{FILE_BYTES_MAX, zero_checkpoint_has_voters};
 pub(crate) use kafka_split::{arrange_for_kafka, check_kafka_limits};

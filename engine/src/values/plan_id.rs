@@ -31,6 +31,11 @@ impl PlanId {
         content.hash(&mut hasher);
         PlanId(hasher.finish() >> (u64::BITS as usize - 4 * DIGITS))
     }
+
+    /// Its lowest byte is the first.
+    pub(crate) fn to_bytes(self) -> [u8; 8] {
+        self.0.to_le_bytes()
+    }
 }
 
 impl fmt::Display for PlanId {

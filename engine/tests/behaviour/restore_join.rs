@@ -6,9 +6,10 @@ use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::codecs::properties::Properties;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::node::NodeConfig;
-use kraftlog::offline::Survey;
+use kraftlog::offline::{OpenTransaction, Survey, TransactionOutcome};
 use kraftlog::restore::{
     BrokerJoin, JoinState, Rebuild, RestoreError, RestorePlan, RestoreRequest, RestoreSource,
+    TransactionChoice,
 };
 use kraftlog_io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
 use std::collections::BTreeMap;
@@ -76,11 +77,17 @@ fn restored(file_system: FileSystem) -> Machine {
     let (rt, backend) = (machine.rt(), machine.backend());
     machine.block_on(in_lane(&machine, move |disk| async move {
         let mut request = RestoreRequest::find(&*disk, config(), &[], "here".into()).await.unwrap();
-        let survey = Survey::read(&*disk, &broker(), &|_| {}).await;
+        let mut survey = Survey::read(&*disk, &broker(), &|_| {}).await;
         let mut other = survey.clone();
         other.directories.iter_mut().for_each(|dir| dir.replicas.retain(|one| &*one.name == "behind-0"));
         let leader = &mut other.directories[1].replicas[0];
         (other.node_id, leader.log_start, leader.end) = (12, 2, 8);
+        other.directories.iter_mut().zip(3..).for_each(|(dir, id)| dir.directory_id = Uuid([id; 16]));
+
+        // The replica that is brought back gets a marker.
+        let stray = survey.directories[0].replicas.iter_mut().find(|one| one.is_set_aside()).unwrap();
+        stray.transactions.get_or_insert_default().open.push(OpenTransaction::default());
+        request.choices.transactions.push(TransactionChoice::new(0, None, TransactionOutcome::Abort));
         request.surveys = [survey, other].into();
         request.source = RestoreSource::Rebuild(Rebuild::new("4.0"));
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
@@ -146,6 +153,8 @@ fn after_a_power_cut_at_any_step_of_a_join_or_an_undo_both_can_be_completed() {
     let after = files(machine.disk());
     assert!(after.contains_key(Path::new("/broker/a/orders-0/partition.metadata")) && disks.len() > 50);
     assert!(after.keys().any(|path| path.to_str().unwrap().contains("/expired/behind-0/")));
+    assert!(after.contains_key(Path::new("/broker/a/orders-0/00000000000000000005.txnindex")));
+    assert_ne!(after[Path::new(IDENTITY)], before[Path::new(IDENTITY)], "the directory has a new id");
     disks.extend(disks_during(&machine, || undo(&machine).unwrap()));
     assert!(files(machine.disk()) == before);
     for (step, disk) in disks.iter().enumerate() {

@@ -13,7 +13,7 @@ const LAYERS: [(&str, &[&str]); 7] = [
             "error varint crc encoding quoted text_lines names properties",
             "uuid cursor tagged json features compress",
             "control metadata index producer_snapshot epochs offsets_file partition_metadata meta_properties quorum",
-            "batch",
+            "batch transactions",
         ],
     ),
     (

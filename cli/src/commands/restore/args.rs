@@ -1,11 +1,16 @@
 //! The options of `restore`, and the command that repeats them.
 
 use crate::base::quoting::{program, quote, quote_absolute};
+use crate::options::plan::PlanArg;
 use crate::options::point::{self, Point};
 use crate::options::source::ReadArgs;
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use clap::{ArgGroup, Args};
-use kraftlog::restore::{FitChoices, QuorumKind, Rebuild, ReplicaChoice, RestoreInputs, RestoreSource};
+use kraftlog::offline::TransactionOutcome;
+use kraftlog::restore::{
+    FitChoices, QuorumKind, Rebuild, ReplicaChoice, RestoreInputs, RestoreSource, TopicPreference,
+    TransactionChoice,
+};
 use kraftlog_codecs::uuid::Uuid;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +20,7 @@ const AFTERWARDS: &str = "After a restore";
 #[derive(Args, Clone)]
 #[command(after_help = point::HELP)]
 #[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
-#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired"])
+#[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired", "leave_out", "commit_transaction", "abort_transaction", "skip_copies"])
     .multiple(true).conflicts_with_all(["join", "undo", "discard_old", "compare_ends"])))]
 pub(crate) struct RestoreArgs {
     /// The server.properties file of the controller that becomes the first member of the restored quorum. With --join, that of the node
@@ -24,14 +29,15 @@ pub(crate) struct RestoreArgs {
     pub(crate) config: PathBuf,
     /// A copy: the log directory of a broker or controller, a saved __cluster_metadata-0, a backup, or a store. Or the output of `kraftlog
     /// info DIR --output json` from another machine, which is only compared. Or a survey: the output of `kraftlog info -c FILE
-    /// --partitions --output json` on a stopped broker. Can be repeated.
-    #[arg(long, value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
+    /// --partitions --output json` on a stopped broker, or a folder of surveys. With --join on a broker, its file kraftlog.fit-ID or a
+    /// folder with it. Takes several names, and can be repeated.
+    #[arg(long, num_args = 1.., value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
     pub(crate) from: Vec<PathBuf>,
     /// Use this copy, although a newer one is known, or although it is not complete. The plan lists what is missing in it.
     #[arg(long, value_name = "DIR", value_parser = ValueParser::path_buf())]
     pub(crate) older_copy: Option<PathBuf>,
     /// The cluster id, if no copy has a meta.properties.
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     pub(crate) cluster_id: Option<String>,
     /// The kind of the restored quorum. Without this option it is dynamic, unless the log shows a Kafka before 3.9.
     #[arg(long, value_name = "KIND", value_parser = quorum_kind())]
@@ -39,6 +45,8 @@ pub(crate) struct RestoreArgs {
     /// Restore. Without this option, the plan is printed and nothing is changed. Only --discard-old acts without it.
     #[arg(long)]
     pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(super) plan: PlanArg,
     /// Restore the state at this point of the copy. Newer topics are taken from the disks.
     #[arg(long, value_name = "OFFSET|TIME", help_heading = WITH_SURVEYS)]
     pub(crate) at: Option<Point>,
@@ -63,9 +71,18 @@ pub(crate) struct RestoreArgs {
     /// Bring back this deleted topic, with the records that the disks still have. Can be repeated.
     #[arg(long, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
     undelete: Vec<String>,
-    /// Of several topics with one name, keep the one with this id. Can be repeated.
-    #[arg(long, value_name = "ID", value_parser = id, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
-    choose_topic: Vec<Uuid>,
+    /// Of several topics with one name, keep the one with this id. Can be repeated. `set-aside` or `in-use` decides for all other names.
+    #[arg(long, value_name = "ID|set-aside|in-use", value_parser = topic, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
+    choose_topic: Vec<TopicChoice>,
+    /// Do not bring back this topic, which only the disks have. Its files are kept. Can be repeated.
+    #[arg(long, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
+    leave_out: Vec<String>,
+    /// Commit the open transaction of this producer, if no coordinator has its outcome. Can be repeated.
+    #[arg(long, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Commit), help_heading = WITH_SURVEYS)]
+    commit_transaction: Vec<TransactionChoice>,
+    /// The same for an abort. Can be repeated.
+    #[arg(long, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Abort), help_heading = WITH_SURVEYS)]
+    abort_transaction: Vec<TransactionChoice>,
     /// Where the replicas of a partition contradict each other, this one leads. A broker alone decides for all such partitions that it
     /// has. Can be repeated.
     #[arg(long, value_name = "BROKER[:DIRECTORY]", value_parser = replica, help_heading = WITH_SURVEYS)]
@@ -76,6 +93,9 @@ pub(crate) struct RestoreArgs {
     /// Let no join copy the records that a follower has before the log start of its leader. Kafka removes them.
     #[arg(long, help_heading = WITH_SURVEYS)]
     drop_expired: bool,
+    /// Before metadata.version 3.7: let no join copy the replicas that it brings back. A broker that starts without its join can then empty them.
+    #[arg(long, help_heading = WITH_SURVEYS)]
+    pub(super) skip_copies: bool,
     /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
     #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
     join: bool,
@@ -94,6 +114,13 @@ pub(crate) struct RestoreArgs {
     discard_old: bool,
     #[command(flatten)]
     pub(super) read: ReadArgs,
+}
+
+/// A value of `--choose-topic`.
+#[derive(Clone, Copy)]
+enum TopicChoice {
+    Id(Uuid),
+    All(TopicPreference),
 }
 
 /// What the flags ask for.
@@ -133,7 +160,15 @@ impl RestoreArgs {
         choices.lost_brokers.extend(&self.lost_broker);
         choices.lost_directories.extend(&self.lost_directory);
         choices.undelete.extend(self.undelete.iter().cloned());
-        choices.topics.extend(&self.choose_topic);
+        for choice in &self.choose_topic {
+            match *choice {
+                TopicChoice::Id(id) => drop(choices.topics.insert(id)),
+                TopicChoice::All(preference) => choices.preferred_topics = Some(preference),
+            }
+        }
+        choices.left_out.extend(self.leave_out.iter().cloned());
+        choices.transactions = [&self.commit_transaction[..], &self.abort_transaction].concat();
+        choices.skips_copies = self.skip_copies;
         choices.replicas.clone_from(&self.choose_replica);
         choices.accepts_uncompared = self.accept_uncompared;
         choices.drops_expired = self.drop_expired;
@@ -155,7 +190,7 @@ impl RestoreArgs {
         self.older_copy.is_some() || self.at.is_some() || self.rebuild
     }
 
-    /// This command without `--yes`, and with `more`. All paths are complete, so that it works in every directory. A variable stands for
+    /// This command without `--plan` and `--yes`, and with `more`. All paths are complete, so that it works in every directory. A variable stands for
     /// each user with a password.
     pub(crate) fn command(&self, is_json: bool, more: &[&str]) -> String {
         let mut words = vec![program(), "restore".to_owned(), "-c".to_owned(), quote_absolute(&self.config)];
@@ -180,7 +215,20 @@ impl RestoreArgs {
         add("--lost-broker", self.lost_broker.iter().map(i32::to_string).collect());
         add("--lost-directory", self.lost_directory.iter().map(Uuid::to_string).collect());
         add("--undelete", quoted(&self.undelete));
-        add("--choose-topic", self.choose_topic.iter().map(Uuid::to_string).collect());
+        add("--choose-topic", self.choose_topic.iter().map(TopicChoice::text).collect());
+        add("--leave-out", quoted(&self.leave_out));
+        for (option, choices) in [
+            ("--commit-transaction", &self.commit_transaction),
+            ("--abort-transaction", &self.abort_transaction),
+        ] {
+            add(
+                option,
+                choices
+                    .iter()
+                    .map(|one| quote(&transaction_text(one.producer_id, one.partition.as_deref())))
+                    .collect(),
+            );
+        }
         add(
             "--choose-replica",
             self.choose_replica
@@ -193,6 +241,7 @@ impl RestoreArgs {
         let flags = [
             (self.accept_uncompared, "--accept-uncompared"),
             (self.drop_expired, "--drop-expired"),
+            (self.skip_copies, "--skip-copies"),
             (self.join, "--join"),
             (self.accept_loss, "--accept-loss"),
             (self.undo, "--undo"),
@@ -217,6 +266,35 @@ fn replica(text: &str) -> Result<ReplicaChoice, &'static str> {
         broker.parse().map_err(|_| "write a broker id, or one with a directory, such as 11:orders-3")?,
         name,
     ))
+}
+
+/// The value of `--commit-transaction` and `--abort-transaction`.
+pub(super) fn transaction_text(producer_id: i64, partition: Option<&str>) -> String {
+    partition.map_or(producer_id.to_string(), |partition| format!("{producer_id}:{partition}"))
+}
+
+fn transaction(text: &str, outcome: TransactionOutcome) -> Result<TransactionChoice, &'static str> {
+    let (producer, partition) =
+        text.split_once(':').map_or((text, None), |(id, name)| (id, Some(name.to_owned())));
+    let producer_id =
+        producer.parse().map_err(|_| "write a producer id, or one with a partition, such as 7:orders-3")?;
+
+    Ok(TransactionChoice::new(producer_id, partition, outcome))
+}
+
+impl TopicChoice {
+    fn text(&self) -> String {
+        match self {
+            TopicChoice::Id(id) => id.to_string(),
+            TopicChoice::All(TopicPreference::InUse) => "in-use".to_owned(),
+            TopicChoice::All(_) => "set-aside".to_owned(),
+        }
+    }
+}
+
+fn topic(text: &str) -> Result<TopicChoice, &'static str> {
+    let all = [TopicPreference::SetAside, TopicPreference::InUse].map(TopicChoice::All);
+    all.into_iter().find(|one| one.text() == text).map_or_else(|| id(text).map(TopicChoice::Id), Ok)
 }
 
 fn id(text: &str) -> Result<Uuid, &'static str> {

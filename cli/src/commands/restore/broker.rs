@@ -2,10 +2,12 @@
 
 use super::failure::failure;
 use super::node::Node;
+use super::steps::TASKS_FILE;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::base::progress::with_bar;
 use crate::base::quoting::{program, quote_absolute};
+use crate::options::plan;
 use crate::views::lists::counted;
 use kraftlog::restore::{
     BrokerJoin, BrokerTask, JoinState, ReplicaAction, RestoreError, is_join_interrupted,
@@ -37,6 +39,7 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let restored = restored_log(node)?;
     let made = with_bar(|bar| rt::block_on(BrokerJoin::make(&*node.disk, &node.config, restored, bar)));
     let join = made.map_err(|error| failure(&error))?;
+    refuse_other_plan(node, &join)?;
     if node.args.yes {
         execute(node, &join)?;
     }
@@ -55,7 +58,7 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
         out.line(format_args!("  - {line}"))?;
     }
 
-    let command = node.command(out);
+    let command = node.command_of(join.plan(), out);
     let undo = undo_command(node);
     if is_done {
         out.line(
@@ -121,16 +124,35 @@ pub(super) fn undo_command(node: &Node) -> String {
 }
 
 fn restored_log(node: &Node) -> Result<&Path, Failure> {
-    let is_file =
-        |path| matches!(rt::block_on(node.disk.stat(path)), Ok(Some(entry)) if entry.kind == EntryKind::File);
+    let is_other_file = |path: &Path| {
+        let is_file =
+            matches!(rt::block_on(node.disk.stat(path)), Ok(Some(entry)) if entry.kind == EntryKind::File);
+        is_file && !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(TASKS_FILE))
+    };
 
     match &node.args.from[..] {
-        [from] if !is_file(from) => Ok(from),
+        [from] if !is_other_file(from) => Ok(from),
         _ => {
-            let sentence =
-                "a broker joins with exactly one copy: the log of the restored controller".to_owned();
+            let sentence = format!(
+                "a broker joins with exactly one copy: the log of the restored controller, or only the file {TASKS_FILE}{} of it",
+                node.config.node_id()
+            );
             Err(Failure { sentence, ..failure(&RestoreError::NotOneCopy) })
         }
+    }
+}
+
+fn refuse_other_plan(node: &Node, join: &BrokerJoin) -> Result<(), Failure> {
+    match node.args.plan.id {
+        Some(read) if Some(read) != join.plan() => {
+            let advice = format!(
+                "these files are from another restore, of epoch {}; copy {TASKS_FILE}{} from the restored controller again, and start no broker before it has joined",
+                join.epoch(),
+                node.config.node_id()
+            );
+            Err(plan::changed(read).with([advice]))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -154,6 +176,16 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
         }
     }
 
+    let named = |task: &BrokerTask| match &task.action {
+        ReplicaAction::Use { new_name: Some(name), .. } => name.clone(),
+        _ => task.name.clone(),
+    };
+    let marked: Vec<_> = join.tasks().iter().filter(|task| !task.markers.is_empty()).map(named).collect();
+    let copied: Vec<_> = join.tasks().iter().filter(|task| task.is_copied).map(named).collect();
+    let renewed = join.renewed_dirs().into_iter().map(|dir| {
+        Some(format!("A new directory.id, with which the broker can register: {}", dir.display()))
+    });
+
     let about = |what: &str, names: &[&String]| {
         (!names.is_empty()).then(|| format!("{what}: {}", counted(names, "replica")))
     };
@@ -165,6 +197,8 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
         about("In use again", &renamed),
         about("Moved to a folder that Kafka ignores", &moved),
         about("Kafka will truncate these, so their ends are copied", &cut),
+        about("Open transactions get their markers in", &marked.iter().collect::<Vec<_>>()),
+        about("Copied, in case a broker starts without its join", &copied.iter().collect::<Vec<_>>()),
     ];
-    lines.into_iter().chain(kept).chain([log]).flatten().collect()
+    lines.into_iter().chain(renewed).chain(kept).chain([log]).flatten().collect()
 }

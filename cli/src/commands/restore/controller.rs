@@ -22,6 +22,8 @@ pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
         Planned::NotNeeded(sentence) => return print_steps_left(node, &copies, &sentence, out),
     };
 
+    node.check_plan(&plan, out)?;
+
     let about = situation(node, &plan, &copies, out);
     let report = Report::new(&plan, &copies, &about, &node.args, now_ms);
     if node.args.yes { execute(node, &report, out) } else { print_plan(&report, out) }
@@ -47,7 +49,7 @@ fn situation<'a>(node: &'a Node, plan: &'a RestorePlan, copies: &'a Copies, out:
         secrets: args.add_scram.len(),
         has_old_files: plan.is_in_place(),
         belongs_to_root: Owner::new_files_belong_to_root(plan.metadata_dir()),
-        command: node.command(out),
+        command: node.command_of(Some(plan.id()), out),
     }
 }
 

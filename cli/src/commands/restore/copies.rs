@@ -16,6 +16,8 @@ pub(crate) struct Copies {
     pub(crate) good: Vec<KnownCopy>,
     /// Copies that cannot be used.
     pub(crate) bad: Vec<BadCopy>,
+    /// Logs on other machines that their reports could not read.
+    pub(crate) unread: Vec<BadCopy>,
 }
 
 /// A copy that can be compared.
@@ -43,6 +45,11 @@ pub(crate) struct BadCopy {
 impl Copies {
     /// Those of a request, and the reports of other machines.
     pub(crate) fn new(request: &RestoreRequest, files: Vec<ReportFile>) -> Copies {
+        let unread = files.iter().filter_map(|file| {
+            Some(BadCopy { name: file.path.display().to_string(), problem: file.log_problem.clone()? })
+        });
+        let unread = unread.collect();
+
         let elsewhere = files.into_iter().filter_map(|file| {
             Some(KnownCopy {
                 name: file.path.display().to_string(),
@@ -51,7 +58,7 @@ impl Copies {
                 report: file.log?,
             })
         });
-        let mut copies = Copies { good: elsewhere.collect(), bad: Vec::new() };
+        let mut copies = Copies { good: elsewhere.collect(), bad: Vec::new(), unread };
 
         for found in &request.copies {
             let name = found.path.display().to_string();

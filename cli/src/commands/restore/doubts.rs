@@ -1,6 +1,6 @@
 //! Why the fit refuses, with both sides of each doubt and the option that chooses one.
 
-use super::args::replica_text;
+use super::args::{replica_text, transaction_text};
 use crate::base::quoting::quote;
 use crate::views::lists::nodes;
 use crate::views::lists::{count, list};
@@ -23,10 +23,18 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
         lines.extend(sides(doubt).into_iter().map(|line| format!("  {line}")));
     }
     lines.extend(
-        (doubts.len() > DOUBTS_MAX).then(|| {
-            format!("and {} more; they are shown when these are decided", doubts.len() - DOUBTS_MAX)
-        }),
+        (doubts.len() > DOUBTS_MAX)
+            .then(|| format!("and {} more; --output json has all", doubts.len() - DOUBTS_MAX)),
     );
+    if doubts.iter().filter(|doubt| matches!(doubt, Doubt::TwoTopics { .. })).count() > 1 {
+        lines.push(
+            "to keep all topics that the brokers have set aside, add: --choose-topic set-aside".to_owned(),
+        );
+        lines.push("to keep all that they use now, add: --choose-topic in-use".to_owned());
+    }
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::OpenTransaction { .. })) {
+        lines.push("add one option for each transaction. The log of its producer, or the other partitions of that transaction, show how it has ended. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
+    }
 
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
         lines.push(format!(
@@ -58,6 +66,13 @@ fn sides(doubt: &Doubt) -> Vec<String> {
             ),
         ],
         Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
+        Doubt::OpenTransaction { partition, transaction, .. } => {
+            let value = quote(&transaction_text(transaction.producer_id, Some(partition)));
+            vec![
+                format!("--commit-transaction {value}   # consumers get its records{}", newest(transaction.last_batch_ms)),
+                format!("--abort-transaction {value}   # consumers with read_committed skip them"),
+            ]
+        }
         Doubt::NotCompared { brokers } => vec![
             format!(
                 "copy one survey of each broker into a folder `surveys` on {}, and run there: {COMPARE}",

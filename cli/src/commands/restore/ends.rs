@@ -58,6 +58,7 @@ fn print(compared: &ComparedEnds, out: &mut Output) -> Result<(), Failure> {
         ))?;
         out.line("An end moves only when enough replicas are in sync. Check that all brokers run, wait, and compare again.")?;
         out.line("If it stays, a broker may have started without --join. Stop all nodes, survey all brokers, and restore again.")?;
+        out.line("If the joins have made copies, first bring them back in each log directory: cp -a kraftlog-kept-*/revived/* .")?;
     }
 
     out.object(compared)?;

@@ -1,5 +1,6 @@
 //! The first screen of a plan: what comes back, and what does not.
 
+use super::effects;
 use crate::views::lists::nodes;
 use crate::views::lists::{count, counted};
 use kraftlog::restore::{FitReport, FittedTopic, KeptReplica, RestorePlan};
@@ -30,7 +31,7 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     let adopted: Vec<_> = report
         .topics
         .iter()
-        .filter(|topic| topic.is_adopted && !topic.is_internal)
+        .filter(|topic| topic.is_adopted && !topic.is_internal && !topic.has_last_configs)
         .map(|topic| &topic.name)
         .collect();
 
@@ -61,8 +62,10 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
         about(&report.shortened_partitions, "partition", |which| format!("{committed} of {which}.")),
         about(&report.chosen_partitions, "partition", |which| format!("What only the replicas have that you did not choose, of {which}. This can be ACKNOWLEDGED records.")),
         has_lost.then(|| format!("What only {lost} had. At risk: {}, and newer ones.", counted(&report.partitions_at_risk, "partition"))),
-        about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them.")),
+        about(&report.empty_partitions, "partition", |which| format!("The records of {which}: no survey has them. If you expect some, check that all disks are mounted.")),
         about(&report.deleted_topics, "topic", |which| format!("{which}: deleted{or_moved}. To get one back, add --undelete NAME.")),
+        about(&report.left_out_topics, "topic", |which| format!("{which}: left out. The files are kept.")),
+        effects::lost_offsets(report),
         about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept. To get one back, add --undelete NAME, without --choose-topic.")),
         about(&kept, "replica", |which| format!("Records and bytes that the leader may lack, in {which}. A copy is kept.")),
         about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
@@ -99,6 +102,8 @@ fn of_disks(report: &FitReport) -> Vec<String> {
     let records = of_users.iter().map(|topic| topic.records).fold(0, i64::saturating_add);
 
     let adopted: Vec<_> = of_users.iter().filter(|topic| topic.is_adopted).map(|topic| &topic.name).collect();
+    let with_configs: Vec<_> =
+        of_users.iter().filter(|topic| topic.has_last_configs).map(|topic| &topic.name).collect();
     let found = [
         about(&adopted, "new topic", str::to_owned),
         about(&report.new_partitions, "new partition", str::to_owned),
@@ -115,10 +120,22 @@ fn of_disks(report: &FitReport) -> Vec<String> {
             count(records, "record")
         )),
         (!found.is_empty()).then(|| format!("Among them, from the disks: {}.", found.join(", "))),
-        (!internal.is_empty())
-            .then(|| format!("Group offsets and transactions, in {}.", names(&internal).join(", "))),
+        about(&with_configs, "topic", |which| format!("For {which}, the last configs that the log has.")),
+        about(&report.topics_only_set_aside, "topic", |which| {
+            format!(
+                "Only set-aside directories have {which}, so this can be long gone. To do without one, add --leave-out NAME."
+            )
+        }),
+        (!internal.is_empty()).then(|| {
+            let except = if effects::undeleted(&report.topics).is_empty() {
+                ""
+            } else {
+                " Not those of deleted topics."
+            };
+            format!("Group offsets and transactions, in {}.{except}", names(&internal).join(", "))
+        }),
     ];
-    lines.into_iter().flatten().collect()
+    lines.into_iter().flatten().chain(effects::ended_transactions(report)).collect()
 }
 
 fn settings(image: &Image) -> String {

@@ -4,9 +4,10 @@
 //!
 //! - `args`: the options, and the [`Action`] that they ask for; `usage`: the options that it lacks; `node`: what each action works with;
 //! - the actions: `controller`; `static_join` and `broker` for `--join`; `ends`; `discard`. `interrupted` comes before the first three;
-//! - `planning`: from the options to a plan or a refusal; `failure`: exit status and advice for each error; `doubts`: the refusals of the fit;
-//! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `loss`, `outlook` (the kind of quorum,
-//!   and what an old copy costs), `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
+//! - `planning`: from the options to a plan or a refusal; `failure`: exit status and advice for each error; `doubts`,
+//!   `doubts_json`: the refusals of the fit;
+//! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `effects` (what clients
+//!   will see), `taken_back` (the later changes), `loss`, `outlook` (the kind of quorum, and what an old copy costs), `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
 //! - `progress`: what happens while the engine writes; `owner`: gives new files to the user who runs Kafka.
 
 mod args;
@@ -15,6 +16,8 @@ mod controller;
 mod copies;
 mod discard;
 mod doubts;
+mod doubts_json;
+mod effects;
 mod ends;
 mod failure;
 mod first_screen;
@@ -30,6 +33,7 @@ mod report;
 mod static_join;
 mod steps;
 mod steps_left;
+mod taken_back;
 mod usage;
 mod wrap;
 

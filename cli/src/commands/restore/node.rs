@@ -7,7 +7,9 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine_for;
 use crate::base::output::Output;
 use crate::options::config::{read_config, require_resolved_dir};
+use crate::options::plan;
 use crate::options::source::{Opened, Purpose};
+use kraftlog::PlanId;
 use kraftlog::node::NodeConfig;
 use kraftlog::restore::{RestoreError, RestoreEvent, RestorePlan};
 use kraftlog_io::{BackendReport, Disk, Rt, rt};
@@ -59,6 +61,19 @@ impl Node {
     /// This command with `--yes`.
     pub(super) fn command(&self, out: &Output) -> String {
         self.args.command(out.is_json(), &["--yes"])
+    }
+
+    /// The same, and it does only what this plan has shown.
+    pub(super) fn command_of(&self, plan: Option<PlanId>, out: &Output) -> String {
+        match plan {
+            Some(id) => self.args.command(out.is_json(), &[&plan::words(id), "--yes"]),
+            None => self.command(out),
+        }
+    }
+
+    /// Refuses a plan that is not the one of `--plan`.
+    pub(super) fn check_plan(&self, plan: &RestorePlan, out: &Output) -> Result<(), Failure> {
+        self.args.plan.check(plan.id(), || self.args.command(out.is_json(), &[]))
     }
 
     pub(super) fn execute(&self, plan: &RestorePlan) -> Result<(), Failure> {

@@ -2,6 +2,7 @@
 
 use super::args::{Action, RestoreArgs};
 use super::copies::{BadCopy, Copies, KnownCopy};
+use super::doubts_json::DoubtView;
 use super::failure::failure;
 use super::node::Node;
 use super::report::print_copies;
@@ -10,7 +11,7 @@ use crate::base::exit::Failure;
 use crate::base::machine::host_name;
 use crate::base::output::Output;
 use crate::base::progress::with_bar;
-use crate::base::quoting::quote_absolute;
+use crate::base::quoting::{absolute, quote_absolute};
 use crate::views::report_file::warn_if_running;
 use kraftlog::restore::{RestoreError, RestorePlan, RestoreRequest};
 use kraftlog_io::rt;
@@ -29,6 +30,8 @@ struct RefusedView<'a> {
     restored: bool,
     copies: &'a [KnownCopy],
     unusable_copies: &'a [BadCopy],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    doubts: Vec<DoubtView<'a>>,
 }
 
 /// Reads all copies, reports, and surveys.
@@ -44,6 +47,8 @@ pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Copies), Failure> 
     request.accept_loss = args.accept_loss;
     request.cluster_id = args.cluster_id.clone();
     request.choices = args.choices();
+    request.config_file = Some(absolute(&args.config));
+    request.program = std::env::current_exe().ok();
 
     let copies = Copies::new(&request, files);
     Ok((request, copies))
@@ -73,18 +78,20 @@ pub(super) fn plan(
             )))
         }
         Err(error) => {
-            print_refused_copies(copies, out)?;
+            print_refused_copies(copies, &error, out)?;
             Err(refusal(&error, node.metadata_dir(), &node.args, out.is_json()))
         }
     }
 }
 
-fn print_refused_copies(copies: &Copies, out: &mut Output) -> Result<(), Failure> {
+fn print_refused_copies(copies: &Copies, error: &RestoreError, out: &mut Output) -> Result<(), Failure> {
     if !copies.good.is_empty() || !copies.bad.is_empty() {
         print_copies(copies, None, now_ms(), out)?;
     }
 
-    out.object(&RefusedView { restored: false, copies: &copies.good, unusable_copies: &copies.bad })?;
+    let doubts = if let RestoreError::Fit(refusal) = error { &refusal.doubts[..] } else { &[] };
+    let doubts = doubts.iter().map(DoubtView::of).collect();
+    out.object(&RefusedView { restored: false, copies: &copies.good, unusable_copies: &copies.bad, doubts })?;
     out.flush()
 }
 
@@ -97,6 +104,11 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
     }
 
     let mut failure = failure(error);
+    if let RestoreError::TwoClusters { first, .. } = error
+        && *first == own.display().to_string()
+    {
+        failure.details.extend(set_own_dir_aside(own));
+    }
     if args.action() == Action::Restore && args.older_copy.is_none() {
         for (what, dir) in offers(error, own, args) {
             failure.details.push(format!("{what} {}:", dir.display()));
@@ -104,6 +116,20 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
         }
     }
     failure
+}
+
+/// For a controller that a new installation has formatted with another cluster id.
+fn set_own_dir_aside(own: &Path) -> [String; 2] {
+    let dir = quote_absolute(own);
+    [
+        format!(
+            "{} is the directory of this node. If it was formatted again, and you need nothing of that new cluster, move its content away, and run this command again. Set SAVE_IN to a directory outside of log.dirs; do the same for each other log directory of this node:",
+            own.display()
+        ),
+        format!(
+            r#"TO=$(mktemp -d "${{SAVE_IN:?}}/other-cluster-XXXXXX") && find {dir}/ -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$TO" {{}} +"#
+        ),
+    ]
 }
 
 /// The copies that `--older-copy` can name after this error, each after the words that introduce it.

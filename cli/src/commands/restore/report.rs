@@ -2,6 +2,7 @@
 
 use super::args::RestoreArgs;
 use super::copies::{BadCopy, Copies, KnownCopy};
+use super::effects;
 use super::first_screen;
 use super::loss::{MissingView, missing_lines};
 use super::new_dir;
@@ -9,14 +10,15 @@ use super::outlook::{self, COSTS_OF_AGE};
 use super::steps::Situation;
 use super::steps::Step;
 use super::steps::steps;
+use super::taken_back::TakenBack;
 use super::wrap::{print_section, print_with_paths, print_wrapped};
 use crate::base::clock::time_and_age;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
-use crate::base::quoting::{program, quote_absolute};
 use crate::views::findings::{fact, first_ones};
-use crate::views::lists::list;
 use crate::views::lists::nodes;
+use crate::views::lists::{counted, list};
+use kraftlog::PlanId;
 use kraftlog::offline::Kind;
 use kraftlog::restore::{Fit, FitReport, RestorePlan};
 use serde::Serialize;
@@ -61,6 +63,8 @@ pub(super) struct PlanView<'a> {
     next_producer_id: i64,
     comes_back: Vec<String>,
     fit: Option<&'a FitReport>,
+    taken_back: Option<TakenBack>,
+    plan: PlanId,
     survey_step: Option<Step>,
     steps: Vec<&'a Step>,
     later_steps: Vec<&'a Step>,
@@ -95,7 +99,10 @@ impl<'a> Report<'a> {
         let warnings = self.warnings();
         if !is_final && !warnings.is_empty() {
             print_section("Before you continue:", &warnings, &self.paths(), out)?;
-        } else if let Some(warning) = &self.new_dir {
+            return Ok(());
+        }
+
+        for warning in self.effects().iter().chain(&self.new_dir) {
             print_wrapped("Warning: ", warning, out)?;
             out.line("")?;
         }
@@ -137,11 +144,25 @@ impl<'a> Report<'a> {
 
         print_section("Comes back:", &first_screen::comes_back(self.plan), &[], out)?;
         print_section("Does not come back:", &self.lost(), &self.paths(), out)?;
-        print_wrapped(
-            "Suspended: ",
-            "retention, compaction, and unclean elections, until you end that in a later step.",
-            out,
-        )?;
+
+        let taken_back = TakenBack::of(self.plan).map(|taken| taken.lines()).unwrap_or_default();
+        if !taken_back.is_empty() {
+            print_section(
+                "Taken back (keep this list, and make the changes that you need again before clients connect):",
+                &taken_back,
+                &[],
+                out,
+            )?;
+        }
+
+        let mut suspended =
+            "retention, compaction, and unclean elections, until you end that in a later step.".to_owned();
+        if !fit.topics_with_later_retention.is_empty() {
+            let topics = counted(&fit.topics_with_later_retention, "topic");
+            suspended +=
+                &format!(" That step gives {topics} no shorter retention than at the end of the log.");
+        }
+        print_wrapped("Suspended: ", &suspended, out)?;
         out.line("")
     }
 
@@ -212,16 +233,31 @@ impl<'a> Report<'a> {
 
     /// What the cluster forgets.
     fn lost(&self) -> Vec<String> {
-        let Some(fit) = self.plan.fit() else { return self.lost_with_copy() };
-        let chosen = self.plan.chosen();
+        let unread = self.copies.unread.iter().map(|BadCopy { name, problem }| {
+            format!("What only the log in {name} has. It could not be read, so it was not compared, and may have newer configs, users, and ACLs: {problem}")
+        });
+
+        let known = self.plan.fit().map_or_else(|| self.lost_with_copy(), |fit| self.lost_with_fit(fit));
+        known.into_iter().chain(unread).collect()
+    }
+
+    fn lost_with_fit(&self, fit: &Fit) -> Vec<String> {
         let mut lost = first_screen::left_behind(fit.report());
 
         if self.args.rebuild {
-            lost.push("All configs, ACLs, SCRAM users, quotas, and delegation tokens. With an authorizer, only super.users can work.".to_owned());
+            let access = if fit.report().open_topics.is_some() {
+                ""
+            } else {
+                " With an authorizer, only super.users can work."
+            };
+            lost.push(format!("All configs, ACLs, SCRAM users, quotas, and delegation tokens.{access}"));
         } else if self.args.at.is_some() {
-            let diff =
-                format!("{} diff {} --from {}", program(), quote_absolute(&chosen.path), chosen.end - 1);
-            lost.push(format!("Later changes of configs, users, ACLs, and quotas. To list them: {diff}"));
+            let unknown = if self.plan.later_image().is_some() {
+                ""
+            } else {
+                " The log after this point cannot be read, so they are not listed."
+            };
+            lost.push(format!("Later changes of configs, users, ACLs, and quotas.{unknown}"));
         } else {
             lost.extend(first_ones(self.plan.doubts().iter().map(fact)));
             let settings = self.plan.missing().filter(|missing| !missing.settings.is_empty());
@@ -319,6 +355,7 @@ impl<'a> Report<'a> {
             );
         }
         warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
+        warnings.extend(self.effects());
 
         let brokers = self.brokers_not_compared();
         if !brokers.is_empty() && self.plan.fit().is_none() {
@@ -357,6 +394,11 @@ impl<'a> Report<'a> {
         }
         warnings.extend(self.new_dir.clone());
         warnings
+    }
+
+    /// The warnings that still count when the restore is done.
+    fn effects(&self) -> Vec<String> {
+        self.plan.fit().map(|fit| effects::warnings(fit.report(), self.args.skip_copies)).unwrap_or_default()
     }
 
     /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.
@@ -409,6 +451,8 @@ impl<'a> Report<'a> {
             next_producer_id: plan.next_producer_id(),
             comes_back: first_screen::comes_back(plan),
             fit: plan.fit().map(Fit::report),
+            taken_back: TakenBack::of(plan),
+            plan: plan.id(),
             survey_step: self.survey_step(true),
             steps,
             later_steps,

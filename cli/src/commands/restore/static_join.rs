@@ -10,6 +10,7 @@ use super::steps_left::print_steps_left;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::findings::{fact, first_ones};
+use kraftlog::restore::BrokerJoin;
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -25,6 +26,12 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
         Planned::Plan(plan) => plan,
         Planned::NotNeeded(sentence) => return print_steps_left(node, &copies, &sentence, out),
     };
+
+    // The command of a step names the plan of the restore, and that of this command its own.
+    let restored = plan.broker_join().and_then(BrokerJoin::plan);
+    if node.args.plan.id.is_some() && node.args.plan.id != restored {
+        node.check_plan(&plan, out)?;
+    }
 
     let warnings = lost_by_join(&request, &plan).into_iter().chain(new_dir::warning(&plan));
     for warning in warnings.chain(first_ones(plan.doubts().iter().map(fact))) {
@@ -42,7 +49,7 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
         return print_steps_left(node, &Copies::default(), &format!("Node {id} has {log}."), out);
     }
 
-    let command = node.command(out);
+    let command = node.command_of(Some(plan.id()), out);
     out.line(format_args!("Nothing was changed. This command gives node {id} {log}:"))?;
     out.line(&command)?;
     out.object(&PlanView { restored: false, command, missing: plan.missing().map(MissingView::of) })?;

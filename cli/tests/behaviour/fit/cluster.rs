@@ -17,7 +17,7 @@ pub(super) const DELETE: &str = ".0123456789abcdef0123456789abcdef-delete";
 pub(super) const FUTURE: &str = ".0123456789abcdef0123456789abcdef-future";
 pub(super) const BROKERS: [i32; 3] = [11, 12, 13];
 /// The time of the backup.
-const TIME_MS: i64 = 1_700_000_000_000;
+pub(super) const TIME_MS: i64 = 1_700_000_000_000;
 
 pub(super) struct Cluster {
     pub(super) place: Place,
@@ -62,11 +62,14 @@ pub(super) fn batch(offset: i64, epoch: i32, value: &[u8]) -> Vec<u8> {
 impl Cluster {
     /// The backup has the three brokers, and no topics yet.
     pub(super) fn new() -> Cluster {
+        Cluster::with_version(25)
+    }
+
+    /// The same with this metadata.version.
+    pub(super) fn with_version(feature_level: i16) -> Cluster {
         let mut cluster = Cluster { place: Place::new(DYNAMIC), records: Vec::new() };
-        cluster.record(
-            0,
-            FeatureLevelRecord { name: "metadata.version", feature_level: 25, ..Default::default() },
-        );
+        cluster
+            .record(0, FeatureLevelRecord { name: "metadata.version", feature_level, ..Default::default() });
         cluster.identity("backup", 99);
         for id in BROKERS {
             cluster.configure(id, "");
@@ -298,4 +301,18 @@ pub(super) fn option_with(refusal: &str, text: &str) -> String {
         .find(|line| line.contains(text) && line.contains("--"))
         .unwrap_or_else(|| panic!("{text}: {refusal}"));
     line[line.find("--").unwrap()..].split('#').next().unwrap().to_owned()
+}
+
+/// The text on one line, as if no plan had wrapped it.
+pub(super) fn flat(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+/// The commands of the step of a report whose title begins like this.
+pub(super) fn commands(report: &Value, title: &str) -> Vec<String> {
+    let mut steps = ["steps", "laterSteps"].into_iter().flat_map(|key| report[key].as_array().unwrap());
+    let step = steps.find(|step| step["title"].as_str().unwrap().starts_with(title));
+    let step = step.unwrap_or_else(|| panic!("no step {title}: {report:#}"));
+
+    step["commands"].as_array().unwrap().iter().map(|command| command.as_str().unwrap().to_owned()).collect()
 }

@@ -2,9 +2,13 @@
 
 mod cluster;
 mod compare;
+mod deleted_topic;
 mod doubts;
+mod effects;
+mod guard;
 mod join;
 mod plan;
 mod rules;
 mod sources;
 mod survey;
+mod transactions;

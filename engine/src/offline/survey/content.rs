@@ -1,6 +1,7 @@
 //! A survey, and its JSON form. It may come from any machine, so [`Survey::check`] knows every rule that its users rely on.
 
 use super::settings::BrokerSettings;
+use super::transactions::{OpenTransaction, ReplicaTransactions};
 use kraftlog_codecs::names::{self, PartitionDir};
 use kraftlog_codecs::uuid::Uuid;
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,9 @@ pub struct Survey {
     pub directories: Vec<SurveyedDir>,
     /// What could not be read, each with what to do. A restore accepts only a survey without problems.
     pub problems: Vec<String>,
+    /// True if [`Replica::transactions`] were looked for. Release 0.1.1 did not do that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lists_transactions: bool,
 }
 
 /// One log directory.
@@ -93,6 +97,9 @@ pub struct Replica {
     /// Sorted by offset. Empty without [`Survey::add_sums`].
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     pub sums: Box<[ReplicaSum]>,
+    /// `None` if it has none that a restore must know.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<Box<ReplicaTransactions>>,
 }
 
 /// A checksum of the batches from the log start to an offset. The difference of two is that of the batches between them.
@@ -225,6 +232,16 @@ impl Replica {
         self.partition().state.is_set_aside()
     }
 
+    /// The transactions that have records in it and no marker.
+    pub fn open_transactions(&self) -> &[OpenTransaction] {
+        self.transactions.as_ref().map_or(&[], |all| &all.open)
+    }
+
+    /// What the survey of any release would say without a comparison.
+    pub(crate) fn outline(&self) -> Replica {
+        Replica { sums: Box::default(), transactions: None, ..self.clone() }
+    }
+
     /// The epochs that have records.
     pub(crate) fn written_epochs(&self) -> &[ReplicaEpoch] {
         &self.epochs[..self.epochs.partition_point(|one| one.offset < self.end)]
@@ -243,6 +260,8 @@ impl Replica {
             || self.sums.iter().any(|one| !(self.log_start..=self.end).contains(&one.offset))
         {
             Some("list of sums")
+        } else if self.transactions.as_ref().is_some_and(|all| !all.is_valid(self.end)) {
+            Some("list of transactions")
         } else {
             None
         }
@@ -271,15 +290,15 @@ pub(crate) fn is_topic_name(name: &str) -> bool {
 }
 
 /// An id in JSON is Kafka's text.
-mod text_form {
+pub(crate) mod text_form {
     use kraftlog_codecs::uuid::Uuid;
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
-    pub(super) fn serialize<S: Serializer>(id: &Uuid, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(id: &Uuid, to: S) -> Result<S::Ok, S::Error> {
         to.collect_str(id)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Uuid, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Uuid, D::Error> {
         String::deserialize(from)?.parse().map_err(|_| D::Error::custom("expected an id of 22 characters"))
     }
 }

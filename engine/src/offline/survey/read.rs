@@ -8,7 +8,7 @@ use crate::node::{DirState, Ensemble, LogDirError, NodeConfig, ProcessRole};
 use crate::offline::finding::with_causes;
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::partition_dir::partition_names;
-use crate::offline::progress::{Progress, Task};
+use crate::offline::progress::{OnProgress, Progress, Task};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::offsets_file::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use kraftlog_codecs::uuid::Uuid;
@@ -31,11 +31,24 @@ impl Survey {
     /// Reads the replicas of a broker. It writes nothing and holds no lock.
     ///
     /// After a clean stop, it reads the small files and a few batch headers of each replica. Otherwise it checks every segment from that of
-    /// the recovery point on. What cannot be read is in [`problems`](Survey::problems).
+    /// the recovery point on. It also reads all of `__transaction_state`, and each replica that is set aside from its last producer
+    /// snapshot on. What cannot be read is in [`problems`](Survey::problems).
     ///
     /// # Cancel safety
     /// Dropping the future has no effect.
     pub async fn read(disk: &dyn Disk, config: &NodeConfig, progress: &(dyn Fn(Progress) + Sync)) -> Survey {
+        let mut survey = Survey::read_replicas(disk, config, progress).await;
+        survey.add_decisions(disk, progress).await;
+        survey.running |= is_running(config);
+        survey
+    }
+
+    /// The same, without the decisions of transaction coordinators.
+    pub(crate) async fn read_replicas(
+        disk: &dyn Disk,
+        config: &NodeConfig,
+        progress: OnProgress<'_>,
+    ) -> Survey {
         let mut problems = Vec::new();
         let settings = BrokerSettings::of(config, &mut problems);
         let mut survey = Survey {
@@ -44,6 +57,7 @@ impl Survey {
             running: is_running(config),
             settings,
             problems,
+            lists_transactions: true,
             ..Survey::default()
         };
         let listed = survey.list(disk, config).await;
@@ -61,7 +75,6 @@ impl Survey {
             }
             progress(Progress::Bytes(REPLICA_BYTES));
         }
-        survey.running |= is_running(config);
         survey
     }
 

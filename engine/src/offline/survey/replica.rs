@@ -4,12 +4,14 @@
 //! recovery point on, and removes everything from the first invalid batch on. This file reads the same bytes.
 
 use super::content::{Replica, ReplicaEpoch};
+use super::open_transactions::OpenTransactions;
 use super::segment::{Files, OpenSegment, Segment};
 use crate::offline::partition_dir::TopicId;
 use crate::offline::progress::{OnProgress, Progress};
 use crate::recover::found::small_file;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::producer_snapshot::Producer;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{epochs, producer_snapshot};
 use kraftlog_io::{Disk, IoError};
@@ -89,16 +91,27 @@ pub(super) async fn read(
             coordinator_epoch_max: -1,
             ..Replica::default()
         },
+        transactions: OpenTransactions::default(),
     };
+    let is_live = PartitionDir::parse(name).is_some_and(|name| name.state == PartitionDirState::Live);
     let unsynced = unsynced(files, known);
+    let trusted = &files.segments[..files.segments.len() - unsynced.len()];
     if unsynced.first().is_none_or(|first| first.len == 0) {
-        log.read_end(disk, files, &files.segments[..files.segments.len() - unsynced.len()], known).await?;
+        log.read_end(disk, files, trusted, known).await?;
     }
+
+    let trusted_end = unsynced.first().map_or(log.replica.end, |first| first.base);
+    let snapshot = transactions_at(disk, files, trusted_end).await?;
+    // Kafka writes a snapshot when it closes a segment, but it does not close a replica that it has set aside.
+    if snapshot.is_some() || !is_live {
+        log.transactions = snapshot.unwrap_or_default();
+        log.transactions.read(disk, files, trusted, trusted_end).await?;
+    }
+
     log.check(disk, files, unsynced, known, progress).await?;
     log.add_producers(disk, files).await?;
     let replica = log.finish(disk, files).await?;
     // Kafka writes the file before the first record. It sets a replica without the file aside.
-    let is_live = PartitionDir::parse(name).is_some_and(|name| name.state == PartitionDirState::Live);
     if is_live && topic_id.known().is_none() && replica.records() > 0 {
         return Err(Unreadable::NoTopicId);
     }
@@ -109,6 +122,7 @@ pub(super) async fn read(
 struct Log {
     replica: Replica,
     epochs: Vec<ReplicaEpoch>,
+    transactions: OpenTransactions,
 }
 
 impl Log {
@@ -165,6 +179,7 @@ impl Log {
                 let header = batch.header();
                 is_in_order &= header.base_offset >= self.replica.end && open.may_have(header.last_offset());
                 self.add(header);
+                self.transactions.add(header);
                 self.replica.coordinator_epoch_max =
                     self.replica.coordinator_epoch_max.max(coordinator_epoch(batch).unwrap_or(-1));
             });
@@ -177,6 +192,7 @@ impl Log {
                 if open.has_old_message(valid).await? {
                     return Err(Unreadable::OldFormat(names::segment_name(segment.base)));
                 }
+                self.transactions.has_torn_end = true;
                 let later = segments[number + 1..].iter().map(|later| later.len).fold(0, u64::saturating_add);
                 if later > 0 || !open.is_zero_from(valid).await? {
                     self.replica.invalid_bytes = later.saturating_add(segment.len - valid);
@@ -215,10 +231,8 @@ impl Log {
     async fn add_producers(&mut self, disk: &dyn Disk, files: &Files) -> Result<(), IoError> {
         let replica = &mut self.replica;
         for offset in files.snapshots.iter().rev() {
-            let path = files.dir.join(names::producer_snapshot_name(*offset));
-            let bytes = small_file(disk, &path, SMALL_FILE_BYTES_MAX).await?.unwrap_or_default();
-            let Ok(producers) = producer_snapshot::parse(&bytes) else { continue };
-            for producer in producers.map_while(Result::ok) {
+            let Some(producers) = producers_at(disk, files, *offset).await? else { continue };
+            for producer in producers {
                 replica.producer_id_max = replica.producer_id_max.max(producer.id);
                 replica.coordinator_epoch_max = replica.coordinator_epoch_max.max(producer.coordinator_epoch);
             }
@@ -230,11 +244,13 @@ impl Log {
     }
 
     async fn finish(self, disk: &dyn Disk, files: &Files) -> Result<Replica, IoError> {
-        let Log { mut replica, mut epochs } = self;
+        let Log { mut replica, mut epochs, transactions } = self;
         // Kafka removes all segments of a log that ends before its start.
         if replica.end < replica.log_start {
             (replica.end, replica.invalid_bytes, replica.last_batch_crc) =
                 (replica.log_start, replica.bytes, None);
+        } else {
+            replica.transactions = transactions.finish(replica.end);
         }
         let written = epochs.partition_point(|one| one.offset < replica.end);
         for number in written.saturating_sub(MARKED_EPOCHS)..written {
@@ -253,6 +269,28 @@ impl Log {
         }
         Ok(Replica { epochs: epochs.into(), ..replica })
     }
+}
+
+/// `None` if this producer snapshot is damaged.
+async fn producers_at(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Option<Vec<Producer>>, IoError> {
+    let path = files.dir.join(names::producer_snapshot_name(offset));
+    let bytes = small_file(disk, &path, SMALL_FILE_BYTES_MAX).await?.unwrap_or_default();
+
+    Ok(producer_snapshot::parse(&bytes).ok().map(|producers| producers.map_while(Result::ok).collect()))
+}
+
+/// The open transactions of the newest sound producer snapshot that is not after `end`.
+async fn transactions_at(
+    disk: &dyn Disk,
+    files: &Files,
+    end: i64,
+) -> Result<Option<OpenTransactions>, IoError> {
+    for offset in files.snapshots.iter().rev().filter(|offset| **offset <= end) {
+        if let Some(producers) = producers_at(disk, files, *offset).await? {
+            return Ok(Some(OpenTransactions::at(*offset, &producers)));
+        }
+    }
+    Ok(None)
 }
 
 /// True if the entries give the batch a lower epoch than it has.

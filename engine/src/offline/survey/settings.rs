@@ -24,6 +24,37 @@ pub struct BrokerSettings {
     pub transactions: InternalTopic,
     /// For `__share_group_state`.
     pub share_groups: InternalTopic,
+    /// `None` in a survey of release 0.1.1, and if the values cannot be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authorization: Option<Authorization>,
+}
+
+/// What a node does with a request for a resource without any ACL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Authorization {
+    /// It has no authorizer, and ACLs mean nothing.
+    Off,
+    /// It lets only `super.users` in.
+    ClosedWithoutAcl,
+    /// It lets everybody in: `allow.everyone.if.no.acl.found` is true.
+    OpenWithoutAcl,
+}
+
+impl Authorization {
+    /// `None` if a value cannot be read.
+    pub(crate) fn of(config: &NodeConfig) -> Option<Authorization> {
+        let value = |key| config.settings().get(key).ok().map(|text| text.unwrap_or_default().trim());
+
+        Some(if value("authorizer.class.name")?.is_empty() {
+            Authorization::Off
+        } else if value("allow.everyone.if.no.acl.found")?.eq_ignore_ascii_case("true") {
+            Authorization::OpenWithoutAcl
+        } else {
+            Authorization::ClosedWithoutAcl
+        })
+    }
 }
 
 /// How a broker creates one of Kafka's own topics.
@@ -58,6 +89,7 @@ impl Default for BrokerSettings {
             offsets: topic(None),
             transactions: topic(Some(2)),
             share_groups: topic(Some(2)),
+            authorization: None,
         }
     }
 }
@@ -97,6 +129,7 @@ impl BrokerSettings {
             offsets: topic("offsets.topic", default.offsets),
             transactions: topic("transaction.state.log", default.transactions),
             share_groups: topic("share.coordinator.state.topic", default.share_groups),
+            authorization: Authorization::of(config),
         }
     }
 

@@ -76,11 +76,6 @@ impl Replica {
         !self.sums.is_empty()
     }
 
-    /// What a survey without a comparison would say.
-    pub(crate) fn without_sums(&self) -> Replica {
-        Replica { sums: Box::default(), ..self.clone() }
-    }
-
     pub(crate) fn sum_at(&self, offset: i64) -> Option<&ReplicaSum> {
         self.sums.binary_search_by_key(&offset, |one| one.offset).ok().map(|at| &self.sums[at])
     }

@@ -324,6 +324,29 @@ pub enum RestoreError {
     },
     #[error("{} is a copy, and a rebuild takes only surveys; a copy brings back more, so restore from it", dir.display())]
     CopyInRebuild { dir: PathBuf },
+    #[error(
+        "broker {node_id} has joined the restore of epoch {epoch}, and has run since: {change}. If that was the last restore, it needs no other join. Otherwise these files are old: start no broker, and join with those of the last restore"
+    )]
+    #[non_exhaustive]
+    RunSinceJoin { node_id: NodeId, epoch: Epoch, change: String },
+    #[error("{} has the tasks of broker {found}; name the file kraftlog.fit-{node_id}", path.display())]
+    #[non_exhaustive]
+    OtherBroker { path: PathBuf, found: NodeId, node_id: NodeId },
+    #[error(
+        "{} has no file kraftlog.fit-{node_id}; copy it from the restored controller. If that has none, the restore had no survey of this broker: stop all nodes, survey all brokers, and restore again",
+        dir.display()
+    )]
+    #[non_exhaustive]
+    NoOwnTasks { dir: PathBuf, node_id: NodeId },
+    #[error(
+        "{} is not empty, so the marker of an open transaction cannot be added there; move this file out of the log directory, survey the broker, and restore again",
+        path.display()
+    )]
+    #[non_exhaustive]
+    MarkerInTheWay { path: PathBuf },
+    #[error("{} does not have the line directory.id={id}; write it in this form, without escapes, and try again", path.display())]
+    #[non_exhaustive]
+    DirectoryIdNotFound { path: PathBuf, id: String },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -11,6 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The broker in the ProducerIdsRecord of a restore. In a log, Kafka always names the broker that gets the ids.
 pub(super) const NO_BROKER: i32 = -1;
 
+/// The id of the fenced broker that a restore with surveys registers, and that never runs. Its registration keeps other brokers out of the
+/// cluster until they have joined. Unregister it when all brokers run.
+pub const GUARD_BROKER: i32 = 2_000_000_000;
+
 /// What the owner of a copy does in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CopyRole {
@@ -89,7 +93,7 @@ impl Facts {
                     self.restore_end = offset.map(|offset| Offset(offset.0.saturating_add(1)));
                 }
             }
-            MetadataRecord::RegisterBroker(broker) => {
+            MetadataRecord::RegisterBroker(broker) if broker.broker_id != GUARD_BROKER => {
                 self.is_broker |= own(broker.broker_id);
                 let reads =
                     broker.features.iter().any(|one| is_dynamic_quorum(one.name, one.max_supported_version));

@@ -7,8 +7,10 @@ use super::copy::LogCopy;
 use super::dirs::FIT;
 use super::error::RestoreError;
 use super::event::RestoreEvent;
-use super::fit::{Fit, FitChoices, FitInput, fit};
+use super::fit::{Fit, FitChoices, fit};
+use super::fit_input;
 use super::json_file::{self, VERSION};
+use super::later;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::{self, Replayed};
@@ -25,7 +27,7 @@ use crate::offline::place::real_path;
 use crate::offline::progress::OnProgress;
 use crate::offline::{Point, Survey};
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId, VoterSet};
-use kraftlog_codecs::metadata::MetadataRecord;
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Image;
 use kraftlog_io::{Disk, IoError, Rt, atomic};
@@ -38,6 +40,8 @@ use twox_hash::XxHash64;
 pub(super) struct Fitting {
     /// The state that is restored, if its records could be replayed.
     pub(super) image: Option<Image>,
+    /// The last state that a copy has of the same cluster, if it is a later one.
+    pub(super) later: Option<Image>,
     /// True if no files end with that state.
     is_made: bool,
     pub(super) fitted: Option<Arc<Fitted>>,
@@ -50,6 +54,8 @@ pub(super) struct Fitted {
     pub(super) fit: Fit,
     pub(super) summary: FitSummary,
     surveys: Arc<[Survey]>,
+    /// The text of [`SETTINGS_SCRIPT`].
+    script: String,
     /// The state with the records of the fit.
     image: Image,
 }
@@ -59,6 +65,9 @@ pub(super) struct Fitted {
 pub(super) struct FitRequest<'a> {
     /// The chosen copy up to its end.
     pub(super) whole: &'a LogCopy,
+    /// The same, as far as it is restored.
+    pub(super) chosen: &'a LogCopy,
+    pub(super) cluster_id: &'a str,
     pub(super) epoch: Epoch,
     pub(super) quorum: QuorumKind,
     pub(super) random: u64,
@@ -83,6 +92,12 @@ impl Fitting {
         self.image = Some(image);
         self.is_made = true;
         Ok(earlier)
+    }
+
+    /// Takes the last state of a copy that goes on after the restored state.
+    pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
+        self.later = later::last_state(disk, copy).await?;
+        Ok(())
     }
 
     /// Takes the state of a new cluster, and returns a copy that stands for it.
@@ -188,37 +203,16 @@ impl Fitting {
         request: &RestoreRequest,
         wanted: FitRequest<'_>,
     ) -> Result<Fitted, RestoreError> {
-        let FitRequest { whole, epoch, quorum, random } = wanted;
+        let FitRequest { whole, chosen, epoch, quorum, .. } = wanted;
 
         // The fit refuses an image without a metadata.version.
         let image = self.image.clone().unwrap_or_default();
-        let mut input = FitInput::new(&image, &request.surveys);
-        input.choices = request.choices.clone();
-        input.random = random;
-        input.is_earlier_state = matches!(request.source, RestoreSource::At(_));
-
-        let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
-        input.other_brokers =
-            newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
-
-        let removals = whole.chain.records(disk, |_, record| {
-            if let MetadataRecord::RemoveTopic(topic) = record {
-                input.deleted_topics.insert(topic.topic_id);
-            }
-        });
-        removals.await?;
-
-        if whole.report.log.is_some()
-            && let Some(earlier) = FitSummary::read(disk, &whole.path).await?
-        {
-            input
-                .deleted_topics
-                .extend(earlier.removed_topics.iter().filter_map(|id| id.parse::<Uuid>().ok()));
-            input.earlier_settings =
-                earlier.topics.into_iter().map(|topic| (topic.name, topic.earlier_settings)).collect();
-        }
+        let mut input = fit_input::read(disk, request, &image, whole).await?;
+        input.random = wanted.random;
+        input.later = self.later.as_ref();
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
+        let later_end = self.later.as_ref().map(|later| later.provenance().end_offset);
         let summary = FitSummary {
             version: VERSION,
             epoch: epoch.0,
@@ -228,13 +222,27 @@ impl Fitting {
             brokers: fitted_brokers(&request.surveys),
             lost_brokers: fit.report().lost_brokers.clone(),
             topics: fit.report().topics.clone(),
+            plan: Some(PlanId::of(&(fit.id(), chosen.last_epoch, chosen.end, later_end, quorum.name()))),
+            has_guard: fit.has_guard(),
+            open_topics: fit.report().open_topics.clone(),
+            new_directory_ids: fit_input::given_ids(&input, &fit),
         };
         Ok(Fitted {
             image: snapshot_state::with_fit(&image, &fit)?,
+            script: summary.settings_script(
+                wanted.cluster_id,
+                request.config_file.as_deref(),
+                request.program.as_deref(),
+            ),
             fit,
             summary,
             surveys: Arc::clone(&request.surveys),
         })
+    }
+
+    /// The id that the join of this node gives its metadata directory.
+    pub(super) fn new_directory_id(&self) -> Option<Uuid> {
+        self.broker.as_ref()?.new_id_of_metadata_dir()
     }
 
     pub(super) fn next_producer_id(&self) -> Option<i64> {
@@ -317,27 +325,17 @@ impl Fitting {
             json_file::write(disk, &Instructions::path(to, survey.node_id), &fitted.instructions(survey))
                 .await?;
         }
-        atomic::replace(
-            disk,
-            &to.join(SETTINGS_SCRIPT),
-            fitted.summary.settings_script().as_bytes(),
-            FILE_MODE,
-        )
-        .await?;
+        atomic::replace(disk, &to.join(SETTINGS_SCRIPT), fitted.script.as_bytes(), FILE_MODE).await?;
         json_file::write(disk, &to.join(FIT), &fitted.summary).await
     }
 }
 
 impl Fitted {
     fn instructions(&self, survey: &Survey) -> Instructions {
-        let FitSummary { epoch, is_static, .. } = self.summary;
-        Instructions {
-            version: VERSION,
-            epoch,
-            is_static,
-            survey: survey.clone(),
-            tasks: self.fit.tasks(survey.node_id).to_vec(),
-        }
+        let new_ids = self.fit.new_directory_ids().iter().filter(|one| one.broker == survey.node_id);
+        let tasks = self.fit.tasks(survey.node_id).to_vec();
+
+        Instructions::new(&self.summary, survey.clone(), tasks, new_ids.copied().collect())
     }
 }
 
@@ -386,6 +384,10 @@ fn options_hash(request: &RestoreRequest, named_end: Option<(Epoch, Offset)>) ->
         replicas,
         accepts_uncompared,
         drops_expired,
+        preferred_topics,
+        left_out,
+        transactions,
+        skips_copies,
     } = &request.choices;
     let source = match &request.source {
         RestoreSource::Copy | RestoreSource::At(Point::End) => json!(null),
@@ -402,7 +404,7 @@ fn options_hash(request: &RestoreRequest, named_end: Option<(Epoch, Offset)>) ->
     };
     let quorum = request.quorum.map(QuorumKind::name);
 
-    let options = json!([
+    let mut options = json!([
         source,
         lost_brokers,
         undelete,
@@ -413,5 +415,9 @@ fn options_hash(request: &RestoreRequest, named_end: Option<(Epoch, Offset)>) ->
         older,
         quorum
     ]);
+    // Without these, the hash is that of 0.1.1.
+    if preferred_topics.is_some() || !left_out.is_empty() || !transactions.is_empty() || *skips_copies {
+        options = json!([options, PlanId::of(&(preferred_topics, left_out, transactions, skips_copies))]);
+    }
     XxHash64::oneshot(0, options.to_string().as_bytes())
 }

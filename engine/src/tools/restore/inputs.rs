@@ -85,6 +85,7 @@ impl RestoreRequest {
         }
         if log.role.is_broker() {
             self.other_brokers.extend(log.node_id.map(NodeId));
+            self.broker_ends.extend(log.node_id.map(|id| (id, log.position())));
         }
 
         self.elsewhere.push(log.to_position(name));

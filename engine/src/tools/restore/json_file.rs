@@ -8,8 +8,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
-/// The format that this release writes and reads.
+/// The format that every release reads.
 pub(super) const VERSION: u32 = 1;
+/// That of instructions with markers, copies, or new directory ids. Release 0.1.1 would skip these, so it must refuse the file.
+pub(super) const VERSION_WITH_ADDITIONS: u32 = 2;
 const BYTES_MAX: usize = 1 << 30;
 
 #[derive(Deserialize)]
@@ -29,7 +31,7 @@ pub(super) async fn read<T: DeserializeOwned>(
         fault: fault.escape_debug().take(300).collect(),
     };
     let Versioned { version } = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;
-    if version != VERSION {
+    if ![VERSION, VERSION_WITH_ADDITIONS].contains(&version) {
         return Err(bad(format!("it has version {version}")));
     }
     let value = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;

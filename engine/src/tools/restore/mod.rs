@@ -17,8 +17,9 @@
 //!
 //! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
 //!
-//! - `fit/`: from an image and surveys to records, without I/O; `fitting`: its place in a plan;
-//! - `source`, `snapshot_state`: an earlier point, or no copy at all; `summary`, `json_file`: the files beside the restored log;
+//! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`: its place in a plan;
+//! - `source`, `snapshot_state`: an earlier point, or no copy at all; `later`: what the logs show beyond that state;
+//! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
@@ -68,6 +69,8 @@ mod facts;
 #[cfg(feature = "image")]
 mod fit;
 #[cfg(feature = "image")]
+mod fit_input;
+#[cfg(feature = "image")]
 mod fitting;
 #[cfg(feature = "image")]
 mod info_report;
@@ -76,6 +79,8 @@ mod inputs;
 mod install;
 #[cfg(feature = "image")]
 mod json_file;
+#[cfg(feature = "image")]
+mod later;
 mod missing;
 #[cfg(not(feature = "image"))]
 mod no_fitting;
@@ -106,7 +111,7 @@ pub use copy::{CopiedSnapshot, LogCopy, OBSERVER_MARKER, TornEnd};
 pub use dirs::{is_incomplete, is_interrupted, is_join_interrupted};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
-pub use facts::CopyRole;
+pub use facts::{CopyRole, GUARD_BROKER};
 pub use install::{finish_interrupted, finish_interrupted_send};
 pub use missing::Missing;
 pub use old_files::{discard_old_files, old_files};
@@ -118,8 +123,9 @@ pub use {
     broker::{BrokerJoin, JoinState},
     ends::{ComparedEnds, ShortPartition},
     fit::{
-        BrokerTask, Doubt, EarlierSettings, Fit, FitChoices, FitError, FitInput, FitReport, FittedTopic,
-        KeptReplica, ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicSide, fit,
+        AddedMarker, BrokerTask, DeletedTopic, Doubt, EarlierSettings, EndedBy, Fit, FitChoices, FitError,
+        FitInput, FitReport, FittedTopic, FittedTransaction, KeptReplica, OpenTopics, ReplicaAction,
+        ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicPreference, TopicSide, TransactionChoice, fit,
     },
     info_report::error::ReportError,
     info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},

@@ -8,6 +8,7 @@ use super::request::RestoreRequest;
 use super::result::Replayed;
 use crate::offline::progress::OnProgress;
 use crate::values::ids::{SnapshotId, VoterSet};
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::{Disk, IoError, Rt};
 use std::path::Path;
 
@@ -35,6 +36,10 @@ impl Fitting {
             });
         }
         Ok(())
+    }
+
+    pub(super) fn new_directory_id(&self) -> Option<Uuid> {
+        None
     }
 
     pub(super) fn next_producer_id(&self) -> Option<i64> {

@@ -98,6 +98,21 @@ impl RestorePlan {
         self.fitting.image.as_ref()
     }
 
+    /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
+    pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
+        self.fitting.later.as_ref()
+    }
+
+    /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
+    pub fn id(&self) -> crate::PlanId {
+        let of_copy = || {
+            let missing = self.missing.as_ref().map(|missing| (missing.from, missing.to));
+            let state = (self.cluster_id(), self.chosen.last_epoch, self.chosen.end, missing);
+            crate::PlanId::of(&(state, self.quorum.name(), self.is_join))
+        };
+        self.fit_summary().and_then(|summary| summary.plan).unwrap_or_else(of_copy)
+    }
+
     /// What the surveys add. `None` without them, and for a controller that joins.
     pub fn fit(&self) -> Option<&super::fit::Fit> {
         self.fitting.fitted.as_ref().map(|fitted| &fitted.fit)

@@ -84,6 +84,15 @@ pub struct RestoreRequest {
     /// An earlier point, or no copy at all.
     #[cfg(feature = "image")]
     pub source: super::source::RestoreSource,
+    /// The absolute path of the file of `config`. The script that ends the suspension of settings connects with it.
+    #[cfg(feature = "image")]
+    pub config_file: Option<PathBuf>,
+    /// The absolute path of the program `kraftlog`, for the same script. Without it, the script searches `PATH`.
+    #[cfg(feature = "image")]
+    pub program: Option<PathBuf>,
+    /// Where the metadata log of each broker with a report ends.
+    #[cfg(feature = "image")]
+    pub(super) broker_ends: BTreeMap<i32, (Epoch, Offset)>,
     /// The judgements of the directories that have lost the end of their log, or all of it.
     pub(super) lost: Vec<NodeReport>,
 }
@@ -139,6 +148,12 @@ impl RestoreRequest {
             other_brokers: Vec::new(),
             #[cfg(feature = "image")]
             source: Default::default(),
+            #[cfg(feature = "image")]
+            config_file: None,
+            #[cfg(feature = "image")]
+            program: None,
+            #[cfg(feature = "image")]
+            broker_ends: BTreeMap::new(),
             lost,
         })
     }

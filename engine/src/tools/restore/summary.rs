@@ -2,9 +2,10 @@
 
 use super::dirs::FIT;
 use super::error::RestoreError;
-use super::fit::FittedTopic;
+use super::fit::{FittedTopic, NewDirectoryId, OpenTopics};
 use super::json_file;
 use crate::offline::{Place, Target};
+use crate::values::plan_id::PlanId;
 use kraftlog_io::Disk;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -29,6 +30,18 @@ pub struct FitSummary {
     pub lost_brokers: Vec<i32>,
     /// The topics, by name.
     pub topics: Vec<FittedTopic>,
+    /// The id of the plan of the restore. `None` for release 0.1.1.
+    #[serde(default)]
+    pub plan: Option<PlanId>,
+    /// True if the log registers [`GUARD_BROKER`](super::GUARD_BROKER).
+    #[serde(default)]
+    pub has_guard: bool,
+    /// See [`FitReport::open_topics`](super::FitReport::open_topics).
+    #[serde(default)]
+    pub open_topics: Option<OpenTopics>,
+    /// The ids that joins can give, also those of earlier restores that no broker has joined.
+    #[serde(default)]
+    pub(super) new_directory_ids: Vec<NewDirectoryId>,
 }
 
 /// A broker with a survey.

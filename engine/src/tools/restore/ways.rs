@@ -16,7 +16,7 @@ use {
     super::result::Replayed,
     super::source::{Rebuild, RestoreSource},
     crate::node::ProcessRole,
-    crate::offline::Point,
+    crate::offline::{Comparison, Point},
 };
 
 /// What a request asks for.
@@ -168,6 +168,8 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
         let directory_id = self.directory_id(false).await?;
         self.fitting.join(disk, request, restored, progress).await?;
+
+        let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
     }
 }
@@ -197,6 +199,9 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
         decision.add_doubts_about_end(request);
 
+        if let Some(newer) = same_history(&compared).find(|other| is_newer(other, &whole)) {
+            self.fitting.look_ahead(disk, newer).await?;
+        }
         self.fit(decision, &whole).await
     }
 
@@ -212,7 +217,17 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        let chosen = self.fitting.go_back(disk, &whole, point).await?;
+        let mut chosen = self.fitting.go_back(disk, &whole, point).await;
+        // The newest log may begin after the point.
+        for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
+            if matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
+                chosen = self.fitting.go_back(disk, older, point).await.or(chosen);
+            }
+        }
+        let chosen = chosen?;
+
+        let newest = same_history(&compared).find(|other| is_newer(other, &whole));
+        self.fitting.look_ahead(disk, newest.unwrap_or(&whole)).await?;
 
         let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
@@ -239,11 +254,28 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let numbers = self.new_numbers(whole)?;
         let directory_id = self.directory_id(request.config.has_role(ProcessRole::Broker)).await?;
 
-        let wanted =
-            FitRequest { whole, epoch: numbers.epoch, quorum: decision.quorum, random: (self.random)() };
+        let wanted = FitRequest {
+            whole,
+            chosen: &decision.chosen,
+            cluster_id: &decision.cluster_id,
+            epoch: numbers.epoch,
+            quorum: decision.quorum,
+            random: (self.random)(),
+        };
         self.fitting.fit(disk, request, wanted, progress).await?;
         self.finish(decision, numbers, directory_id)
     }
+}
+
+/// The other copies that do not contradict the chosen one, newest first.
+#[cfg(feature = "image")]
+fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl Iterator<Item = &'a LogCopy> {
+    compared.iter().filter(|(_, both)| both.relation.may_be_one_history()).map(|(other, _)| *other)
+}
+
+#[cfg(feature = "image")]
+fn is_newer(copy: &LogCopy, other: &LogCopy) -> bool {
+    (copy.last_epoch, copy.end) > (other.last_epoch, other.end)
 }
 
 /// Refuses a fit that would break a static quorum. Returns true if this node has the result of this fit already.

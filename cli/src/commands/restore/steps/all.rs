@@ -48,13 +48,16 @@ pub(crate) fn steps(about: &Situation<'_>) -> Vec<Step> {
         after.extend([
             about.join_brokers(fit),
             Some(about.start()),
+            about.close_topics(fit),
             about.start_joined_brokers(fit),
             Some(about.compare_ends()),
+            about.remove_guard(fit),
+            about.reset_offsets(fit),
         ]);
         later.extend([
             about.add_combined_nodes(),
             about.add_controllers(),
-            Some(about.end_suspension()),
+            Some(about.end_suspension(fit)),
             about.discard_old_files(),
         ]);
     } else {
@@ -301,7 +304,7 @@ impl Situation<'_> {
             format!("ID={id} CONFIG=/PATH/OF/ITS/server.properties LOG_DIR=/PATH/OF/ITS/METADATA"),
             self.set_log_aside(r#""$ID""#, r#""$LOG_DIR""#),
             format!(
-                r#"kafka-storage.sh format -c "$CONFIG" -t {} --no-initial-controllers --ignore-formatted"#,
+                r#"kafka-storage.sh format -c "$CONFIG" --cluster-id={} --no-initial-controllers --ignore-formatted"#,
                 quote(self.cluster_id)
             ),
         ];

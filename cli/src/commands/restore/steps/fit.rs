@@ -1,11 +1,13 @@
 //! The steps that belong to surveys: the one that asks for them, and those of a restore that has them.
 
-use super::join::{FOLDER, SET_CONFIG};
+use super::join::{FOLDER, SET_CONFIG, TASKS_FILE};
 use super::situation::Situation;
 use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute, quote_path};
-use crate::views::lists::nodes;
-use kraftlog::restore::{FitSummary, SETTINGS_SCRIPT};
+use crate::commands::restore::effects::undeleted;
+use crate::options::plan;
+use crate::views::lists::{counted, nodes};
+use kraftlog::restore::{FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 
 impl Situation<'_> {
@@ -29,6 +31,7 @@ impl Situation<'_> {
         let own = self.config.node_id().0;
         let others: Vec<_> = fit.brokers.iter().map(|broker| broker.id).filter(|id| *id != own).collect();
         let accept = if self.accepts_loss && self.is_static { " --accept-loss" } else { "" };
+        let plan = fit.plan.map_or_else(String::new, |id| format!(" {}", plan::words(id)));
 
         (!others.is_empty()).then(|| {
             step(
@@ -36,10 +39,13 @@ impl Situation<'_> {
                     "Join {}. Start no broker before it has joined: it could lose records.",
                     nodes("broker", &others)
                 ),
-                &[&format!("Copy the folder {FOLDER} to each machine, and run there, as root or as the user of Kafka:")],
+                &[
+                    if fit.has_guard { "A broker with revived partitions cannot register without its join. If one has ended with \"is already registered with directory\", join it, and start it again." } else { "" },
+                    &format!("Copy {FOLDER}/{TASKS_FILE}ID to the broker with that id, into a folder {FOLDER}. Run there, as root or as the user of Kafka:"),
+                ],
                 vec![
                     SET_CONFIG.to_owned(),
-                    format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept} --yes"#, program()),
+                    format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept}{plan} --yes"#, program()),
                 ],
             )
         })
@@ -75,16 +81,48 @@ impl Situation<'_> {
         )
     }
 
-    pub(crate) fn end_suspension(&self) -> Step {
+    pub(crate) fn remove_guard(&self, fit: &FitSummary) -> Option<Step> {
+        fit.has_guard.then(|| {
+            step(
+                "Remove the guard, when all brokers run.".to_owned(),
+                &[&format!("The guard is the fenced broker {GUARD_BROKER}, which has no machine. It has kept brokers out that had not joined.")],
+                vec![format!("kafka-cluster.sh unregister {} --id {GUARD_BROKER}", self.broker_option())],
+            )
+        })
+    }
+
+    pub(crate) fn end_suspension(&self, fit: &FitSummary) -> Step {
         let script =
             quote_absolute(&self.config.metadata_dir().join(METADATA_PARTITION_DIR).join(SETTINGS_SCRIPT));
+        let undeleted = undeleted(&fit.topics);
+        let rescued = format!(
+            "Wait until the consumers have read {}, and check the retention there: it is the one from just before the deletion.",
+            counted(&undeleted, "topic")
+        );
+
+        // The scripts of release 0.1.1 do not name their cluster.
+        let (how, command) = if self.can_be_observed() && fit.plan.is_some() {
+            (
+                "This command prints what each topic gets, and the command that applies it. It connects as this node does.",
+                format!(
+                    "{} revert {script} --end-suspension -c {}",
+                    program(),
+                    quote_path(&self.config_path)
+                ),
+            )
+        } else {
+            ("Read the script first.", format!("sh {script} {}", self.broker_option()))
+        };
+
         step(
             "End the suspension of retention and compaction. Until then, the disks fill.".to_owned(),
             &[
-                "Read the script first. It has one line for each topic, with the settings of the copy. If one was changed later, correct the line: an old retention removes records for good.",
-                "Topics that the copy did not have keep all records until you add their settings.",
+                how,
+                "The script has one line for each topic, with the settings of the copy. If one was changed later, correct the line: an old retention removes records for good.",
+                if undeleted.is_empty() { "" } else { &rescued },
+                "Topics whose settings are not known keep all records until you add them.",
             ],
-            vec![format!("sh {script} {}", self.broker_option())],
+            vec![command],
         )
     }
 

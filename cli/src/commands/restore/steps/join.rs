@@ -10,6 +10,8 @@ use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 pub(crate) const SET_CONFIG: &str = "CONFIG=/PATH/OF/ITS/server.properties";
 /// The folder that the operator copies to the other machines.
 pub(crate) const FOLDER: &str = "restored-log";
+/// With the id of a broker, the name of the only file that it needs of the restored log.
+pub(crate) const TASKS_FILE: &str = "kraftlog.fit-";
 
 impl Situation<'_> {
     pub(crate) fn save_restored_log(&self) -> Option<Step> {
@@ -17,16 +19,32 @@ impl Situation<'_> {
             .map(|name| quote_absolute(&self.config.metadata_dir().join(name)));
         let has_brokers =
             self.fit.is_some_and(|fit| fit.brokers.iter().any(|broker| broker.id != self.config.node_id().0));
-        (has_brokers || !self.joining_voters().is_empty()).then(|| {
-            step(
-                "Save the restored log, before any controller starts.".to_owned(),
-                &[
-                    "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, rename it first, on all machines.",
-                    if has_brokers { "It contains the secrets of the cluster: delete it when all nodes run." } else { "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder." },
-                ],
-                vec![format!("mkdir -m 700 {FOLDER} && cp -rpL {identity} {log} {FOLDER}/")],
+        let (content, command) = if !self.joining_voters().is_empty() {
+            let secrets = if has_brokers {
+                "It contains the secrets of the cluster: give it only to controllers, and delete it when all nodes run."
+            } else {
+                "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder."
+            };
+            let brokers =
+                if has_brokers { format!(" && cp -pL {log}/{TASKS_FILE}* {FOLDER}/") } else { String::new() };
+            (secrets, format!("cp -rpL {identity} {log} {FOLDER}/{brokers}"))
+        } else if has_brokers {
+            (
+                "Brokers need only their own part of it, which has no secrets.",
+                format!("cp -pL {log}/{TASKS_FILE}* {FOLDER}/"),
             )
-        })
+        } else {
+            return None;
+        };
+
+        Some(step(
+            "Save the restored log, before any controller starts.".to_owned(),
+            &[
+                "Work in a directory outside of log.dirs. If the folder is left from an earlier restore, rename it first, on all machines.",
+                content,
+            ],
+            vec![format!("mkdir -m 700 {FOLDER} && {command}")],
+        ))
     }
 
     pub(crate) fn give_restored_log(&self) -> Option<Step> {

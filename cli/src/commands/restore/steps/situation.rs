@@ -85,6 +85,11 @@ impl Situation<'_> {
         self.copy.metadata_version.is_some_and(|level| !MetadataVersion(level).has_controller_registration())
     }
 
+    /// True if `revert` can read this cluster. That needs Kafka 3.9, which a dynamic quorum has.
+    pub(crate) fn can_be_observed(&self) -> bool {
+        cfg!(feature = "observe") && (!self.is_static || self.copy.supports_dynamic_quorum() == Some(true))
+    }
+
     /// The option with which a tool reaches a broker.
     pub(crate) fn broker_option(&self) -> String {
         let surveyed = self.fit.iter().flat_map(|fit| &fit.brokers).find_map(|broker| broker.address.clone());

@@ -4,12 +4,14 @@
 //!   would remove it.
 //! - Without a producer snapshot, Kafka would not look for open transactions, and their aborted records would be read. With an empty one,
 //!   it reads the log.
+//!
+//! The files with the markers of `markers.rs` are added in the same way.
 
 use crate::files::steps::{FILE_MODE, list_through_links, remove_if_exists};
 use crate::files::zeros::is_zero;
 use bytes::BytesMut;
 use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
-use kraftlog_codecs::names::{self, Name};
+use kraftlog_codecs::names::{self, Name, SegmentFile};
 use kraftlog_codecs::producer_snapshot;
 use kraftlog_io::{Disk, IoError, OpenHow, atomic};
 use serde::{Deserialize, Serialize};
@@ -29,6 +31,33 @@ pub(super) enum Closing {
     EmptySnapshot {
         offset: u64,
     },
+    /// A file of the segment with the markers. It was empty, or did not exist.
+    Add {
+        base: u64,
+        file: AddedFile,
+        existed: bool,
+        bytes: Vec<u8>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum AddedFile {
+    OffsetIndex,
+    TimeIndex,
+    TransactionIndex,
+    Segment,
+}
+
+impl AddedFile {
+    pub(super) fn name(self, base: i64) -> String {
+        match self {
+            AddedFile::OffsetIndex => names::offset_index_name(base),
+            AddedFile::TimeIndex => names::time_index_name(base),
+            AddedFile::TransactionIndex => SegmentFile::TxnIndex.name(base),
+            AddedFile::Segment => names::segment_name(base),
+        }
+    }
 }
 
 impl Closing {
@@ -71,6 +100,7 @@ impl Closing {
         match *self {
             Closing::Trim { base, is_time_index, .. } => index_name(base, is_time_index),
             Closing::EmptySnapshot { offset } => names::producer_snapshot_name(signed(offset)),
+            Closing::Add { base, file, .. } => file.name(signed(base)),
         }
     }
 
@@ -83,7 +113,10 @@ impl Closing {
                 file.set_len(if is_undo { len_before } else { len_after }).await?;
                 file.sync_all().await
             }
-            Closing::EmptySnapshot { .. } if is_undo => {
+            Closing::Add { existed: true, .. } if is_undo => {
+                atomic::replace(disk, &path, &[], FILE_MODE).await
+            }
+            Closing::EmptySnapshot { .. } | Closing::Add { .. } if is_undo => {
                 remove_if_exists(disk, &atomic::temporary(&path)).await?;
                 remove_if_exists(disk, &path).await?;
                 disk.sync_dir(replica).await
@@ -91,6 +124,7 @@ impl Closing {
             Closing::EmptySnapshot { .. } => {
                 atomic::replace(disk, &path, &producer_snapshot::EMPTY, FILE_MODE).await
             }
+            Closing::Add { ref bytes, .. } => atomic::replace(disk, &path, bytes, FILE_MODE).await,
         }
     }
 }

@@ -2,19 +2,23 @@
 
 use super::closing::Closing;
 use crate::node::JOIN_JOURNAL;
-use crate::offline::Survey;
 use crate::offline::survey::is_topic_name;
+use crate::offline::{Place, Replica, Survey, Target};
 use crate::tools::restore::dirs::FIT;
 use crate::tools::restore::error::RestoreError;
-use crate::tools::restore::fit::{BrokerTask, ReplicaAction};
-use crate::tools::restore::json_file::{self, VERSION};
+use crate::tools::restore::fit::{BrokerTask, NewDirectoryId, ReplicaAction};
+use crate::tools::restore::json_file::{self, VERSION, VERSION_WITH_ADDITIONS};
+use crate::tools::restore::summary::FitSummary;
+use crate::values::ids::NodeId;
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
-use kraftlog_io::{Disk, IoError};
+use kraftlog_codecs::transactions::MARKER_BYTES;
+use kraftlog_io::{Disk, EntryKind, IoError};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// The file `kraftlog.fit-ID` beside the restored log.
+/// The file `kraftlog.fit-ID` beside the restored log. It is all that its broker needs, and has no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Instructions {
@@ -24,6 +28,10 @@ pub(crate) struct Instructions {
     pub(crate) is_static: bool,
     pub(crate) survey: Survey,
     pub(crate) tasks: Vec<BrokerTask>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) plan: Option<PlanId>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) new_directory_ids: Vec<NewDirectoryId>,
 }
 
 /// The file `kraftlog.join` in the metadata directory of a broker.
@@ -36,11 +44,55 @@ pub(super) struct Journal {
     /// False for a controller that gets the restored log.
     pub(super) moves_log: bool,
     pub(super) instructions: Instructions,
-    /// For the replicas that get their names back, by the place of their task.
+    /// For the replicas that get their names back or get markers, by the place of their task.
     pub(super) closings: BTreeMap<usize, Vec<Closing>>,
 }
 
 impl Instructions {
+    pub(crate) fn new(
+        summary: &FitSummary,
+        mut survey: Survey,
+        tasks: Vec<BrokerTask>,
+        new_directory_ids: Vec<NewDirectoryId>,
+    ) -> Instructions {
+        for replica in survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
+            replica.transactions = None;
+        }
+
+        let has_additions = !new_directory_ids.is_empty()
+            || tasks.iter().any(|task| task.is_copied || !task.markers.is_empty());
+        let version = if has_additions { VERSION_WITH_ADDITIONS } else { VERSION };
+        let FitSummary { epoch, is_static, plan, .. } = *summary;
+
+        Instructions { version, epoch, is_static, survey, tasks, plan, new_directory_ids }
+    }
+
+    /// `restored` is the file itself, a folder with it, or a directory with the restored log.
+    pub(super) async fn find(
+        disk: &dyn Disk,
+        restored: &Path,
+        broker: i32,
+    ) -> Result<Option<Instructions>, RestoreError> {
+        let found = if matches!(disk.stat(restored).await?, Some(entry) if entry.kind == EntryKind::File) {
+            json_file::read(disk, restored, Instructions::check).await?
+        } else {
+            let part_dir = Place::of(disk, &Target::dir(restored)).await?.part_dir;
+            match Instructions::read(disk, &part_dir, broker).await? {
+                None => Instructions::read(disk, restored, broker).await?,
+                found => found,
+            }
+        };
+
+        match found.as_ref().map(|found| found.survey.node_id) {
+            Some(other) if other != broker => Err(RestoreError::OtherBroker {
+                path: restored.to_path_buf(),
+                found: NodeId(other),
+                node_id: NodeId(broker),
+            }),
+            _ => Ok(found),
+        }
+    }
+
     pub(crate) fn path(part_dir: &Path, broker: i32) -> PathBuf {
         part_dir.join(format!("{FIT}-{broker}"))
     }
@@ -59,6 +111,9 @@ impl Instructions {
         let mut sizes = BTreeMap::from_iter(replicas.iter().map(|one| (one.name.to_string(), one.bytes)));
         let mut renamed = Vec::new();
         for task in self.tasks_in(directory).filter(|_| is_done) {
+            if let Some(size) = sizes.get_mut(&task.name) {
+                *size = size.saturating_add((task.markers.len() * MARKER_BYTES) as u64);
+            }
             match &task.action {
                 ReplicaAction::MoveAway => drop(sizes.remove(&task.name)),
                 ReplicaAction::Use { new_name, .. } => {
@@ -74,6 +129,12 @@ impl Instructions {
         self.tasks.iter().filter(move |task| task.directory == directory)
     }
 
+    /// The replica of a task.
+    pub(super) fn replica(&self, task: &BrokerTask) -> Option<&Replica> {
+        let replicas = &self.survey.directories.get(task.directory)?.replicas;
+        replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).ok().map(|at| &replicas[at])
+    }
+
     /// The names become paths, so each must be that of a partition.
     fn check(&self) -> Result<(), String> {
         self.survey.check().map_err(|error| error.to_string())?;
@@ -82,11 +143,19 @@ impl Instructions {
                 PartitionDir::parse(name)
                     .is_some_and(|name| name.state == PartitionDirState::Live && is_topic_name(name.topic))
             };
-            let dir = self.survey.directories.get(task.directory);
-            dir.is_some_and(|dir| dir.replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).is_ok())
+            let has_room =
+                |replica: &Replica| replica.end.checked_add_unsigned(task.markers.len() as u64 + 1).is_some();
+            self.replica(task).is_some_and(has_room)
                 && !matches!(&task.action, ReplicaAction::Use { new_name: Some(name), .. } if !is_live(name))
         };
+        let is_surveyed = |id: &NewDirectoryId| {
+            self.survey.directories.get(id.directory).is_some_and(|dir| dir.directory_id == id.old)
+                && !id.new.is_reserved_directory()
+        };
         match self.tasks.iter().find(|task| !is_valid(task)) {
+            None if !self.new_directory_ids.iter().all(is_surveyed) => {
+                Err("a new directory id is not valid".to_owned())
+            }
             Some(task) => Err(format!("the task for {:?} is not valid", task.name)),
             None if self.epoch < 0 => Err(format!("it has the epoch {}", self.epoch)),
             None => Ok(()),
@@ -96,7 +165,13 @@ impl Instructions {
 
 impl Journal {
     pub(super) fn new(instructions: Instructions, moves_log: bool) -> Journal {
-        Journal { version: VERSION, is_done: false, moves_log, instructions, closings: BTreeMap::new() }
+        Journal {
+            version: instructions.version,
+            is_done: false,
+            moves_log,
+            instructions,
+            closings: BTreeMap::new(),
+        }
     }
 
     pub(super) async fn read(disk: &dyn Disk, home: &Path) -> Result<Option<Journal>, RestoreError> {

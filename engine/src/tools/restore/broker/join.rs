@@ -6,15 +6,17 @@ use super::moves::{Moves, has_files};
 use crate::node::{Ensemble, NodeConfig, ProcessRole};
 use crate::offline::survey::replica_sizes;
 use crate::offline::{Place, Progress, Replica, Survey, Target};
-use crate::tools::restore::dirs::is_join_interrupted;
+use crate::tools::restore::dirs::{FIT, is_join_interrupted};
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::event::RestoreEvent;
-use crate::tools::restore::fit::BrokerTask;
+use crate::tools::restore::fit::{BrokerTask, NewDirectoryId};
 use crate::tools::restore::install::identify;
 use crate::tools::restore::summary::FitSummary;
 use crate::values::ids::Epoch;
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::atomic::create_dir_all_durably;
 use kraftlog_io::{Disk, EntryKind, HeldLock, Rt};
 use std::path::{Path, PathBuf};
@@ -51,6 +53,7 @@ pub struct BrokerJoin {
     config: NodeConfig,
     journal: Journal,
     state: JoinState,
+    plan: Option<PlanId>,
 }
 
 /// How far a [`BrokerJoin`] has come.
@@ -106,16 +109,24 @@ impl BrokerJoin {
         }
 
         let is_dir = matches!(disk.stat(restored).await, Ok(Some(entry)) if entry.kind == EntryKind::Dir);
-        let fit = if is_dir { FitSummary::read(disk, restored).await? } else { None };
-        let Some(fit) = fit else { return Ok(false) };
+        let fit = match if is_dir { FitSummary::read(disk, restored).await? } else { None } {
+            Some(summary) => Some((summary.epoch, summary.is_static)),
+            // A backup is a file, too.
+            None => Instructions::find(disk, restored, config.node_id().0)
+                .await
+                .ok()
+                .flatten()
+                .map(|own| (own.epoch, own.is_static)),
+        };
+        let Some((epoch, is_static)) = fit else { return Ok(false) };
 
         let own = FitSummary::read(disk, config.metadata_dir()).await?;
-        let has_this_restore = own.is_some_and(|own| own.epoch == fit.epoch);
-        Ok(OwnLog::of(config, fit.is_static, has_this_restore) != OwnLog::AwaitsStaticJoin)
+        let has_this_restore = own.is_some_and(|own| own.epoch == epoch);
+        Ok(OwnLog::of(config, is_static, has_this_restore) != OwnLog::AwaitsStaticJoin)
     }
 
-    /// Reads the tasks from `restored`, which is the directory of the restored controller or a copy of it. Surveys the broker again, and
-    /// compares. Nothing is written.
+    /// Reads the tasks from `restored`, which is the file `kraftlog.fit-ID` of this broker, a folder with that file, or the directory of
+    /// the restored controller. Surveys the broker again, and compares. Nothing is written.
     ///
     /// A controller of a static quorum needs the restored log, too: [`RestorePlan`](crate::restore::RestorePlan) with
     /// [`join`](crate::restore::RestoreRequest::join) does both parts.
@@ -128,11 +139,13 @@ impl BrokerJoin {
         restored: &Path,
         progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<BrokerJoin, RestoreError> {
-        let part_dir = Place::of(disk, &Target::dir(restored)).await?.part_dir;
-        let Some(instructions) = Instructions::read(disk, &part_dir, config.node_id().0).await? else {
+        let Some(instructions) = Instructions::find(disk, restored, config.node_id().0).await? else {
             let dir = restored.to_path_buf();
             return Err(match FitSummary::read(disk, restored).await? {
                 Some(_) => RestoreError::NotSurveyed { node_id: config.node_id() },
+                None if has_instructions(disk, restored).await? => {
+                    RestoreError::NoOwnTasks { dir, node_id: config.node_id() }
+                }
                 None => RestoreError::NotFitted { dir },
             });
         };
@@ -167,7 +180,7 @@ impl BrokerJoin {
             (false, true) => JoinState::Done,
             (false, false) => return Ok(None),
         };
-        Ok(Some(BrokerJoin { config: config.clone(), journal, state }))
+        Ok(Some(BrokerJoin { config: config.clone(), plan: journal.instructions.plan, journal, state }))
     }
 
     pub(crate) async fn of(
@@ -181,15 +194,27 @@ impl BrokerJoin {
         if let Some(last) = BrokerJoin::last(disk, config).await? {
             let done = &last.journal.instructions;
             // The restore was repeated, with the same result for this broker.
-            let is_same = (&done.survey, &done.tasks, last.journal.moves_log)
-                == (&instructions.survey, &instructions.tasks, moves_log);
+            let is_same = (&done.survey, &done.tasks, &done.new_directory_ids, last.journal.moves_log)
+                == (&instructions.survey, &instructions.tasks, &instructions.new_directory_ids, moves_log);
             if last.state == JoinState::Interrupted {
                 return Err(RestoreError::Interrupted { dir: config.metadata_dir().to_path_buf() });
-            } else if *done == instructions || (is_same && last.first_difference(disk).await?.is_none()) {
-                return Ok(last);
+            }
+
+            if *done == instructions || is_same {
+                match last.first_difference(disk).await? {
+                    None => return Ok(BrokerJoin { plan: instructions.plan, ..last }),
+                    Some(change) if *done == instructions => {
+                        return Err(RestoreError::RunSinceJoin {
+                            node_id: config.node_id(),
+                            epoch: last.epoch(),
+                            change,
+                        });
+                    }
+                    Some(_) => {}
+                }
             }
         }
-        let now = Survey::read(disk, config, progress).await;
+        let now = Survey::read_replicas(disk, config, progress).await;
         if let Some(change) = difference(&instructions.survey, &now) {
             return Err(RestoreError::BrokerChanged { node_id: config.node_id(), change });
         }
@@ -199,6 +224,7 @@ impl BrokerJoin {
         }
         Ok(BrokerJoin {
             config: config.clone(),
+            plan: instructions.plan,
             journal: Journal::new(instructions, moves_log),
             state: JoinState::Needed,
         })
@@ -276,6 +302,24 @@ impl BrokerJoin {
     /// The epoch of the restore.
     pub fn epoch(&self) -> Epoch {
         Epoch(self.journal.instructions.epoch)
+    }
+
+    /// The id of the plan of the restore. `None` for the files of release 0.1.1.
+    pub fn plan(&self) -> Option<PlanId> {
+        self.plan
+    }
+
+    /// The log directories that get a new id, with which the broker passes the guard.
+    pub fn renewed_dirs(&self) -> Vec<&Path> {
+        let ids = &self.journal.instructions.new_directory_ids;
+        ids.iter().filter_map(|id| self.config.log_dirs().get(id.directory)).map(PathBuf::as_path).collect()
+    }
+
+    pub(crate) fn new_id_of_metadata_dir(&self) -> Option<Uuid> {
+        let is_home = |id: &&NewDirectoryId| {
+            self.config.log_dirs().get(id.directory).is_some_and(|dir| dir == self.config.metadata_dir())
+        };
+        self.journal.instructions.new_directory_ids.iter().find(is_home).map(|id| id.new)
     }
 
     /// What happens to the directories.
@@ -379,6 +423,11 @@ impl BrokerJoin {
 
 const OTHER_DIRS: &str = "log.dirs has other directories";
 
+/// True if a folder has the instructions of any broker.
+async fn has_instructions(disk: &dyn Disk, dir: &Path) -> Result<bool, RestoreError> {
+    Ok(disk.list(dir).await?.iter().any(|entry| entry.name.starts_with(FIT)))
+}
+
 /// The first thing on the disks that is not as in the survey.
 fn difference(surveyed: &Survey, now: &Survey) -> Option<String> {
     let places = |survey: &Survey| {
@@ -396,7 +445,7 @@ fn difference(surveyed: &Survey, now: &Survey) -> Option<String> {
     }
     surveyed.directories.iter().zip(&now.directories).find_map(|(surveyed, now)| {
         let at = (0..surveyed.replicas.len().max(now.replicas.len())).find(|at| {
-            surveyed.replicas.get(*at).map(Replica::without_sums).as_ref() != now.replicas.get(*at)
+            surveyed.replicas.get(*at).map(Replica::outline) != now.replicas.get(*at).map(Replica::outline)
         })?;
         let name = [surveyed, now].into_iter().filter_map(|dir| Some(&dir.replicas.get(at)?.name)).min()?;
         Some(format!("{} has changed", Path::new(&now.path).join(&**name).display()))

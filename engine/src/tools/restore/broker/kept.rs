@@ -18,6 +18,8 @@ pub(super) struct Kept {
     pub(super) cut: PathBuf,
     /// For each follower: its batches before the log start of its leader.
     pub(super) expired: PathBuf,
+    /// Replicas that the join has brought back, as they were. Only where no guard is possible.
+    pub(super) revived: PathBuf,
     /// The files with an offset for each partition, as they were.
     pub(super) offsets: PathBuf,
 }
@@ -42,6 +44,7 @@ impl Kept {
             moved: folder.join(KEPT_REPLICAS),
             cut: folder.join("cut"),
             expired: folder.join("expired"),
+            revived: folder.join("revived"),
             offsets: folder.join("offsets"),
             folder,
         }

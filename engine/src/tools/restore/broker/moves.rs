@@ -2,7 +2,8 @@
 //!
 //! 1. Copies what Kafka will cut, and writes the journal. Kafka would not notice any of this.
 //! 2. Renames `meta.properties` of the metadata directory. No Kafka starts from here on.
-//! 3. Moves directories away; then gives others their names back; removes their old offsets; moves the metadata log away.
+//! 3. Moves directories away; then completes others, and gives them their names back; removes their old offsets; moves the metadata log
+//!    away; gives log directories their new ids.
 //! 4. Marks the journal as done, and renames `meta.properties` back.
 //!
 //! Each part is durable before the next one begins. Each move of step 3 can be repeated or taken back, because the names show whether it
@@ -11,7 +12,8 @@
 use super::closing::Closing;
 use super::instructions::Journal;
 use super::kept::{Kept, old_log};
-use crate::files::steps::{FILE_MODE, remove_if_exists, remove_tree};
+use super::{directory_id, markers};
+use crate::files::steps::{FILE_MODE, list_through_links, remove_if_exists, remove_tree};
 use crate::node::{JOIN_JOURNAL, JOINING_IDENTITY, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
@@ -21,7 +23,7 @@ use crate::tools::restore::event::RestoreEvent;
 use crate::tools::restore::fit::ReplicaAction;
 use crate::tools::restore::transfer::{copy_file, move_files};
 
-use kraftlog_codecs::names::{self, PartitionDir};
+use kraftlog_codecs::names::{self, Name, PartitionDir};
 use kraftlog_codecs::offsets_file;
 use kraftlog_io::atomic::{self, create_dir_all_durably, publish, remove_durably};
 use kraftlog_io::disk::read_file;
@@ -39,14 +41,20 @@ pub(super) struct Moves<'a, E> {
 /// The renames in one log directory.
 struct Renames {
     away: Vec<(PathBuf, PathBuf)>,
+    /// A replica that only gets markers has the same name twice.
     back: Vec<(PathBuf, PathBuf, Vec<Closing>)>,
 }
 
 impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
     /// Steps 1 and 2.
     pub(super) async fn begin(&mut self) -> Result<(), RestoreError> {
-        self.discard_copies().await?;
         self.find_closings().await?;
+        for id in &self.journal.instructions.new_directory_ids {
+            let path = self.config.log_dirs()[id.directory].join(names::META_PROPERTIES);
+            directory_id::check(self.disk, &path, id.old, id.new).await?;
+        }
+
+        self.discard_copies().await?;
         if let Err(error) = self.copy().await {
             // Frees the space. What is left is removed by the next join.
             let _ = self.discard_copies().await;
@@ -76,7 +84,9 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                         closing.apply(disk, from, false).await?;
                         (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
                     }
-                    self.rename_to_free_name(from, to).await?;
+                    if from != to {
+                        self.rename_to_free_name(from, to).await?;
+                    }
                 }
             }
             disk.sync_dir(dir).await?;
@@ -85,6 +95,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         if self.journal.moves_log {
             self.move_log().await?;
         }
+        self.change_directory_ids(false).await?;
         self.write_journal(true).await?;
         self.show_identity().await
     }
@@ -96,6 +107,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             publish(disk, &self.identity(), &self.hidden_identity()).await?;
         }
         self.write_journal(false).await?;
+        self.change_directory_ids(true).await?;
         for (directory, dir, kept) in self.dirs_with_tasks() {
             let Renames { away, back } = self.renames(directory, dir, &kept);
             for (from, to, _) in &back {
@@ -105,8 +117,11 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             }
             disk.sync_dir(dir).await?;
             for (from, _, closings) in &back {
-                for closing in closings {
+                for closing in closings.iter().rev() {
                     closing.apply(disk, from, true).await?;
+                    if matches!(closing, Closing::Add { existed: true, .. }) {
+                        (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
+                    }
                 }
             }
             for (from, to) in &away {
@@ -136,18 +151,36 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         Ok(remove_durably(disk, &self.home().join(JOIN_JOURNAL)).await?)
     }
 
-    /// Only after a clean stop: after a crash, Kafka rebuilds the indexes and the state of the producers.
-    async fn find_closings(&mut self) -> Result<(), IoError> {
+    async fn find_closings(&mut self) -> Result<(), RestoreError> {
         let Journal { instructions, closings, .. } = &mut self.journal;
+
         for (number, task) in instructions.tasks.iter().enumerate() {
-            if instructions.survey.directories[task.directory].clean_stop
-                && matches!(task.action, ReplicaAction::Use { new_name: Some(_), .. })
-            {
-                closings.insert(
-                    number,
-                    Closing::of(self.disk, &self.config.log_dirs()[task.directory].join(&task.name)).await?,
-                );
+            let ReplicaAction::Use { new_name, .. } = &task.action else { continue };
+            let dir = self.config.log_dirs()[task.directory].join(&task.name);
+            let mut needed = Vec::new();
+
+            // After a crash, Kafka rebuilds the indexes and the state of the producers.
+            if instructions.survey.directories[task.directory].clean_stop && new_name.is_some() {
+                needed = Closing::of(self.disk, &dir).await?;
             }
+            if let Some(replica) = instructions.replica(task).filter(|_| !task.markers.is_empty()) {
+                needed.extend(markers::closings(self.disk, &dir, replica, &task.markers).await?);
+            }
+            closings.extend((!needed.is_empty()).then_some((number, needed)));
+        }
+        Ok(())
+    }
+
+    /// While the identity of the metadata directory is hidden.
+    async fn change_directory_ids(&mut self, is_undo: bool) -> Result<(), RestoreError> {
+        for id in &self.journal.instructions.new_directory_ids {
+            let dir = &self.config.log_dirs()[id.directory];
+            let path =
+                if dir == self.home() { self.hidden_identity() } else { dir.join(names::META_PROPERTIES) };
+            let (from, to) = if is_undo { (id.new, id.old) } else { (id.old, id.new) };
+
+            directory_id::replace(self.disk, &path, from, to).await?;
+            (self.on_event)(RestoreEvent::Created(&path));
         }
         Ok(())
     }
@@ -165,6 +198,21 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             for task in self.journal.instructions.tasks_in(directory) {
                 let ReplicaAction::Use { cut_from, cut_before, .. } = task.action else { continue };
                 let (replica, mut parts) = (dir.join(&task.name), Vec::new());
+                for file in
+                    if task.is_copied { list_through_links(disk, &replica).await? } else { Vec::new() }
+                {
+                    // Kafka makes these again, and those of the last segment are large.
+                    let is_index =
+                        matches!(Name::parse(&file.name), Name::OffsetIndex(_) | Name::TimeIndex(_));
+                    if file.kind == EntryKind::File && !is_index {
+                        copies.push((
+                            replica.join(&file.name),
+                            0..file.len,
+                            kept.revived.join(&task.name),
+                            file.name,
+                        ));
+                    }
+                }
                 if let Some(offset) = cut_from {
                     let tail = tail(disk, &replica, offset).await?.into_iter();
                     parts.extend(tail.map(|(segment, from)| (segment, from..segment.len, &kept.cut)));
@@ -259,8 +307,9 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 (dir.join(&task.name), self.journal.closings.get(&number).cloned().unwrap_or_default());
             match &task.action {
                 ReplicaAction::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
+                ReplicaAction::Use { new_name: None, .. } if closings.is_empty() => {}
                 ReplicaAction::Use { new_name, .. } => {
-                    renames.back.extend(new_name.as_ref().map(|name| (from, dir.join(name), closings)))
+                    renames.back.push((from, dir.join(new_name.as_ref().unwrap_or(&task.name)), closings))
                 }
             }
         }

@@ -1,8 +1,10 @@
 //! The brokers of the cluster: each needs a survey that can be used, or must be declared lost.
 
 use super::doubt::{Doubt, FitError};
+use super::guard_ids::is_same_directory;
 use super::input::FitInput;
 use crate::offline::Survey;
+use crate::tools::restore::facts::GUARD_BROKER;
 use kraftlog_codecs::names::REMOTE_LOG_METADATA_TOPIC;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +32,7 @@ pub(super) fn check<'a>(input: &FitInput<'a>) -> Result<(Surveyed<'a>, Vec<Strin
     }
     doubts.extend(tiered_storage(input).map(|place| Doubt::TieredStorage { place }));
 
-    let known = input.image.brokers().keys().chain(&input.other_brokers);
+    let known = input.image.brokers().keys().chain(&input.other_brokers).filter(|id| **id != GUARD_BROKER);
     // By broker, and for one with a survey also by directory.
     let mut unseen: BTreeMap<(i32, Option<Uuid>), Vec<String>> =
         known.filter(|id| !surveyed.contains_key(id)).map(|id| ((*id, None), Vec::new())).collect();
@@ -66,7 +68,7 @@ pub(super) fn check<'a>(input: &FitInput<'a>) -> Result<(Surveyed<'a>, Vec<Strin
 pub(super) fn is_seen(surveyed: &Surveyed<'_>, broker: i32, directory: Uuid) -> bool {
     surveyed.get(&broker).is_some_and(|survey| {
         directory.is_reserved_directory()
-            || survey.directories.iter().any(|dir| dir.directory_id == directory)
+            || survey.directories.iter().any(|dir| is_same_directory(dir.directory_id, directory))
     })
 }
 

@@ -1,18 +1,19 @@
 //! The settings of topics after a fit. None that is old or guessed may delete a record.
 
-use crate::bootstrap::BROKER_RESOURCE;
 use crate::offline::{BrokerSettings, InternalTopic};
 use kraftlog_codecs::names;
-use kraftlog_image::{ConfigResource, Image};
+use kraftlog_image::effects::Origin;
+use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::BTreeMap;
 
-const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+pub(super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
+pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
 pub const SUSPENDED_SETTINGS: [(&str, &str); 4] = [
     (UNCLEAN_ELECTION, "false"),
-    ("cleanup.policy", "delete"),
+    (CLEANUP_POLICY, "delete"),
     ("retention.ms", "-1"),
     ("retention.bytes", "-1"),
 ];
@@ -67,22 +68,33 @@ pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
     if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 
-/// What ends the suspension of a topic of the copy. `before` is that of an earlier fit, which counts while its suspension lasts.
-pub(super) fn earlier(image: &Image, name: &str, before: Option<&EarlierSettings>) -> EarlierSettings {
-    let resource = ConfigResource::topic(name);
-    let is_suspended =
-        suspended(name).iter().all(|(key, suspended)| value(image, &resource, key) == Some(suspended));
-    let of_image = || {
-        suspended(name)
-            .iter()
-            .map(|(key, _)| ((*key).to_owned(), value(image, &resource, key).map(str::to_owned)))
-            .collect()
-    };
+fn is_suspended(name: &str, configs: &Settings<ConfigValue>) -> bool {
+    suspended(name)
+        .iter()
+        .all(|(key, suspended)| configs.get(*key).is_some_and(|value| value.as_str() == *suspended))
+}
+
+pub(super) fn is_suspended_in(image: &Image, name: &str) -> bool {
+    image.configs().get(&Origin::Topic.resource(name)).is_some_and(|configs| is_suspended(name, configs))
+}
+
+/// What ends the suspension of a topic that had `configs`. `before` is that of an earlier fit, which counts while its suspension lasts.
+pub(super) fn earlier(
+    name: &str,
+    configs: &Settings<ConfigValue>,
+    before: Option<&EarlierSettings>,
+) -> EarlierSettings {
+    let value = |key: &str| configs.get(key).map(ConfigValue::as_str);
+    let is_suspended = is_suspended(name, configs);
+
     match before {
         Some(before) if is_suspended => before.clone(),
         // The copy was made during a suspension.
         None if is_suspended && Internal::of(name).is_none() => EarlierSettings::new(),
-        _ => of_image(),
+        _ => suspended(name)
+            .iter()
+            .map(|(key, _)| ((*key).to_owned(), value(key).map(str::to_owned)))
+            .collect(),
     }
 }
 
@@ -92,13 +104,8 @@ pub(super) fn earlier_of_adopted(name: &str) -> EarlierSettings {
     EarlierSettings::from([(UNCLEAN_ELECTION.to_owned(), own)])
 }
 
-/// `min.insync.replicas` of a topic of the copy, or else of the cluster.
-pub(super) fn min_insync_replicas(image: &Image, known: Option<&str>) -> Option<i32> {
-    let cluster = ConfigResource { resource_type: BROKER_RESOURCE, name: "".into() };
-    let mut resources = known.map(ConfigResource::topic).into_iter().chain([cluster]);
-    resources.find_map(|resource| value(image, &resource, MIN_INSYNC_REPLICAS)?.trim().parse().ok())
-}
-
-fn value<'a>(image: &'a Image, resource: &ConfigResource, key: &str) -> Option<&'a str> {
-    Some(image.configs().get(resource)?.get(key)?.as_str())
+/// `min.insync.replicas` of a topic with these configs, or else of the cluster.
+pub(super) fn min_insync_replicas(image: &Image, configs: Option<&Settings<ConfigValue>>) -> Option<i32> {
+    let mut all = configs.into_iter().chain(image.configs().get(&Origin::Cluster.resource("")));
+    all.find_map(|configs| configs.get(MIN_INSYNC_REPLICAS)?.as_str().trim().parse().ok())
 }

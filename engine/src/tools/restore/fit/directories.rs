@@ -8,7 +8,7 @@ use super::fitter::Fitter;
 use super::leader::Leader;
 use super::placement::Member;
 use super::report::KeptReplica;
-use super::tasks::{BrokerTask, ReplicaAction};
+use super::tasks::ReplicaAction;
 use crate::values::ids::Offset;
 use kraftlog_codecs::names::PartitionDirState;
 
@@ -113,8 +113,18 @@ impl Fitter<'_> {
     }
 
     fn add_task(&mut self, found: &Found<'_>, action: ReplicaAction) {
-        let task =
-            BrokerTask { directory: found.directory as usize, name: found.log.name().to_owned(), action };
+        let mut task = found.task(action);
+        if let ReplicaAction::Use { new_name: Some(name), .. } = &task.action
+            && self.lacks_guard
+            && found.log.bytes() > 0
+        {
+            task.is_copied = !self.input.choices.skips_copies;
+            let bytes = self.report.unguarded_bytes.entry(found.broker).or_default();
+            *bytes = bytes.saturating_add(found.log.bytes());
+            if self.report.unguarded_partitions.last() != Some(name) {
+                self.report.unguarded_partitions.push(name.clone());
+            }
+        }
         self.tasks.entry(found.broker).or_default().push(task);
     }
 

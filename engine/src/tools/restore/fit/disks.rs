@@ -1,6 +1,7 @@
 //! The replicas of all surveys, by topic and partition.
 
 use super::replica_log::ReplicaLog;
+use super::tasks::{BrokerTask, ReplicaAction};
 use crate::offline::Survey;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
@@ -25,6 +26,11 @@ impl Found<'_> {
 
     pub(super) fn is(&self, other: &Found<'_>) -> bool {
         self.log.is(other.log)
+    }
+
+    pub(super) fn task(&self, action: ReplicaAction) -> BrokerTask {
+        let (directory, name) = (self.directory as usize, self.log.name().to_owned());
+        BrokerTask { directory, name, action, markers: Vec::new(), is_copied: false }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Why the fit refuses.
 
-use crate::offline::{Replica, SurveyError};
+use crate::offline::{OpenTransaction, Replica, SurveyError};
 use kraftlog_codecs::uuid::Uuid;
 
 /// The disks or the surveys leave doubts. There is at least one.
@@ -51,7 +51,7 @@ pub enum Doubt {
         "the replicas must be compared: after a restore without surveys, they can have different records at the same offsets, and their ends do not show that"
     )]
     NotCompared { brokers: Vec<i32> },
-    /// Needs [`FitChoices::topics`](super::FitChoices::topics).
+    /// Needs [`FitChoices::topics`](super::FitChoices::topics), or [`FitChoices::preferred_topics`](super::FitChoices::preferred_topics).
     #[error("{} topics have the name {name}, and only one can keep it", sides.len())]
     TwoTopics { name: String, sides: Vec<TopicSide> },
     /// Needs [`FitChoices::replicas`](super::FitChoices::replicas). If all batches were compared, `are_overlaps_equal` tells whether the
@@ -73,6 +73,16 @@ pub enum Doubt {
         "a replica or the copy has a leader epoch or a producer id near the largest possible one; no higher one is left"
     )]
     NoNumbersLeft,
+    /// Needs [`FitChoices::transactions`](super::FitChoices::transactions).
+    #[error(
+        "{partition} has an open transaction of producer {} from offset {} on, and no survey shows how it has ended",
+        transaction.producer_id, transaction.first_offset
+    )]
+    #[non_exhaustive]
+    OpenTransaction { partition: String, transaction: OpenTransaction },
+    #[error("the copy has the topic {topic:?}, so it cannot be left out; delete it when the cluster runs")]
+    #[non_exhaustive]
+    LeftOutButKnown { topic: String },
 }
 
 /// One of several topics with one name.

@@ -1,15 +1,17 @@
-//! A fit while it is made. `topic`, `partition`, and `directories` add to it.
+//! A fit while it is made. `topic`, `partition`, `directories`, and `transactions` add to it.
 
 use super::brokers::Surveyed;
 use super::disks::Found;
 use super::doubt::Doubt;
+use super::guard::Guard;
 use super::input::FitInput;
+use super::later_settings::TwoStates;
 use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
-use crate::offline::SurveyedDir;
-use std::collections::BTreeMap;
+use crate::offline::{CoordinatedTransaction, SurveyedDir};
+use std::collections::{BTreeMap, HashMap};
 
 pub(super) struct Fitter<'a> {
     pub(super) input: &'a FitInput<'a>,
@@ -21,6 +23,35 @@ pub(super) struct Fitter<'a> {
     pub(super) doubts: Vec<Doubt>,
     /// The number of partitions so far that neither the copy nor a disk has.
     pub(super) gaps: i64,
+    /// `None` if no later state is known.
+    pub(super) states: Option<TwoStates<'a>>,
+    pub(super) guard: &'a Guard,
+    /// True if a broker can come in without its join, and another one would follow it.
+    pub(super) lacks_guard: bool,
+    pub(super) transactions: Transactions<'a>,
+}
+
+/// What the leaders of all partitions say about transactions.
+#[derive(Default)]
+pub(super) struct Transactions<'a> {
+    pub(super) leaders: Vec<OpenLeader<'a>>,
+    pub(super) by_producer: HashMap<i64, Vec<&'a CoordinatedTransaction>>,
+}
+
+/// A leader with open transactions.
+pub(super) struct OpenLeader<'a> {
+    pub(super) partition: String,
+    pub(super) found: Found<'a>,
+    pub(super) past: TopicPast,
+}
+
+/// What has happened to a topic.
+#[derive(Clone, Copy)]
+pub(super) struct TopicPast {
+    /// True if it returns after its deletion.
+    pub(super) is_undeleted: bool,
+    /// True if another topic has had its name. A coordinator knows only names.
+    pub(super) has_namesake: bool,
 }
 
 impl Fitter<'_> {

@@ -3,7 +3,7 @@
 use super::brokers::{Surveyed, UNASSIGNED, is_seen};
 use super::disks::OnDisks;
 use super::doubt::{Doubt, TopicSide};
-use super::input::FitInput;
+use super::input::{FitInput, TopicPreference};
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Topic;
@@ -39,6 +39,11 @@ pub(super) fn choose<'c, 'a>(
     name: &str,
     all: &'c [Candidate<'a>],
 ) -> Result<Option<&'c Candidate<'a>>, Doubt> {
+    if input.choices.left_out.contains(name) {
+        let is_known = all.iter().any(|one| one.known.is_some());
+        return if is_known { Err(Doubt::LeftOutButKnown { topic: name.to_owned() }) } else { Ok(None) };
+    }
+
     let chosen = Vec::from_iter(all.iter().filter(|one| input.choices.topics.contains(&one.id)));
     let is_requested = |one: &Candidate<'_>| {
         input.choices.undelete.contains(name) || (input.is_earlier_state && one.known.is_some())
@@ -66,6 +71,15 @@ pub(super) fn choose<'c, 'a>(
         sides.retain(|one| one.disks.records() > 0 || may_be_successor(one));
     }
     if sides.len() > 1 {
+        let is_preferred = |one: &&&Candidate<'_>| {
+            let kind = if one.disks.is_in_use() { TopicPreference::InUse } else { TopicPreference::SetAside };
+            input.choices.preferred_topics == Some(kind)
+        };
+        if let [preferred] = sides.iter().filter(is_preferred).collect::<Vec<_>>()[..] {
+            return Ok(Some(preferred));
+        }
+
+        sides.sort_by_key(|one| (one.known.is_none(), one.disks.is_in_use()));
         return Err(Doubt::TwoTopics {
             name: name.to_owned(),
             sides: sides.into_iter().map(Candidate::side).collect(),
@@ -75,6 +89,15 @@ pub(super) fn choose<'c, 'a>(
 }
 
 impl Candidate<'_> {
+    /// True if it was deleted, and Kafka has forgotten the offsets of its groups. An earlier fit may have brought it back already.
+    pub(super) fn is_undeleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>) -> bool {
+        let is_back = self.known.is_some()
+            && !input.is_earlier_state
+            && !self.disks.replicas.iter().any(|one| one.state == PartitionDirState::Delete);
+
+        self.was_deleted(input, surveyed) || (input.deleted_topics.contains(&self.id) && !is_back)
+    }
+
     /// A broker renames the directories of a deleted topic to `*-delete`, and removes them a minute later.
     fn was_deleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>) -> bool {
         let is_gone = self.disks.replicas.iter().all(|one| one.state == PartitionDirState::Delete);
@@ -85,7 +108,10 @@ impl Candidate<'_> {
         is_gone
             && (!self.disks.replicas.is_empty()
                 || places.any(|(broker, directory)| {
-                    is_seen(surveyed, broker, directory) && !(has_lost && directory == UNASSIGNED)
+                    // A broker deletes only what its log says.
+                    is_seen(surveyed, broker, directory)
+                        && !input.brokers_without_later_log.contains(&broker)
+                        && !(has_lost && directory == UNASSIGNED)
                 }))
     }
 

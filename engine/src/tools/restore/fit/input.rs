@@ -1,9 +1,10 @@
 //! What the fit gets: a state, the surveys, and what the operator has decided.
 
 use super::configs::EarlierSettings;
-use crate::offline::Survey;
+use super::guard_ids::GuardRequest;
+use crate::offline::{Authorization, Survey, TransactionOutcome};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::Image;
+use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Everything that [`fit`](super::fit) needs.
@@ -26,6 +27,26 @@ pub struct FitInput<'a> {
     pub earlier_settings: BTreeMap<String, EarlierSettings>,
     /// A random number, so that two fits of one copy use other epochs and producer ids.
     pub random: u64,
+    /// A later state of the same cluster. No topic gets settings that keep less than they do there, and newer topics get their configs.
+    pub later: Option<&'a Image>,
+    /// The deleted topics whose last state is in a log, by their ids.
+    pub last_states: BTreeMap<Uuid, DeletedTopic>,
+    /// The brokers whose metadata log has nothing after the image. They have deleted none of its topics.
+    pub brokers_without_later_log: BTreeSet<i32>,
+    /// That of the controller. The surveys have those of the brokers.
+    pub authorization: Option<Authorization>,
+    /// `None` if the caller does the tasks, and cannot change the id of a directory.
+    pub(crate) guard: Option<GuardRequest>,
+}
+
+/// A topic just before its deletion.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DeletedTopic {
+    /// Its name.
+    pub name: String,
+    /// Its configs.
+    pub configs: Settings<ConfigValue>,
 }
 
 /// What only the operator can decide. Each [`Doubt`](super::Doubt) says which of these it needs.
@@ -47,6 +68,54 @@ pub struct FitChoices {
     pub accepts_uncompared: bool,
     /// True if a follower's records before the log start of its leader are not copied. That saves time and space on a broker that is behind.
     pub drops_expired: bool,
+    /// Decides for each name that several topics have, and for which `topics` has no id.
+    pub preferred_topics: Option<TopicPreference>,
+    /// The names of topics that only the disks have, and that do not return. Their files are kept.
+    pub left_out: BTreeSet<String>,
+    /// They count only where no coordinator has the outcome.
+    pub transactions: Vec<TransactionChoice>,
+    /// True if no join copies the replicas of [`FitReport::unguarded_partitions`](super::FitReport::unguarded_partitions).
+    pub skips_copies: bool,
+}
+
+/// Which of several topics gets their name. A name stays in doubt unless exactly one of them is of this kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum TopicPreference {
+    /// The one that all its brokers have set aside.
+    SetAside,
+    /// The one that a broker uses.
+    InUse,
+}
+
+/// How the open transactions of a producer end.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct TransactionChoice {
+    /// The producer.
+    pub producer_id: i64,
+    /// Such as `orders-3`. `None` for all partitions.
+    pub partition: Option<String>,
+    /// Commit or abort.
+    pub outcome: TransactionOutcome,
+}
+
+impl TransactionChoice {
+    /// A choice with these fields.
+    pub fn new(
+        producer_id: i64,
+        partition: Option<String>,
+        outcome: TransactionOutcome,
+    ) -> TransactionChoice {
+        TransactionChoice { producer_id, partition, outcome }
+    }
+}
+
+impl DeletedTopic {
+    /// A topic with these fields.
+    pub fn new(name: impl Into<String>, configs: Settings<ConfigValue>) -> DeletedTopic {
+        DeletedTopic { name: name.into(), configs }
+    }
 }
 
 /// One replica, or all of a broker.
@@ -78,6 +147,11 @@ impl<'a> FitInput<'a> {
             is_earlier_state: false,
             earlier_settings: BTreeMap::new(),
             random: 0,
+            later: None,
+            last_states: BTreeMap::new(),
+            brokers_without_later_log: BTreeSet::new(),
+            authorization: None,
+            guard: None,
         }
     }
 }

@@ -161,14 +161,14 @@ impl Fitter<'_> {
     }
 
     fn directory_id(&self, member: &Member<'_>) -> Uuid {
-        member.found.map_or(UNASSIGNED, |found| self.directory(&found).directory_id)
+        member.found.map_or(UNASSIGNED, |found| self.guard.id_after_join(self.directory(&found).directory_id))
     }
 
     /// With eligible leader replicas, a broker that registers leaves the ISR, and is elected only if it was the leader. Without them, an older
     /// controller changes nothing when it registers, and followers never ask again for a leader whose address they did not know.
     fn leads_at_once(&self, broker: i32) -> bool {
         let image = self.input.image;
-        image.brokers().get(&broker).is_some()
+        image.brokers().get(&broker).is_some_and(|broker| !self.guard.replaces(broker))
             || image.features().get(Feature::EligibleLeaderReplicasVersion.name()).is_some()
     }
 }

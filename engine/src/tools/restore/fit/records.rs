@@ -1,12 +1,14 @@
 //! The encoded records of a fit, in one buffer.
 
-use kraftlog_codecs::features::MetadataVersion;
+use crate::tools::restore::facts::GUARD_BROKER;
+use kraftlog_codecs::features::{Feature, MetadataVersion};
 use kraftlog_codecs::metadata::{
-    ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, RemoveTopicRecord, TopicRecord,
-    UnregisterBrokerRecord,
+    ArrayBuf, BrokerFeature, ConfigRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
+    RemoveTopicRecord, TopicRecord, UnregisterBrokerRecord,
 };
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Broker, ConfigResource, Image};
+use std::collections::BTreeSet;
 
 /// The state of a partition after the restore.
 pub(super) struct NewPartition {
@@ -45,6 +47,32 @@ impl Records {
             0,
             UnregisterBrokerRecord { broker_id: broker.id, broker_epoch: broker.epoch, ..Default::default() },
         );
+    }
+
+    /// It supports every level of each feature, so that it blocks no upgrade.
+    pub(super) fn register_guard(&mut self, image: &Image, rack: Option<&str>, directories: &BTreeSet<Uuid>) {
+        let known = Feature::ALL.map(Feature::name).into_iter().chain(["metadata.version"]);
+        let names: BTreeSet<&str> = known.chain(image.features().keys().map(|name| &**name)).collect();
+        let features = names.into_iter().map(|name| BrokerFeature {
+            name,
+            min_supported_version: 0,
+            max_supported_version: i16::MAX,
+            ..Default::default()
+        });
+
+        let features = ArrayBuf::of(features).expect("each name has been in a record");
+        let directories = ArrayBuf::of(directories.iter().copied()).expect("ids have a fixed size");
+        let record = RegisterBrokerRecord {
+            broker_id: GUARD_BROKER,
+            incarnation_id: Uuid::ONE,
+            broker_epoch: image.provenance().end_offset,
+            features: features.array(),
+            rack,
+            fenced: true,
+            log_dirs: directories.array(),
+            ..Default::default()
+        };
+        self.push(self.version.register_broker_version(), record);
     }
 
     /// Kafka's removal leaves the settings that were made in the same delta, and the next topic of this name would get them.

@@ -1,6 +1,6 @@
 //! A replica of a survey, as the fit sees it. The JSON of a survey has -1 for what is not known; here that is `None`.
 
-use crate::offline::{Replica, ReplicaEpoch};
+use crate::offline::{OpenTransaction, Replica, ReplicaEpoch, ReplicaTransactions};
 use crate::values::ids::{Epoch, Offset};
 
 /// [`Survey::check`](crate::offline::Survey::check) has accepted it: `0 <= start <= end`, and its epochs and their offsets rise.
@@ -90,6 +90,14 @@ impl<'a> ReplicaLog<'a> {
 
     pub(super) fn coordinator_epoch_max(self) -> Option<Epoch> {
         (self.0.coordinator_epoch_max >= 0).then_some(Epoch(self.0.coordinator_epoch_max))
+    }
+
+    pub(super) fn transactions(self) -> Option<&'a ReplicaTransactions> {
+        self.0.transactions.as_deref()
+    }
+
+    pub(super) fn open_transactions(self) -> &'a [OpenTransaction] {
+        self.0.open_transactions()
     }
 
     /// The newest epoch that it has seen, with or without records.

@@ -1,10 +1,12 @@
 //! What a fit brings back, and what it does not.
 
 use super::configs::{EarlierSettings, SUSPENDED_SETTINGS};
+use crate::offline::{OpenTransaction, TransactionOutcome};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The result of a fit for people. Partitions are named as their directories are: `orders-3`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct FitReport {
@@ -46,16 +48,80 @@ pub struct FitReport {
     pub partitions_below_min_isr: Vec<String>,
     /// Directories with records or bytes that the cluster will not use. They are kept.
     pub kept: Vec<KeptReplica>,
+    /// Adopted topics that no broker uses, and that the operator has not asked for.
+    pub topics_only_set_aside: Vec<String>,
+    /// Topics that only the disks have, and that the operator has left out.
+    pub left_out_topics: Vec<String>,
+    /// Topics whose earlier settings may keep less than their later ones. They get the longer retention, or stay suspended.
+    pub topics_with_later_retention: Vec<String>,
+    /// The open transactions of revived partitions, and all that no coordinator will end.
+    pub transactions: Vec<FittedTransaction>,
+    /// Revived partitions whose survey is from release 0.1.1, so that it lists no open transactions.
+    pub partitions_with_unseen_transactions: Vec<String>,
+    /// The brokers that cannot register before they have joined. See [`GUARD_BROKER`](crate::restore::GUARD_BROKER).
+    pub guarded_brokers: Vec<i32>,
+    /// Revived partitions that a broker without its join could empty, because this metadata.version allows no guard.
+    pub unguarded_partitions: Vec<String>,
+    /// By broker: the size of its replicas of these. Its join copies them.
+    pub unguarded_bytes: BTreeMap<i32, u64>,
+    /// Topics that everybody may use, because their ACLs are lost.
+    pub open_topics: Option<OpenTopics>,
+    /// The number of brokers that their configuration needs, if a cluster without any registration has fewer surveys.
+    pub expected_brokers: Option<usize>,
+    /// Features that the disks have used and the image lacks, such as `share.version=1`.
+    pub missing_features: Vec<String>,
+}
+
+/// A transaction that is open in the leader of a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct FittedTransaction {
+    /// Its partition.
+    pub partition: String,
+    /// What the survey says.
+    #[serde(flatten)]
+    pub transaction: OpenTransaction,
+    /// `None` if it is not decided, or not known.
+    pub outcome: Option<TransactionOutcome>,
+    /// What ends it.
+    pub ended_by: EndedBy,
+}
+
+/// See [`FittedTransaction`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum EndedBy {
+    /// The join adds the marker that its coordinator has decided.
+    Decision,
+    /// The join adds the marker that the operator has chosen.
+    Choice,
+    /// Its coordinator still has it, and ends it when the cluster runs.
+    Coordinator,
+    /// It stays open: its outcome is not known, or the replica has a torn end.
+    Nobody,
+}
+
+/// Topics without any ACL, in a cluster with `allow.everyone.if.no.acl.found=true`.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct OpenTopics {
+    /// Those that had ACLs in a later state, and those whose last state is not known.
+    pub topics: Vec<String>,
+    /// False if a survey does not show that setting.
+    pub is_certain: bool,
 }
 
 /// One topic after the restore.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct FittedTopic {
     /// The name.
     pub name: String,
-    /// True if only the disks knew it, so that its settings are lost.
+    /// True if the restored state did not have it. Its settings are lost, unless it has its last configs.
     pub is_adopted: bool,
     /// True for the topics of Kafka's coordinators.
     pub is_internal: bool,
@@ -65,17 +131,25 @@ pub struct FittedTopic {
     pub ends: Vec<i64>,
     /// What ends the suspension of its settings.
     pub earlier_settings: EarlierSettings,
+    /// True if it returns after its deletion. Kafka has removed the offsets of its groups.
+    #[serde(default)]
+    pub is_undeleted: bool,
+    /// True if it is adopted, and gets the configs that it last had in a log.
+    #[serde(default)]
+    pub has_last_configs: bool,
 }
 
 impl FittedTopic {
-    /// True if its retention and its compaction are not known: it was adopted, or the copy was made during a suspension.
+    /// True if its retention and its compaction are not known: no log has it, the copy was made during a suspension, or two states
+    /// contradict each other.
     pub fn has_unknown_settings(&self) -> bool {
-        !self.is_internal && self.earlier_settings.len() < SUSPENDED_SETTINGS.len()
+        !self.is_internal
+            && SUSPENDED_SETTINGS.iter().any(|(key, _)| !self.earlier_settings.contains_key(*key))
     }
 }
 
 /// A directory of which the cluster uses nothing, or not the end.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct KeptReplica {

@@ -3,19 +3,24 @@
 //! Invariant: a directory has at most one task.
 
 use super::brokers;
+use super::cautions;
 use super::comparison;
 use super::directories::Unused;
 use super::disks::{all_logs, by_topic};
 use super::doubt::{Doubt, FitError};
-use super::fitter::Fitter;
+use super::fitter::{Fitter, Transactions};
+use super::guard::{self, Guard};
+use super::guard_ids::NewDirectoryId;
 use super::identity::{self, Candidate};
 use super::input::FitInput;
+use super::later_settings::TwoStates;
 use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
 use crate::offline::Survey;
 use crate::tools::restore::distance::{epoch_above, fitted_producer_id};
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,6 +31,7 @@ pub struct Fit {
     tasks: BTreeMap<i32, Vec<BrokerTask>>,
     report: FitReport,
     next_producer_id: i64,
+    guard: Guard,
 }
 
 impl Fit {
@@ -48,6 +54,19 @@ impl Fit {
     pub fn next_producer_id(&self) -> i64 {
         self.next_producer_id
     }
+
+    pub(crate) fn has_guard(&self) -> bool {
+        self.guard.is_needed()
+    }
+
+    pub(crate) fn new_directory_ids(&self) -> &[NewDirectoryId] {
+        &self.guard.new_ids
+    }
+
+    /// It leaves out the random numbers.
+    pub(crate) fn id(&self) -> PlanId {
+        PlanId::of(&(FitReport { leader_epoch: 0, ..self.report.clone() }, &self.tasks))
+    }
 }
 
 /// Gives each partition the replica with all committed records as its leader, adopts what only the disks have, and suspends the settings that
@@ -69,6 +88,18 @@ impl Fit {
 /// # Errors
 /// [`FitError`], if the disks leave a doubt that [`FitInput::choices`] does not decide.
 pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
+    // The records of the partitions depend on the guard, and the guard on the tasks.
+    let unguarded = fit_with(input, Guard::default())?;
+    let guard = Guard::of(input, &unguarded.tasks);
+    if !guard.is_needed() {
+        return Ok(unguarded);
+    }
+
+    drop(unguarded);
+    fit_with(input, guard)
+}
+
+fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
     let image = input.image;
     let version =
         image.metadata_version().filter(|_| image.incomplete().is_none()).ok_or(Doubt::UnknownState)?;
@@ -96,16 +127,26 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
                 .collect(),
             leader_epoch,
             partitions_at_risk,
+            guarded_brokers: BTreeSet::from_iter(guard.new_ids.iter().map(|one| one.broker))
+                .into_iter()
+                .collect(),
             ..FitReport::default()
         },
         doubts: Vec::new(),
         gaps: 0,
+        states: input.later.map(|later| TwoStates::new(image, later)),
+        guard: &guard,
+        lacks_guard: input.guard.is_some() && !guard::is_possible(input) && surveyed.len() > 1,
+        transactions: Transactions::default(),
     };
 
-    // A registration that stays would block upgrades.
-    for broker in input.choices.lost_brokers.iter().filter_map(|id| image.brokers().get(id)) {
-        fitter.records.unregister(broker);
+    // The registration of a lost broker would block upgrades.
+    for broker in image.brokers().values() {
+        if input.choices.lost_brokers.contains(&broker.id) || guard.replaces(broker) {
+            fitter.records.unregister(broker);
+        }
     }
+    guard.register(image, &mut fitter.records);
 
     let mut disks = by_topic(input.surveys);
     for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
@@ -122,19 +163,40 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
 
     let names = identity::by_name(input, disks);
     fitter.doubts.extend(unknown_choices(input, &names));
+    let namesakes = names_of_several_topics(input, &names);
     for (name, all) in names {
-        if let Err(doubt) = add_name(&mut fitter, name, &all) {
+        if let Err(doubt) = add_name(&mut fitter, name, &all, namesakes.contains(name)) {
             fitter.doubts.push(doubt);
         }
     }
+    // Another doubt may hide the coordinator.
+    if fitter.doubts.is_empty() {
+        fitter.end_transactions();
+    }
 
-    let Fitter { records, tasks, report, doubts, .. } = fitter;
+    let Fitter { records, tasks, mut report, doubts, .. } = fitter;
     if !doubts.is_empty() {
         return Err(FitError { doubts });
     }
 
     check_tasks(&tasks);
-    Ok(Fit { records, tasks, report, next_producer_id })
+    cautions::add(input, &mut report);
+    Ok(Fit { records, tasks, report, next_producer_id, guard })
+}
+
+fn names_of_several_topics<'a>(
+    input: &FitInput<'a>,
+    names: &BTreeMap<&'a str, Vec<Candidate<'a>>>,
+) -> BTreeSet<&'a str> {
+    let deleted = input.last_states.iter().map(|(id, topic)| (topic.name.as_str(), *id));
+    let later =
+        input.later.iter().flat_map(|later| later.topics().iter()).map(|topic| (topic.name(), topic.id()));
+
+    let in_logs = deleted.chain(later).filter_map(|(name, id)| {
+        let (name, all) = names.get_key_value(name)?;
+        all.iter().any(|one| one.id != id).then_some(*name)
+    });
+    in_logs.chain(names.iter().filter(|(_, all)| all.len() > 1).map(|(name, _)| *name)).collect()
 }
 
 fn check_tasks(tasks: &BTreeMap<i32, Vec<BrokerTask>>) {
@@ -145,7 +207,12 @@ fn check_tasks(tasks: &BTreeMap<i32, Vec<BrokerTask>>) {
 }
 
 /// Gives the name to one of the topics, and leaves the others out.
-fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Result<(), Doubt> {
+fn add_name<'a>(
+    fitter: &mut Fitter<'a>,
+    name: &str,
+    all: &[Candidate<'a>],
+    has_namesake: bool,
+) -> Result<(), Doubt> {
     let chosen = identity::choose(fitter.input, fitter.surveyed, name, all)?;
     for other in all.iter().filter(|other| chosen.is_none_or(|chosen| chosen.id != other.id)) {
         if other.known.is_some() {
@@ -154,15 +221,23 @@ fn add_name(fitter: &mut Fitter<'_>, name: &str, all: &[Candidate<'_>]) -> Resul
         other.disks.replicas.iter().for_each(|found| fitter.leave_out(found, Unused::Topic));
     }
     let Some(chosen) = chosen else {
-        fitter.report.deleted_topics.push(name.to_owned());
+        let FitReport { left_out_topics, deleted_topics, .. } = &mut fitter.report;
+        let list =
+            if fitter.input.choices.left_out.contains(name) { left_out_topics } else { deleted_topics };
+        list.push(name.to_owned());
         return Ok(());
     };
     fitter.report.replaced_topics.extend((all.len() > 1).then(|| name.to_owned()));
-    fitter.add_topic(name, chosen)
+    fitter.add_topic(name, chosen, has_namesake)
 }
 
 fn unknown_choices(input: &FitInput<'_>, names: &BTreeMap<&str, Vec<Candidate<'_>>>) -> Vec<Doubt> {
-    let by_name = input.choices.undelete.iter().filter(|name| !names.contains_key(name.as_str())).cloned();
+    let by_name = input
+        .choices
+        .undelete
+        .union(&input.choices.left_out)
+        .filter(|name| !names.contains_key(name.as_str()))
+        .cloned();
     let by_id =
         input.choices.topics.iter().filter(|id| names.values().flatten().all(|topic| topic.id != **id));
     by_name.chain(by_id.map(Uuid::to_string)).map(|topic| Doubt::UnknownTopic { topic }).collect()

@@ -1,9 +1,10 @@
 //! What a broker must do with its directories before it starts on the fitted metadata.
 
+use crate::offline::TransactionOutcome;
 use serde::{Deserialize, Serialize};
 
 /// What happens to one directory. Those without a task stay as they are.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct BrokerTask {
@@ -13,10 +14,33 @@ pub struct BrokerTask {
     pub name: String,
     /// What is done.
     pub action: ReplicaAction,
+    /// They are added after its last batch, in this order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub markers: Vec<AddedMarker>,
+    /// True if a copy of it is kept, because a broker that starts without its join could make Kafka cut it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_copied: bool,
+}
+
+/// The end of a transaction that a replica has open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct AddedMarker {
+    /// The producer.
+    pub producer_id: i64,
+    /// The producer epoch of the marker.
+    pub producer_epoch: i16,
+    /// Where the transaction begins.
+    pub first_offset: i64,
+    /// Where the first transaction begins that is still open after this marker, or `i64::MAX`.
+    pub stable_offset: i64,
+    /// How it ends.
+    pub outcome: TransactionOutcome,
 }
 
 /// See [`BrokerTask`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 #[non_exhaustive]
 pub enum ReplicaAction {

@@ -1,36 +1,58 @@
 //! One topic after the fit: its settings, the number of its partitions, and the number of their replicas.
 
-use super::configs::{self, Internal};
+use super::configs::{self, EarlierSettings, Internal};
 use super::disks::Found;
 use super::doubt::Doubt;
-use super::fitter::Fitter;
+use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
 use super::partition::{Shape, old_replicas};
 use super::report::FittedTopic;
+use kraftlog_image::{ConfigResource, ConfigValue, Image, Settings};
 use std::collections::BTreeSet;
 
 /// So many partitions of a cluster may be neither in the copy nor on a disk. One wrong name must not create billions.
 const GAPS_MAX: i64 = 100_000;
 
-impl Fitter<'_> {
-    pub(super) fn add_topic(&mut self, name: &str, topic: &Candidate<'_>) -> Result<(), Doubt> {
+impl<'a> Fitter<'a> {
+    /// `has_namesake` is true if another topic has had this name.
+    pub(super) fn add_topic(
+        &mut self,
+        name: &str,
+        topic: &Candidate<'a>,
+        has_namesake: bool,
+    ) -> Result<(), Doubt> {
         let count = self.partition_count(name, topic)?;
+        let past = TopicPast { is_undeleted: topic.is_undeleted(self.input, self.surveyed), has_namesake };
+        let configs = self.last_configs(name, topic);
+
         let mut fitted = FittedTopic {
             name: name.to_owned(),
             is_adopted: topic.known.is_none(),
             is_internal: Internal::of(name).is_some(),
-            earlier_settings: match topic.known {
-                Some(_) => configs::earlier(self.input.image, name, self.input.earlier_settings.get(name)),
-                None => configs::earlier_of_adopted(name),
-            },
+            is_undeleted: past.is_undeleted,
+            has_last_configs: topic.known.is_none() && configs.is_some(),
+            earlier_settings: self.earlier_settings(name, topic, configs.as_ref()),
             ..FittedTopic::default()
         };
-        let shape = self.begin_topic(name, topic);
+        if fitted.is_adopted
+            && !fitted.is_internal
+            && !topic.disks.is_in_use()
+            && !past.is_undeleted
+            && !past.has_namesake
+        {
+            self.report.topics_only_set_aside.push(name.to_owned());
+        }
+        let shape = self.begin_topic(name, topic, configs.as_ref());
 
         let mut on_disks = topic.disks.partitions().peekable();
         for id in 0..count {
             let all = on_disks.next_if(|all| all[0].partition == id).unwrap_or_default();
-            let log = self.add_partition(&shape, id, all).map(|leader| leader.log);
+            let leader = self.add_partition(&shape, id, all);
+            if let Some(leader) = leader {
+                self.note_transactions(name, past, leader);
+            }
+
+            let log = leader.map(|leader| leader.log);
             fitted.records = fitted.records.saturating_add(log.map_or(0, |log| log.records()));
             fitted.ends.push(log.map_or(0, |log| log.end().0));
         }
@@ -38,6 +60,40 @@ impl Fitter<'_> {
 
         self.report.topics.push(fitted);
         Ok(())
+    }
+
+    /// Those in the copy, or else the last ones in any log. `None` if no log has the topic.
+    fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<Settings<ConfigValue>> {
+        let in_image = |image: &Image| {
+            let configs = || image.configs().get(&ConfigResource::topic(name)).cloned().unwrap_or_default();
+            has_topic(image, name, topic).then(configs)
+        };
+
+        in_image(self.input.image)
+            .or_else(|| self.input.later.and_then(in_image))
+            .or_else(|| Some(self.input.last_states.get(&topic.id)?.configs.clone()))
+    }
+
+    fn earlier_settings(
+        &mut self,
+        name: &str,
+        topic: &Candidate<'_>,
+        configs: Option<&Settings<ConfigValue>>,
+    ) -> EarlierSettings {
+        let Some(configs) = configs else { return configs::earlier_of_adopted(name) };
+        let mut earlier = configs::earlier(name, configs, self.input.earlier_settings.get(name));
+
+        let Some(later) = self.input.later.filter(|later| has_topic(later, name, topic)) else {
+            return earlier;
+        };
+        let pending = self.input.earlier_settings.get(name).filter(|_| configs::is_suspended_in(later, name));
+
+        if let Some(states) = self.states.as_ref().filter(|_| Internal::of(name).is_none())
+            && states.keep_as_much(name, configs, pending, &mut earlier)
+        {
+            self.report.topics_with_later_retention.push(name.to_owned());
+        }
+        earlier
     }
 
     fn partition_count(&mut self, name: &str, topic: &Candidate<'_>) -> Result<i32, Doubt> {
@@ -70,7 +126,12 @@ impl Fitter<'_> {
     }
 
     /// Writes the topic and its settings.
-    fn begin_topic<'t>(&mut self, name: &'t str, topic: &'t Candidate<'t>) -> Shape<'t> {
+    fn begin_topic<'t>(
+        &mut self,
+        name: &'t str,
+        topic: &'t Candidate<'t>,
+        configs: Option<&Settings<ConfigValue>>,
+    ) -> Shape<'t> {
         let settings = self
             .surveyed
             .values()
@@ -88,12 +149,15 @@ impl Fitter<'_> {
         {
             self.records.config(name, key, &value);
         }
+        for (key, value) in configs.iter().filter(|_| topic.known.is_none()).flat_map(|all| all.iter()) {
+            self.records.config(name, key, value.as_str());
+        }
         for (key, value) in configs::suspended(name) {
             self.records.config(name, key, value);
         }
         let min_insync_replicas = created
             .and_then(|(_, configured)| configured.min_insync_replicas)
-            .or_else(|| configs::min_insync_replicas(self.input.image, topic.known.map(|_| name)))
+            .or_else(|| configs::min_insync_replicas(self.input.image, configs))
             .or(settings.map(|settings| settings.min_insync_replicas));
         let min_insync_replicas = min_insync_replicas.map_or(1, |count| usize::try_from(count).unwrap_or(1));
         let replicas = match (topic.known.and_then(|known| known.partitions().next()), created) {
@@ -118,4 +182,8 @@ impl Fitter<'_> {
             !self.input.choices.lost_brokers.is_empty() || !self.input.choices.lost_directories.is_empty();
         if has_lost { counts.last() } else { counts.get(counts.len() / 2) }.copied().unwrap_or(1)
     }
+}
+
+fn has_topic(image: &Image, name: &str, topic: &Candidate<'_>) -> bool {
+    image.topics().by_name(name).is_some_and(|known| known.id() == topic.id)
 }

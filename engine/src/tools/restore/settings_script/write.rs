@@ -55,14 +55,9 @@ topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' -e '/^$/d' | xargs -r -L 1
 "#;
 
 impl FitSummary {
-    /// The text of [`SETTINGS_SCRIPT`](super::SETTINGS_SCRIPT) for a cluster whose id is not known.
-    pub(in super::super) fn settings_script(&self) -> String {
-        self.settings_script_of("", None, None)
-    }
-
     /// The text of [`SETTINGS_SCRIPT`](super::SETTINGS_SCRIPT). `config` is the controller's `server.properties`, and `program` is
     /// kraftlog. Both paths must be absolute.
-    pub(in super::super) fn settings_script_of(
+    pub(in super::super) fn settings_script(
         &self,
         cluster_id: &str,
         config: Option<&Path>,

@@ -1,0 +1,85 @@
+//! What the restore of an earlier state takes back. After the restore, no log of this node may have these changes.
+
+use crate::base::secrets::Secrets;
+use crate::views::sentences::values::{self, ConfigChange, Name};
+use kraftlog::restore::RestorePlan;
+use kraftlog_image::{Acl, Change, ConfigResource, Difference, Image};
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// So many changes of configs and quotas are in the text. Users and ACLs are all there.
+const SETTINGS_MAX: usize = 20;
+
+#[derive(Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct TakenBack {
+    /// Users, tokens, and ACLs.
+    access: Vec<String>,
+    /// Configs and quotas.
+    settings: Vec<String>,
+}
+
+impl TakenBack {
+    /// `None` if no later state is known.
+    pub(super) fn of(plan: &RestorePlan) -> Option<TakenBack> {
+        let (restored, later) = (plan.image()?, plan.later_image()?);
+        let mut taken = TakenBack::default();
+
+        for difference in later.differences_after_topics(restored) {
+            match difference {
+                Difference::ScramCredential(user, change) => {
+                    taken.access.push(of_login("SCRAM user", &user.name, change.map(drop)))
+                }
+                Difference::DelegationToken(id, change)
+                    if change.before.is_none() || change.after.is_none() =>
+                {
+                    taken.access.push(of_login("delegation token", id, change.map(drop)));
+                }
+                Difference::Config(resource, name, change) if is_in_both(resource, restored, later) => {
+                    let change =
+                        ConfigChange { resource, name, change, secrets: Secrets::Hidden, is_exact: true };
+                    taken.settings.push(change.to_string());
+                }
+                Difference::Quota(entity, name, change) => {
+                    taken.settings.push(values::quota_change(entity, name, change))
+                }
+                _ => {}
+            }
+        }
+
+        // An ACL that was created again has another id.
+        let [now, then] = [later, restored].map(|image| image.acls().values().collect::<BTreeSet<&Acl>>());
+        taken
+            .access
+            .extend(then.difference(&now).map(|acl| format!("This ACL returns: {}", values::acl(acl))));
+        taken
+            .access
+            .extend(now.difference(&then).map(|acl| format!("This ACL is lost: {}", values::acl(acl))));
+        Some(taken)
+    }
+
+    pub(super) fn lines(&self) -> Vec<String> {
+        let (shown, rest) = self.settings.split_at(self.settings.len().min(SETTINGS_MAX));
+        let rest =
+            (!rest.is_empty()).then(|| format!("{} more configs and quotas (see --output json)", rest.len()));
+
+        self.access.iter().chain(shown).cloned().chain(rest).collect()
+    }
+}
+
+/// `change` goes from the later state to the restored one.
+fn of_login(kind: &str, name: &str, change: Change<()>) -> String {
+    let what = match (change.before, change.after) {
+        (None, _) => "returns, and CAN LOG IN again",
+        (_, None) => "is lost",
+        _ => "gets the OLD PASSWORD again",
+    };
+    format!("The {kind} {} {what}.", Name(name))
+}
+
+/// The plan names the topics that only one state has.
+fn is_in_both(resource: &ConfigResource, restored: &Image, later: &Image) -> bool {
+    let [then, now] =
+        [restored, later].map(|image| image.topics().by_name(&resource.name).map(|topic| topic.id()));
+    resource.resource_type != ConfigResource::TOPIC || (then.is_some() && then == now)
+}

@@ -1,0 +1,234 @@
+//! The files of a real cluster in which a topic was deleted inside a transaction. Their `ORIGIN.md` has the story.
+
+use super::cluster::{commands, flat, succeeded};
+use crate::support::{Place, Ran};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
+use serde_json::{Value, json};
+
+const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
+
+struct Stopped(Place);
+
+impl Stopped {
+    /// `more` is added to the configuration of each node.
+    fn new(more: &str) -> Stopped {
+        let place = Place::empty();
+        kraftlog_tests::fixtures::capture("deleted-topic-4.4.0/cluster")
+            .unpack_into(place.root.path())
+            .unwrap();
+
+        for id in [1, 11, 12, 13] {
+            let (role, listener) =
+                if id == 1 { ("controller", "CONTROLLER") } else { ("broker", "PLAINTEXT") };
+            let counts = ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
+            let counts = counts.map(|topic| format!("{topic}.num.partitions=2\n")).concat();
+            let text = format!(
+                "process.roles={role}\nnode.id={id}\nlisteners={listener}://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n\
+                 log.dirs={id}\ncontroller.quorum.bootstrap.servers=127.0.0.1:22001\nmin.insync.replicas=2\n{counts}{more}",
+                22000 + id
+            );
+            place.write(&format!("{id}.properties"), text);
+        }
+
+        let stopped = Stopped(place);
+        stopped.survey();
+        stopped
+    }
+
+    fn run(&self, line: &str) -> Ran {
+        self.0.run(&Vec::from_iter(line.split_whitespace()))
+    }
+
+    fn survey(&self) {
+        for id in 11..=13 {
+            let report = succeeded(self.run(&format!("info -c {id}.properties --partitions --output json")));
+            self.0.write(&format!("broker-{id}.json"), report);
+        }
+    }
+
+    fn lose_metadata(&self) {
+        succeeded(self.0.shell("rm -r 1 1?/__cluster_metadata-0 && mkdir 1"));
+        self.survey();
+    }
+
+    fn plan(&self, words: &str) -> String {
+        flat(&succeeded(self.run(&format!("restore -c 1.properties {words}"))))
+    }
+
+    fn restore(&self, words: &str) -> Value {
+        let out =
+            succeeded(self.run(&format!("restore -c 1.properties {SURVEYS} {words} --yes --output json")));
+        serde_json::from_str(&out).unwrap()
+    }
+}
+
+fn topic<'a>(report: &'a Value, name: &str) -> &'a Value {
+    report["fit"]["topics"].as_array().unwrap().iter().find(|topic| topic["name"] == name).unwrap()
+}
+
+#[test]
+fn our_marker_has_the_bytes_of_kafkas() {
+    let place = Stopped::new("").0;
+    let (mut commits, tree) = (0, place.tree());
+
+    for (_, (_, bytes)) in
+        tree.iter().filter(|(path, _)| path.starts_with("13/payments-") && path.ends_with(".log"))
+    {
+        let mut rest = &bytes.as_ref().unwrap()[..];
+        while !rest.is_empty() {
+            let header = *Batch::parse(rest).unwrap().header();
+            let (bytes, later) = rest.split_at(header.size());
+            rest = later;
+
+            if header.is_control() {
+                let marker = Marker {
+                    offset: header.base_offset,
+                    leader_epoch: header.leader_epoch,
+                    timestamp: header.max_timestamp,
+                    producer_id: header.producer_id,
+                    producer_epoch: header.producer_epoch,
+                    coordinator_epoch: 0,
+                    commits: true,
+                };
+                assert_eq!(marker.encode(), bytes);
+                commits += 1;
+            }
+        }
+    }
+    assert!(commits > 0);
+}
+
+#[test]
+fn the_open_transaction_is_committed_as_its_coordinator_decided_and_the_undo_removes_the_marker() {
+    let cluster = Stopped::new("");
+    let plan = cluster.plan(&format!("{SURVEYS} --undelete payments"));
+    assert!(plan.contains("in payments-0). The join commits each, as its coordinator has decided"), "{plan}");
+
+    let report = cluster.restore("--undelete payments");
+    let transaction = &report["fit"]["transactions"][0];
+    assert_eq!((&transaction["firstOffset"], &transaction["outcome"]), (&json!(201), &json!("commit")));
+
+    let is_of_broker = |path: &String| {
+        ["11/", "12/", "13/"].iter().any(|dir| path.starts_with(dir)) && !path.ends_with(".lock")
+    };
+    let files = || {
+        let tree = cluster.0.tree().into_iter().filter(|(path, _)| is_of_broker(path));
+        Vec::from_iter(tree.map(|(path, (_, bytes))| (path, bytes)))
+    };
+    let before = files();
+    for id in 11..=13 {
+        succeeded(cluster.run(&format!("restore -c {id}.properties --join --from 1 --yes")));
+    }
+
+    let added = Vec::from_iter(
+        files().into_iter().filter(|(path, _)| path.ends_with("payments-0/00000000000000000301.log")),
+    );
+    let [(_, Some(marker))] = &added[..] else { panic!("only the leader gets it: {added:?}") };
+    let header = *Batch::parse(marker).unwrap().header();
+    assert_eq!((marker.len(), header.base_offset, header.is_control()), (MARKER_BYTES, 301, true));
+    assert_eq!(i64::from(header.producer_epoch), transaction["producerEpoch"].as_i64().unwrap() + 1);
+
+    for id in 11..=13 {
+        cluster.run(&format!("restore -c {id}.properties --join --from 1 --yes")).expect(0, "already joined");
+        succeeded(cluster.run(&format!("restore -c {id}.properties --join --undo --yes")));
+    }
+    assert!(files() == before);
+}
+
+#[test]
+fn a_deleted_topic_comes_back_alone_with_its_last_configs_and_a_step_for_its_groups() {
+    let cluster = Stopped::new("");
+    let last = succeeded(cluster.run("shell 1 --at 422 cat /image/configs/TOPIC:payments/retention.ms"));
+
+    let plan = cluster.plan(&format!("{SURVEYS} --undelete payments"));
+    assert!(
+        plan.contains("The group offsets of 1 topic (payments)") && !plan.contains("The configs of"),
+        "{plan}"
+    );
+
+    let report = cluster.restore("--undelete payments");
+    assert_eq!(topic(&report, "payments")["earlierSettings"]["retention.ms"], last.trim());
+    assert_eq!(topic(&report, "audit")["earlierSettings"]["retention.ms"], "2592000000");
+    assert!(!succeeded(cluster.run("shell 1 find /image/scram")).contains("cleanup-job"));
+    assert!(
+        commands(&report, "Set the offsets")[1].contains("--topic payments --reset-offsets --to-earliest")
+    );
+}
+
+#[test]
+fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_restored_twice() {
+    let cluster = Stopped::new("");
+    let plan = cluster.plan(&format!("{SURVEYS} --at 422"));
+    for text in [
+        "SCRAM user cleanup-job returns",
+        "This ACL returns: allow User:cleanup-job",
+        "topic audit: retention.ms 30 days -> 1 day",
+    ] {
+        assert!(plan.contains(text), "{text}: {plan}");
+    }
+
+    for words in ["--at 422", "--at 422 --drop-expired"] {
+        let report = cluster.restore(words);
+        assert_eq!(topic(&report, "audit")["earlierSettings"]["retention.ms"], "2592000000", "{words}");
+        assert_eq!(
+            topic(&report, "late-changelog")["earlierSettings"]["cleanup.policy"],
+            "compact",
+            "{words}"
+        );
+    }
+}
+
+#[test]
+fn a_rebuild_says_who_gets_access() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
+    for (more, text) in [
+        ("", "only super.users can work"),
+        ("allow.everyone.if.no.acl.found=TRUE\n", "EVERYBODY GETS ACCESS to"),
+    ] {
+        let cluster = Stopped::new(&format!("{authorizer}{more}"));
+        cluster.lose_metadata();
+
+        let plan = cluster.plan(&format!("{SURVEYS} --rebuild --release-version 4.4"));
+        assert!(plan.contains(text), "{plan}");
+        assert_eq!(plan.contains("Create the ACLs again"), !more.is_empty());
+        assert_eq!(plan.contains("only super.users"), more.is_empty());
+    }
+}
+
+#[test]
+fn a_rebuild_notices_missing_brokers_and_features_and_its_advice_ends_the_warning() {
+    let cluster = Stopped::new("");
+    cluster.lose_metadata();
+
+    let plan = cluster.plan("--from broker-13.json --rebuild --release-version 3.9");
+    for text in [
+        "need 3 brokers, but there is a survey only of broker 13",
+        "add --feature share.version=1",
+        "used transaction.version=2",
+    ] {
+        assert!(plan.contains(text), "{text}: {plan}");
+    }
+
+    let plan = cluster.plan(&format!("{SURVEYS} --rebuild --release-version 4.4"));
+    assert!(!plan.contains("need 3 brokers") && !plan.contains("which the restored cluster lacks"), "{plan}");
+}
+
+#[test]
+fn the_survey_of_an_older_release_is_said_to_lack_the_transactions() {
+    let cluster = Stopped::new("");
+    for id in 11..=13 {
+        let name = format!("broker-{id}.json");
+        let mut report: Value = serde_json::from_slice(&cluster.0.read(&name)).unwrap();
+        let survey = report["survey"].as_object_mut().unwrap();
+        survey.remove("listsTransactions").unwrap();
+        for replica in survey["directories"][0]["replicas"].as_array_mut().unwrap() {
+            replica.as_object_mut().unwrap().remove("transactions");
+        }
+        cluster.0.write(&name, report.to_string());
+    }
+
+    let plan = cluster.plan(&format!("{SURVEYS} --undelete payments --yes"));
+    assert!(plan.contains("An older kraftlog has made the survey of 1 partition (payments-0)"), "{plan}");
+    succeeded(cluster.run("restore -c 13.properties --join --from 1 --yes"));
+}

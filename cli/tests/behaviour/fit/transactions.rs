@@ -1,0 +1,259 @@
+//! Generated histories of one producer, in which the true outcome of the open transaction is known.
+
+use super::cluster::*;
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::crc::crc32c;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
+use kraftlog_codecs::transactions::Marker;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+const PRODUCER: i64 = 7;
+const SEGMENT: &str = "00000000000000000000.log";
+
+/// A producer, its coordinator, and the partition `pay-0`.
+#[derive(Default)]
+struct Story {
+    /// Kafka's `transaction.version`.
+    version: u8,
+    epoch: i16,
+    time_ms: i64,
+    /// The values in `__transaction_state`.
+    states: Vec<Vec<u8>>,
+    partition: Vec<Vec<u8>>,
+}
+
+impl Story {
+    fn new(version: u8) -> Story {
+        Story { version, time_ms: TIME_MS, ..Story::default() }
+    }
+
+    /// As in `TransactionLogValue.json` of Kafka.
+    fn state(&mut self, status: u8, topic: Option<&str>) {
+        let is_flexible = self.version > 0;
+        let length = |len: usize, bytes: usize| {
+            if is_flexible { vec![len as u8 + 1] } else { len.to_be_bytes()[8 - bytes..].to_vec() }
+        };
+
+        let mut value = [
+            &[0, is_flexible.into()][..],
+            &PRODUCER.to_be_bytes(),
+            &self.epoch.to_be_bytes(),
+            &[0, 0, 9, 9, status],
+        ]
+        .concat();
+        value.extend(length(topic.iter().len(), 4));
+        if let Some(topic) = topic {
+            value.extend(
+                [length(topic.len(), 2), topic.into(), length(1, 4), vec![0; 4 + usize::from(is_flexible)]]
+                    .concat(),
+            );
+        }
+        value.extend([self.time_ms.to_be_bytes(); 2].concat());
+        value.extend(match self.version {
+            0 => vec![],
+            1 => vec![0],
+            _ => vec![1, 2, 2, 0, 2],
+        });
+        self.states.push(value);
+    }
+
+    /// With `is_stored`, the replica gets its record.
+    fn begin(&mut self, topic: &str, is_stored: bool) {
+        self.time_ms += 60_000;
+        self.state(1, Some(topic));
+
+        if is_stored {
+            let mut bytes = Vec::new();
+            let mut builder = BatchBuilder::new(
+                &mut bytes,
+                BatchOptions::data(self.partition.len() as i64, 0, self.time_ms),
+            );
+            builder.append(None, b"record").unwrap();
+            builder.finish();
+
+            bytes[22] |= 0x10;
+            bytes[43..53].copy_from_slice(&[&PRODUCER.to_be_bytes()[..], &self.epoch.to_be_bytes()].concat());
+            let crc = crc32c(&bytes[21..]);
+            bytes[17..21].copy_from_slice(&crc.to_be_bytes());
+            self.partition.push(bytes);
+        }
+    }
+
+    fn end(&mut self, topic: &str, commits: bool, is_stored: bool) {
+        self.epoch += i16::from(self.version == 2);
+        self.state(if commits { 2 } else { 3 }, Some(topic));
+        self.state(if commits { 4 } else { 5 }, None);
+
+        if is_stored {
+            self.partition.push(self.marker(commits));
+        }
+    }
+
+    fn whole(&mut self, topic: &str, commits: bool, is_stored: bool) {
+        self.begin(topic, is_stored);
+        self.end(topic, commits, is_stored);
+    }
+
+    /// The one that the partition would get now.
+    fn marker(&self, commits: bool) -> Vec<u8> {
+        let (offset, timestamp, producer_epoch) = (self.partition.len() as i64, self.time_ms, self.epoch);
+        Marker {
+            offset,
+            leader_epoch: 0,
+            timestamp,
+            producer_id: PRODUCER,
+            producer_epoch,
+            coordinator_epoch: 0,
+            commits,
+        }
+        .encode()
+    }
+
+    /// Broker 11 has the deleted topic, and `coordinator` the states from `compacted` on.
+    fn cluster(&self, coordinator: i32, compacted: usize) -> Cluster {
+        let mut cluster = Cluster::new();
+        cluster.topic("__transaction_state", 9, &[&[coordinator]]);
+        cluster.topic("pay", 1, &[&[11]]);
+        cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+
+        let mut log = Vec::new();
+        for (offset, value) in (0..).zip(&self.states).skip(compacted) {
+            let mut builder = BatchBuilder::new(&mut log, BatchOptions::data(offset, 0, TIME_MS));
+            builder.append(Some(b"the transactional.id"), value).unwrap();
+            builder.finish();
+        }
+
+        for (dir, id, bytes) in [
+            (format!("{coordinator}a/__transaction_state-0"), 9, log),
+            (format!("11a/pay-0{DELETE}"), 1, self.partition.concat()),
+        ] {
+            cluster.replica(&dir, id, &[run(0, 1)]);
+            cluster.place.write(&format!("{dir}/{SEGMENT}"), bytes);
+        }
+        cluster
+    }
+
+    fn added(&self, cluster: &Cluster, extension: &str) -> Option<Vec<u8>> {
+        std::fs::read(cluster.place.path(&format!("11a/pay-0/{:020}.{extension}", self.partition.len()))).ok()
+    }
+}
+
+#[test]
+fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
+    let mut results = BTreeMap::<&str, usize>::new();
+
+    for seed in 0..60 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut story = Story::new(random.u8(..3));
+        (0..random.u8(..3)).for_each(|_| story.whole("pay", random.bool(), true));
+
+        let (first, commits, is_ended) = (story.states.len(), random.bool(), random.u8(..6) > 0);
+        story.begin("pay", true);
+        is_ended.then(|| story.end("pay", commits, false));
+        let truth = is_ended.then(|| story.marker(commits));
+
+        // Later transactions have other topics, or another one with this name, or the replica has missed them.
+        let mut is_last = true;
+        for _ in 0..if is_ended { random.u8(..3) } else { 0 } {
+            let topic = if random.u8(..3) == 0 { "pay" } else { "other" };
+            is_last &= topic != "pay";
+            story.whole(topic, random.bool(), false);
+        }
+
+        let compacted = if random.u8(..4) == 0 { random.usize(..story.states.len()) } else { 0 };
+        let coordinator = random.i32(11..13);
+        let cluster = story.cluster(coordinator, compacted);
+        if random.bool() {
+            cluster.place.write("11a/.kafka_cleanshutdown", "");
+        }
+        cluster.survey_all();
+
+        let ran = cluster.run("--from backup --undelete pay --yes");
+        let must_know = compacted <= first && (is_last || (story.version == 2 && coordinator == 11));
+        let result = if ran.code == 5 {
+            assert!(
+                !must_know && ran.err.contains("--abort-transaction 7:pay-0"),
+                "seed {seed}: {}",
+                ran.err
+            );
+            "asks"
+        } else {
+            succeeded(ran);
+            succeeded(cluster.join(11, "--from d1 --yes"));
+            assert_eq!(story.added(&cluster, "log"), truth, "seed {seed}");
+            assert_eq!(story.added(&cluster, "txnindex").is_some(), is_ended && !commits, "seed {seed}");
+            if is_ended { "ends" } else { "leaves" }
+        };
+        *results.entry(result).or_default() += 1;
+    }
+    assert!(results.len() == 3 && results.values().all(|count| *count >= 5), "{results:?}");
+}
+
+/// Follows the row "has an open transaction".
+#[test]
+fn the_operator_chooses_an_outcome_that_no_survey_has() {
+    let mut story = Story::new(1);
+    story.whole("pay", true, true);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+    story.whole("other", true, false);
+
+    for (option, commits) in [("--commit-transaction", true), ("--abort-transaction", false)] {
+        let cluster = story.cluster(12, story.states.len() - 1);
+        cluster.survey_all();
+        let refusal = cluster.refusal("--undelete pay");
+        cluster.refusal("--undelete pay --commit-transaction 7 --abort-transaction 7");
+        cluster.refusal(&format!("--undelete pay {option} 7:pay-1 {option} 8"));
+
+        let report = cluster.rescue(&format!("--undelete pay {}", option_with(&refusal, option)));
+        assert_eq!(report["fit"]["transactions"][0]["endedBy"], "choice");
+        assert_eq!(story.added(&cluster, "log").unwrap()[69], u8::from(commits), "the type in the key");
+
+        // Version 0, the producer, the first offset, that of the marker, and the stable offset.
+        let entry = [&[0, 0][..], [PRODUCER, 2, 3, 4].map(i64::to_be_bytes).as_flattened()].concat();
+        assert_eq!(story.added(&cluster, "txnindex"), (!commits).then_some(entry));
+    }
+}
+
+#[test]
+fn a_choice_does_not_overrule_a_coordinator_and_a_namesake_makes_it_unknown() {
+    let mut story = Story::new(1);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+
+    let cluster = story.cluster(12, 0);
+    cluster.rescue("--undelete pay --commit-transaction 7");
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+
+    let cluster = story.cluster(12, 0);
+    cluster.replica("13a/pay-0", 2, &[]);
+    cluster.survey_all();
+    assert!(cluster.refusal("--undelete pay").contains("no survey shows how it has ended"));
+}
+
+#[test]
+fn an_empty_last_segment_gets_the_marker_and_a_torn_end_gets_a_warning() {
+    let mut story = Story::new(2);
+    story.begin("pay", true);
+    story.end("pay", true, false);
+
+    let cluster = story.cluster(12, 0);
+    let empty = format!("11a/pay-0{DELETE}/00000000000000000001.log");
+    cluster.place.write(&empty, "");
+    cluster.rescue("--undelete pay");
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(true)));
+    succeeded(cluster.join(11, "--undo --yes"));
+    assert_eq!(cluster.place.read(&empty), b"");
+
+    let cluster = story.cluster(12, 0);
+    cluster
+        .place
+        .write(&format!("11a/pay-0{DELETE}/{SEGMENT}"), [story.partition.concat(), vec![7; 30]].concat());
+    let report = cluster.rescue("--undelete pay");
+    let is_named = |warning: &Value| {
+        warning.as_str().unwrap().contains("Nothing ends 1 open transaction (producer 7 in pay-0)")
+    };
+    assert!(report["warnings"].as_array().unwrap().iter().any(is_named), "{report:#}");
+    assert_eq!(story.added(&cluster, "log"), None);
+}

@@ -1,0 +1,86 @@
+//! What a survey says about the transactions of producers.
+//!
+//! A coordinator writes no marker into a partition that it does not know. So a topic that was deleted or set aside can have a transaction
+//! without an end, and only `__transaction_state` has its result.
+
+use serde::{Deserialize, Serialize};
+
+/// The transactions of one replica.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct ReplicaTransactions {
+    /// Those that have records in it and no marker, in the order of their first offsets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub open: Vec<OpenTransaction>,
+    /// True if other bytes follow a valid batch. No marker can be added after them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_torn_end: bool,
+    /// Only for `__transaction_state`: the last transaction of each producer in each partition, up to a limit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub coordinated: Vec<CoordinatedTransaction>,
+}
+
+/// A transaction without a marker.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct OpenTransaction {
+    /// Its producer.
+    pub producer_id: i64,
+    /// The epoch of its records.
+    pub producer_epoch: i16,
+    /// The offset of its first record.
+    pub first_offset: i64,
+    /// The time of its last batch in milliseconds. The producer has set it.
+    pub last_batch_ms: i64,
+}
+
+/// A transaction as its coordinator has recorded it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CoordinatedTransaction {
+    /// Its producer.
+    pub producer_id: i64,
+    /// The epoch of its records.
+    pub producer_epoch: i16,
+    /// True if no other transaction has this epoch, as from `transaction.version` 2 on.
+    pub has_own_epoch: bool,
+    /// When it began, in milliseconds.
+    pub start_ms: i64,
+    /// `None` if the coordinator has yet to write its markers.
+    pub outcome: Option<TransactionOutcome>,
+    /// The producer epoch of its markers.
+    pub marker_epoch: i16,
+    /// Those of its partitions that no later transaction of the producer has, such as `orders-3`.
+    pub partitions: Vec<String>,
+}
+
+/// How a transaction ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TransactionOutcome {
+    /// Consumers get its records.
+    Commit,
+    /// Consumers with `read_committed` skip them.
+    Abort,
+}
+
+impl ReplicaTransactions {
+    /// `end` is that of the replica.
+    pub(super) fn is_valid(&self, end: i64) -> bool {
+        let has_room = i64::try_from(self.open.len()).is_ok_and(|count| end.checked_add(count + 1).is_some());
+
+        has_room
+            && self.open.iter().all(|one| one.is_possible(end))
+            && self.open.is_sorted_by_key(|one| one.first_offset)
+    }
+}
+
+impl OpenTransaction {
+    /// `end` is that of its replica.
+    pub(super) fn is_possible(&self, end: i64) -> bool {
+        self.producer_id >= 0 && self.producer_epoch >= 0 && (0..end).contains(&self.first_offset)
+    }
+}

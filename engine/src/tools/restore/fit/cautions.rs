@@ -1,0 +1,101 @@
+//! What the surveys show of a cluster that its restored state lacks: ACLs, brokers, and features.
+
+use super::configs::Internal;
+use super::input::FitInput;
+use super::report::{FitReport, FittedTopic, OpenTopics};
+use crate::offline::{Authorization, Survey};
+use kraftlog_codecs::features::Feature;
+use kraftlog_image::effects::{Access, AccessRequest, access};
+use kraftlog_image::{Acl, Image};
+use std::collections::HashMap;
+use std::net::Ipv4Addr;
+
+/// Comes after all topics.
+pub(super) fn add(input: &FitInput<'_>, report: &mut FitReport) {
+    report.open_topics = open_topics(input, &report.topics);
+    report.expected_brokers = expected_brokers(input, &report.topics);
+    report.missing_features = missing_features(input, &report.topics);
+}
+
+fn open_topics(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<OpenTopics> {
+    let of_brokers = || input.surveys.iter().map(|survey| survey.settings.authorization);
+    let is_certain = of_brokers().any(|one| one == Some(Authorization::OpenWithoutAcl));
+    // The controller has the same authorizer as the brokers, but it may have another default.
+    if !is_certain
+        && (of_brokers().all(|one| one.is_some()) || input.authorization == Some(Authorization::Off))
+    {
+        return None;
+    }
+
+    let (restored, later) = (TopicAcls::of(input.image), input.later.map(TopicAcls::of));
+    let may_have_had_acls = |topic: &FittedTopic| match &later {
+        Some(later) if !topic.is_adopted || topic.has_last_configs => !later.is_open(&topic.name),
+        _ => topic.is_adopted && !topic.has_last_configs,
+    };
+
+    let open = topics.iter().filter(|topic| may_have_had_acls(topic) && restored.is_open(&topic.name));
+    let topics: Vec<String> = open.map(|topic| topic.name.clone()).collect();
+    (!topics.is_empty()).then_some(OpenTopics { topics, is_certain })
+}
+
+/// One ACL for each name and prefix of topics. That is enough to see whether a topic has any.
+struct TopicAcls<'a>(HashMap<(&'a str, i8), &'a Acl>);
+
+impl<'a> TopicAcls<'a> {
+    fn of(image: &'a Image) -> TopicAcls<'a> {
+        let acls = image.acls().values().filter(|acl| acl.resource_type == Acl::TOPIC);
+        TopicAcls(acls.map(|acl| ((acl.resource_name.as_str(), acl.pattern_type), acl)).collect())
+    }
+
+    fn is_open(&self, topic: &str) -> bool {
+        let prefixes = (0..=topic.len()).filter_map(|len| Some((topic.get(..len)?, Acl::PREFIXED)));
+        let keys = prefixes.chain([(topic, Acl::LITERAL), ("*", Acl::LITERAL)]);
+        let acls: Vec<&Acl> = keys.filter_map(|key| self.0.get(&key).copied()).collect();
+
+        let request = AccessRequest::new(
+            "User:anybody",
+            Ipv4Addr::LOCALHOST.into(),
+            AccessRequest::READ,
+            Acl::TOPIC,
+            topic,
+        );
+        access(acls, &request) == Access::NoAcl
+    }
+}
+
+/// Without a copy, only the configuration shows how many brokers there were.
+fn expected_brokers(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<usize> {
+    if !input.image.brokers().is_empty() || !input.image.topics().is_empty() {
+        return None;
+    }
+
+    // Kafka creates its own topics only when it has a broker for each replica.
+    let internal: Vec<Internal> = topics.iter().filter_map(|topic| Internal::of(&topic.name)).collect();
+    let needed = |survey: &Survey| {
+        let replicas = internal.iter().map(|topic| topic.configured(&survey.settings).replicas);
+        replicas.fold(survey.settings.min_insync_replicas, i32::max)
+    };
+
+    let expected = usize::try_from(input.surveys.iter().map(needed).max()?).ok()?;
+    (expected > input.surveys.len() + input.choices.lost_brokers.len()).then_some(expected)
+}
+
+fn missing_features(input: &FitInput<'_>, topics: &[FittedTopic]) -> Vec<String> {
+    let has_share_groups = topics
+        .iter()
+        .any(|topic| topic.is_adopted && Internal::of(&topic.name) == Some(Internal::ShareGroups));
+    let adopts_transactions = topics
+        .iter()
+        .any(|topic| topic.is_adopted && Internal::of(&topic.name) == Some(Internal::Transactions));
+    let recorded =
+        input.surveys.iter().flat_map(Survey::replicas).filter_map(|one| one.transactions.as_ref());
+    let has_own_epochs =
+        adopts_transactions && recorded.flat_map(|all| &all.coordinated).any(|one| one.has_own_epoch);
+
+    let used =
+        [(Feature::ShareVersion, 1, has_share_groups), (Feature::TransactionVersion, 2, has_own_epochs)];
+    let missing = used.into_iter().filter(|(feature, level, is_used)| {
+        *is_used && input.image.features().get(feature.name()).is_none_or(|has| has < level)
+    });
+    missing.map(|(feature, level, _)| format!("{}={level}", feature.name())).collect()
+}

@@ -1,0 +1,88 @@
+//! A restore of an earlier state gives no topic a shorter retention than it had later.
+
+use super::configs::{CLEANUP_POLICY, EarlierSettings, SUSPENDED_SETTINGS, UNCLEAN_ELECTION};
+use kraftlog_image::effects::{RETENTION_SETTINGS, may_delete_records};
+use kraftlog_image::{ConfigResource, ConfigValue, Image, Settings};
+use std::collections::BTreeSet;
+
+/// The restored state, and a later one of the same cluster.
+pub(super) struct TwoStates<'a> {
+    restored: &'a Image,
+    later: &'a Image,
+    /// Each broker with configs of its own, and `None` for all others.
+    brokers: BTreeSet<Option<i32>>,
+}
+
+impl<'a> TwoStates<'a> {
+    pub(super) fn new(restored: &'a Image, later: &'a Image) -> TwoStates<'a> {
+        let owners = restored.configs().keys().chain(later.configs().keys());
+        let brokers = owners.filter(|owner| owner.resource_type == ConfigResource::BROKER);
+
+        TwoStates {
+            restored,
+            later,
+            brokers: brokers.map(|owner| owner.name.parse().ok()).chain([None]).collect(),
+        }
+    }
+
+    /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. Of two values, it gets
+    /// the one that keeps more. If that is not known, the key stays suspended. Returns true if anything has changed.
+    ///
+    /// `pending` is what ends the suspension of the later state, if that is the result of another fit.
+    pub(super) fn keep_as_much(
+        &self,
+        topic: &str,
+        configs: &Settings<ConfigValue>,
+        pending: Option<&EarlierSettings>,
+        earlier: &mut EarlierSettings,
+    ) -> bool {
+        let before = earlier.clone();
+        let later_configs = self.later.configs().get(&ConfigResource::topic(topic));
+
+        for key in RETENTION_SETTINGS {
+            let is_suspended = SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key);
+            let own = match before.get(key) {
+                Some(value) => value.as_deref(),
+                None if is_suspended => continue,
+                None => configs.get(key).map(ConfigValue::as_str),
+            };
+
+            let later_own = match pending.and_then(|pending| pending.get(key)) {
+                Some(value) => value.as_deref(),
+                None => later_configs.and_then(|configs| configs.get(key)).map(ConfigValue::as_str),
+            };
+
+            let pair = |broker: &Option<i32>| {
+                let default = |image: &'a Image| default_of(image, *broker, key);
+                (own.or_else(|| default(self.restored)), later_own.or_else(|| default(self.later)))
+            };
+            let pairs: BTreeSet<_> = self.brokers.iter().map(pair).collect();
+            let keeps_less = |new, old| new != old && may_delete_records(key, old, new);
+            if !pairs.iter().any(|(restored, later)| keeps_less(*restored, *later)) {
+                continue;
+            }
+
+            let longer = match Vec::from_iter(pairs)[..] {
+                [(restored, Some(later))] if !is_suspended || !keeps_less(Some(later), restored) => {
+                    Some(later)
+                }
+                _ => None,
+            };
+            match longer {
+                None if is_suspended => earlier.remove(key),
+                longer => earlier.insert(key.to_owned(), longer.map(str::to_owned)),
+            };
+        }
+
+        // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
+        if !earlier.contains_key(CLEANUP_POLICY) {
+            earlier.retain(|key, _| key == UNCLEAN_ELECTION);
+        }
+        *earlier != before
+    }
+}
+
+/// The value for a topic without configs. No topic has the empty name.
+fn default_of<'a>(image: &'a Image, broker: Option<i32>, key: &str) -> Option<&'a str> {
+    image.topic_setting("", broker, key).map(|setting| setting.value.as_str())
+}
