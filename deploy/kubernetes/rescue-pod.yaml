@@ -1,5 +1,5 @@
 # Runs one command on the volume of a stopped Kafka node. This example was only written, and not run in a cluster.
-# "In Kubernetes" in docs/restore.md has the steps. Change the lines with a comment, and for each command:
+# "In Kubernetes" in docs/restore-reference.md has the steps. Change the lines with a comment, and for each command:
 #
 #   kubectl delete configmap kraftlog-rescue --ignore-not-found
 #   kubectl create configmap kraftlog-rescue --from-file=server.properties      (of the node whose claim is named below)

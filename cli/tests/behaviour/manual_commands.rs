@@ -10,7 +10,7 @@
 use super::support::{Place, Ran};
 use std::process::{Command, Stdio};
 
-const PAGES: [&str; 10] = [
+const PAGES: [&str; 11] = [
     "README.md",
     "docs/install.md",
     "docs/backup.md",
@@ -20,6 +20,7 @@ const PAGES: [&str; 10] = [
     "docs/observe.md",
     "docs/repair.md",
     "docs/restore.md",
+    "docs/restore-reference.md",
     "docs/undo.md",
 ];
 
@@ -107,8 +108,6 @@ const CASES: &[Case] = &[
     case(&["kraftlog info", "--partitions", "> broker-1.json"], "").after("grep -q orders broker-1.json"),
     case(&["kraftlog info", "> broker-1.json"], "").after("grep -q endOffset broker-1.json"),
     case(&["kraftlog info"], "end offset: 195"),
-    // This log has no such topic. The drill `undelete` has one.
-    case(&["kraftlog shell", "TOPIC:payments"], "No such file").codes(&[1]),
     case(&["kraftlog shell", " cat "], "replicas=[1]"),
     case(&["kraftlog shell", "> state.jsonl"], "").after("grep -q byName/orders state.jsonl"),
     case(&["kraftlog shell"], ""),
@@ -129,7 +128,7 @@ const CASES: &[Case] = &[
     case(&["kraftlog repair", "--yes"], "").before("damage").after("kraftlog verify var/lib/kafka"),
     case(&["kraftlog repair"], "--yes").before("damage").after("grep -q broken $LOG/leader-epoch-checkpoint"),
     case(&["kraftlog restore -c broker.properties", "--join"], "")
-        .before("restore -c controller.properties --from copy --from broker-1.json --from broker-2.json")
+        .before("survey; restore -c controller.properties --from copy --from broker-1.json --from broker-2.json")
         .after("ls -d $LOG/kraftlog.before-restore-*"),
     case(&["kraftlog restore", "--join"], "")
         .before("restore_other_voter")

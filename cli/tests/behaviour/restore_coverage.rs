@@ -1,10 +1,10 @@
-//! Each step that `restore` prints, and each row in the tables of `docs/restore.md`, has a test or is marked as not tried.
+//! Each step that `restore` prints, and each row in the tables of `docs/restore.md` and its reference, has a test or is marked as not tried.
 //!
 //! To add a row, write one line into the comment above its test: `Follows the row "TEXT".` TEXT is a part of the first cell that no
 //! other row has there. Or write "not tried" into the row.
 //!
 //! To add a step, the line is ``Follows the step `NAME`.`` NAME is the function that returns the step. Or begin the last line of the
-//! comment of that function with "Not tried:", and name the step at the end of `docs/restore.md`.
+//! comment of that function with "Not tried:", and name the step at the end of `docs/restore-reference.md`.
 //!
 //! The test is one of `cli/tests/behaviour` or `engine/tests/behaviour`, or a case of `tests/interop/restore` or `tests/interop/drill`.
 
@@ -16,6 +16,11 @@ fn path(name: &str) -> PathBuf {
 
 pub(crate) fn read(name: &str) -> String {
     std::fs::read_to_string(path(name)).unwrap()
+}
+
+/// Both pages.
+pub(crate) fn manual() -> String {
+    read("docs/restore.md") + &read("docs/restore-reference.md")
 }
 
 /// The contents of the files in a folder.
@@ -64,7 +69,7 @@ pub(crate) fn rows(manual: &str) -> Vec<&str> {
 
 #[test]
 fn each_row_of_the_manual_has_a_test_or_is_marked_as_not_tried() {
-    let manual = read("docs/restore.md");
+    let manual = manual();
     let rows = rows(&manual);
     let is_named = |row: &str, text: &str| row.split(" | ").next().unwrap().contains(text);
     let followed = followed("Follows the row \"", "\".");

@@ -1,8 +1,8 @@
-//! The rows in the tables of `docs/restore.md` are carried out on files: the test causes what the operator sees, does what the row
+//! The rows in the tables of `docs/restore-reference.md` are carried out on files: the test causes what the operator sees, does what the row
 //! says, and restores. `restore_coverage.rs` finds the rows that have no test.
 
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, survivor, topics};
-use super::restore_coverage::{read, rows};
+use super::restore_coverage::{manual, rows};
 use super::support::{DYNAMIC, Place, STATIC};
 use std::os::unix::fs::MetadataExt;
 
@@ -13,7 +13,7 @@ const LAST_SEGMENT: &str = "broker/__cluster_metadata-0/00000000000000001037.log
 
 /// The restore is refused, and changes nothing. Its message and the manual both have `quote`, in which `...` is any text.
 fn sees(place: &Place, more: &[&str], quote: &str) {
-    assert!(rows(&read("docs/restore.md")).iter().any(|row| row.contains(quote)), "no row has: {quote}");
+    assert!(rows(&manual()).iter().any(|row| row.contains(quote)), "no row has: {quote}");
     let before = place.tree();
     let ran = place.run(&[&["restore", "-c", "F", "--yes"], more].concat());
     assert!(ran.code != 0 && place.tree() == before, "{quote}: {}{}", ran.out, ran.err);
@@ -252,7 +252,7 @@ fn the_command_of_the_manual_gives_every_new_file_to_the_user_of_kafka() {
     }
     let place = lost_controller();
     assert!(restore(&place, &["--from", "broker", "--yes"]).out.contains("belong to root"));
-    let manual = read("docs/restore.md");
+    let manual = manual();
     let command = manual.split('`').find(|part| part.starts_with("chown ")).unwrap();
     does(&place, &command.replace("USER:GROUP", "12345:54321").replace("/var/lib/kafka", "d1"));
     for name in place.tree().keys().filter(|name| name.starts_with("d1")) {

@@ -2,7 +2,7 @@
 //!
 //! One controller is restored, which appends a record in a new epoch. The others join: they get that log, and nothing is appended.
 //! A voter with this log refuses every candidate without it, so no empty or old controller can lead once a majority has it.
-//! The complete argument is in `docs/restore.md`.
+//! The complete argument is in `docs/restore-reference.md`.
 //!
 //! Two rules keep it true. A restored log is not restored again on another controller: its higher epoch could win an election
 //! later and remove committed records. And a join never replaces a log or a vote from the restored epoch on.
