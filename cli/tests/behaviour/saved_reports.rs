@@ -114,17 +114,20 @@ fn a_report_tells_a_log_that_cannot_be_read_from_one_that_is_gone() {
         let place = prepared(damage);
         let out = survey(&place, &[]).out;
         let file = read(&place, &out).unwrap();
-        // What can be read needs no reason.
-        assert_eq!(file.log_problem.is_some(), has_problem && file.log.is_none(), "{damage}: {out}");
+        assert_eq!(file.log_problem.is_some(), has_problem, "{damage}: {out}");
     }
 
-    // The sentence of 0.1.1.
+    // The sentences of 0.1.1.
     let place = prepared("rm -r $M");
     let mut report: serde_json::Value = serde_json::from_str(&survey(&place, &[]).out).unwrap();
     report["problems"] =
         serde_json::json!(["e does not exist", "The metadata log cannot be read: it's\x1b[2J new\n"]);
     let problem = read(&place, report.to_string()).unwrap().log_problem;
     assert_eq!(problem.as_deref(), Some(r"it's\u{1b}[2J new\n"));
+
+    report["problems"] = serde_json::json!(["e does not exist", "OtherBatch: d/0.log: expected one"]);
+    let problem = read(&place, report.to_string()).unwrap().log_problem;
+    assert_eq!(problem.as_deref(), Some("OtherBatch: d/0.log: expected one"));
 }
 
 /// A script with `set -e` stopped at the survey of a node that had lost its log.
