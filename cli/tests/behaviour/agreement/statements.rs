@@ -72,9 +72,11 @@ pub(super) fn blames_log(check_start: &Said) -> bool {
     problems.any(|problem| problem["text"].to_string().contains(PART_DIR))
 }
 
-/// The captures of brokers lack the directories of their topics, so that warning of `check-start` does not count.
+/// The captures of brokers lack the directories of their topics, and the configuration of a round has another port than the captures
+/// of voters. So these two warnings of `check-start` do not count.
 pub(super) fn has_warning(check_start: &Said) -> bool {
-    list(&check_start.json["warnings"]).iter().any(|warning| warning["name"] != "PartitionsMissing")
+    let counts = |name: &Value| name != "PartitionsMissing" && name != "OtherVoterAddress";
+    list(&check_start.json["warnings"]).iter().any(|warning| counts(&warning["name"]))
 }
 
 /// The commands that only read.
