@@ -63,6 +63,12 @@ pub(super) fn warnings(report: &FitReport, skips_copies: bool) -> Vec<String> {
     lines.extend(transactions(report, |one| one.ended_by == EndedBy::Nobody).map(|which| format!(
         "Nothing ends {which}: no coordinator has the outcome, or the replica has a torn end. Consumers with read_committed stop there. If you know the outcome, add --commit-transaction or --abort-transaction PRODUCER. After a torn end, only `kafka-transactions.sh abort` helps, which is wrong for a committed one."
     )));
+    if !report.partitions_shorter_than_before.is_empty() {
+        lines.push(format!(
+            "RECORDS ARE MISSING in {}: the last restore had more. A broker that started without its join may have removed them. Copy the saved directories back, survey that broker again, and restore again.",
+            counted(&report.partitions_shorter_than_before, "partition")
+        ));
+    }
     if !report.partitions_with_unseen_transactions.is_empty() {
         lines.push(format!(
             "An older kraftlog has made the survey of {}, so open transactions there are not found or ended. If producers used transactions, survey again with this release.",

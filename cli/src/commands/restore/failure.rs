@@ -119,7 +119,7 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
         ),
         RestoreError::NotAController { .. } => Some("if a controller was restored with surveys, add --join"),
         RestoreError::BrokerChanged { .. } => Some(
-            "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again. Otherwise stop all nodes, survey all brokers, and restore again",
+            "if it has joined another restore and has not started since, take that back with --join --undo --yes, and run this command again. Otherwise stop all nodes, survey all brokers, and restore again. If it has run, it may have removed the directories of a deleted topic: copy the saved ones back before its survey",
         ),
         _ => None,
     }

@@ -160,3 +160,29 @@ fn an_option_does_without_the_copies() {
     assert!(report["warnings"].to_string().contains("nothing brings them back"));
     assert!(!cluster.place.tree().into_keys().any(|path| path.contains("/revived")));
 }
+
+#[test]
+fn the_restore_after_a_slip_keeps_the_steps_of_the_first_and_names_what_the_broker_has_removed() {
+    let cluster = Cluster::new();
+    cluster.configure(11, "authorizer.class.name=Any\nallow.everyone.if.no.acl.found=true\n");
+    cluster.replica(&format!("11a/pay-0{DELETE}"), 1, &[run(0, 5)]);
+    cluster.survey_all();
+    cluster.restore("--undelete pay");
+
+    cluster.elect();
+    succeeded(cluster.place.shell("mkdir saved; mv 11a/pay-0*-delete saved/"));
+    cluster.replica("11a/pay-0", 1, &[]);
+    cluster.join(11, "--from d1 --yes").expect(5, "copy the saved ones back");
+
+    for is_back in [false, true] {
+        succeeded(cluster.place.shell(if is_back { "cp -a saved/* 11a/" } else { "true" }));
+        cluster.survey_all();
+        let plan = flat(&succeeded(cluster.run("")));
+
+        assert_eq!(plan.contains("RECORDS ARE MISSING in 1 partition (pay-0)"), !is_back, "{plan}");
+        assert!(
+            plan.contains("Set the offsets of the groups") && plan.contains("Create the ACLs again"),
+            "{plan}"
+        );
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::copy::LogCopy;
 use super::error::RestoreError;
-use super::fit::{Fit, FitInput, GuardRequest, NewDirectoryId};
+use super::fit::{Fit, FitInput, GuardRequest, LastFit, NewDirectoryId};
 use super::later;
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
@@ -54,11 +54,20 @@ pub(super) async fn read<'a>(
     }
 
     let own = FitSummary::read(disk, request.config.metadata_dir()).await?;
+    input.last_fit = own.as_ref().map(last_fit).unwrap_or_default();
     input.guard = Some(GuardRequest {
         restored_node: request.config.node_id().0,
         earlier_ids: own.map(|own| own.new_directory_ids).unwrap_or_default(),
     });
     Ok(input)
+}
+
+fn last_fit(summary: &FitSummary) -> LastFit {
+    let topics =
+        summary.topics.iter().filter_map(|topic| Some((topic.id.as_ref()?.parse().ok()?, topic.clone())));
+    let open_topics = summary.open_topics.iter().flat_map(|open| open.topics.iter().cloned());
+
+    LastFit { topics: topics.collect(), open_topics: open_topics.collect() }
 }
 
 /// The ids that a broker can get from the files of this fit, or of an earlier one that it has not joined.

@@ -333,7 +333,7 @@ impl Situation<'_> {
             &[
                 "Do this on the machine of the new controller, with its own Kafka release and server.properties.",
                 "Set the variables in the first line; LOG_DIR is its metadata.log.dir, or else the first of its log.dirs.",
-                "The second command moves the old log of that controller away, if there is one. No output is normal. Never run it for a controller that has joined.",
+                "The second command moves the old log of that controller away, if there is one. Never run it for a controller that has joined.",
                 &self.about_log_aside(),
                 "The third command prints a long line about bootstrap metadata. This does not change the restored cluster.",
                 "Wait until the Status of the controller is Follower. This takes up to a minute, and at first it is not in the list. Then add the next one.",

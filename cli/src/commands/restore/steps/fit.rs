@@ -40,7 +40,7 @@ impl Situation<'_> {
                     nodes("broker", &others)
                 ),
                 &[
-                    if fit.has_guard { "A broker with revived partitions cannot register without its join. If one has ended with \"is already registered with directory\", join it, and start it again." } else { "" },
+                    if fit.has_guard { "A broker with revived partitions cannot register without its join, and logs INVALID_REGISTRATION. Stop it at once: it removes its own *-delete directories. Then run its join, which says how to go on." } else { "" },
                     &format!("Copy {FOLDER}/{TASKS_FILE}ID to the broker with that id, into a folder {FOLDER}. Run there, as root or as the user of Kafka:"),
                 ],
                 vec![

@@ -1,8 +1,10 @@
 //! Keeps a broker out of the cluster until it has joined, if it has a replica that the join brings back or completes.
 //!
 //! Without its join, such a broker would lead an empty partition, and its followers would remove their records. A controller refuses the
-//! registration of a broker whose log directory another broker has, and a broker loads no partition before it is registered. So the fit
+//! registration of a broker whose log directory another broker has, and such a broker serves nobody. So the fit
 //! registers a fenced broker that never runs, the guard, with the ids of these directories. The join gives them new ids.
+//!
+//! A refused broker still loads its partitions, and removes its own `*-delete` directories. Nothing in the metadata prevents that.
 //!
 //! Before metadata.version 3.7-IV2, a registration has no directories. The join then copies each replica that it brings back.
 

@@ -4,6 +4,7 @@ use super::brokers::{Surveyed, UNASSIGNED, is_seen};
 use super::disks::OnDisks;
 use super::doubt::{Doubt, TopicSide};
 use super::input::{FitInput, TopicPreference};
+use crate::tools::restore::facts::GUARD_BROKER;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::Topic;
@@ -90,7 +91,14 @@ pub(super) fn choose<'c, 'a>(
 
 impl Candidate<'_> {
     /// True if it was deleted, and Kafka has forgotten the offsets of its groups. An earlier fit may have brought it back already.
-    pub(super) fn is_undeleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>) -> bool {
+    pub(super) fn is_undeleted(&self, input: &FitInput<'_>, surveyed: &Surveyed<'_>, name: &str) -> bool {
+        // The step for the offsets comes after the one that removes the guard.
+        let is_repeated =
+            input.choices.undelete.contains(name) || input.image.brokers().get(&GUARD_BROKER).is_some();
+        if is_repeated && input.last_fit.topics.get(&self.id).is_some_and(|last| last.is_undeleted) {
+            return true;
+        }
+
         let is_back = self.known.is_some()
             && !input.is_earlier_state
             && !self.disks.replicas.iter().any(|one| one.state == PartitionDirState::Delete);

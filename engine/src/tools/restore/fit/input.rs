@@ -2,6 +2,7 @@
 
 use super::configs::EarlierSettings;
 use super::guard_ids::GuardRequest;
+use super::report::FittedTopic;
 use crate::offline::{Authorization, Survey, TransactionOutcome};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{ConfigValue, Image, Settings};
@@ -37,6 +38,14 @@ pub struct FitInput<'a> {
     pub authorization: Option<Authorization>,
     /// `None` if the caller does the tasks, and cannot change the id of a directory.
     pub(crate) guard: Option<GuardRequest>,
+    pub(crate) last_fit: LastFit,
+}
+
+/// What the last restore of this controller has found. A slip may have interrupted its steps.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LastFit {
+    pub(crate) topics: BTreeMap<Uuid, FittedTopic>,
+    pub(crate) open_topics: BTreeSet<String>,
 }
 
 /// A topic just before its deletion.
@@ -152,6 +161,7 @@ impl<'a> FitInput<'a> {
             brokers_without_later_log: BTreeSet::new(),
             authorization: None,
             guard: None,
+            last_fit: LastFit::default(),
         }
     }
 }

@@ -39,6 +39,7 @@ mod transactions;
 pub use configs::{EarlierSettings, SUSPENDED_SETTINGS};
 pub use doubt::{Doubt, FitError, ReplicaSide, TopicSide};
 pub(super) use guard_ids::{GuardRequest, NewDirectoryId};
+pub(super) use input::LastFit;
 pub use input::{DeletedTopic, FitChoices, FitInput, ReplicaChoice, TopicPreference, TransactionChoice};
 pub use report::{EndedBy, FitReport, FittedTopic, FittedTransaction, KeptReplica, OpenTopics};
 pub use run::{Fit, fit};

@@ -48,6 +48,8 @@ pub struct FitReport {
     pub partitions_below_min_isr: Vec<String>,
     /// Directories with records or bytes that the cluster will not use. They are kept.
     pub kept: Vec<KeptReplica>,
+    /// Partitions that end before they did in the last restore of this controller. A broker without its join may have removed them.
+    pub partitions_shorter_than_before: Vec<String>,
     /// Adopted topics that no broker uses, and that the operator has not asked for.
     pub topics_only_set_aside: Vec<String>,
     /// Topics that only the disks have, and that the operator has left out.
@@ -131,6 +133,9 @@ pub struct FittedTopic {
     pub ends: Vec<i64>,
     /// What ends the suspension of its settings.
     pub earlier_settings: EarlierSettings,
+    /// Its id. `None` in the files of release 0.1.1.
+    #[serde(default)]
+    pub id: Option<String>,
     /// True if it returns after its deletion. Kafka has removed the offsets of its groups.
     #[serde(default)]
     pub is_undeleted: bool,

@@ -22,13 +22,15 @@ impl<'a> Fitter<'a> {
         has_namesake: bool,
     ) -> Result<(), Doubt> {
         let count = self.partition_count(name, topic)?;
-        let past = TopicPast { is_undeleted: topic.is_undeleted(self.input, self.surveyed), has_namesake };
+        let past =
+            TopicPast { is_undeleted: topic.is_undeleted(self.input, self.surveyed, name), has_namesake };
         let configs = self.last_configs(name, topic);
 
         let mut fitted = FittedTopic {
             name: name.to_owned(),
             is_adopted: topic.known.is_none(),
             is_internal: Internal::of(name).is_some(),
+            id: Some(topic.id.to_string()),
             is_undeleted: past.is_undeleted,
             has_last_configs: topic.known.is_none() && configs.is_some(),
             earlier_settings: self.earlier_settings(name, topic, configs.as_ref()),
@@ -57,6 +59,10 @@ impl<'a> Fitter<'a> {
             fitted.ends.push(log.map_or(0, |log| log.end().0));
         }
         assert!(on_disks.next().is_none(), "a disk has a partition of {name} above its {count} ones");
+
+        let before = self.input.last_fit.topics.get(&topic.id).map_or(&[][..], |last| &last.ends);
+        let shorter = before.iter().enumerate().filter(|(id, end)| fitted.ends.get(*id).unwrap_or(&0) < *end);
+        self.report.partitions_shorter_than_before.extend(shorter.map(|(id, _)| format!("{name}-{id}")));
 
         self.report.topics.push(fitted);
         Ok(())
