@@ -1,9 +1,22 @@
 //! Which changes of configs can make brokers delete records.
 
+use crate::wire::Alteration;
 use kraftlog::image::{Change, ConfigValue, effects};
 
 pub(super) fn may_delete_records(name: &str, change: &Change<ConfigValue>) -> bool {
     let [before, after] =
         [&change.before, &change.after].map(|value| value.as_ref().map(ConfigValue::as_str));
     effects::may_delete_records(name, before, after)
+}
+
+/// True if a topic may go from the broker's timestamps to those of its producers. Its present records keep theirs.
+pub(super) fn trusts_timestamps(alteration: &Alteration) -> bool {
+    let Alteration::Config { name, change, .. } = alteration else { return false };
+    let is = |value: &Option<ConfigValue>, word: &str| {
+        value.as_ref().is_some_and(|value| value.as_str().trim() == word)
+    };
+
+    matches!(&**name, "message.timestamp.type" | "log.message.timestamp.type")
+        && !is(&change.before, "CreateTime")
+        && !is(&change.after, "LogAppendTime")
 }

@@ -5,7 +5,11 @@
 //! `kraftlog-backup` does.
 //!
 //! `source` checks that state and the cluster. `plan` finds the alterations, with `acls`, and with `loss` for those that may delete records.
+//! Their effects come from `access` (who may do what), `mix` (which records stay), and `validation` (what a broker refuses).
 //! `stage` orders them, and `apply` sends them and tries again. Their bytes are in `wire/admin.rs`.
+//!
+//! [`Revert::apply`] sends only what its plan covers. If another process applies the plan that a person has read, compare [`Plan::id`],
+//! or use [`Revert::plan_within`]; both are in `binding`.
 //!
 //! ```no_run
 //! use kraftlog::offline::State;
@@ -37,12 +41,17 @@
 //! }
 //! ```
 
+mod access;
+mod acl_index;
 mod acls;
 mod apply;
 mod binding;
+mod defaults;
 mod effect;
+mod examples;
 mod live;
 mod loss;
+mod mix;
 mod outcome;
 mod placement;
 mod plan;
@@ -50,6 +59,7 @@ mod requests;
 mod source;
 mod stage;
 mod target;
+mod validation;
 
 pub use crate::wire::{Alteration, NewPartitions};
 pub use effect::Effect;

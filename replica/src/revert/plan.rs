@@ -2,12 +2,11 @@
 //!
 //! Topics are compared by their names, and ACLs by their content: what is created again gets a new id.
 
-use super::acls;
 use super::binding::Shown;
 use super::effect::Effect;
-use super::loss::may_delete_records;
-use super::placement;
+use super::loss::{may_delete_records, trusts_timestamps};
 use super::stage::Stage;
+use super::{access, acls, defaults, mix, placement, validation};
 use crate::wire::Alteration;
 use kraftlog::codecs::features::MetadataVersion;
 use kraftlog::codecs::names;
@@ -192,12 +191,11 @@ impl<'a> Revert<'a> {
         );
         live.differences_after_topics(self.earlier)
             .for_each(|difference| self.setting(difference, live, &mut plan));
-        for (alteration, needs_acl) in
-            acls::alterations(self.earlier, live, |acl| (self.selects)(Subject::Acl(acl)))
-        {
-            plan.add(alteration).needs_acl = needs_acl;
+        for alteration in acls::alterations(self.earlier, live, |acl| (self.selects)(Subject::Acl(acl))) {
+            plan.add(alteration);
         }
         plan.items.sort_by_key(|item| Stage::of(&item.alteration));
+        defaults::add(&mut plan.items, live);
         plan
     }
 
@@ -311,10 +309,17 @@ impl<'a> Revert<'a> {
     }
 
     /// Finds the effects of the items, and which ones are held.
-    fn judge(&self, items: &mut [Item], _live: &Image) {
-        let is_held =
-            |item: &Item| item.needs_acl.is_some() || item.is_blocked() || !self.accepted.cover(item.risks);
+    fn judge(&self, items: &mut [Item], live: &Image) {
+        for item in items.iter_mut() {
+            item.effects =
+                Vec::from_iter(trusts_timestamps(&item.alteration).then_some(Effect::TrustsTimestamps));
+            item.needs_acl = None;
+        }
+        validation::add_effects(items, live);
+        mix::add_effects(items, self.earlier, live);
+        access::add_effects(items, self.earlier, live);
 
+        let is_held = |item: &Item| item.is_blocked() || !self.accepted.cover(item.risks);
         // A part of the configs of a resource can delete more than both states: the old policy with the new retention.
         for of_owner in items.chunk_by_mut(|one, next| one.alteration.has_same_owner(&next.alteration)) {
             let is_partial = of_owner.iter().any(is_held);
@@ -364,7 +369,7 @@ impl Plan {
         risks
     }
 
-    fn add(&mut self, alteration: Alteration) -> &mut Item {
+    fn add(&mut self, alteration: Alteration) {
         let mut risks = Risks::default();
         match &alteration {
             Alteration::Config { resource, name, change } => {
@@ -386,6 +391,5 @@ impl Plan {
             is_new: false,
             is_held: true,
         });
-        self.items.last_mut().expect("it was just added")
     }
 }

@@ -45,13 +45,21 @@ goes_back() {
     local undo
     revert 0 'MAY DELETE RECORDS: needs --allow-record-loss' copy --at "$point" --all && ask same-as after || return 1
     expect_run 1 'To include what is held, add: --remove-configs --remove-acls --allow-record-loss' sh -c "$(printed_command 'To apply')" || return 1
-    ask remember halfway && revert 0 'done and read back, 0 not done' copy --at "$point" "${everything[@]}" --broker-config log.retention.bytes --yes || return 1
-    undo=$(printed_command 'To undo')
+    ask remember halfway || return 1
+    until_done "$kraftlog" revert copy --at "$point" "${everything[@]}" --broker-config log.retention.bytes --bootstrap-controller "$controller_addresses" --yes || return 1
     ask same-as before && facts=$answer && revert 0 '^Nothing to do' copy --at "$point" "${everything[@]}" --yes || return 1
-    expect_run 0 '0 not done' sh -c "$undo --allow-record-loss" && ask same-as halfway || return 1
+    expect_run 0 '^To apply' sh -c "$undo --allow-record-loss" || return 1
+    until_done sh -c "$(printed_command 'To apply')" && ask same-as halfway || return 1
     # The printed command has a name with quotes, control characters, and a command in it.
     ask allow-hostile-user && revert 0 '^To apply' copy --at "$point" --principal $'it\'s "a b" $(touch hostile)\n\033[31m' --remove-acls --remove-configs &&
         expect_run 0 'done .*touch hostile' sh -c "$(printed_command 'To apply')"
+}
+
+until_done() { # COMMAND...: sets `undo` to that of its first run. A config that must wait for another one needs a second run
+    local status=0
+    expect_run 0 'done and read back, 0 not done' "$@" || status=$?
+    undo=$(printed_command 'To undo')
+    [ "$status" -eq 0 ] || { grep -q 'First revert' "$where" && why='' && expect_run 0 'done and read back, 0 not done' "$@"; }
 }
 
 needs_its_acls() { # each refusal names an ACL, and that one helps

@@ -91,6 +91,31 @@ fn any_acl(number: u64, principal: &str, topic: &str, permission_type: i8) -> Ve
     record!(AccessControlEntryRecord, id: id(number), resource_type: 2, resource_name, pattern_type, principal, host: "*", operation: 3, permission_type)
 }
 
+/// Allows everybody, or denies eve, to read the topic `t`.
+#[cfg(feature = "observe")]
+pub(super) fn from_host(number: u64, host: &str, allows: bool) -> Vec<u8> {
+    let (principal, permission_type) = if allows { ("User:*", 3) } else { ("User:eve", 2) };
+    record!(AccessControlEntryRecord, id: id(number), resource_type: 2, resource_name: "t", pattern_type: 3, principal, host, operation: 3, permission_type)
+}
+
+/// Registers a broker with two directories, of which the first `count` are cordoned.
+#[cfg(feature = "observe")]
+pub(super) fn cordon(broker_id: i32, count: u64) -> Vec<u8> {
+    let [all, cordoned] = [2, count].map(|count| ArrayBuf::of((0..count).map(|dir| id(100 + dir))).unwrap());
+    let record = RegisterBrokerRecord {
+        broker_id,
+        broker_epoch: 1,
+        fenced: false,
+        log_dirs: all.array(),
+        cordoned_log_dirs: Some(cordoned.array()),
+        ..Default::default()
+    };
+
+    let mut out = Vec::new();
+    MetadataRecord::from(record).encode(4, &mut out).unwrap();
+    out
+}
+
 pub(super) fn acl_removal(id: Uuid) -> Vec<u8> {
     record!(RemoveAccessControlEntryRecord, id)
 }

@@ -1,5 +1,9 @@
 //! `revert` against a leader whose answers can be lost or refused.
 
+mod binding;
+mod effects;
+mod suspension;
+
 use super::records::*;
 use super::{HOSTILE, HOSTILE_SHOWN, run};
 use crate::observe::quorum::{listen, quorum, quorum_with};
@@ -72,8 +76,18 @@ impl Cluster {
 
     /// Runs the command in the line after the heading.
     fn follow(&self, ran: &Ran, heading: &str, more: &str) -> Ran {
-        let command = ran.out.lines().skip_while(|line| !line.starts_with(heading)).nth(1).expect(heading);
-        self.place.shell(&format!("{command} {more}"))
+        self.place.shell(&format!("{} {more}", command_after(ran, heading)))
+    }
+
+    /// Prints the plan of the undo, and runs its command.
+    fn undo(&self, done: &Ran, more: &str) -> Ran {
+        let plan = self.follow(done, "To undo", more).expect(0, "Nothing was changed");
+        self.follow(&plan, "To apply", "")
+    }
+
+    /// Another client changes the cluster.
+    fn append(&self, records: Vec<Vec<u8>>) {
+        self.leader.append_records(records).unwrap();
     }
 
     fn facts(&self) -> BTreeSet<String> {
@@ -104,6 +118,10 @@ impl Cluster {
         self.leader
             .set_troubles(move |asked| (asked == key).then(|| troubles.next()).flatten().unwrap_or_default());
     }
+}
+
+fn command_after<'a>(ran: &'a Ran, heading: &str) -> &'a str {
+    ran.out.lines().skip_while(|line| !line.starts_with(heading)).nth(1).expect(heading)
 }
 
 fn facts(image: &Image) -> BTreeSet<String> {
@@ -230,7 +248,7 @@ fn generated_mistakes_are_reverted_once_and_the_printed_undo_brings_them_back() 
             "{}",
             done.out
         );
-        cluster.follow(&done, "To undo", "--allow-record-loss").expect(0, ", 0 not done");
+        cluster.undo(&done, "--allow-record-loss").expect(0, ", 0 not done");
         cluster.assert_has(&cluster.mistaken, &cluster.earlier);
     }
 }
@@ -249,7 +267,7 @@ fn a_change_that_may_delete_records_needs_its_option_and_the_other_configs_of_it
     cluster.revert("--all --allow-record-loss --yes", 1, "only together with the other configs");
     assert_eq!(cluster.facts(), before);
     let done = cluster.revert(EVERYTHING, 0, "That command skips 2 changes that may delete records");
-    cluster.follow(&done, "To undo", "").expect(1, "add: --allow-record-loss");
+    cluster.follow(&done, "To undo", "--yes").expect(1, "add: --allow-record-loss");
     cluster.assert_is_back();
 }
 
@@ -406,7 +424,7 @@ fn names_stay_text_in_each_line_and_each_printed_command() {
     ]);
     let done = cluster.follow(&plan, "To apply", "").expect(0, HOSTILE_SHOWN);
     assert_eq!(cluster.facts().len(), 1);
-    let undone = cluster.follow(&done, "To undo", "").expect(0, "1 change done");
+    let undone = cluster.undo(&done, "").expect(0, "1 change done");
     assert!(cluster.facts().is_empty() && !cluster.place.path("hostile").exists());
     for text in [plan.out, done.out, undone.out] {
         assert!(!text.contains(|c: char| !c.is_ascii() || (c.is_control() && c != '\n')), "{text}");

@@ -1,0 +1,126 @@
+//! `revert --end-suspension`. The tests of the engine have the text of the script.
+
+use super::super::records::*;
+use super::super::run;
+use super::{Cluster, refusal};
+use crate::support::{ID, OTHER_ID, Ran};
+use kraftlog::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
+use kraftlog_tests::leader::ALTER_CONFIGS;
+
+const OPTIONS: &str =
+    "--add-config retention.ms=604800000,cleanup.policy=[compact,delete] --delete-config retention.bytes";
+
+impl Cluster {
+    /// The file `script` has a line for each topic.
+    fn suspended(topics: u64) -> Cluster {
+        let records = (1..=topics).flat_map(|number| topic(number, 1, &SUSPENDED_SETTINGS));
+        let cluster = Cluster::new(records.collect(), Vec::new());
+
+        let lines = String::from_iter((1..=topics).map(|number| format!("--topic t{number} {OPTIONS}\n")));
+        cluster.write_script(ID, 0, &lines);
+        cluster
+    }
+
+    /// The restore was `age` epochs ago.
+    fn write_script(&self, cluster_id: &str, age: i32, lines: &str) {
+        let epoch = self.earlier.provenance().epoch - age;
+        let header = format!(r#"# kraftlog_restore {{"clusterId":"{cluster_id}","epoch":{epoch}}}"#);
+        self.place.write("script", format!("{header}\ncat <<'END_OF_TOPICS'\n{lines}END_OF_TOPICS\n"));
+    }
+
+    #[track_caller]
+    fn end(&self, more: &str, code: i32, text: &str) -> Ran {
+        run(&self.place, format!("revert script --end-suspension -c F {more}").trim_end(), code, text)
+    }
+}
+
+#[test]
+fn five_thousand_topics_get_their_settings_with_one_line_for_each_change() {
+    let cluster = Cluster::suspended(5000);
+
+    let done = cluster.end("--yes", 0, "15000 changes done and read back, 0 not done");
+    let line = "  done     retention.ms unlimited -> 7 days: 5000 topics (t1, t10, t100, t1000, t1001, ...)";
+    assert!(done.out.contains(line) && done.out.lines().count() < 20, "{}", done.out);
+    assert!(cluster.facts().contains("topic t5000 cleanup.policy=compact,delete"));
+}
+
+#[test]
+fn the_end_has_a_plan_that_binds_it_a_continuation_and_an_undo() {
+    let cluster = Cluster::suspended(2);
+    assert_eq!(cluster.end("--output json", 0, "").lines("topic-config").len(), 6);
+    let plan = cluster.end("", 0, "6 changes planned");
+
+    let script = cluster.place.read("script");
+    cluster.write_script(ID, 0, "--topic t1 --add-config retention.ms=1\n");
+    cluster.follow(&plan, "To apply", "").expect(5, "would no longer do");
+    cluster.place.write("script", script);
+
+    cluster.trouble(ALTER_CONFIGS, vec![refusal(40, "No")]);
+    let failed = cluster.follow(&plan, "To apply", "").expect(1, "INVALID_CONFIG: No");
+    cluster.append(vec![retention(1, DAYS_30)]);
+    cluster.follow(&failed, "When the cause is gone", "").expect(0, "5 changes done");
+    cluster.end("--yes", 0, "Nothing to do");
+
+    cluster.undo(&failed, "").expect(0, "6 changes done");
+    cluster.assert_is_back();
+}
+
+#[test]
+fn a_setting_that_is_no_longer_suspended_stays_and_another_key_is_set() {
+    let cluster = Cluster::suspended(1);
+    cluster.append(vec![retention(1, DAYS_30), config(2, "t1", "segment.ms", Some("1"))]);
+    cluster.write_script(
+        ID,
+        0,
+        "--topic t1 --add-config retention.ms=1,segment.ms=9\n--topic t2 --delete-config retention.ms\n",
+    );
+
+    let done = cluster.end("--yes", 0, "1 change done");
+    for remark in ["does not have: t2\n", "since the restore: retention.ms of topic t1\n"] {
+        assert!(done.out.contains(remark), "{}", done.out);
+    }
+    let facts = cluster.facts();
+    assert!(
+        facts.contains("topic t1 segment.ms=9")
+            && facts.contains(&format!("topic t1 retention.ms={DAYS_30}"))
+    );
+}
+
+#[test]
+fn a_script_of_another_cluster_or_restore_or_with_a_wrong_line_changes_nothing() {
+    let cluster = Cluster::suspended(1);
+    let line = format!("--topic t1 {OPTIONS}\n");
+
+    cluster.end(&format!("--yes --cluster-id {OTHER_ID}"), 5, "is of the cluster");
+    for age in [EPOCH_DISTANCE, -1] {
+        cluster.write_script(ID, age, &line);
+        cluster.end("--yes", 5, "use the script beside the log of the cluster's last restore");
+    }
+    cluster.write_script(ID, 0, &format!("{line}--topic t1 --add-config\n"));
+    cluster.end("--yes", 5, "line 4 ends without a value");
+    run(&cluster.place, "revert F --end-suspension -c F --yes", 5, "not the script of a restore");
+    cluster.end("--topic t1", 2, "cannot be used with");
+    cluster.assert_is_back();
+
+    cluster.write_script(ID, EPOCH_DISTANCE - 1, &line);
+    cluster.end("", 0, "3 changes planned");
+}
+
+#[test]
+fn a_script_of_the_first_release_needs_the_id_of_its_cluster() {
+    let cluster = Cluster::suspended(1);
+    let line = "kafka-configs.sh \"$@\" --alter --topic t1 --add-config 'retention.ms=5' || failed=1\n";
+    cluster.place.write("script", line);
+
+    cluster.end("--yes", 5, "name the cluster with --cluster-id");
+    let plan = cluster.end(&format!("--cluster-id {ID}"), 0, "1 change planned");
+    cluster.follow(&plan, "To apply", "").expect(0, "1 change done");
+}
+
+/// After this status, the script tries `kafka-configs.sh`.
+#[test]
+fn a_principal_that_may_change_no_topic_gets_the_status_of_one_without_access() {
+    let cluster = Cluster::suspended(1);
+    cluster.trouble(ALTER_CONFIGS, vec![refusal(29, "")]);
+    cluster.end("--yes", 2, "needs the ACL AlterConfigs on this topic");
+}
