@@ -205,7 +205,7 @@ impl ChangeReader {
         &mut self,
         load: Load<'_>,
         files: &StateFiles,
-        visit: Visit<'_>,
+        visit: &mut impl FnMut(Passage<'_>) -> ControlFlow<()>,
     ) -> Result<(), StateError> {
         let log_start = files.report.map.runs().first().map(|run| run.segment);
         let (mut earlier, mut later) =
