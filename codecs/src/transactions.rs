@@ -79,8 +79,10 @@ impl Marker {
         let value = [&[0, 0][..], &self.coordinator_epoch.to_be_bytes()].concat();
 
         let mut bytes = Vec::new();
-        let mut builder =
-            BatchBuilder::new(&mut bytes, BatchOptions::data(self.offset, self.leader_epoch, self.timestamp));
+        let mut builder = BatchBuilder::new(
+            &mut bytes,
+            BatchOptions::control(self.offset, self.leader_epoch, self.timestamp),
+        );
         builder.append(Some(&key), &value).expect("a marker is smaller than any limit");
         builder.finish();
         assert_eq!(bytes.len(), MARKER_BYTES);

@@ -9,6 +9,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 const PRODUCER: i64 = 7;
+const TRANSACTIONAL: u8 = 0x10;
 const SEGMENT: &str = "00000000000000000000.log";
 
 /// A producer, its coordinator, and the partition `pay-0`.
@@ -72,11 +73,8 @@ impl Story {
             builder.append(None, b"record").unwrap();
             builder.finish();
 
-            bytes[22] |= 0x10;
             bytes[43..53].copy_from_slice(&[&PRODUCER.to_be_bytes()[..], &self.epoch.to_be_bytes()].concat());
-            let crc = crc32c(&bytes[21..]);
-            bytes[17..21].copy_from_slice(&crc.to_be_bytes());
-            self.partition.push(bytes);
+            self.partition.push(with_attributes(bytes, TRANSACTIONAL));
         }
     }
 
@@ -119,9 +117,12 @@ impl Story {
 
         let mut log = Vec::new();
         for (offset, value) in (0..).zip(&self.states).skip(compacted) {
-            let mut builder = BatchBuilder::new(&mut log, BatchOptions::data(offset, 0, TIME_MS));
+            // Our builder takes a key only in a control batch.
+            let mut bytes = Vec::new();
+            let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 0, TIME_MS));
             builder.append(Some(b"the transactional.id"), value).unwrap();
             builder.finish();
+            log.extend(with_attributes(bytes, 0));
         }
 
         for (dir, id, bytes) in [
@@ -137,6 +138,13 @@ impl Story {
     fn added(&self, cluster: &Cluster, extension: &str) -> Option<Vec<u8>> {
         std::fs::read(cluster.place.path(&format!("11a/pay-0/{:020}.{extension}", self.partition.len()))).ok()
     }
+}
+
+fn with_attributes(mut batch: Vec<u8>, attributes: u8) -> Vec<u8> {
+    batch[22] = attributes;
+    let crc = crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    batch
 }
 
 #[test]
