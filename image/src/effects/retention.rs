@@ -120,7 +120,50 @@ fn policies(list: &str) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
-    use super::may_delete_records;
+    use super::{RETENTION_SETTINGS, may_delete_records, may_keep_less};
+
+    /// The configs by which `new` keeps less than `old`. Both are such as `retention.ms=1 cleanup.policy=delete`.
+    fn less(new: &'static str, old: &'static str) -> Vec<&'static str> {
+        let of = |settings: &'static str| {
+            move |name: &str| {
+                settings.split(' ').find_map(|setting| setting.strip_prefix(name)?.strip_prefix('='))
+            }
+        };
+        RETENTION_SETTINGS.into_iter().filter(|name| may_keep_less(name, of(new), of(old))).collect()
+    }
+
+    #[test]
+    fn a_limit_counts_only_with_its_policy() {
+        assert_eq!(
+            less("cleanup.policy=delete retention.ms=1", "cleanup.policy=delete retention.ms=2"),
+            ["retention.ms"]
+        );
+        assert!(
+            less("cleanup.policy=compact retention.ms=1", "cleanup.policy=compact retention.ms=2").is_empty()
+        );
+        assert!(less("cleanup.policy=delete delete.retention.ms=1", "cleanup.policy=delete").is_empty());
+    }
+
+    #[test]
+    fn a_new_policy_switches_its_limits_on() {
+        let compact = "cleanup.policy=compact retention.ms=1 retention.bytes=-1";
+        let suspended = "cleanup.policy=delete retention.ms=-1 retention.bytes=-1";
+
+        assert_eq!(
+            less("cleanup.policy=compact,delete retention.ms=1 retention.bytes=-1", compact),
+            ["retention.ms"]
+        );
+        assert!(less(suspended, compact).is_empty());
+        assert!(less(compact, suspended).contains(&"cleanup.policy"));
+    }
+
+    #[test]
+    fn a_value_in_a_file_may_be_any_but_is_the_same_in_both_states() {
+        assert!(less("", "").is_empty());
+        assert_eq!(less("", "retention.ms=1"), ["retention.ms"]);
+        assert_eq!(less("retention.ms=1", ""), ["retention.ms"]);
+        assert!(less("retention.ms=-1", "").is_empty());
+    }
 
     #[test]
     fn only_changes_that_keep_every_record_are_safe() {

@@ -103,3 +103,58 @@ impl Origin {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Origin, broker_config_of, pairs, topic_config_of};
+    use crate::replay::Replayer;
+    use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
+
+    #[test]
+    fn a_topic_overrides_its_broker_and_a_broker_the_cluster() {
+        let configs = [
+            (Origin::Cluster, "log.roll.ms", "1"),
+            (Origin::Broker(7), "log.roll.ms", "2"),
+            (Origin::Topic, "segment.ms", "3"),
+            // A broker does not know the name that a topic uses.
+            (Origin::Cluster, "retention.ms", "4"),
+        ];
+        let mut replayer = Replayer::default();
+        for (offset, (origin, name, value)) in (0..).zip(configs) {
+            let resource = origin.resource("own");
+            let record = ConfigRecord {
+                resource_type: resource.resource_type,
+                resource_name: &resource.name,
+                name,
+                value: Some(value),
+                ..ConfigRecord::default()
+            };
+            let mut bytes = Vec::new();
+            MetadataRecord::from(record).encode(0, &mut bytes).unwrap();
+            replayer.apply_record(offset, &bytes).unwrap();
+        }
+
+        let setting = |topic, broker, name| {
+            let setting = replayer.image().topic_setting(topic, broker, name)?;
+            Some((setting.value.as_str(), setting.origin))
+        };
+        assert_eq!(setting("own", Some(7), "segment.ms"), Some(("3", Origin::Topic)));
+        assert_eq!(setting("other", Some(7), "segment.ms"), Some(("2", Origin::Broker(7))));
+        assert_eq!(setting("other", Some(8), "segment.ms"), Some(("1", Origin::Cluster)));
+        assert_eq!(setting("other", None, "segment.ms"), Some(("1", Origin::Cluster)));
+        assert_eq!(setting("own", Some(7), "retention.ms"), None);
+    }
+
+    #[test]
+    fn each_default_is_a_dynamic_config_of_kafka_and_belongs_to_one_config_of_topics() {
+        let dynamic = include_str!("../dynamic-broker-configs.txt");
+
+        for (of_topic, of_broker) in pairs() {
+            assert!(dynamic.lines().any(|line| line == of_broker), "{of_broker}");
+            assert_eq!(
+                (broker_config_of(of_topic), topic_config_of(of_broker)),
+                (Some(of_broker), Some(of_topic))
+            );
+        }
+    }
+}
