@@ -96,6 +96,13 @@ impl OnlyVoter {
         self.server.image()
     }
 
+    /// The state after each batch of a log that was never cleaned. A request that changes something writes one batch.
+    pub fn images(&self) -> Result<Vec<Image>, Box<dyn Error>> {
+        let mut images = Vec::new();
+        self.server.replay(|image| images.push(image.clone()))?;
+        Ok(images)
+    }
+
     /// Decides by its key what happens to each later request that changes the cluster.
     pub fn set_troubles(&self, troubles: impl FnMut(i16) -> Trouble + Send + 'static) {
         *self.server.troubles.lock() = Box::new(troubles);

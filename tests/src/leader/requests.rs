@@ -110,12 +110,20 @@ impl Server {
     }
 
     pub(super) fn image(&self) -> Result<Image, Box<dyn std::error::Error>> {
+        self.replay(|_| {})
+    }
+
+    pub(super) fn replay(
+        &self,
+        mut after_batch: impl FnMut(&Image),
+    ) -> Result<Image, Box<dyn std::error::Error>> {
         let mut replayer = Replayer::default();
         while replayer.next_offset() < self.log.high_watermark().0 {
             let read =
                 self.log.read_blocking(Offset(replayer.next_offset()), Isolation::Committed, 8 << 20)?;
             for (_, batch) in Batches::new(&read.bytes) {
                 replayer.apply_batch(&batch?)?;
+                after_batch(replayer.image());
             }
         }
         Ok(replayer.image().clone())

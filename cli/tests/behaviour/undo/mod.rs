@@ -1,5 +1,7 @@
 //! `history`, `observe --sentences`, and `revert`. Real clusters are in `tests/interop/undo`.
 
+#[cfg(feature = "observe")]
+mod effects;
 mod history;
 mod records;
 #[cfg(feature = "observe")]
