@@ -20,6 +20,7 @@ public final class Clients {
     private final Topics topics = new Topics(cluster, ledger);
     private final Producers producers = new Producers(cluster, ledger);
     private final Consumers consumers = new Consumers(cluster, ledger);
+    private final Access access = new Access(cluster, ledger);
     private final Mistakes mistakes = new Mistakes(cluster);
     private final Description description = new Description(cluster, mistakes);
     private final Tools tools = new Tools();
@@ -49,6 +50,9 @@ public final class Clients {
             case "topic-id": return ledger.topic(words.get(0)).id;
             case "metadata-offset": return cluster.metadataOffset();
             case "check-records": return consumers.checkRecords(words.isEmpty() ? ledger.names() : words);
+            case "check-access": return access.check(words.get(0), from(1, words));
+            case "producer-id": return producers.producerId(words.get(0));
+            case "await-setting-of-all": return topics.awaitSettingOfAll(words.get(0), words.get(1));
             case "same-as": return description.awaitSame(words.get(0), words.size() > 1);
             case "stop-stream": return stream.stop();
             case "append-bad-record": return BadRecord.append(Path.of(words.get(0)));
@@ -75,21 +79,26 @@ public final class Clients {
 
             case "mistakes" -> mistakes.make(number(0, words), number(1, words), Path.of(words.get(2)));
             case "allow-hostile-user" -> mistakes.allowHostileUser();
-            case "create-many" -> mistakes.createMany(number(0, words));
+            case "create-many" -> mistakes.createMany(number(0, words), words.size() > 1 ? words.get(1) : "-1");
             case "delete-many" -> mistakes.deleteMany(number(0, words));
             case "remember" -> description.remember(first);
 
+            case "allow" -> access.allow(first, words.get(1), from(2, words));
+            case "revoke" -> access.revoke(first);
+            case "remember-access" -> access.remember(first, from(1, words));
+
             case "age" -> ledger.topic(first).ageDays = number(1, words);
             case "expect-undeleted" -> ledger.undelete(first);
+            case "expect-rewound" -> consumers.expectRewound(first);
             case "expect-lost" -> ledger.lose(new TopicPartition(first, number(1, words)));
 
             case "produce" -> producers.produce(words);
             case "find-leaders" -> producers.findLeaders(words);
             case "produce-to-leader" -> producers.produceToLeader(number(0, words), from(1, words));
             case "begin" -> producers.begin(first, from(1, words));
-            case "commit" -> producers.end(true);
-            case "abort" -> producers.end(false);
-            case "abandon" -> producers.abandon();
+            case "commit" -> producers.end(first, true);
+            case "abort" -> producers.end(first, false);
+            case "abandon" -> producers.abandon(first);
             case "commit-offsets" -> consumers.commit(first, words.get(1));
             case "start-stream" -> stream = new Stream(ledger, first, producers, consumers);
 

@@ -50,6 +50,9 @@ final class Consumers {
         committed.put(group, numbers(offsets));
     }
 
+    /** The group must begin at offset 0 of its partitions. */
+    void expectRewound(String group) { committed.get(group).replaceAll((partition, offset) -> 0L); }
+
     void checkGroups() throws Exception {
         for (var group : committed.entrySet()) {
             Map<TopicPartition, Long> found = new HashMap<>();

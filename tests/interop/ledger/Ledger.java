@@ -60,12 +60,21 @@ final class Ledger {
     synchronized void allow(String value) { uncertain.add(value); }
 
     synchronized void acknowledge(String name, Entry entry) {
-        Topic topic = topic(name);
-        long end = topic.ends.getOrDefault(entry.partition(), 0L);
+        checkOffset(name, entry);
+        enter(topic(name), entry);
+    }
+
+    /** Fails if the offset of a record that was just written had been acknowledged before. */
+    synchronized void checkOffset(String name, Entry entry) {
+        long end = topic(name).ends.getOrDefault(entry.partition(), 0L);
         if (entry.offset() < end)
             throw new IllegalStateException(name + " acknowledged " + entry + ", but it had acknowledged offsets up to " + (end - 1) + " before");
+    }
+
+    /** When a transaction commits, its topic may be deleted, or have later records. */
+    synchronized void enter(Topic topic, Entry entry) {
         topic.acknowledged.add(entry);
-        topic.ends.put(entry.partition(), entry.offset() + 1);
+        topic.ends.merge(entry.partition(), entry.offset() + 1, Math::max);
     }
 
     /** The offset after the last acknowledged record. */

@@ -94,9 +94,10 @@ final class Mistakes {
         cluster.admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, "other", PatternType.LITERAL), entry))).all().get();
     }
 
-    void createMany(int count) throws Exception {
+    void createMany(int count, String retentionMs) throws Exception {
+        Map<String, String> configs = Map.of("retention.ms", retentionMs);
         for (int start = 0; start < count; start += 1000)
-            cluster.admin.createTopics(names(start, count).stream().map(name -> new NewTopic(name, 1, (short) 1).configs(Map.of("retention.ms", "-1"))).toList()).all().get();
+            cluster.admin.createTopics(names(start, count).stream().map(name -> new NewTopic(name, 1, (short) 1).configs(configs)).toList()).all().get();
     }
 
     void deleteMany(int count) throws Exception {

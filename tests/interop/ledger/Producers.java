@@ -6,6 +6,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
@@ -20,12 +21,16 @@ final class Producers {
     private static final int BATCH_RECORDS = 5;
     private static final int KEYS = 3;
 
-    private record Sent(ProducerRecord<String, String> record, Future<RecordMetadata> answer) {}
+    private record Sent(Ledger.Topic topic, ProducerRecord<String, String> record, Future<RecordMetadata> answer) {
+        Ledger.Entry entry() throws Exception { return new Ledger.Entry(record.partition(), answer.get().offset(), record.key(), record.value()); }
+    }
+
+    private record Transaction(KafkaProducer<String, String> producer, List<Sent> records) {}
 
     private final Cluster cluster;
     private final Ledger ledger;
-    private KafkaProducer<String, String> inTransaction;
-    private List<Sent> uncommitted;
+    private final Map<String, Transaction> transactions = new HashMap<>();
+    private String lastId;
     private KafkaProducer<String, String> toLeader;
 
     Producers(Cluster cluster, Ledger ledger) {
@@ -62,28 +67,33 @@ final class Producers {
 
     /** Begins a transaction and writes its records. Kafka aborts an open transaction of this id first. */
     void begin(String id, List<String> topics) throws Exception {
-        if (inTransaction != null) inTransaction.close(Duration.ZERO);
-        inTransaction = open("transactional.id", id, "transaction.timeout.ms", 900_000);
-        inTransaction.initTransactions();
-        inTransaction.beginTransaction();
-        uncommitted = send(inTransaction, topics, "transaction");
+        if (transactions.containsKey(id)) abandon(id);
+        KafkaProducer<String, String> producer = open("transactional.id", id, "transaction.timeout.ms", 900_000);
+        producer.initTransactions();
+        producer.beginTransaction();
+
+        List<Sent> records = send(producer, topics, "transaction");
+        for (Sent sent : records) ledger.checkOffset(sent.record().topic(), sent.entry());
+        transactions.put(id, new Transaction(producer, records));
+        lastId = id;
     }
 
-    void end(boolean commits) throws Exception {
+    /** Ends the transaction of this id, or with null the one that began last. */
+    void end(String id, boolean commits) throws Exception {
+        Transaction transaction = transactions.get(id == null ? lastId : id);
         if (commits) {
-            inTransaction.commitTransaction();
-            acknowledge(uncommitted);
+            transaction.producer().commitTransaction();
+            for (Sent sent : transaction.records()) ledger.enter(sent.topic(), sent.entry());
         } else {
-            inTransaction.abortTransaction();
+            transaction.producer().abortTransaction();
         }
-        abandon();
+        abandon(id);
     }
 
     /** The producer of the transaction ends without a word to the brokers. */
-    void abandon() {
-        inTransaction.close(Duration.ZERO);
-        inTransaction = null;
-    }
+    void abandon(String id) { transactions.remove(id == null ? lastId : id).producer().close(Duration.ZERO); }
+
+    long producerId(String id) throws Exception { return cluster.admin.describeTransactions(List.of(id)).description(id).get().producerId(); }
 
     private List<Sent> send(KafkaProducer<String, String> producer, List<String> topics, String prefix) throws Exception {
         List<Sent> all = new ArrayList<>();
@@ -91,7 +101,7 @@ final class Producers {
             long time = System.currentTimeMillis() - Duration.ofDays(ledger.topic(partition.topic()).ageDays).toMillis();
             for (int i = 0; i < BATCH_RECORDS; i++) {
                 var record = new ProducerRecord<>(partition.topic(), partition.partition(), time, prefix + "-" + i % KEYS, ledger.nextValue(prefix));
-                all.add(new Sent(record, producer.send(record)));
+                all.add(new Sent(ledger.topic(partition.topic()), record, producer.send(record)));
             }
         }
         producer.flush();
@@ -100,9 +110,6 @@ final class Producers {
     }
 
     private void acknowledge(List<Sent> all) throws Exception {
-        for (Sent sent : all) {
-            var record = sent.record();
-            ledger.acknowledge(record.topic(), new Ledger.Entry(record.partition(), sent.answer().get().offset(), record.key(), record.value()));
-        }
+        for (Sent sent : all) ledger.acknowledge(sent.record().topic(), sent.entry());
     }
 }

@@ -82,6 +82,19 @@ final class Topics {
         });
     }
 
+    /** Waits until a broker reports the setting for each topic whose name has this prefix. Returns their number. */
+    int awaitSettingOfAll(String prefix, String setting) throws Exception {
+        String[] pair = setting.split("=");
+        List<ConfigResource> resources = cluster.admin.listTopics().names().get().stream().filter(name -> name.startsWith(prefix))
+            .map(name -> new ConfigResource(ConfigResource.Type.TOPIC, name)).toList();
+        Cluster.await(() -> {
+            long others = cluster.admin.describeConfigs(resources).all().get().values().stream()
+                .filter(configs -> !pair[1].equals(configs.get(pair[0]).value())).count();
+            return others == 0 ? null : others + " topics do not have " + setting;
+        });
+        return resources.size();
+    }
+
     /** Moves partition 0 to other brokers. */
     void move(String name, String replicas) throws Exception {
         List<Integer> target = brokers(replicas);
@@ -140,7 +153,7 @@ final class Topics {
     }
 
     /** Repeats a request until it succeeds. `done` is the error of a repetition after an answer was lost, or null. */
-    private static void change(Callable<KafkaFuture<Void>> request, Class<? extends Exception> done) throws Exception {
+    static void change(Callable<KafkaFuture<Void>> request, Class<? extends Exception> done) throws Exception {
         Cluster.await(() -> {
             try {
                 request.call().get();

@@ -166,38 +166,44 @@ save_deleted_payments() {
 }
 
 # Follows the row "saved directories of a deleted topic".
+# Follows the step `reset_offsets`.
+# Follows the step `remove_guard`.
 undelete() { # "Bring the records back" of docs/undo.md, after a retention was raised
-    local at
     start_cluster undelete separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
     add_topic payments 11:13,13:12 retention.ms=2592000000 && ask age payments 20 && produce || return 1
-    add_topic audit 12:11 retention.ms=86400000 && ask metadata-offset || return 1
-    at=$answer
+    add_topic audit 12:11 retention.ms=86400000 && ask commit-offsets billing payments || return 1
 
     # The retention from before the deletion would remove these records.
     drop_topic payments && ask configure TOPIC audit retention.ms=2592000000 && ask await-setting audit retention.ms=2592000000 || return 1
     ask age audit 3 && produce && save_deleted_payments || return 1
 
-    where=$cluster/configs
-    "$kraftlog" shell "$cluster/1/a" --at "$at" tree /image/configs/TOPIC:payments >"$where" 2>&1
-    grep -q 2592000000 "$where" || { why="shell does not show the last configs of the topic"; return 1; }
-
     stop_brokers && kill_cluster || return 1
     rm -rf "$cluster"/1?/?/payments-*-delete
     cp -a "$cluster"/saved/* "$cluster/"
     ask expect-undeleted payments && topics+=(payments)
-    restore_with_surveys --undelete payments && start_restored && check_restored || return 1
-    ask await-setting payments retention.ms=-1 && ask await-setting audit retention.ms=2592000000 || return 1
-
-    as_in_undo_md kafka-consumer-groups.sh || return 1
-    [ "$(grep -cE '^billing +payments +[01] +0 *$' "$where")" -eq 2 ] || { why="the group does not begin at the first records"; return 1; }
-    as_in_undo_md kafka-configs.sh && ask await-setting payments retention.ms=2592000000 && await_cleaning && check_records || return 1
-    conclude "the deleted topic is back, a later retention has stayed, and a group begins at the first records"
+    restore_with_surveys --undelete payments && start_restored && rewind_group billing || return 1
+    has_step '. Remove the guard' || { why="the plan has no guard against a broker that has not joined" where=$plan; return 1; }
+    check_restored && ask await-setting payments retention.ms=2592000000 && ask await-setting audit retention.ms=2592000000 &&
+        conclude "the deleted topic is back with its retention, a later retention has stayed, and a group begins at the first records"
 }
 
-as_in_undo_md() { # SCRIPT: runs the command of that page with this script of Kafka; its output is in `where`
-    local words
-    where=$cluster/$1.out why="the command $1 of docs/undo.md has failed"
-    read -ra words < <(sed -n "/^ *$1 /s/broker:9092/$servers/p" "$root/docs/undo.md") && PATH=$cluster/bin:$PATH "${words[@]}" >"$where"
+many_topics() { # prints the time that the end of the suspension takes
+    local count=5000 jvm=("${jvm[@]}" -Xmx1g "-Dcall.seconds.max=$step_seconds_max") began seconds
+    start_cluster many-topics separate broker.session.timeout.ms=60000 log.retention.check.interval.ms=300000 log.cleaner.backoff.ms=15000 &&
+        first_topics && ask create-many "$count" 86400000 && settle || return 1
+    # A broker can report a partition before it has made its directory.
+    await_disk has_paths "$count" "$cluster/1?/?/many-*/partition.metadata" && kill_cluster || return 1
+    restore_with_surveys && start_restored && ask await-setting-of-all many- retention.ms=-1 || return 1
+
+    began=$SECONDS
+    end_suspension || return 1
+    seconds=$((SECONDS - began))
+
+    ask await-setting-of-all many- retention.ms=86400000 || return 1
+    [ "$answer" -eq "$count" ] || { why="the cluster has $answer of $count topics" where=$plan; return 1; }
+    check_records && no_faults_ever && conclude "the suspension of $count topics ended in $seconds s, and a broker reports their settings"
 }
+
+has_paths() { [ "$(compgen -G "$2" | wc -l)" -eq "$1" ]; } # COUNT PATTERN
 
 has_no_path() { ! compgen -G "$1" >/dev/null; } # PATTERN

@@ -6,8 +6,20 @@ controllers=()  # the first one is restored
 brokers=()      # those that have their disks
 addresses=()    # of each broker, by node id
 quorum=''       # static or dynamic
+features=()     # options for the format of each node
+users=()        # those who can log in at a second listener of each broker
+user_addresses=() # of these listeners, by node id
 
 start_cluster() { # SEED separate|combined|combined-static [SETTING]...: controller 1 and brokers 11, 12, 13, or these three in both roles
+    format_cluster "$@" && start_formatted
+}
+
+start_formatted() {
+    [ "${controllers[0]}" != 1 ] || { launch 1 && wait_active 1; } || return 1
+    start_brokers "${brokers[@]}"
+}
+
+format_cluster() { # ARGUMENT...: the first half of `start_cluster`
     local id endpoints=() voters='' initial='' options
     seed_random "$1"
     cluster=$work/${case_name//\//-} controllers=(1) brokers=(11 12 13) quorum=dynamic
@@ -18,6 +30,7 @@ start_cluster() { # SEED separate|combined|combined-static [SETTING]...: control
     for id in "${brokers[@]}"; do
         free_port || return 1
         addresses[id]=127.0.0.1:$port
+        [ ${#users[@]} -eq 0 ] || { free_port && user_addresses[id]=127.0.0.1:$port; } || return 1
     done
     for id in "${controllers[@]}"; do
         free_port || return 1
@@ -31,12 +44,10 @@ start_cluster() { # SEED separate|combined|combined-static [SETTING]...: control
     start_clients
     for id in $(nodes); do
         configure_node "$id" "${endpoints[id]:-}" "$voters" "${@:3}" >"$cluster/$id.properties"
-        options=()
-        [[ "$quorum" == static || -z ${endpoints[id]:-} ]] || options=(--initial-controllers "$initial")
+        options=("${features[@]}")
+        [[ "$quorum" == static || -z ${endpoints[id]:-} ]] || options+=(--initial-controllers "$initial")
         kafka-storage.sh format -c "$cluster/$id.properties" -t "$cluster_id" "${options[@]}" >>"$cluster/format.out" || return 1
     done
-    [ "$2" != separate ] || { launch 1 && wait_active 1; } || return 1
-    start_brokers "${brokers[@]}"
 }
 
 nodes() { printf '%s\n' "${controllers[@]}" "${brokers[@]}" | sort -nu; }
@@ -46,6 +57,7 @@ is_running() { [ -n "${node_pid[$1]:-}" ]; } # ID
 configure_node() { # ID CONTROLLER_ADDRESS VOTERS [SETTING]...: prints its server.properties
     local roles='' listeners='' dirs=$cluster/$1/a
     [ "$1" = 1 ] || roles=broker listeners=PLAINTEXT://${addresses[$1]} dirs=$dirs,$cluster/$1/b
+    [[ $1 == 1 || ${#users[@]} == 0 ]] || listeners+=,SASL_PLAINTEXT://${user_addresses[$1]}
     [ -z "$2" ] || roles=${roles:+$roles,}controller listeners=${listeners:+$listeners,}CONTROLLER://$2
     local settings=(
         auto.create.topics.enable=false auto.leader.rebalance.enable=false
@@ -118,10 +130,12 @@ kill_cluster() {
     for id in $(nodes); do ! is_running "$id" || signal_node "$id" STOP; done
     for id in $(nodes); do ! is_running "$id" || kill_node "$id"; done
     # From now on, a broker removes at once what it has set aside for deletion.
-    for id in "${brokers[@]}"; do
-        sed -i '/^log\.segment\.delete\.delay\.ms=/d' "$cluster/$id.properties"
-        echo log.segment.delete.delay.ms=100 >>"$cluster/$id.properties"
-    done
+    for id in "${brokers[@]}"; do set_property "$id" log.segment.delete.delay.ms=100; done
+}
+
+set_property() { # ID KEY=VALUE: for the next start of the node
+    sed -i "/^${2%%=*}=/d" "$cluster/$1.properties"
+    echo "$2" >>"$cluster/$1.properties"
 }
 
 lose_metadata() { # all|controller: kills every node; with `controller`, the brokers keep their metadata logs

@@ -4,8 +4,12 @@
 restores=0  # how many this cluster had
 desk=''     # the current directory of the operator, one for each restore
 plan=''     # the file with the steps
-doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker, replica, compare
+doubts=''   # the refusals that the history justifies, besides those for topic ids: newer-log, lost-broker, replica, compare, set-aside
 chosen=''   # the options that answered refusals
+machine=''  # the current directory of the printed commands, if it is not the desk
+is_repeated=''  # not empty if the operator runs each step twice
+step_status=0   # of the last printed command
+declare -A outcome=() # commit or abort, by producer id: what the operator knows about the transactions of a deleted topic
 SCRAM_1='SCRAM-SHA-256=[name=operator,password=secret-of-a-test]'
 
 new_desk() {
@@ -18,13 +22,17 @@ restore_with_surveys() { # OPTION...: up to the restored log; `plan` then has th
     local id surveys=()
     new_desk
     for id in "${brokers[@]}"; do
-        where=$desk/broker-$id.err
-        # A combined node without its metadata log is reported with status 1.
-        "$kraftlog" info -c "$cluster/$id.properties" --partitions --output json >"$desk/broker-$id.json" 2>"$where" ||
-            [[ $? == 1 && ${controllers[0]} != 1 ]] || { why="the survey of broker $id failed: $(tail -1 "$where")"; return 1; }
+        survey "$id" "$desk" || return 1
         surveys+=(--from "$desk/broker-$id.json")
     done
     restore_log "$@" "${surveys[@]}"
+}
+
+survey() { # ID FOLDER
+    where=$desk/broker-$1.err
+    # A combined node without its metadata log is reported with status 1.
+    "$kraftlog" info -c "$cluster/$1.properties" --partitions --output json >"$2/broker-$1.json" 2>"$where" ||
+        [[ $? == 1 && ${controllers[0]} != 1 ]] || { why="the survey of broker $1 failed: $(tail -1 "$where")"; return 1; }
 }
 
 restore_log() { # OPTION...
@@ -64,7 +72,13 @@ compare_replicas() { # FILE: follows the refusal in it, and replaces the surveys
 }
 
 answer_refusal() { # FILE: sets more to an option that it offers, if the history justifies the doubt
-    local name
+    local name producer
+    more=(--choose-topic set-aside)
+    ! { [[ $doubts == *set-aside* ]] && is_offered "$1" "${more[@]}"; } || return 0
+    for producer in "${!outcome[@]}"; do
+        read -ra more < <(grep -oE -e "--${outcome[$producer]}-transaction $producer:[^ ]+" "$1") || continue
+        ! is_offered "$1" "${more[@]}" || return 0
+    done
     for name in "${topics[@]}"; do
         ask topic-id "$name" || return 1
         more=(--choose-topic "$answer")
@@ -114,9 +128,18 @@ start_restored() { # [BROKER]...: joins the brokers and starts all nodes; the br
     # Static voters that are also the brokers run already.
     [ ${#first[@]} -gt 1 ] || follow '. Start broker' "${order[@]}" || return 1
     for id in "${order[@]}"; do wait_started "$id" || return 1; done
+    confirm_start
+}
+
+confirm_start() { # all brokers run
     where=$desk/strays
     stray_dirs | diff "$where" - >"$where.diff" || { why="a broker has set a replica aside: $(tail -1 "$where.diff")"; return 1; }
-    settle && follow '. Compare the ends'
+    settle && follow '. Compare the ends' || return 1
+    ! has_step '. Remove the guard' || follow '. Remove the guard'
+}
+
+rewind_group() { # GROUP: it had offsets in a topic that was deleted
+    GROUP=$1 follow '. Set the offsets of the groups' && ask expect-rewound "$1"
 }
 
 stray_dirs() { find "$cluster"/1?/ -mindepth 2 -maxdepth 2 -name '*-stray' | sort; }
@@ -129,31 +152,59 @@ end_suspension() { # the operator has looked at the script, and removed the line
     local script=$cluster/${controllers[0]}/a/__cluster_metadata-0/kraftlog.settings.sh
     cp "$script" "$desk/settings.sh" || { why="the restore wrote no script with settings" where=$plan; return 1; }
     grep -vwE "$changed_topics" "$desk/settings.sh" >"$script"
-    PATH=$cluster/bin:$PATH follow '. End the suspension'
+    PATH=$cluster/bin:$PATH follow '. End the suspension' || return 1
+    # Before Kafka 3.9, the step runs the script itself.
+    [ "$version" = 3.7.2 ] || apply_revert
 }
 
+apply_revert() { # runs the command that the last step has printed below its plan
+    local command
+    command=$(sed -n '/^To apply the plan:/{n;p;}' "$desk/step.out")
+    [ -n "$command" ] || { why="revert printed no command that applies its plan" where=$desk/followed; return 1; }
+    run_printed "$command" && repeat run_printed "$command"
+}
+
+has_step() { grep -qE "^[0-9]+$1" "$plan"; } # TITLE
+
 follow() { # TITLE [ID]...: runs the commands of the step whose title matches; those with the variables of a node run for each ID
-    local commands command ids ID CONFIG LOG_DIR before=$PWD code
+    follow_once "$@" && repeat follow_once "$@"
+}
+
+repeat() { # COMMAND...: if the operator does everything twice. The second run may fail; the operator then has the output of the first.
+    [ -n "$is_repeated" ] || return 0
+    local why where
+    cp "$desk/step.out" "$desk/first.out"
+    "$@" || cp "$desk/first.out" "$desk/step.out"
+}
+
+follow_once() { # TITLE [ID]...
+    local commands command ids ID CONFIG LOG_DIR
     # shellcheck disable=SC2016 # an awk program
     commands=$(awk -v title="$1" '/^[0-9]+\. / { found = $0 ~ title } /^$/ { found = 0 } found && /^       / { print substr($0, 8) }' "$plan")
     [ -n "$commands" ] || { why="the plan has no step '$1'" where=$plan; return 1; }
     while IFS= read -r command; do
-        # The operator sets these variables for each node.
-        [[ $command != *=/PATH/* ]] || continue
+        # The operator sets these variables: here for each node, or in the caller.
+        [[ ! $command =~ ^[A-Z_]+=(/PATH/|(User:)?ITS_) ]] || continue
         ids=("${2:-${controllers[0]}}")
         [[ ! $command =~ \$\{?(ID|CONFIG|LOG_DIR) ]] || ids+=("${@:3}")
         for ID in "${ids[@]}"; do
-            CONFIG=$cluster/$ID.properties LOG_DIR=$cluster/$ID/a why=''
-            cd "$desk" || return 1
-            eval "$command" >"$desk/step.out" 2>&1 </dev/null
-            code=$?
-            cd "$before" || return 1
-            { echo "[$(date +%T)] node $ID: $command"; cat "$desk/step.out"; } >>"$desk/followed"
-            [ $code -ne 0 ] || continue
-            [ -n "$why" ] || why="step '$1' ended with status $code: $command: $(tail -3 "$desk/step.out" | tr '\n' ' ')" where=$desk/followed
-            return 1
+            CONFIG=$cluster/$ID.properties LOG_DIR=$cluster/$ID/a
+            run_printed "$command" || return 1
         done
     done <<<"$commands"
+}
+
+run_printed() { # COMMAND: sets step_status; the output is in step.out of the desk
+    local before=$PWD
+    why=''
+    cd "${machine:-$desk}" || return 1
+    eval "$1" >"$desk/step.out" 2>&1 </dev/null
+    step_status=$?
+    cd "$before" || return 1
+    { echo "[$(date +%T)] ${ID:+node $ID, }status $step_status: $1"; cat "$desk/step.out"; } >>"$desk/followed"
+    [ "$step_status" -ne 0 ] || return 0
+    [ -n "$why" ] || why="a printed command ended with status $step_status: $1: $(tail -3 "$desk/step.out" | tr '\n' ' ')" where=$desk/followed
+    return 1
 }
 
 kraftlog() { "$kraftlog" "$@"; }
@@ -174,6 +225,14 @@ kafka-consumer-groups.sh() { # ARGUMENT...
     [ "$version" != 3.7.2 ] || class=kafka.admin.ConsumerGroupCommand
     run_tool "$class" "$@"
 }
+
+kafka-acls.sh() { # ARGUMENT...
+    local class=org.apache.kafka.tools.AclCommand
+    [ "$line" != 3 ] || class=kafka.admin.AclCommand
+    run_tool "$class" "$@"
+}
+
+kafka-cluster.sh() { run_tool org.apache.kafka.tools.ClusterTool "$@"; }
 
 kafka-get-offsets.sh() { run_tool org.apache.kafka.tools.GetOffsetShell "$@"; }
 

@@ -6,6 +6,7 @@ step_seconds_max=600
 
 # Small heaps that start quickly. `-Duser.language`: Kafka formats file names in the locale of the JVM.
 jvm=(-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -Duser.language=en)
+node_prefix=() # a command that starts the JVM of a node, such as setpriv
 declare -A node_pid=() node_log=()
 cluster_id=Q3Bu0TqZTxKyZfXkL9b2Hg
 
@@ -151,7 +152,7 @@ start_node() { # NAME PROPERTIES...: writes its output to NAME.log in the folder
     (
         # A node that inherits the input of `hold_directory` would keep it open.
         [ -z "$hold_in" ] || exec {hold_in}>&-
-        exec java "${jvm[@]}" "-Dlog4j2.configurationFile=$work/server.log4j.properties" -cp "$classpath" "${program[@]}" "${@:2}"
+        exec ${node_prefix[@]+"${node_prefix[@]}"} java "${jvm[@]}" "-Dlog4j2.configurationFile=$work/server.log4j.properties" -cp "$classpath" "${program[@]}" "${@:2}"
     ) >"$where" 2>&1 </dev/null &
     node_pid[$1]=$!
 }
