@@ -27,6 +27,7 @@ remember_access() { ask remember-access "${user_addresses[11]}" "${users[@]}"; }
 
 delete_payments() {
     story+=' delete(payments)'
+    rm -rf "$cluster/saved"
     drop_topic payments && save_deleted_payments
 }
 
@@ -42,10 +43,16 @@ stop_for_restore() { # and puts the saved directories back, as docs/undo.md says
     [ "$picked" = killed ] || stop_brokers || return 1
     if [ -n "$is_rebuilt" ]; then lose_metadata all; else kill_cluster; fi
 
-    local dir
-    for dir in "$cluster"/saved/1?/?; do cp -a --remove-destination "$dir"/*-delete "$cluster/${dir#"$cluster"/saved/}/" || return 1; done
-    rm -r "$cluster/saved"
-    ask expect-undeleted payments && topics+=(payments)
+    copy_saved_back "${brokers[@]}" && ask expect-undeleted payments && topics+=(payments)
+}
+
+copy_saved_back() { # ID...
+    local id dir
+    for id in "$@"; do
+        for dir in "$cluster/saved/$id"/?/*-delete; do
+            [ ! -d "$dir" ] || cp -a --remove-destination "$dir" "$(dirname "$cluster/${dir#"$cluster"/saved/}")/" || return 1
+        done
+    done
 }
 
 incident() { # [REPLICAS]
@@ -91,9 +98,10 @@ start_controller() {
     for topic in "${topics[@]}"; do PRINCIPAL=User:owner TOPIC=$topic follow '. Create the ACLs' || return 1; done
 }
 
-start_joined() { # ID...: in the order of the seed
-    shuffle "$@"
-    follow '. Start broker' "${shuffled[@]}"
+start_joined() { # ID...: all at once, which saves time
+    local id starts_together=1
+    follow '. Start broker' "$@" || return 1
+    for id in "$@"; do wait_started "$id" || return 1; done
 }
 
 join_and_start() {

@@ -74,7 +74,7 @@ compare_replicas() { # FILE: follows the refusal in it, and replaces the surveys
 answer_refusal() { # FILE: sets more to an option that it offers, if the history justifies the doubt
     local name producer
     more=(--choose-topic set-aside)
-    ! { [[ $doubts == *set-aside* ]] && is_offered "$1" "${more[@]}"; } || return 0
+    ! { [[ $doubts == *set-aside* ]] && is_offered "$1" --choose-topic; } || return 0
     for producer in "${!outcome[@]}"; do
         read -ra more < <(grep -oE -e "--${outcome[$producer]}-transaction $producer:[^ ]+" "$1") || continue
         ! is_offered "$1" "${more[@]}" || return 0
@@ -215,7 +215,7 @@ kafka-server-start.sh() { # -daemon PROPERTIES
     ! is_running "$id" || return 0
     launch "$id"
     # A static voter is not ready before a second one runs. Any other node gets its chance to do harm before the next one starts.
-    [[ "$quorum" == static && ${#controllers[@]} -gt 1 ]] || wait_started "$id"
+    [[ -n ${starts_together:-} || ("$quorum" == static && ${#controllers[@]} -gt 1) ]] || wait_started "$id"
 }
 
 kafka-storage.sh() { run_tool kafka.tools.StorageTool "$@"; }

@@ -48,13 +48,11 @@ early_broker() { # VARIANT: broker 13 restarts by itself: before the restore, or
 start_without_controller() { launch "$1" && wait_log "$1" 'Waiting for controller quorum voters future'; } # ID
 
 await_refusal() { # ID: the controller does not register this broker
-    await_disk is_refused_or_started "$1" || return 1
+    wait_log "$1" 'INVALID_REGISTRATION|Successfully registered broker' || return 1
     where=$cluster/$1.log
     ! grep -q 'Successfully registered broker' "$where" || { why="broker $1 has registered without its join"; return 1; }
-}
-
-is_refused_or_started() { # ID
-    grep -q 'is already registered with directory' "$cluster/1.log" || grep -q 'Successfully registered broker' "$cluster/$1.log" || ! running "${node_pid[$1]}"
+    # Kafka loads the partitions all the same, and removes the directories of the deleted topic.
+    await_disk has_no_path "$cluster/$1/?/payments-*-delete"
 }
 
 is_locked_for_join() { is_refused 4 join_broker "$1"; } # ID
@@ -70,14 +68,14 @@ join_late() { # ID: the other nodes run
         slipped+='; it joined late'
         start_joined "$1" && finish_plan
     else
-        restore_again
+        restore_again "$1"
     fi
 }
 
-restore_again() { # follows the advice of a join that has refused
+restore_again() { # ID: follows the advice of its join, which has refused
     [ "$step_status" -eq 5 ] && tr -s ' \n' ' ' <"$desk/step.out" | grep -qi 'stop all nodes, survey .*restore again' || return 1
     slipped+='; its join refused, and a second restore led back'
-    kill_cluster && survey_all && restore_payments && join_and_start
+    kill_cluster && copy_saved_back "$1" && survey_all && restore_payments && join_and_start
 }
 
 steps_twice() { # VARIANT: in variant 0, a join is also repeated after its broker has run
@@ -101,7 +99,7 @@ old_survey() { # broker 13 has taken records since, and has set `payments` aside
     cp "$cluster/broker-13.json" "$desk/surveys/"
 
     if restore_payments; then
-        join_brokers 11 12 && is_refused 5 join_broker 13 && restore_again
+        join_brokers 11 12 && is_refused 5 join_broker 13 && restore_again 13
     else
         [[ $why == 'restore ended with status 5'* ]] && grep -q 'survey' "$where" || return 1
         slipped+='; the restore refused'
@@ -156,6 +154,8 @@ deletion_in_transactions() { # VARIANT: in variant 0, markers do not raise the e
     pick 0 1
     [[ $1 == 1 || $line == 3 ]] || features=(--feature "transaction.version=$picked") slipped+=", with transaction.version $picked"
     start_with_authorizer && ordinary_day || return 1
+    # With older timestamps, nothing shows that a batch belongs to the last transaction of its producer.
+    ask age payments 0 || return 1
     for id in committed aborted reused open; do ask begin "$id" payments orders || return 1; done
     ask produce payments && delete_payments || return 1
 
