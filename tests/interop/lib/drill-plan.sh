@@ -153,8 +153,8 @@ end_suspension() { # the operator has looked at the script, and removed the line
     cp "$script" "$desk/settings.sh" || { why="the restore wrote no script with settings" where=$plan; return 1; }
     grep -vwE "$changed_topics" "$desk/settings.sh" >"$script"
     PATH=$cluster/bin:$PATH follow '. End the suspension' || return 1
-    # Before Kafka 3.9, the step runs the script itself.
-    [ "$version" = 3.7.2 ] || apply_revert
+    # Where kraftlog cannot connect, as before Kafka 3.9, the step runs the script itself.
+    ! grep -qE '^ {7}.* revert .*--end-suspension' "$plan" || apply_revert
 }
 
 apply_revert() { # runs the command that the last step has printed below its plan
