@@ -4,6 +4,8 @@
 
 mod ending;
 mod parse;
+#[cfg(test)]
+mod tests;
 mod write;
 
 pub use ending::{Ending, Skipped};
