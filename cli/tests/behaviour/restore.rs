@@ -65,7 +65,8 @@ fn the_last_line_of_the_plan_is_the_command_that_restores() {
     assert_eq!(place.tree(), before, "the plan changed something");
     let command = plan.out.lines().last().unwrap();
     let [config, broker] = ["F", "broker"].map(|name| place.path(name).display().to_string());
-    assert!(command.ends_with(&format!(" restore -c {config} --from {broker} --yes")), "{command}");
+    assert!(command.contains(&format!(" restore -c {config} --from {broker} --plan ")), "{command}");
+    assert!(command.ends_with(" --yes"), "{command}");
 
     // It works in every directory, if the configuration does.
     let done = place.shell(command);

@@ -169,7 +169,7 @@ fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
     let forgotten = place.run(&["restore", "-c", "G", "--from", "restored-log", "--yes"]);
     assert!(forgotten.code == 5 && forgotten.err.contains("add --join"), "{}", forgotten.err);
     let shown = place.run(&["restore", "-c", "G", "--from", "restored-log", "--join", "--accept-loss"]).out;
-    assert!(shown.ends_with("--join --accept-loss --yes\n") && place.tree() == before, "{shown}");
+    assert!(shown.contains("--join --accept-loss --plan ") && place.tree() == before, "{shown}");
     let joined = follow(&place, steps[1]);
     assert!(
         joined.contains("The old log of this node is newer") && joined.contains("--discard-old"),

@@ -27,7 +27,7 @@ fn a_corrupt_copy_is_refused_and_the_next_best_one_is_named() {
     let before = place.tree();
     let ran = place.shell(advice);
     assert_eq!(ran.code, 0, "{}", ran.err);
-    assert!(ran.out.ends_with("/d1 --yes\n") && place.tree() == before, "{}", ran.out);
+    assert!(ran.out.lines().last().unwrap().contains("/d1 --plan ") && place.tree() == before, "{}", ran.out);
 }
 
 /// One controller was left, and led. The restored one became a second leader.

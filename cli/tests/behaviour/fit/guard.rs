@@ -132,10 +132,10 @@ fn the_printed_command_restores_only_the_plan_that_was_read() {
 fn without_directory_ids_a_copy_brings_back_what_a_broker_without_its_join_has_emptied() {
     let cluster = with_strays(Cluster::with_version(14));
     cluster.survey_all();
-    let plan = flat(&succeeded(cluster.run("--from backup")));
+    let plan = flat(&succeeded(cluster.run("--from backup --quorum dynamic")));
     assert!(plan.contains("each join copies its replicas of them, at most 540 B"), "{plan}");
 
-    cluster.restore("");
+    cluster.restore("--quorum dynamic");
     succeeded(cluster.join(11, "--from d1 --yes"));
     assert!(barred(&cluster).is_empty());
 
@@ -155,7 +155,7 @@ fn without_directory_ids_a_copy_brings_back_what_a_broker_without_its_join_has_e
 #[test]
 fn an_option_does_without_the_copies() {
     let cluster = with_strays(Cluster::with_version(14));
-    let report = cluster.rescue("--skip-copies");
+    let report = cluster.rescue("--skip-copies --quorum dynamic");
 
     assert!(report["warnings"].to_string().contains("nothing brings them back"));
     assert!(!cluster.place.tree().into_keys().any(|path| path.contains("/revived")));

@@ -47,9 +47,9 @@ fn the_first_screen_says_what_comes_back_and_what_does_not() {
     ] {
         assert!(screen.contains(text), "{text}: {plan}");
     }
-    assert!(plan.lines().count() < 70, "{plan}");
+    assert!(plan.lines().count() < 80, "{plan}");
     let last = plan.lines().rfind(|line| line.starts_with(|first: char| first.is_ascii_digit()));
-    assert!(last.unwrap().contains("Compare the ends"), "{plan}");
+    assert!(last.unwrap().contains("Remove the guard"), "{plan}");
 }
 
 /// Follows the step `survey`.
@@ -138,11 +138,13 @@ fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
         .unwrap()
         .iter()
         .find(|step| step["title"].as_str().unwrap().starts_with("End the suspension"));
+    let (_, by_brokers) = end.unwrap()["text"][0].as_str().unwrap().split_once("if needed: ").unwrap();
     let calls = succeeded(with_script(
         &cluster,
         "kafka-configs.sh",
         r#"shift 3; echo "$*""#,
-        command(end.unwrap(), 0),
+        // As if kraftlog could not connect.
+        &format!("KRAFTLOG=/missing {by_brokers}"),
     ));
     assert_eq!(
         calls,

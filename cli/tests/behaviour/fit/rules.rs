@@ -170,7 +170,7 @@ fn a_future_directory_replaces_the_current_one_only_if_it_has_more() {
         let image = cluster.image();
         assert_eq!(
             Vec::from_iter(image.topics().by_name("orders").unwrap().partition(0).unwrap().directories),
-            [directory_id(used)]
+            [cluster.place.meta(used, "directory.id").unwrap().parse().unwrap()]
         );
         let left = cluster
             .place

@@ -70,17 +70,7 @@ fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
         succeeded(cluster.run(&format!("--from backup --at 2023-11-14T22:13:20.{before:03}Z --output json")));
     let plan: Value = serde_json::from_str(&plan).unwrap();
     assert_eq!(plan["fit"]["emptyPartitions"], json!(["empty-0"]));
-    let diff = plan["lost"]
-        .as_array()
-        .unwrap()
-        .last()
-        .unwrap()
-        .as_str()
-        .unwrap()
-        .split_once("To list them: ")
-        .unwrap()
-        .1;
-    assert!(cluster.place.shell(diff).out.contains("orders"));
+    assert!(plan["lost"].to_string().contains("The group offsets of 2 topics (empty, orders)"), "{plan:#}");
     succeeded(cluster.place.shell(plan["command"].as_str().unwrap()));
     succeeded(cluster.join(12, "--from d1 --yes"));
     assert_eq!(cluster.partition("orders", 0), (12, vec![11, 12]));

@@ -101,9 +101,12 @@ impl Situation<'_> {
         );
 
         // The scripts of release 0.1.1 do not name their cluster.
+        let by_brokers = format!("sh {script} {}", self.broker_option());
         let (how, command) = if self.can_be_observed() && fit.plan.is_some() {
             (
-                "This command prints what each topic gets, and the command that applies it. It connects as this node does.",
+                format!(
+                    "This command prints what each topic gets, and the command that applies it. It connects as this node does. If that may not change configs, use this, with --command-config FILE if needed: {by_brokers}"
+                ),
                 format!(
                     "{} revert {script} --end-suspension -c {}",
                     program(),
@@ -111,13 +114,13 @@ impl Situation<'_> {
                 ),
             )
         } else {
-            ("Read the script first.", format!("sh {script} {}", self.broker_option()))
+            ("Read the script first.".to_owned(), by_brokers)
         };
 
         step(
             "End the suspension of retention and compaction. Until then, the disks fill.".to_owned(),
             &[
-                how,
+                &how,
                 "The script has one line for each topic, with the settings of the copy. If one was changed later, correct the line: an old retention removes records for good.",
                 if undeleted.is_empty() { "" } else { &rescued },
                 "Topics whose settings are not known keep all records until you add them.",
