@@ -38,6 +38,9 @@ parts_with_random_tests() {
         with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
         with SEEDS=0..500 test_crates kraftlog-backup --test behaviour a_line_has
+    $part effects "image/src/effects replica/src/revert cli/src/commands/revert" "200 random reverts have no effect that their plans lack" \
+        with SEEDS=0..200 test_crates kraftlog-cli --test behaviour undo::effects
+    $part effects-old-faults cli/tests/behaviour/undo/effects "200 random reverts find the faults of release 0.1.1" old_effects_are_found
     $part s3 "backup cli/src/options cli/src/commands/backup.rs cli/src/commands/verify" "Backups in a real S3 server" backups_in_s3
     $part simulated-observers replica "1,000 histories of an observer, and its planted mistakes" simulated_observers
 
@@ -72,6 +75,12 @@ parts_with_kafka() {
     for seeds in 1..7 8..14 15..20; do
         $part "drill-seeds-${seeds/../-}" "$RESTORE_CODE" "Seeded restores with surveys lose no record" with "DRILL_SEEDS=$seeds" drill 'seed/*' 4.4.0
     done
+    for seeds in 1..6 7..12; do
+        $part "drill-slips-${seeds/../-}" "$RESTORE_CODE tests/interop" "After a slip, a command refuses, or its advice leads back" \
+            with "DRILL_SEEDS=$seeds" drill 'slip/*' 4.4.0
+    done
+    $part drill-many-topics "replica/src/revert engine/src/tools/restore/settings_script" "Measures the end of the suspension of 5,000 topics" \
+        drill many-topics 4.4.0
     for letters in a-m n-r s-z; do
         $part "drill-cases-$letters" "$RESTORE_CODE backup docs/undo.md tests/interop" "The drills whose names begin with $letters" \
             drill "[$letters]*" 4.4.0
@@ -94,6 +103,7 @@ parts_with_kafka() {
         with OBSERVE_SECONDS=3600 INTEROP_ONLY=long-run tests/interop/observe 4.4.0
 
     $part client-verdicts "replica/src/security tests/clients" "Renews Kafka's verdicts on client files" tests/clients/renew
+    $part authorizer-verdicts "image/src/effects tests/authorizer" "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
     $part start-verdicts "$TOOLS_CODE engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
     $part repair "$TOOLS_CODE" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
     $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" tests/start/rescued
@@ -169,6 +179,10 @@ old_faults_are_found() {
 }
 
 # In that release, the commands had three readers of a store.
+old_effects_are_found() {
+    is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores undo::effects 'outside the plan' access records
+}
+
 old_faults_with_stores_are_found() {
     is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores agreement::stores \
         '5: verify passes several names, but not each of them' \
