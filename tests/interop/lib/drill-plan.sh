@@ -142,7 +142,7 @@ rewind_group() { # GROUP: it had offsets in a topic that was deleted
     GROUP=$1 follow '. Set the offsets of the groups' && ask expect-rewound "$1"
 }
 
-stray_dirs() { find "$cluster"/1?/ -mindepth 2 -maxdepth 2 -name '*-stray' | sort; }
+stray_dirs() { find "$cluster"/1?/ -mindepth 2 -maxdepth 2 -name '*-stray' ! -name 'kraftlog-kept-*' | sort; }
 
 kept_files() { # prints the checksum and the name of each file that --join has kept
     find "$cluster"/1?/ -type f \( -path '*/kraftlog-kept-*' -o -path '*/kraftlog.before-restore-*' \) -exec cksum {} + | sort
