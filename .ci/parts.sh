@@ -178,11 +178,11 @@ old_faults_are_found() {
         '2: verify says sound [a snapshot beyond the log]'
 }
 
-# In that release, the commands had three readers of a store.
 old_effects_are_found() {
     is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores undo::effects 'outside the plan' access records
 }
 
+# In that release, the commands had three readers of a store.
 old_faults_with_stores_are_found() {
     is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores agreement::stores \
         '5: verify passes several names, but not each of them' \

@@ -52,6 +52,8 @@ pub struct CoordinatorState<'a> {
     pub partitions: Vec<(&'a str, Vec<i32>)>,
     /// When the transaction began, by the clock of the coordinator.
     pub start_ms: i64,
+    /// When it got this status, by the same clock.
+    pub update_ms: i64,
     /// From 2 on, each transaction has a producer epoch of its own.
     pub transaction_version: i16,
 }
@@ -74,6 +76,7 @@ pub enum Status {
 
 impl Marker {
     /// The bytes of the batch.
+    #[expect(clippy::indexing_slicing, reason = "the batch is our own, and has a fixed size")]
     pub fn encode(&self) -> Vec<u8> {
         let key = [0, 0, 0, u8::from(self.commits)];
         let value = [&[0, 0][..], &self.coordinator_epoch.to_be_bytes()].concat();
@@ -137,7 +140,7 @@ impl<'a> CoordinatorState<'a> {
             partitions.push((topic, ids));
         }
 
-        let (_update_ms, start_ms) = (fields.reader.i64()?, fields.reader.i64()?);
+        let (update_ms, start_ms) = (fields.reader.i64()?, fields.reader.i64()?);
         let version = fields.tag(TRANSACTION_VERSION_TAG)?;
         let transaction_version = version.map_or(Ok(0), |bytes| Reader::new(bytes).i16())?;
 
@@ -147,6 +150,7 @@ impl<'a> CoordinatorState<'a> {
             status,
             partitions,
             start_ms,
+            update_ms,
             transaction_version,
         })
     }

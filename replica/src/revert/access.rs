@@ -267,8 +267,10 @@ impl<'a> Simulation<'a> {
 }
 
 fn steps(items: &[Item], stage: Stage) -> Vec<Step<'_>> {
-    let items =
-        items.iter().enumerate().filter(|(_, item)| !item.is_new && Stage::of(&item.alteration) == stage);
+    let items = items
+        .iter()
+        .enumerate()
+        .filter(|(_, item)| !item.is_unplanned && Stage::of(&item.alteration) == stage);
     let steps = items.filter_map(|(at, item)| match &item.alteration {
         Alteration::CreateAcl(acl) | Alteration::DeleteAcl(acl) => Some((at, acl)),
         _ => None,

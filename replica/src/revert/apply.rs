@@ -7,7 +7,8 @@ use super::binding::Shown;
 use super::effect::Effect;
 use super::live::{Live, PATIENCE_MAX, RevertError};
 use super::outcome::{Outcome, Standing};
-use super::plan::{Item, Plan, Revert};
+use super::plan::{Item, Plan};
+use super::planner::Revert;
 use super::requests::first_request_len;
 use super::stage::Stage;
 use super::target::{Indexed, Target};
@@ -237,7 +238,7 @@ impl<P: FnMut(usize)> Run<'_, P> {
 }
 
 fn unsent(item: &Item) -> Standing {
-    match (item.is_new, item.is_held) {
+    match (item.is_unplanned, item.is_held) {
         (true, _) => Standing::NotPlanned,
         (false, true) => Standing::Held,
         (false, false) => Standing::NotSent,

@@ -17,6 +17,13 @@ pub(super) struct Shown<'a> {
     lost_topics: HashSet<&'a str>,
 }
 
+/// Whether the items of a plan have their effects yet.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Judged {
+    No,
+    Yes,
+}
+
 /// The part of a plan that its id stands for.
 struct Content<'a>(&'a Plan);
 
@@ -51,7 +58,7 @@ impl<'a> Shown<'a> {
     }
 
     /// Marks the items that this plan does not cover. Returns true if one was not marked before.
-    pub(super) fn mark_others(&self, later: &mut Plan) -> bool {
+    pub(super) fn mark_others(&self, later: &mut Plan, judged: Judged) -> bool {
         let is_new = |name: &&str| !self.lost_topics.contains(name);
         let replaced: HashSet<String> = later.replaced_topics().filter(is_new).map(str::to_owned).collect();
         // A later part of the partitions of a topic would add the earlier ones, too.
@@ -65,17 +72,17 @@ impl<'a> Shown<'a> {
             let is_blocked =
                 topic.is_some_and(|name| replaced.contains(name) || (grows && cannot_grow.contains(name)));
 
-            if !item.is_new && (is_blocked || !self.covers(item)) {
-                (item.is_new, has_marked) = (true, true);
+            if !item.is_unplanned && (is_blocked || !self.covers(item, judged)) {
+                (item.is_unplanned, has_marked) = (true, true);
             }
-            if item.is_new && grows {
+            if item.is_unplanned && grows {
                 cannot_grow.extend(topic.map(str::to_owned));
             }
         }
         has_marked
     }
 
-    fn covers(&self, item: &Item) -> bool {
+    fn covers(&self, item: &Item, judged: Judged) -> bool {
         let Some(shown) = self.items.get(&Target::of(&item.alteration)) else { return false };
         let has_shown = |effect: &Effect| {
             // The other effects of a config of brokers say more than this one.
@@ -83,7 +90,12 @@ impl<'a> Shown<'a> {
                 || shown.effects.iter().any(|other| discriminant(other) == discriminant(effect))
         };
 
+        // Who has read that an item is not sent has not agreed to it.
+        let is_blocked = |item: &Item| item.effects.iter().any(Effect::blocks);
+        let is_released = judged == Judged::Yes && is_blocked(shown) && !is_blocked(item);
+
         is_same(&shown.alteration, &item.alteration)
+            && !is_released
             && shown.risks.cover(item.risks)
             && item.effects.iter().all(has_shown)
     }

@@ -71,7 +71,7 @@ pub enum Effect {
 
 impl Effect {
     /// True if an item with this effect is held, whichever risks are accepted.
-    pub fn holds(&self) -> bool {
+    pub fn blocks(&self) -> bool {
         match self {
             Effect::OpensAccess(_)
             | Effect::ClosesAccess(_)

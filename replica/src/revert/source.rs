@@ -1,6 +1,6 @@
 //! Which state a revert may take as its source, and to which cluster it may go. No I/O.
 
-use super::plan::{Revert, Subject};
+use super::planner::{Revert, Subject};
 use kraftlog::Offset;
 use kraftlog::offline::{Point, State};
 use std::ops::Range;

@@ -50,8 +50,8 @@ pub(super) fn add_effects(items: &mut [Item], live: &Image) {
     // Without one item, a broker may refuse another one.
     loop {
         let mut found = find(items, live);
-        let is_last = !found.iter().any(|(_, effect)| effect.holds());
-        found.retain(|(_, effect)| is_last || effect.holds());
+        let is_last = !found.iter().any(|(_, effect)| effect.blocks());
+        found.retain(|(_, effect)| is_last || effect.blocks());
 
         found.into_iter().for_each(|(at, effect)| items[at].effects.push(effect));
         if is_last {
@@ -97,7 +97,7 @@ impl Configs<'_> {
                 let [before, after] =
                     [first, &both[..]].map(|changed| View { configs: self, broker, changed });
                 match judge_threads(name, before, after).or_else(|| judge_retention(name, before, after)) {
-                    Some(effect) if effect.holds() => return effect,
+                    Some(effect) if effect.blocks() => return effect,
                     effect => doubt = doubt.or(effect),
                 }
             }

@@ -1,5 +1,6 @@
 //! The options of `restore`, and the command that repeats them.
 
+use crate::base::exit::Failure;
 use crate::base::quoting::{program, quote, quote_absolute};
 use crate::options::plan::PlanArg;
 use crate::options::point::{self, Point};
@@ -153,6 +154,24 @@ impl RestoreArgs {
         inputs.older_copy = self.older_copy.clone();
         inputs.source = self.source();
         inputs
+    }
+
+    /// Refuses choices that contradict each other.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        if let Some(topic) = self.undelete.iter().find(|topic| self.leave_out.contains(topic)) {
+            let topic = quote(topic);
+            return Err(Failure::usage(format!(
+                "--undelete and --leave-out both name {topic}; remove one of them"
+            )));
+        }
+
+        let has = |kind| {
+            self.choose_topic.iter().any(|choice| matches!(choice, TopicChoice::All(all) if *all == kind))
+        };
+        if has(TopicPreference::SetAside) && has(TopicPreference::InUse) {
+            return Err(Failure::usage("--choose-topic has both set-aside and in-use; remove one of them"));
+        }
+        Ok(())
     }
 
     pub(crate) fn choices(&self) -> FitChoices {

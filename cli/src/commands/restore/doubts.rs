@@ -33,7 +33,7 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
         lines.push("to keep all that they use now, add: --choose-topic in-use".to_owned());
     }
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::OpenTransaction { .. })) {
-        lines.push("add one option for each transaction. The log of its producer, or the other partitions of that transaction, show how it has ended. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
+        lines.push("add one option for each transaction. The log of its producer, or the other partitions of that transaction, show how it has ended. If its producer has not ended it, stop the producer, and abort. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
     }
 
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {

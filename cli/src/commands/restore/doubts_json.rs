@@ -19,6 +19,7 @@ pub(super) struct DoubtView<'a> {
 #[serde(rename_all = "camelCase")]
 struct ChoiceView {
     option: &'static str,
+    #[serde(skip_serializing_if = "String::is_empty")]
     value: String,
     #[serde(flatten)]
     side: Option<SideView>,
@@ -55,6 +56,9 @@ impl DoubtView<'_> {
             }
             Doubt::DirectoryWithoutSurvey { directory, .. } => {
                 ("directoryWithoutSurvey", None, vec![choice("--lost-directory", directory.to_string())])
+            }
+            Doubt::NotCompared { .. } => {
+                ("notCompared", None, vec![choice("--accept-uncompared", String::new())])
             }
             _ => ("other", None, Vec::new()),
         };

@@ -101,11 +101,16 @@ fn of_disks(report: &FitReport) -> Vec<String> {
     let partitions: usize = of_users.iter().map(|topic| topic.ends.len()).sum();
     let records = of_users.iter().map(|topic| topic.records).fold(0, i64::saturating_add);
 
-    let adopted: Vec<_> = of_users.iter().filter(|topic| topic.is_adopted).map(|topic| &topic.name).collect();
+    let adopted = of_users.iter().filter(|topic| topic.is_adopted && !topic.is_undeleted);
+    let adopted: Vec<_> = adopted.map(|topic| &topic.name).collect();
+    let undeleted = effects::undeleted(&report.topics);
+    let rescued = of_users.iter().filter(|topic| topic.is_undeleted).map(|topic| topic.records);
+    let rescued = count(rescued.fold(0, i64::saturating_add), "record");
     let with_configs: Vec<_> =
         of_users.iter().filter(|topic| topic.has_last_configs).map(|topic| &topic.name).collect();
     let found = [
         about(&adopted, "new topic", str::to_owned),
+        about(&undeleted, "deleted topic", |which| format!("{which} with up to {rescued}")),
         about(&report.new_partitions, "new partition", str::to_owned),
         about(&report.moved_partitions, "partition", |which| format!("{which} on other brokers")),
         about(&report.revived_partitions, "set-aside partition", str::to_owned),
@@ -123,15 +128,12 @@ fn of_disks(report: &FitReport) -> Vec<String> {
         about(&with_configs, "topic", |which| format!("For {which}, the last configs that the log has.")),
         about(&report.topics_only_set_aside, "topic", |which| {
             format!(
-                "Only set-aside directories have {which}, so this can be long gone. To do without one, add --leave-out NAME."
+                "Only set-aside directories have {which}, so it may have been deleted long ago. To leave one out, add --leave-out NAME."
             )
         }),
         (!internal.is_empty()).then(|| {
-            let except = if effects::undeleted(&report.topics).is_empty() {
-                ""
-            } else {
-                " Not those of deleted topics."
-            };
+            let except = about(&undeleted, "topic", |which| format!(" Not the offsets of {which}."));
+            let except = except.unwrap_or_default();
             format!("Group offsets and transactions, in {}.{except}", names(&internal).join(", "))
         }),
     ];

@@ -49,6 +49,7 @@ use node::Node;
 use std::ops::ControlFlow;
 
 pub(crate) fn run(args: &RestoreArgs, out: &mut Output) -> Result<Exit, Failure> {
+    args.check()?;
     let node = Node::open(args)?;
 
     match args.action() {

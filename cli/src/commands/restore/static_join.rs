@@ -2,6 +2,7 @@
 
 use super::broker;
 use super::copies::Copies;
+use super::failure::failure;
 use super::loss::{MissingView, lost_by_join};
 use super::new_dir;
 use super::node::Node;
@@ -10,7 +11,8 @@ use super::steps_left::print_steps_left;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::findings::{fact, first_ones};
-use kraftlog::restore::BrokerJoin;
+use kraftlog::restore::FitSummary;
+use kraftlog_io::rt;
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -28,7 +30,8 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     };
 
     // The command of a step names the plan of the restore, and that of this command its own.
-    let restored = plan.broker_join().and_then(BrokerJoin::plan);
+    let fit = rt::block_on(FitSummary::read(&*node.disk, &plan.chosen().path));
+    let restored = fit.map_err(|error| failure(&error))?.and_then(|fit| fit.plan);
     if node.args.plan.id.is_some() && node.args.plan.id != restored {
         node.check_plan(&plan, out)?;
     }

@@ -3,6 +3,7 @@
 use crate::base::secrets::Secrets;
 use crate::views::sentences::values::{self, ConfigChange, Name};
 use kraftlog::restore::RestorePlan;
+use kraftlog_image::effects::RETENTION_SETTINGS;
 use kraftlog_image::{Acl, Change, ConfigResource, Difference, Image};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -25,6 +26,10 @@ impl TakenBack {
         let (restored, later) = (plan.image()?, plan.later_image()?);
         let mut taken = TakenBack::default();
 
+        // The plan has a line of its own for these.
+        let kept = plan.fit().into_iter().flat_map(|fit| &fit.report().topics_with_later_retention);
+        let kept: BTreeSet<ConfigResource> = kept.map(|topic| ConfigResource::topic(topic)).collect();
+
         for difference in later.differences_after_topics(restored) {
             match difference {
                 Difference::ScramCredential(user, change) => {
@@ -35,6 +40,8 @@ impl TakenBack {
                 {
                     taken.access.push(of_login("delegation token", id, change.map(drop)));
                 }
+                Difference::Config(resource, name, _)
+                    if kept.contains(resource) && RETENTION_SETTINGS.contains(&name) => {}
                 Difference::Config(resource, name, change) if is_in_both(resource, restored, later) => {
                     let change =
                         ConfigChange { resource, name, change, secrets: Secrets::Hidden, is_exact: true };

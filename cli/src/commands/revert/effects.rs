@@ -21,7 +21,7 @@ pub(super) struct EffectView {
 impl EffectView {
     pub(super) fn new(effect: &Effect, secrets: Secrets) -> EffectView {
         let (kind, text) = describe(effect, secrets);
-        EffectView { kind, text, holds: effect.holds() }
+        EffectView { kind, text, holds: effect.blocks() }
     }
 }
 

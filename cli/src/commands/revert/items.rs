@@ -80,7 +80,7 @@ impl<'a> ItemDetails<'a> {
 
 impl Row<'_> {
     pub(super) fn planned(item: &Item) -> Row<'_> {
-        if item.is_new {
+        if item.is_unplanned {
             return Row { item, status: "left", reason: Some(NOT_PLANNED.to_owned()) };
         }
         Row { item, status: if item.is_held { "held" } else { "planned" }, reason: None }
@@ -216,7 +216,7 @@ impl<'a> Items<'a> {
             notes.push(format!("may {verb} too much alone: {advice} {}", values::acl(acl)));
         } else if status == "held"
             && self.accepted.cover(item.risks)
-            && !item.effects.iter().any(Effect::holds)
+            && !item.effects.iter().any(Effect::blocks)
         {
             notes.push("only together with the other configs of its owner".to_owned());
         }

@@ -81,7 +81,12 @@ const NOT_SUSPENDED: Section = Section(
     "Settings that somebody has changed since the restore",
     &["They are newer than the script. kafka-configs.sh changes them."],
 );
-const STAYING: [&Section; 11] = [
+const OTHER_POLICY: Section = Section(
+    "limitsOfOtherPolicy",
+    "Limits of topics whose cleanup.policy somebody has changed since the restore",
+    &["With that policy, they could remove records that the script would keep. kafka-configs.sh sets them."],
+);
+const STAYING: [&Section; 12] = [
     &NEWER_TOPICS,
     &NEWER_PARTITIONS,
     &NEWER_USERS,
@@ -93,6 +98,7 @@ const STAYING: [&Section; 11] = [
     &WIDER_ACLS,
     &MISSING_TOPICS,
     &NOT_SUSPENDED,
+    &OTHER_POLICY,
 ];
 
 pub(super) fn print(
@@ -119,6 +125,9 @@ pub(super) fn print_skipped(skipped: &[Skipped], out: &mut Output) -> Result<(),
         Skipped::MissingTopic(topic) => Some((&MISSING_TOPICS, Name(topic).to_string())),
         Skipped::ChangedSetting(topic, key) => {
             Some((&NOT_SUSPENDED, format!("{} of topic {}", Name(key), Name(topic))))
+        }
+        Skipped::LimitOfOtherPolicy(topic, key) => {
+            Some((&OTHER_POLICY, format!("{} of topic {}", Name(key), Name(topic))))
         }
         _ => None,
     });

@@ -66,7 +66,7 @@ impl<'a> Summary<'a> {
         let Summary { args, plan, .. } = self;
         self.print_rows(&Vec::from_iter(plan.items.iter().map(Row::planned)), out)?;
 
-        let held = Vec::from_iter(plan.items.iter().filter(|item| item.is_held && !item.is_new));
+        let held = Vec::from_iter(plan.items.iter().filter(|item| item.is_held && !item.is_unplanned));
         let planned = plan.items.iter().filter(|item| !item.is_held).count();
         if plan.items.is_empty() {
             out.line(self.nothing_to_do())?;
@@ -76,7 +76,7 @@ impl<'a> Summary<'a> {
         }
 
         let needs = self.print_needs(&held, out)?;
-        if plan.items.iter().any(|item| item.is_new) {
+        if plan.items.iter().any(|item| item.is_unplanned) {
             self.print_new_plan(out)?;
         }
         let loses_records = |remark| matches!(remark, &Remark::DeletedTopic(_) | &Remark::ReplacedTopic(_));

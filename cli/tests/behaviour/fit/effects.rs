@@ -2,7 +2,7 @@
 
 use super::cluster::*;
 use crate::support::OTHER_ID;
-use kraftlog_codecs::metadata::{AccessControlEntryRecord, ConfigRecord};
+use kraftlog_codecs::metadata::{AccessControlEntryRecord, ConfigRecord, RemoveTopicRecord};
 use serde_json::{Value, json};
 
 fn set(
@@ -51,6 +51,45 @@ fn an_earlier_point_gives_no_topic_less_than_it_keeps_at_the_end_of_the_log() {
         assert_eq!(settings.get(key), (expected != "suspended").then_some(&json!(value(expected))), "{row}");
         assert!(settings.get("cleanup.policy").is_some() || settings.get("retention.ms").is_none(), "{row}");
     }
+}
+
+#[test]
+fn a_second_restore_before_the_first_start_keeps_the_later_retention_and_invents_no_configs() {
+    let mut cluster = Cluster::new();
+    cluster.topic("t", 1, &[&[11]]);
+    cluster.replica("11a/t-0", 1, &[run(0, 5)]);
+    cluster.replica("11a/unknown-0", 2, &[run(0, 5)]);
+    let at = set(&mut cluster, 2, "t", "retention.ms", Some("10"));
+    set(&mut cluster, 2, "t", "retention.ms", Some("20"));
+    cluster.survey_all();
+    let first = cluster.restore(&format!("--at {at}"));
+    assert_eq!(first["takenBack"]["settings"], json!([]));
+
+    cluster.replica("12a/forgotten-0", 3, &[run(0, 5)]);
+    cluster.survey_all();
+    let second: Value = serde_json::from_str(&succeeded(cluster.run("--output json"))).unwrap();
+    let topics = &second["fit"]["topics"];
+    assert_eq!(topics[1]["earlierSettings"]["retention.ms"], "20", "{topics:#}");
+    assert_eq!(topics[2], first["fit"]["topics"][1]);
+}
+
+/// A fit removes the configs of a topic, and then the topic.
+#[test]
+fn a_topic_that_a_fit_has_removed_returns_with_its_configs_and_all_partitions() {
+    let mut cluster = Cluster::new();
+    cluster.topic("t", 1, &[&[11], &[11]]);
+    set(&mut cluster, 2, "t", "cleanup.policy", Some("compact"));
+    set(&mut cluster, 2, "t", "cleanup.policy", None);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+    cluster.survey_all();
+    assert!(cluster.refusal("--undelete t").contains("copy its saved directories back"));
+    assert_eq!(cluster.run("--from backup --undelete t --leave-out t").code, 2);
+
+    cluster.replica(&format!("11a/t-0{DELETE}"), 1, &[run(0, 5)]);
+    cluster.survey_all();
+    let fit = &cluster.restore("--undelete t")["fit"];
+    assert_eq!(fit["topics"][0]["earlierSettings"]["cleanup.policy"], "compact");
+    assert_eq!(fit["emptyPartitions"], json!(["t-1"]));
 }
 
 #[test]
@@ -118,7 +157,9 @@ fn a_stray_of_long_ago_can_be_left_out_but_no_topic_of_the_copy() {
 
     let plan = flat(&succeeded(cluster.run("--from backup")));
     assert!(
-        plan.contains("(erased), so this can be long gone. To do without one, add --leave-out NAME"),
+        plan.contains(
+            "(erased), so it may have been deleted long ago. To leave one out, add --leave-out NAME"
+        ),
         "{plan}"
     );
     assert!(cluster.refusal("--leave-out orders").contains("cannot be left out"));

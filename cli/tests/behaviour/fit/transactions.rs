@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 
 const PRODUCER: i64 = 7;
 const TRANSACTIONAL: u8 = 0x10;
+/// The replica has only the epoch 0.
+const ADDED_EPOCH: i32 = 500_000;
 const SEGMENT: &str = "00000000000000000000.log";
 
 /// A producer, its coordinator, and the partition `pay-0`.
@@ -84,7 +86,7 @@ impl Story {
         self.state(if commits { 4 } else { 5 }, None);
 
         if is_stored {
-            self.partition.push(self.marker(commits));
+            self.partition.push(self.marker_in(0, commits));
         }
     }
 
@@ -93,12 +95,16 @@ impl Story {
         self.end(topic, commits, is_stored);
     }
 
-    /// The one that the partition would get now.
+    /// The one that a join must add now.
     fn marker(&self, commits: bool) -> Vec<u8> {
+        self.marker_in(ADDED_EPOCH, commits)
+    }
+
+    fn marker_in(&self, leader_epoch: i32, commits: bool) -> Vec<u8> {
         let (offset, timestamp, producer_epoch) = (self.partition.len() as i64, self.time_ms, self.epoch);
         Marker {
             offset,
-            leader_epoch: 0,
+            leader_epoch,
             timestamp,
             producer_id: PRODUCER,
             producer_epoch,
@@ -231,11 +237,26 @@ fn a_choice_does_not_overrule_a_coordinator_and_a_namesake_makes_it_unknown() {
     story.end("pay", false, false);
 
     let cluster = story.cluster(12, 0);
-    cluster.rescue("--undelete pay --commit-transaction 7");
+    cluster.survey_all();
+    assert!(cluster.refusal("--undelete pay --commit-transaction 7").contains("the coordinator has aborted"));
+    cluster.rescue("--undelete pay --abort-transaction 7");
     assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+    assert_eq!(cluster.place.read("11a/pay-0/leader-epoch-checkpoint"), b"0\n2\n0 0\n500000 1\n");
 
     let cluster = story.cluster(12, 0);
     cluster.replica("13a/pay-0", 2, &[]);
+    cluster.survey_all();
+    assert!(cluster.refusal("--undelete pay").contains("no survey shows how it has ended"));
+}
+
+#[test]
+fn a_coordinator_whose_log_ends_before_the_open_transaction_does_not_decide_it() {
+    let mut story = Story::new(1);
+    story.whole("pay", true, true);
+    story.begin("pay", true);
+    story.states.pop();
+
+    let cluster = story.cluster(12, 0);
     cluster.survey_all();
     assert!(cluster.refusal("--undelete pay").contains("no survey shows how it has ended"));
 }

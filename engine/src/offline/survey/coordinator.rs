@@ -147,6 +147,7 @@ impl Coordinator<'_> {
             producer_epoch,
             has_own_epoch,
             start_ms: state.start_ms,
+            update_ms: state.update_ms,
             outcome,
             marker_epoch: state.producer_epoch,
             partitions,

@@ -49,6 +49,8 @@ pub struct CoordinatedTransaction {
     pub has_own_epoch: bool,
     /// When it began, in milliseconds.
     pub start_ms: i64,
+    /// When its outcome was decided, or else when it got its last partition.
+    pub update_ms: i64,
     /// `None` if the coordinator has yet to write its markers.
     pub outcome: Option<TransactionOutcome>,
     /// The producer epoch of its markers.

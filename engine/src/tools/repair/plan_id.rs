@@ -6,9 +6,9 @@
 use super::change::Action;
 use super::journal::{Journal, Step, short_name};
 use super::transfer::Fingerprint;
-use crate::PlanId;
 use crate::offline::NodeReport;
 use crate::offline::place::Place;
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::names::META_PROPERTIES;
 
 /// `repaired` is the node after the steps.

@@ -42,7 +42,7 @@ pub(super) async fn read<'a>(
 
     let mut replicas = request.surveys.iter().flat_map(Survey::replicas);
     if input.is_earlier_state || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
-        input.last_states = later::deleted_topics(disk, &request.usable()).await?;
+        input.before_deletion = later::deleted_topics(disk, &request.usable()).await?;
     }
 
     if whole.report.log.is_some()

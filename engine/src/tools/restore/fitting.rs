@@ -42,6 +42,8 @@ pub(super) struct Fitting {
     pub(super) image: Option<Image>,
     /// The last state that a copy has of the same cluster, if it is a later one.
     pub(super) later: Option<Image>,
+    /// True if that is only the result of a fit that no controller has run on.
+    pub(super) is_later_unused: bool,
     /// True if no files end with that state.
     is_made: bool,
     pub(super) fitted: Option<Arc<Fitted>>,
@@ -97,7 +99,20 @@ impl Fitting {
     /// Takes the last state of a copy that goes on after the restored state.
     pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
         self.later = later::last_state(disk, copy).await?;
+        self.is_later_unused = false;
         Ok(())
+    }
+
+    /// Takes the state before the fit at the end of a copy. That fit may have known later configs that no other log has.
+    pub(super) async fn go_before_fit(
+        &mut self,
+        disk: &dyn Disk,
+        copy: &LogCopy,
+        point: Point,
+    ) -> Result<LogCopy, RestoreError> {
+        self.look_ahead(disk, copy).await?;
+        self.is_later_unused = true;
+        self.go_back(disk, copy, point).await
     }
 
     /// Takes the state of a new cluster, and returns a copy that stands for it.

@@ -3,11 +3,11 @@
 //! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
 
 use super::copy::LogCopy;
-use super::fit::DeletedTopic;
+use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
 use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
 use crate::values::ids::Offset;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{ConfigResource, Event, Image};
+use kraftlog_image::{Change, ConfigResource, Difference, Event, Image, Topic};
 use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -28,35 +28,17 @@ pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<Option
     }
 }
 
-/// The last state of each topic whose deletion one of the copies has.
+/// The last state of each topic whose deletion one of the copies has. The newest copy comes first.
 pub(super) async fn deleted_topics(
     disk: &dyn Disk,
     copies: &[&LogCopy],
 ) -> Result<BTreeMap<Uuid, DeletedTopic>, IoError> {
-    let mut deleted = BTreeMap::new();
+    let (mut in_records, mut in_gaps) = (BTreeMap::new(), BTreeMap::new());
 
-    for copy in copies {
+    for copy in copies.iter().rev() {
+        let mut deletions = Deletions::default();
         let visit = |passage: Passage<'_>| {
-            match passage {
-                Passage::Change { event: Event::TopicDeleted { topic, configs, .. }, .. } => {
-                    deleted.insert(
-                        topic.id(),
-                        DeletedTopic::new(topic.name(), configs.cloned().unwrap_or_default()),
-                    );
-                }
-                // Another copy may have the records of the gap, and so the last configs.
-                Passage::Gap { before: Some(before), after, .. } => {
-                    for topic in
-                        before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none())
-                    {
-                        let configs = before.configs().get(&ConfigResource::topic(topic.name())).cloned();
-                        deleted
-                            .entry(topic.id())
-                            .or_insert_with(|| DeletedTopic::new(topic.name(), configs.unwrap_or_default()));
-                    }
-                }
-                _ => {}
-            }
+            deletions.add(passage);
             ControlFlow::Continue(())
         };
 
@@ -64,6 +46,59 @@ pub(super) async fn deleted_topics(
         if let Err(StateError::Io(error)) = reader.read(disk, &copy.path, None, &|_| {}, visit).await {
             return Err(error);
         }
+        in_records.extend(deletions.in_records);
+        in_gaps.extend(deletions.in_gaps);
     }
-    Ok(deleted)
+
+    // Another copy may have the records of a gap, and so the last configs.
+    in_gaps.extend(in_records);
+    Ok(in_gaps)
+}
+
+/// Those of one copy.
+#[derive(Default)]
+struct Deletions {
+    in_records: BTreeMap<Uuid, DeletedTopic>,
+    in_gaps: BTreeMap<Uuid, DeletedTopic>,
+    /// The configs that the last records have removed from one topic. A fit does that before it removes the topic.
+    cleared: Option<(ConfigResource, TopicConfigs)>,
+}
+
+impl Deletions {
+    fn add(&mut self, passage: Passage<'_>) {
+        let cleared = self.cleared.take();
+        let cleared_of = |resource: &ConfigResource| {
+            cleared.filter(|(owner, _)| owner == resource).map(|(_, configs)| configs).unwrap_or_default()
+        };
+        let last = |topic: &Topic, configs| DeletedTopic::new(topic.name(), configs, topic.partition_count());
+
+        match passage {
+            Passage::Change {
+                event:
+                    Event::Difference(Difference::Config(
+                        resource,
+                        key,
+                        Change { before: Some(value), after: None },
+                    )),
+                ..
+            } => {
+                let mut configs = cleared_of(resource);
+                configs.insert(key.into(), value.clone());
+                self.cleared = Some((resource.clone(), configs));
+            }
+            Passage::Change { event: Event::TopicDeleted { topic, configs, .. }, .. } => {
+                let mut configs = copy_of(configs);
+                if configs.is_empty() {
+                    configs = cleared_of(&ConfigResource::topic(topic.name()));
+                }
+                self.in_records.insert(topic.id(), last(topic, configs));
+            }
+            Passage::Gap { before: Some(before), after, .. } => {
+                let gone = before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none());
+                self.in_gaps
+                    .extend(gone.map(|topic| (topic.id(), last(topic, configs_in(before, topic.name())))));
+            }
+            _ => {}
+        }
+    }
 }

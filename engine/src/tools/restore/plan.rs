@@ -7,6 +7,8 @@ use super::quorum::QuorumKind;
 use crate::node::NodeConfig;
 use crate::offline::Finding;
 use crate::values::ids::{Epoch, Voter};
+#[cfg(feature = "image")]
+use crate::values::plan_id::PlanId;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use std::path::Path;
 
@@ -100,15 +102,15 @@ impl RestorePlan {
 
     /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
     pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.later.as_ref()
+        self.fitting.later.as_ref().filter(|_| !self.fitting.is_later_unused)
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
-    pub fn id(&self) -> crate::PlanId {
+    pub fn id(&self) -> PlanId {
         let of_copy = || {
             let missing = self.missing.as_ref().map(|missing| (missing.from, missing.to));
             let state = (self.cluster_id(), self.chosen.last_epoch, self.chosen.end, missing);
-            crate::PlanId::of(&(state, self.quorum.name(), self.is_join))
+            PlanId::of(&(state, self.quorum.name(), self.is_join))
         };
         self.fit_summary().and_then(|summary| summary.plan).unwrap_or_else(of_copy)
     }

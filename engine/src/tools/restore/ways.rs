@@ -187,7 +187,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let cluster_id = self.cluster_id(&whole)?;
         let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
-            Some(point) => (self.fitting.go_back(disk, &whole, point).await?, Replayed::COMPLETE),
+            Some(point) => (self.fitting.go_before_fit(disk, &whole, point).await?, Replayed::COMPLETE),
             None => (whole.clone(), self.fitting.replay(disk, &whole).await?),
         };
         if is_fitted {

@@ -61,7 +61,14 @@ impl Situation<'_> {
         (!stopped.is_empty()).then(|| {
             step(
                 format!("Start {}, in any order.", nodes("broker", &stopped)),
-                &[if fit.lost_brokers.is_empty() { "" } else { &lost }],
+                &[
+                    if fit.lost_brokers.is_empty() { "" } else { &lost },
+                    if undeleted(&fit.topics).is_empty() {
+                        ""
+                    } else {
+                        "If you have saved *-delete directories, keep those copies until all brokers run."
+                    },
+                ],
                 vec![SET_CONFIG.to_owned(), r#"kafka-server-start.sh -daemon "$CONFIG""#.to_owned()],
             )
         })
@@ -96,7 +103,7 @@ impl Situation<'_> {
             quote_absolute(&self.config.metadata_dir().join(METADATA_PARTITION_DIR).join(SETTINGS_SCRIPT));
         let undeleted = undeleted(&fit.topics);
         let rescued = format!(
-            "Wait until the consumers have read {}, and check the retention there: it is the one from just before the deletion.",
+            "Wait until the consumers have read {}, and check the retention there: it can be the one from just before the deletion.",
             counted(&undeleted, "topic")
         );
 
@@ -105,7 +112,7 @@ impl Situation<'_> {
         let (how, command) = if self.can_be_observed() && fit.plan.is_some() {
             (
                 format!(
-                    "This command prints what each topic gets, and the command that applies it. It connects as this node does. If that may not change configs, use this, with --command-config FILE if needed: {by_brokers}"
+                    "This command prints what each topic gets, and the command that applies it. It connects as this node does. If that principal is not allowed to change configs, use this, with --command-config FILE if needed: {by_brokers}"
                 ),
                 format!(
                     "{} revert {script} --end-suspension -c {}",

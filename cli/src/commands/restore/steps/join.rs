@@ -3,6 +3,7 @@
 use super::situation::Situation;
 use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute};
+use crate::options::plan;
 use crate::views::lists::nodes;
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 
@@ -50,6 +51,9 @@ impl Situation<'_> {
     pub(crate) fn give_restored_log(&self) -> Option<Step> {
         let others = self.joining_voters();
         let accept = if self.accepts_loss { " --accept-loss" } else { "" };
+        let plan =
+            self.fit.and_then(|fit| fit.plan).map_or_else(String::new, |id| format!(" {}", plan::words(id)));
+
         (!others.is_empty()).then(|| {
             step(
                 format!("Give the restored log to {}.", nodes("controller", &others)),
@@ -59,7 +63,7 @@ impl Situation<'_> {
                     "Do not format a controller, and do not let a start script format it: empty controllers can elect each other, and then the cluster has no topics.",
                     "Do not restore there without --join: a second restored log can replace the first one, with all changes since.",
                 ],
-                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept} --yes"#, program())],
+                vec![SET_CONFIG.to_owned(), format!(r#"{} restore -c "$CONFIG" --from {FOLDER} --join{accept}{plan} --yes"#, program())],
             )
         })
     }

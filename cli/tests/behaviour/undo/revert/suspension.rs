@@ -87,6 +87,20 @@ fn a_setting_that_is_no_longer_suspended_stays_and_another_key_is_set() {
 }
 
 #[test]
+fn a_limit_is_not_set_beside_a_policy_that_the_script_does_not_have() {
+    let cluster = Cluster::suspended(1);
+    cluster.append(vec![config(2, "t1", "cleanup.policy", Some("compact,delete"))]);
+    cluster.write_script(ID, 0, "--topic t1 --add-config cleanup.policy=compact,retention.ms=1\n");
+
+    cluster.end(
+        "--yes",
+        0,
+        "cleanup.policy somebody has changed since the restore: retention.ms of topic t1",
+    );
+    assert!(cluster.facts().contains("topic t1 retention.ms=-1"));
+}
+
+#[test]
 fn a_script_of_another_cluster_or_restore_or_with_a_wrong_line_changes_nothing() {
     let cluster = Cluster::suspended(1);
     let line = format!("--topic t1 {OPTIONS}\n");

@@ -38,6 +38,11 @@ pub(super) enum Closing {
         existed: bool,
         bytes: Vec<u8>,
     },
+    /// `leader-epoch-checkpoint` gets the epoch of the markers. `before` is `None` if it did not exist.
+    Epochs {
+        before: Option<Vec<u8>>,
+        after: String,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +106,7 @@ impl Closing {
             Closing::Trim { base, is_time_index, .. } => index_name(base, is_time_index),
             Closing::EmptySnapshot { offset } => names::producer_snapshot_name(signed(offset)),
             Closing::Add { base, file, .. } => file.name(signed(base)),
+            Closing::Epochs { .. } => names::LEADER_EPOCH_CHECKPOINT.to_owned(),
         }
     }
 
@@ -116,7 +122,10 @@ impl Closing {
             Closing::Add { existed: true, .. } if is_undo => {
                 atomic::replace(disk, &path, &[], FILE_MODE).await
             }
-            Closing::EmptySnapshot { .. } | Closing::Add { .. } if is_undo => {
+            Closing::Epochs { before: Some(ref bytes), .. } if is_undo => {
+                atomic::replace(disk, &path, bytes, FILE_MODE).await
+            }
+            Closing::EmptySnapshot { .. } | Closing::Add { .. } | Closing::Epochs { .. } if is_undo => {
                 remove_if_exists(disk, &atomic::temporary(&path)).await?;
                 remove_if_exists(disk, &path).await?;
                 disk.sync_dir(replica).await
@@ -125,7 +134,15 @@ impl Closing {
                 atomic::replace(disk, &path, &producer_snapshot::EMPTY, FILE_MODE).await
             }
             Closing::Add { ref bytes, .. } => atomic::replace(disk, &path, bytes, FILE_MODE).await,
+            Closing::Epochs { ref after, .. } => {
+                atomic::replace(disk, &path, after.as_bytes(), FILE_MODE).await
+            }
         }
+    }
+
+    /// True if the undo writes a new file under its name.
+    pub(super) fn is_replaced_by_undo(&self) -> bool {
+        matches!(self, Closing::Add { existed: true, .. } | Closing::Epochs { before: Some(_), .. })
     }
 }
 

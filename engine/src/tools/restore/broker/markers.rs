@@ -2,14 +2,25 @@
 //!
 //! The markers get a segment of their own, so no byte is overwritten, also not in a saved hard link. After a clean stop, Kafka trusts
 //! the files: without an entry in the `.txnindex`, consumers would read the records of an aborted transaction.
+//!
+//! They also get a leader epoch of their own. A follower that has other records at their offsets would keep these under the same epoch.
 
 use super::closing::{AddedFile, Closing};
-use crate::offline::{Replica, ReplicaEpoch, TransactionOutcome};
+use crate::offline::history::EPOCH_DISTANCE;
+use crate::offline::{Replica, TransactionOutcome};
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::fit::AddedMarker;
+use kraftlog_codecs::epochs::{self, EpochEntry};
+use kraftlog_codecs::names::LEADER_EPOCH_CHECKPOINT;
 use kraftlog_codecs::transactions::Marker;
 use kraftlog_io::Disk;
+use kraftlog_io::disk::read_file;
 use std::path::Path;
+
+/// Far above each epoch that another replica can have, and below that of the fit.
+const MARKER_EPOCH_DISTANCE: i32 = EPOCH_DISTANCE / 2;
+/// Enough for some millions of epochs.
+const EPOCHS_BYTES_MAX: usize = 64 << 20;
 
 /// `dir` has the replica as its survey says, and `markers` is not empty. The segment comes last.
 pub(super) async fn closings(
@@ -18,7 +29,10 @@ pub(super) async fn closings(
     replica: &Replica,
     markers: &[AddedMarker],
 ) -> Result<Vec<Closing>, RestoreError> {
-    let (segment, aborted) = encode(replica, markers);
+    let newest = replica.epochs.last().map_or(0, |entry| entry.epoch);
+    let leader_epoch = newest.saturating_add(MARKER_EPOCH_DISTANCE);
+
+    let (segment, aborted) = encode(replica, leader_epoch, markers);
     let files = [
         (AddedFile::OffsetIndex, Vec::new()),
         (AddedFile::TimeIndex, Vec::new()),
@@ -26,7 +40,8 @@ pub(super) async fn closings(
         (AddedFile::Segment, segment),
     ];
 
-    let mut closings = Vec::new();
+    let mut closings =
+        vec![begin_epoch(disk, dir, EpochEntry { epoch: leader_epoch, start_offset: replica.end }).await?];
     for (file, bytes) in files {
         let path = dir.join(file.name(replica.end));
         let len = disk.stat(&path).await?.map(|entry| entry.len);
@@ -46,11 +61,18 @@ pub(super) async fn closings(
     Ok(closings)
 }
 
+/// As Kafka does, it drops the entries that have no records before the new one.
+async fn begin_epoch(disk: &dyn Disk, dir: &Path, new: EpochEntry) -> Result<Closing, RestoreError> {
+    let before = read_file(disk, &dir.join(LEADER_EPOCH_CHECKPOINT), EPOCHS_BYTES_MAX).await?;
+
+    let mut entries = before.as_deref().and_then(|bytes| epochs::parse(bytes).ok()).unwrap_or_default();
+    entries.retain(|entry| entry.start_offset < new.start_offset && entry.epoch < new.epoch);
+    entries.push(new);
+    Ok(Closing::Epochs { before, after: epochs::format(&entries) })
+}
+
 /// The segment, and its index of aborted transactions.
-fn encode(replica: &Replica, markers: &[AddedMarker]) -> (Vec<u8>, Vec<u8>) {
-    // With another epoch than `leader-epoch-checkpoint` has for this offset, followers would cut the marker again and again.
-    let leader_epoch =
-        ReplicaEpoch::counting_for(&replica.epochs, replica.end).map_or(0, |entry| entry.epoch);
+fn encode(replica: &Replica, leader_epoch: i32, markers: &[AddedMarker]) -> (Vec<u8>, Vec<u8>) {
     let (mut segment, mut aborted) = (Vec::new(), Vec::new());
 
     for (offset, added) in (replica.end..).zip(markers) {

@@ -119,7 +119,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             for (from, _, closings) in &back {
                 for closing in closings.iter().rev() {
                     closing.apply(disk, from, true).await?;
-                    if matches!(closing, Closing::Add { existed: true, .. }) {
+                    if closing.is_replaced_by_undo() {
                         (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
                     }
                 }
@@ -286,14 +286,13 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             return Ok(());
         }
         create_dir_all_durably(self.disk, &old).await?;
-        let identity = read_file(self.disk, &self.hidden_identity(), META_PROPERTIES_BYTES_MAX).await?;
-        atomic::replace(
-            self.disk,
-            &old.join(names::META_PROPERTIES),
-            &identity.unwrap_or_default(),
-            FILE_MODE,
-        )
-        .await?;
+
+        // An earlier attempt may have given the directory its new id since it has made this copy.
+        let copy = old.join(names::META_PROPERTIES);
+        if self.disk.stat(&copy).await?.is_none() {
+            let identity = read_file(self.disk, &self.hidden_identity(), META_PROPERTIES_BYTES_MAX).await?;
+            atomic::replace(self.disk, &copy, &identity.unwrap_or_default(), FILE_MODE).await?;
+        }
         (self.on_event)(RestoreEvent::Created(&old));
         move_files(self.disk, &self.part_dir(), &old).await
     }

@@ -30,6 +30,8 @@ fn open_topics(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<OpenTopic
     let (restored, later) = (TopicAcls::of(input.image), input.later.map(TopicAcls::of));
     let may_have_had_acls = |topic: &FittedTopic| match &later {
         _ if input.last_fit.open_topics.contains(&topic.name) => true,
+        // Its ACLs may have been removed with it.
+        _ if topic.is_adopted && topic.is_undeleted => true,
         Some(later) if !topic.is_adopted || topic.has_last_configs => !later.is_open(&topic.name),
         _ => topic.is_adopted && !topic.has_last_configs,
     };

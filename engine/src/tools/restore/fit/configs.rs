@@ -5,9 +5,10 @@ use kraftlog_codecs::names;
 use kraftlog_image::effects::Origin;
 use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 pub(super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
-pub(super) const CLEANUP_POLICY: &str = "cleanup.policy";
+pub(in super::super) const CLEANUP_POLICY: &str = "cleanup.policy";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
@@ -20,6 +21,19 @@ pub const SUSPENDED_SETTINGS: [(&str, &str); 4] = [
 
 /// The value that ends the suspension, for each key. With `None`, the topic had none of its own. A key that is missing stays suspended.
 pub type EarlierSettings = BTreeMap<String, Option<String>>;
+
+/// The configs that a topic has of its own.
+pub(in super::super) type TopicConfigs = BTreeMap<Arc<str>, ConfigValue>;
+
+/// Those of the topic with this name.
+pub(in super::super) fn configs_in(image: &Image, name: &str) -> TopicConfigs {
+    copy_of(image.configs().get(&Origin::Topic.resource(name)))
+}
+
+pub(in super::super) fn copy_of(configs: Option<&Settings<ConfigValue>>) -> TopicConfigs {
+    let all = configs.into_iter().flat_map(|configs| configs.iter());
+    all.map(|(key, value)| (key.clone(), value.clone())).collect()
+}
 
 /// One of the topics in which Kafka finds groups and transactions by a hash over the number of partitions.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,20 +82,20 @@ pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
     if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 
-fn is_suspended(name: &str, configs: &Settings<ConfigValue>) -> bool {
+fn is_suspended(name: &str, configs: &TopicConfigs) -> bool {
     suspended(name)
         .iter()
         .all(|(key, suspended)| configs.get(*key).is_some_and(|value| value.as_str() == *suspended))
 }
 
 pub(super) fn is_suspended_in(image: &Image, name: &str) -> bool {
-    image.configs().get(&Origin::Topic.resource(name)).is_some_and(|configs| is_suspended(name, configs))
+    is_suspended(name, &configs_in(image, name))
 }
 
 /// What ends the suspension of a topic that had `configs`. `before` is that of an earlier fit, which counts while its suspension lasts.
 pub(super) fn earlier(
     name: &str,
-    configs: &Settings<ConfigValue>,
+    configs: &TopicConfigs,
     before: Option<&EarlierSettings>,
 ) -> EarlierSettings {
     let value = |key: &str| configs.get(key).map(ConfigValue::as_str);
@@ -105,7 +119,10 @@ pub(super) fn earlier_of_adopted(name: &str) -> EarlierSettings {
 }
 
 /// `min.insync.replicas` of a topic with these configs, or else of the cluster.
-pub(super) fn min_insync_replicas(image: &Image, configs: Option<&Settings<ConfigValue>>) -> Option<i32> {
-    let mut all = configs.into_iter().chain(image.configs().get(&Origin::Cluster.resource("")));
-    all.find_map(|configs| configs.get(MIN_INSYNC_REPLICAS)?.as_str().trim().parse().ok())
+pub(super) fn min_insync_replicas(image: &Image, configs: Option<&TopicConfigs>) -> Option<i32> {
+    let own = configs.and_then(|configs| configs.get(MIN_INSYNC_REPLICAS));
+    let default =
+        image.configs().get(&Origin::Cluster.resource("")).and_then(|all| all.get(MIN_INSYNC_REPLICAS));
+
+    own.into_iter().chain(default).find_map(|value| value.as_str().trim().parse().ok())
 }

@@ -1,6 +1,6 @@
 //! Why the fit refuses.
 
-use crate::offline::{OpenTransaction, Replica, SurveyError};
+use crate::offline::{OpenTransaction, Replica, SurveyError, TransactionOutcome};
 use kraftlog_codecs::uuid::Uuid;
 
 /// The disks or the surveys leave doubts. There is at least one.
@@ -80,6 +80,17 @@ pub enum Doubt {
     )]
     #[non_exhaustive]
     OpenTransaction { partition: String, transaction: OpenTransaction },
+    #[error(
+        "the coordinator has {} the open transaction of producer {producer_id} in {partition}, and you have chosen the opposite; remove that option, or add the partitions that it is meant for",
+        if *decided == TransactionOutcome::Commit { "committed" } else { "aborted" }
+    )]
+    #[non_exhaustive]
+    OtherOutcome { partition: String, producer_id: i64, decided: TransactionOutcome },
+    #[error(
+        "the topic {topic:?} was deleted, and no survey has a directory of it; copy its saved directories back, and survey those brokers again"
+    )]
+    #[non_exhaustive]
+    DeletedWithoutReplicas { topic: String },
     #[error("the copy has the topic {topic:?}, so it cannot be left out; delete it when the cluster runs")]
     #[non_exhaustive]
     LeftOutButKnown { topic: String },

@@ -103,7 +103,9 @@ impl Candidate<'_> {
             && !input.is_earlier_state
             && !self.disks.replicas.iter().any(|one| one.state == PartitionDirState::Delete);
 
-        self.was_deleted(input, surveyed) || (input.deleted_topics.contains(&self.id) && !is_back)
+        self.was_deleted(input, surveyed)
+            || (self.known.is_none() && input.before_deletion.contains_key(&self.id))
+            || (input.deleted_topics.contains(&self.id) && !is_back)
     }
 
     /// A broker renames the directories of a deleted topic to `*-delete`, and removes them a minute later.

@@ -5,8 +5,9 @@ use super::guard_ids::GuardRequest;
 use super::report::FittedTopic;
 use crate::offline::{Authorization, Survey, TransactionOutcome};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{ConfigValue, Image, Settings};
+use kraftlog_image::{ConfigValue, Image};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Everything that [`fit`](super::fit) needs.
 #[derive(Debug, Clone)]
@@ -31,7 +32,7 @@ pub struct FitInput<'a> {
     /// A later state of the same cluster. No topic gets settings that keep less than they do there, and newer topics get their configs.
     pub later: Option<&'a Image>,
     /// The deleted topics whose last state is in a log, by their ids.
-    pub last_states: BTreeMap<Uuid, DeletedTopic>,
+    pub before_deletion: BTreeMap<Uuid, DeletedTopic>,
     /// The brokers whose metadata log has nothing after the image. They have deleted none of its topics.
     pub brokers_without_later_log: BTreeSet<i32>,
     /// That of the controller. The surveys have those of the brokers.
@@ -55,7 +56,9 @@ pub struct DeletedTopic {
     /// Its name.
     pub name: String,
     /// Its configs.
-    pub configs: Settings<ConfigValue>,
+    pub configs: BTreeMap<Arc<str>, ConfigValue>,
+    /// The number of its partitions.
+    pub partitions: usize,
 }
 
 /// What only the operator can decide. Each [`Doubt`](super::Doubt) says which of these it needs.
@@ -81,7 +84,7 @@ pub struct FitChoices {
     pub preferred_topics: Option<TopicPreference>,
     /// The names of topics that only the disks have, and that do not return. Their files are kept.
     pub left_out: BTreeSet<String>,
-    /// They count only where no coordinator has the outcome.
+    /// They count where no coordinator has the outcome, and must not contradict one that has it.
     pub transactions: Vec<TransactionChoice>,
     /// True if no join copies the replicas of [`FitReport::unguarded_partitions`](super::FitReport::unguarded_partitions).
     pub skips_copies: bool,
@@ -122,8 +125,12 @@ impl TransactionChoice {
 
 impl DeletedTopic {
     /// A topic with these fields.
-    pub fn new(name: impl Into<String>, configs: Settings<ConfigValue>) -> DeletedTopic {
-        DeletedTopic { name: name.into(), configs }
+    pub fn new(
+        name: impl Into<String>,
+        configs: BTreeMap<Arc<str>, ConfigValue>,
+        partitions: usize,
+    ) -> DeletedTopic {
+        DeletedTopic { name: name.into(), configs, partitions }
     }
 }
 
@@ -157,7 +164,7 @@ impl<'a> FitInput<'a> {
             earlier_settings: BTreeMap::new(),
             random: 0,
             later: None,
-            last_states: BTreeMap::new(),
+            before_deletion: BTreeMap::new(),
             brokers_without_later_log: BTreeSet::new(),
             authorization: None,
             guard: None,

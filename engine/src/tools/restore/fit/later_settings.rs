@@ -1,8 +1,8 @@
 //! A restore of an earlier state gives no topic a shorter retention than it had later.
 
-use super::configs::{CLEANUP_POLICY, EarlierSettings, SUSPENDED_SETTINGS, UNCLEAN_ELECTION};
+use super::configs::{CLEANUP_POLICY, EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
 use kraftlog_image::effects::{RETENTION_SETTINGS, may_delete_records};
-use kraftlog_image::{ConfigResource, ConfigValue, Image, Settings};
+use kraftlog_image::{ConfigResource, ConfigValue, Image};
 use std::collections::BTreeSet;
 
 /// The restored state, and a later one of the same cluster.
@@ -32,7 +32,7 @@ impl<'a> TwoStates<'a> {
     pub(super) fn keep_as_much(
         &self,
         topic: &str,
-        configs: &Settings<ConfigValue>,
+        configs: &TopicConfigs,
         pending: Option<&EarlierSettings>,
         earlier: &mut EarlierSettings,
     ) -> bool {

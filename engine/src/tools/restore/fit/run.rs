@@ -188,7 +188,7 @@ fn names_of_several_topics<'a>(
     input: &FitInput<'a>,
     names: &BTreeMap<&'a str, Vec<Candidate<'a>>>,
 ) -> BTreeSet<&'a str> {
-    let deleted = input.last_states.iter().map(|(id, topic)| (topic.name.as_str(), *id));
+    let deleted = input.before_deletion.iter().map(|(id, topic)| (topic.name.as_str(), *id));
     let later =
         input.later.iter().flat_map(|later| later.topics().iter()).map(|topic| (topic.name(), topic.id()));
 
@@ -240,7 +240,15 @@ fn unknown_choices(input: &FitInput<'_>, names: &BTreeMap<&str, Vec<Candidate<'_
         .cloned();
     let by_id =
         input.choices.topics.iter().filter(|id| names.values().flatten().all(|topic| topic.id != **id));
-    by_name.chain(by_id.map(Uuid::to_string)).map(|topic| Doubt::UnknownTopic { topic }).collect()
+    let doubt = |topic: String| {
+        let is_deleted = input.before_deletion.values().any(|deleted| deleted.name == topic);
+        if is_deleted && input.choices.undelete.contains(&topic) {
+            Doubt::DeletedWithoutReplicas { topic }
+        } else {
+            Doubt::UnknownTopic { topic }
+        }
+    };
+    by_name.chain(by_id.map(Uuid::to_string)).map(doubt).collect()
 }
 
 /// One epoch for all partitions: the leader epoch of its partition also fences a coordinator. Clients can know higher ones than any disk.

@@ -1,13 +1,13 @@
 //! One topic after the fit: its settings, the number of its partitions, and the number of their replicas.
 
-use super::configs::{self, EarlierSettings, Internal};
+use super::configs::{self, EarlierSettings, Internal, TopicConfigs};
 use super::disks::Found;
 use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
 use super::partition::{Shape, old_replicas};
 use super::report::FittedTopic;
-use kraftlog_image::{ConfigResource, ConfigValue, Image, Settings};
+use kraftlog_image::Image;
 use std::collections::BTreeSet;
 
 /// So many partitions of a cluster may be neither in the copy nor on a disk. One wrong name must not create billions.
@@ -69,22 +69,35 @@ impl<'a> Fitter<'a> {
     }
 
     /// Those in the copy, or else the last ones in any log. `None` if no log has the topic.
-    fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<Settings<ConfigValue>> {
-        let in_image = |image: &Image| {
-            let configs = || image.configs().get(&ConfigResource::topic(name)).cloned().unwrap_or_default();
-            has_topic(image, name, topic).then(configs)
-        };
+    fn last_configs(&self, name: &str, topic: &Candidate<'_>) -> Option<TopicConfigs> {
+        let in_image =
+            |image: &Image| has_topic(image, name, topic).then(|| configs::configs_in(image, name));
 
         in_image(self.input.image)
-            .or_else(|| self.input.later.and_then(in_image))
-            .or_else(|| Some(self.input.last_states.get(&topic.id)?.configs.clone()))
+            .or_else(|| self.later_with(topic).and_then(in_image))
+            .or_else(|| Some(self.input.before_deletion.get(&topic.id)?.configs.clone()))
+    }
+
+    /// The later state, unless it has this topic only from a fit that did not know its configs.
+    fn later_with(&self, topic: &Candidate<'_>) -> Option<&'a Image> {
+        let last = self.input.last_fit.topics.get(&topic.id);
+        self.input.later.filter(|_| last.is_none_or(|last| !last.is_adopted || last.has_last_configs))
+    }
+
+    /// The number of partitions that a log has for a topic that the copy lacks.
+    fn last_partition_count(&self, topic: &Candidate<'_>) -> i64 {
+        let later = self.input.later.and_then(|later| later.topics().by_id(topic.id));
+        let deleted = self.input.before_deletion.get(&topic.id).map(|deleted| deleted.partitions);
+
+        let count = deleted.or(later.map(|later| later.partition_count())).filter(|_| topic.known.is_none());
+        count.and_then(|count| i64::try_from(count).ok()).unwrap_or(0)
     }
 
     fn earlier_settings(
         &mut self,
         name: &str,
         topic: &Candidate<'_>,
-        configs: Option<&Settings<ConfigValue>>,
+        configs: Option<&TopicConfigs>,
     ) -> EarlierSettings {
         let Some(configs) = configs else { return configs::earlier_of_adopted(name) };
         let mut earlier = configs::earlier(name, configs, self.input.earlier_settings.get(name));
@@ -106,7 +119,7 @@ impl<'a> Fitter<'a> {
         let found = topic.disks.replicas.last().map_or(0, |last| i64::from(last.partition) + 1);
         let known =
             topic.known.and_then(|known| known.partitions().last()).map_or(0, |last| i64::from(last.id) + 1);
-        let mut count = found.max(known);
+        let mut count = found.max(known).max(self.last_partition_count(topic));
         if let Some(internal) = Internal::of(name).filter(|_| found > known) {
             let configured = BTreeSet::from_iter(
                 self.surveyed.values().map(|survey| internal.configured(&survey.settings).partitions),
@@ -136,7 +149,7 @@ impl<'a> Fitter<'a> {
         &mut self,
         name: &'t str,
         topic: &'t Candidate<'t>,
-        configs: Option<&Settings<ConfigValue>>,
+        configs: Option<&TopicConfigs>,
     ) -> Shape<'t> {
         let settings = self
             .surveyed
@@ -155,7 +168,7 @@ impl<'a> Fitter<'a> {
         {
             self.records.config(name, key, &value);
         }
-        for (key, value) in configs.iter().filter(|_| topic.known.is_none()).flat_map(|all| all.iter()) {
+        for (key, value) in configs.iter().filter(|_| topic.known.is_none()).copied().flatten() {
             self.records.config(name, key, value.as_str());
         }
         for (key, value) in configs::suspended(name) {

@@ -8,11 +8,11 @@ use super::fitter::{Fitter, OpenLeader, TopicPast, Transactions};
 use super::report::{EndedBy, FittedTransaction};
 use super::tasks::{AddedMarker, BrokerTask, ReplicaAction};
 use crate::offline::{CoordinatedTransaction, OpenTransaction, TransactionOutcome};
-use kraftlog_codecs::names::TRANSACTION_STATE_TOPIC;
+use kraftlog_codecs::names::{PartitionDir, TRANSACTION_STATE_TOPIC};
 
-/// A transaction begins at its coordinator at most this long after its producer has made the first record. A replica that has missed a
-/// whole transaction was out of sync for longer.
-const BEGIN_DELAY_MS_MAX: i64 = 5_000;
+/// The time of a record and those of its coordinator may differ by this much. A replica that has missed a whole transaction was out of
+/// sync for longer.
+const CLOCK_DISTANCE_MS_MAX: i64 = 5_000;
 
 impl<'a> Fitter<'a> {
     pub(super) fn note_transactions(&mut self, topic: &str, past: TopicPast, found: Found<'a>) {
@@ -37,6 +37,7 @@ impl<'a> Fitter<'a> {
     /// Comes after all topics.
     pub(super) fn end_transactions(&mut self) {
         let Transactions { leaders, by_producer } = std::mem::take(&mut self.transactions);
+        let has_all_decisions = self.has_all_decisions();
 
         for leader in &leaders {
             let all = leader.found.log.open_transactions();
@@ -46,7 +47,7 @@ impl<'a> Fitter<'a> {
                 let recorded = by_producer.get(&open.producer_id).map_or(&[][..], Vec::as_slice);
                 let next = first_left_open.or(all.get(at + 1)).map_or(i64::MAX, |next| next.first_offset);
 
-                match self.end(leader, open, recorded) {
+                match self.end(leader, open, recorded, has_all_decisions) {
                     Some((producer_epoch, outcome)) => markers.push(AddedMarker {
                         producer_id: open.producer_id,
                         producer_epoch,
@@ -61,20 +62,39 @@ impl<'a> Fitter<'a> {
         }
     }
 
+    /// False if the end of a coordinator's log may be lost. Its last transaction may then be an earlier one.
+    fn has_all_decisions(&self) -> bool {
+        let report = &self.report;
+        let doubtful = [&report.partitions_at_risk, &report.shortened_partitions, &report.chosen_partitions];
+
+        let mut partitions = doubtful.into_iter().flatten().filter_map(|name| PartitionDir::parse(name));
+        !partitions.any(|partition| partition.topic == TRANSACTION_STATE_TOPIC)
+    }
+
     /// Returns the producer epoch and the outcome of the marker to add. `recorded` are the transactions of this producer.
     fn end(
         &mut self,
         leader: &OpenLeader<'_>,
         open: &OpenTransaction,
         recorded: &[&CoordinatedTransaction],
+        has_all_decisions: bool,
     ) -> Option<(i16, TransactionOutcome)> {
         let in_partition = || recorded.iter().filter(|one| one.partitions.contains(&leader.partition));
         if !leader.is_revived() && in_partition().any(|one| one.outcome.is_none()) {
             return None;
         }
 
-        let same = in_partition().find(|one| leader.is_same(open, one));
-        let (outcome, ended_by) = match (same, self.chosen_outcome(leader, open)) {
+        let same = in_partition().find(|one| leader.is_same(open, one, has_all_decisions));
+        let chosen = self.chosen_outcome(leader, open);
+        if let Some(decided) = same.and_then(|same| same.outcome)
+            && chosen.is_some_and(|chosen| chosen != decided)
+        {
+            let (partition, producer_id) = (leader.partition.clone(), open.producer_id);
+            self.doubts.push(Doubt::OtherOutcome { partition, producer_id, decided });
+            return None;
+        }
+
+        let (outcome, ended_by) = match (same, chosen) {
             _ if leader.is_torn() && same.is_none_or(|same| same.outcome.is_some()) => {
                 (same.and_then(|same| same.outcome), EndedBy::Nobody)
             }
@@ -136,11 +156,22 @@ impl OpenLeader<'_> {
     }
 
     /// True if `recorded`, which has this partition, is known to be the open transaction.
-    fn is_same(&self, open: &OpenTransaction, recorded: &CoordinatedTransaction) -> bool {
+    fn is_same(
+        &self,
+        open: &OpenTransaction,
+        recorded: &CoordinatedTransaction,
+        has_all_decisions: bool,
+    ) -> bool {
+        let has_begun = recorded.start_ms <= open.last_batch_ms.saturating_add(CLOCK_DISTANCE_MS_MAX);
+        let has_ended = recorded.outcome.is_some()
+            && recorded.update_ms < open.last_batch_ms.saturating_sub(CLOCK_DISTANCE_MS_MAX);
+
         // No transaction can add a partition that its coordinator does not know.
         let is_last = self.found.is_set_aside()
             && !self.past.has_namesake
-            && recorded.start_ms <= open.last_batch_ms.saturating_add(BEGIN_DELAY_MS_MAX);
+            && has_all_decisions
+            && has_begun
+            && !has_ended;
 
         recorded.producer_epoch == open.producer_epoch && (recorded.has_own_epoch || is_last)
     }

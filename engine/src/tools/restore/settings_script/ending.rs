@@ -1,7 +1,7 @@
 //! The state that a script asks of a running cluster. A revert to that state ends the suspension.
 
-use super::super::fit::SUSPENDED_SETTINGS;
-use super::{ScriptError, SettingsScript};
+use super::super::fit::{CLEANUP_POLICY, SUSPENDED_SETTINGS};
+use super::script::{ScriptError, SettingsScript};
 use crate::offline::history::EPOCH_DISTANCE;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
@@ -26,6 +26,8 @@ pub enum Skipped {
     MissingTopic(String),
     /// This topic no longer has the suspended value for this key. Somebody has set it after the restore, so it is newer than the script.
     ChangedSetting(String, String),
+    /// This limit of this topic belongs to another `cleanup.policy` than the one that somebody has set after the restore.
+    LimitOfOtherPolicy(String, String),
 }
 
 impl SettingsScript {
@@ -59,13 +61,19 @@ impl SettingsScript {
                 skipped.push(Skipped::MissingTopic(topic.clone()));
                 continue;
             }
-            for (key, wanted) in settings {
-                let now = value(live, &ConfigResource::topic(topic), key);
-                if now == wanted.as_deref() {
-                    continue;
-                }
-                if SUSPENDED_SETTINGS.iter().any(|(name, suspended)| name == key && now != Some(suspended)) {
+
+            let now = |key: &str| value(live, &ConfigResource::topic(topic), key);
+            let differs = |key: &str| settings.get(key).is_some_and(|wanted| now(key) != wanted.as_deref());
+            let was_set = |key: &str| {
+                SUSPENDED_SETTINGS.iter().any(|(name, suspended)| *name == key && now(key) != Some(suspended))
+            };
+            let has_other_policy = differs(CLEANUP_POLICY) && was_set(CLEANUP_POLICY);
+
+            for (key, wanted) in settings.iter().filter(|(key, _)| differs(key)) {
+                if was_set(key) {
                     skipped.push(Skipped::ChangedSetting(topic.clone(), key.clone()));
+                } else if has_other_policy && ["retention.ms", "retention.bytes"].contains(&key.as_str()) {
+                    skipped.push(Skipped::LimitOfOtherPolicy(topic.clone(), key.clone()));
                 } else {
                     records.push(record(topic, key, wanted.as_deref()).ok_or(ScriptError::TooLarge)?);
                 }

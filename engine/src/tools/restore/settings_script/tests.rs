@@ -1,6 +1,6 @@
 use super::super::fit::FittedTopic;
 use super::super::summary::FitSummary;
-use super::{ScriptError, SettingsScript};
+use super::script::{ScriptError, SettingsScript};
 use std::path::Path;
 
 fn topic(name: &str, settings: &[(&str, Option<&str>)]) -> FittedTopic {
@@ -158,6 +158,7 @@ mod in_a_shell {
     fn it_calls_kraftlog_and_the_tool_of_kafka_only_if_that_cannot_connect() {
         let revert = "kraftlog revert edited --end-suspension --yes";
         assert_eq!(run("--keep-in x", 0), (0, format!("{revert} -c CONFIG --keep-in x\n")));
+        assert_eq!(run("", 0), (2, String::new()));
         assert_eq!(run("-c other", 3), (3, format!("{revert} -c other\n")));
 
         let first = format!("{revert} -c CONFIG --timeout 20\n");

@@ -4,7 +4,7 @@
 
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;
-use super::{HEADER_START, Header, LINES_END, LINES_START, is_plain};
+use super::script::{HEADER_START, Header, LINES_END, LINES_START, is_plain};
 use std::path::Path;
 
 const INTRODUCTION: &str = "#!/bin/sh
@@ -12,10 +12,10 @@ const INTRODUCTION: &str = "#!/bin/sh
 #
 # Look at each line first. It gives a topic the settings that the restored copy had, and those may be old. A retention or a
 # compaction removes records within minutes, and nothing brings them back. --delete-config means the default of the brokers.
-# Change or delete the lines that are wrong, in a copy of this file. Run it only when all replicas are in sync.
+# Change or delete the lines that are wrong. Run it only when all replicas are in sync.
 #
 # To see the plan:  kraftlog revert FILE --end-suspension -c server.properties
-# To apply it:      sh FILE [OPTIONS OF kraftlog revert]
+# To apply it:      sh FILE -c server.properties [OPTIONS OF kraftlog revert]
 # Also possible:    sh FILE --bootstrap-server HOST:PORT [--command-config FILE]
 #                   If kraftlog cannot connect, this calls kafka-configs.sh, which needs seconds for each line.
 ";
@@ -27,6 +27,11 @@ const UNKNOWN_SETTINGS: &str = "
 
 const CODE: &str = r#"[ -x "$own_program" ] || own_program=kraftlog
 run_revert() { "${KRAFTLOG:-$own_program}" revert "$0" --end-suspension --yes "$@"; }
+
+if [ $# -eq 0 ]; then
+    echo "usage: sh $0 -c server.properties, or: sh $0 --bootstrap-server HOST:PORT [--command-config FILE]" >&2
+    exit 2
+fi
 
 names_brokers='' names_connection=''
 for one_word in "$@"; do
@@ -43,11 +48,12 @@ if [ -z "$names_brokers" ]; then
 fi
 
 if [ -r "$own_config" ]; then
+    echo "connecting to the controllers of $own_config" >&2
     run_revert -c "$own_config" --timeout 20
     revert_status=$?
     # Only these mean that nothing was changed or refused: no access, no answer, no program.
     case $revert_status in
-    2 | 3 | 126 | 127) echo "trying kafka-configs.sh instead" >&2 ;;
+    2 | 3 | 126 | 127) echo "trying kafka-configs.sh instead, which checks neither the cluster nor newer settings" >&2 ;;
     *) exit "$revert_status" ;;
     esac
 fi
