@@ -160,13 +160,10 @@ fn a_deleted_topic_comes_back_alone_with_its_last_configs_and_a_step_for_its_gro
 fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_restored_twice() {
     let cluster = Stopped::new("");
     let plan = cluster.plan(&format!("{SURVEYS} --at 422"));
-    for text in [
-        "SCRAM user cleanup-job returns",
-        "This ACL returns: allow User:cleanup-job",
-        "topic audit: retention.ms 30 days -> 1 day",
-    ] {
+    for text in ["SCRAM user cleanup-job returns", "This ACL returns: allow User:cleanup-job"] {
         assert!(plan.contains(text), "{text}: {plan}");
     }
+    assert!(!plan.contains("retention.ms 30 days -> 1 day"), "{plan}");
 
     for words in ["--at 422", "--at 422 --drop-expired"] {
         let report = cluster.restore(words);

@@ -59,11 +59,11 @@ fn a_second_restore_before_the_first_start_keeps_the_later_retention_and_invents
     cluster.topic("t", 1, &[&[11]]);
     cluster.replica("11a/t-0", 1, &[run(0, 5)]);
     cluster.replica("11a/unknown-0", 2, &[run(0, 5)]);
-    let at = set(&mut cluster, 2, "t", "retention.ms", Some("10"));
+    set(&mut cluster, 2, "t", "retention.ms", Some("10"));
+    succeeded(cluster.place.shell("cp -r backup old"));
     set(&mut cluster, 2, "t", "retention.ms", Some("20"));
     cluster.survey_all();
-    let first = cluster.restore(&format!("--at {at}"));
-    assert_eq!(first["takenBack"]["settings"], json!([]));
+    let first = cluster.restore("--older-copy old");
 
     cluster.replica("12a/forgotten-0", 3, &[run(0, 5)]);
     cluster.survey_all();

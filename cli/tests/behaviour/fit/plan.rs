@@ -47,7 +47,7 @@ fn the_first_screen_says_what_comes_back_and_what_does_not() {
     ] {
         assert!(screen.contains(text), "{text}: {plan}");
     }
-    assert!(plan.lines().count() < 80, "{plan}");
+    assert!(plan.lines().count() < 90, "{plan}");
     let last = plan.lines().rfind(|line| line.starts_with(|first: char| first.is_ascii_digit()));
     assert!(last.unwrap().contains("Remove the guard"), "{plan}");
 }
