@@ -2,7 +2,8 @@
 
 use super::cluster::*;
 use crate::support::OTHER_ID;
-use kraftlog_codecs::metadata::{AccessControlEntryRecord, ConfigRecord, RemoveTopicRecord};
+use kraftlog_codecs::metadata::{AccessControlEntryRecord, ConfigRecord, RemoveTopicRecord, TopicRecord};
+use kraftlog_codecs::uuid::Uuid;
 use serde_json::{Value, json};
 
 fn set(
@@ -145,6 +146,18 @@ fn one_option_decides_all_topics_that_were_created_again_and_json_has_all_doubts
         let topics = report["fit"]["topics"].as_array().unwrap();
         assert!(topics.len() == 25 && topics.iter().all(|topic| topic["records"] == records));
     }
+}
+
+#[test]
+fn a_fit_can_have_more_small_records_than_one_batch_takes() {
+    let mut cluster = Cluster::new();
+    for number in 1000..4000_u128 {
+        let (name, topic_id) = (&format!("t{number}"), Uuid(number.to_be_bytes()));
+        cluster.record(0, TopicRecord { name, topic_id, ..Default::default() });
+    }
+    cluster.rescue("");
+
+    assert_eq!(cluster.topic_config("t3999", "retention.ms").as_deref(), Some("-1"));
 }
 
 #[test]

@@ -11,6 +11,7 @@ use super::plan::RestorePlan;
 use super::quorum::QuorumKind;
 use super::result::check_written;
 use super::transfer::copy_file;
+use crate::bootstrap::WRITE_RECORDS_MAX;
 use crate::files::dir::MetadataDir;
 use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
 use crate::log::handle::MetadataLog;
@@ -199,7 +200,7 @@ impl RestorePlan {
         for (number, record) in (1..).zip(&fitted) {
             batch.push(record);
             bytes += record.len();
-            if bytes >= FIT_BATCH_BYTES || number == fitted.len() {
+            if bytes >= FIT_BATCH_BYTES || batch.len() >= WRITE_RECORDS_MAX || number == fitted.len() {
                 let ticket = log.append_records(self.epoch, std::mem::take(&mut batch))?;
                 ticket.durable().await?;
                 bytes = 0;
