@@ -25,7 +25,6 @@ pub(crate) fn quote(word: &str) -> String {
 }
 
 /// The same without any control character, so that the command is one line and can be copied from a terminal.
-#[cfg(feature = "observe")]
 pub(crate) fn quote_printable(word: &str) -> String {
     if printable(word) == word {
         return quote(word);
@@ -45,7 +44,6 @@ pub(crate) fn quote_printable(word: &str) -> String {
 }
 
 /// An option with its value, which may look like an option or a file of arguments.
-#[cfg(feature = "observe")]
 pub(crate) fn option(name: &str, value: &str) -> String {
     format!("--{name}{}{}", if value.starts_with(['-', '@']) { '=' } else { ' ' }, quote_printable(value))
 }
