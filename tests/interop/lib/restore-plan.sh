@@ -25,7 +25,7 @@ follow() { # TITLE [ID]...: runs the commands of one step, each of them for all 
             echo "$ $command_of" >>"$followed"
             eval "$command_of" >>"$followed" 2>&1 </dev/null && continue
             # A node without a directory has no log that could be moved away.
-            [[ $command_of != grep*LOG_DIR*meta.properties* || -e $LOG_DIR ]] || continue
+            [[ $command_of != *LOG_DIR*"was not moved"* || -e $LOG_DIR ]] || continue
             [ "$why" != unknown ] || why="step '$1' of the plan failed: $command_of: $(tail -1 "$followed")" where=$followed
             return 1
         done
