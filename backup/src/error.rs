@@ -57,6 +57,16 @@ pub enum BackupError {
     FailedCheck { dir: PathBuf, why: String },
     #[error(transparent)]
     Io(#[from] IoError),
+    #[error(
+        "could not upload {name}, because the bucket is full: {why}; free some space there, or raise its quota"
+    )]
+    #[non_exhaustive]
+    BucketFull { name: String, why: String },
+    #[error(
+        "{name} is in cold storage: {why}; to read it, restore it with RestoreObject (`aws s3api restore-object`), and wait until that has ended"
+    )]
+    #[non_exhaustive]
+    ColdStorage { name: String, why: String },
 }
 
 /// Why an archive cannot be unpacked. Names from the archive are escaped.
@@ -91,7 +101,7 @@ impl BackupError {
     pub fn kind(&self) -> ErrorKind {
         use BackupError::*;
         match self {
-            Request { is_permanent: false, .. } | FailedCheck { .. } => ErrorKind::Retry,
+            Request { is_permanent: false, .. } | FailedCheck { .. } | BucketFull { .. } => ErrorKind::Retry,
             Io(cause) if cause.kind() == IoErrorKind::NoSpace => ErrorKind::Retry,
             Archive { source: ArchiveFault::Unreadable(_), .. } | Damaged { .. } | Missing { .. } => {
                 ErrorKind::Corrupt
@@ -107,6 +117,23 @@ impl BackupError {
     /// True if a backup or its manifest is damaged, missing, or of a newer release. No key and no further attempt helps.
     pub fn is_damaged_or_newer(&self) -> bool {
         matches!(self.obstacle(), Some(Obstacle::Damage | Obstacle::NewerFormat))
+    }
+
+    /// True if a disk or a bucket has no space, or has reached its quota. That disk can also be the one with the temporary files; the
+    /// path in [`Io`](BackupError::Io) tells which.
+    pub fn is_full(&self) -> bool {
+        match self {
+            // More space does not help against a limit for the size of one file.
+            BackupError::Io(error) => {
+                matches!(error.cause.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+            }
+            other => matches!(other, BackupError::BucketFull { .. }),
+        }
+    }
+
+    /// True if an object is in a storage class such as Glacier. It is not damaged, but can be read only after RestoreObject.
+    pub fn is_in_cold_storage(&self) -> bool {
+        matches!(self, BackupError::ColdStorage { .. })
     }
 
     /// `None` if it says nothing about one backup, as for a store that is down.

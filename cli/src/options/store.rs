@@ -47,7 +47,10 @@ pub(crate) fn failure(error: BackupError) -> Failure {
             "Refused",
             Some(format!("see what helps: {} verify --live {}", program(), quote_absolute(dir))),
         ),
-        BackupError::Request { .. } | BackupError::TooManyObjects { .. } => (Exit::IO, "StoreError", None),
+        BackupError::Request { .. }
+        | BackupError::TooManyObjects { .. }
+        | BackupError::BucketFull { .. }
+        | BackupError::ColdStorage { .. } => (Exit::IO, "StoreError", None),
         _ if error.is_damaged_or_newer() => (Exit::IO, "BackupNotReadable", None),
         BackupError::FailedCheck { .. } => {
             (Exit::IO, "FailedCheck", Some("run the command again".to_owned()))

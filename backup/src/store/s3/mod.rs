@@ -1,13 +1,16 @@
 //! A store in S3. The calls block; each runs its requests on the runtime of the bucket.
 
+mod answer;
 mod failure;
 mod settings;
 mod signing;
+mod xml;
 
 use super::location::Location;
 use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
 use super::options::StoreOptions;
 use crate::error::{BackupError, at};
+use answer::Secrets;
 use futures_util::TryStreamExt;
 use kraftlog::io::Op;
 use object_store::aws::AmazonS3;
@@ -23,6 +26,7 @@ pub(super) struct Bucket {
     location: Location,
     prefix: Path,
     client: AmazonS3,
+    secrets: Secrets,
     /// `None` only during the drop.
     runtime: Option<Runtime>,
 }
@@ -37,10 +41,12 @@ impl Bucket {
         let why = "a part of its prefix is empty, is a dot, or has a control character";
         let prefix =
             Path::parse(prefix).map_err(|_| BackupError::Location { name: location.to_string(), why })?;
-        let client = settings::client(location, bucket, options, &settings::variables())?;
+        let variables = settings::variables();
+        let client = settings::client(location, bucket, options, &variables)?;
+        let secrets = settings::secrets(&variables);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(at(Op::Open, location.to_string().as_ref()))?;
-        Ok(Bucket { location: location.clone(), prefix, client, runtime: Some(runtime) })
+        Ok(Bucket { location: location.clone(), prefix, client, secrets, runtime: Some(runtime) })
     }
 
     fn run<T>(&self, work: impl Future<Output = T>) -> T {
@@ -54,7 +60,7 @@ impl Bucket {
     }
 
     fn failed(&self, action: &'static str, key: &str) -> impl Fn(object_store::Error) -> BackupError {
-        move |error| failure::of(action, self.location.name_of(key), &error)
+        move |error| failure::of(action, self.location.name_of(key), &error, &self.secrets)
     }
 
     async fn put_parts(
@@ -67,11 +73,11 @@ impl Bucket {
     ) -> Result<(), BackupError> {
         while !part.is_empty() {
             let bytes = part.len() as u64;
-            upload.put_part(part.into()).await.map_err(self.failed("upload", key))?;
+            upload.put_part(part.into()).await.map_err(self.failed(failure::UPLOAD, key))?;
             sent(bytes);
             part = next_part(key, content)?;
         }
-        upload.complete().await.map(drop).map_err(self.failed("upload", key))
+        upload.complete().await.map(drop).map_err(self.failed(failure::UPLOAD, key))
     }
 }
 
@@ -117,11 +123,12 @@ impl Objects for Bucket {
         self.run(async {
             if first.len() < PART_BYTES {
                 let bytes = first.len() as u64;
-                self.client.put(&path, first.into()).await.map_err(self.failed("upload", key))?;
+                self.client.put(&path, first.into()).await.map_err(self.failed(failure::UPLOAD, key))?;
                 sent(bytes);
                 return Ok(());
             }
-            let mut upload = self.client.put_multipart(&path).await.map_err(self.failed("upload", key))?;
+            let mut upload =
+                self.client.put_multipart(&path).await.map_err(self.failed(failure::UPLOAD, key))?;
             let uploaded = self.put_parts(key, &mut *upload, first, content, sent).await;
             if uploaded.is_err() {
                 // The parts are invisible. If they stay, a rule of the bucket removes them.

@@ -1,5 +1,6 @@
 //! From the `AWS_` variables to a client. Nothing here sends a request.
 
+use super::answer::Secrets;
 use super::signing::Crypto;
 use crate::error::BackupError;
 use crate::store::location::Location;
@@ -21,6 +22,18 @@ pub(super) fn variables() -> Variables {
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let trimmed = texts.map(|(name, value)| (name, value.trim().to_owned()));
     trimmed.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect()
+}
+
+/// The values that no message may repeat.
+pub(super) fn secrets(variables: &Variables) -> Secrets {
+    let names = [
+        "AWS_ACCESS_KEY_ID",
+        "AWS_SECRET_ACCESS_KEY",
+        "AWS_SESSION_TOKEN",
+        "AWS_TOKEN",
+        "AWS_SSE_CUSTOMER_KEY_BASE64",
+    ];
+    Secrets(names.iter().filter_map(|name| variables.get(*name).cloned()).collect())
 }
 
 pub(super) fn client(
