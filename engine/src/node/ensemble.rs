@@ -17,7 +17,7 @@ pub(crate) const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
 /// The `meta.properties` of a directory that is being formatted. Format renames it when everything else is complete.
 pub(crate) const FORMAT_MARKER: &str = "kraftlog.format";
 /// The name of `meta.properties` while a broker joins a restored cluster.
-pub(crate) const JOINING_IDENTITY: &str = "kraftlog.joining";
+pub const JOINING_IDENTITY: &str = "kraftlog.joining";
 /// The journal of its last join.
 pub(crate) const JOIN_JOURNAL: &str = "kraftlog.join";
 pub(crate) const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";

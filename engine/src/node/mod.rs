@@ -49,7 +49,7 @@ mod survey;
 pub use cluster_id::ClusterId;
 pub use config::{NodeConfig, ProcessRole, StaticVoter};
 pub use config_error::{ConfigError, VoterIds};
-pub use ensemble::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
+pub use ensemble::{DirState, Ensemble, IdentityError, JOINING_IDENTITY, LogDir, LogDirError};
 pub use error::{LearnError, StartError};
 pub use findings::{StartFindings, StartRole, check_log};
 pub use learned::{ControllerAnswer, LearnedClusterId};
@@ -59,7 +59,7 @@ pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
 pub(crate) use ensemble::{FORMAT_MARKER, META_PROPERTIES_BYTES_MAX};
-pub(crate) use ensemble::{JOIN_INTERRUPTED, JOIN_JOURNAL, JOINING_IDENTITY};
+pub(crate) use ensemble::{JOIN_INTERRUPTED, JOIN_JOURNAL};
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;
 #[cfg(feature = "image")]

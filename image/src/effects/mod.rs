@@ -7,5 +7,5 @@ mod retention;
 mod topic_setting;
 
 pub use access::{Access, AccessRequest, HostRange, access};
-pub use retention::{RETENTION_SETTINGS, may_delete_records, may_keep_less};
-pub use topic_setting::{Origin, TopicSetting, broker_config_of, topic_config_of};
+pub use retention::{CLEANUP_POLICY, RETENTION_SETTINGS, may_delete_records, may_keep_less};
+pub use topic_setting::{Origin, TopicSetting, broker_config_of, brokers_with_configs, topic_config_of};

@@ -3,13 +3,14 @@
 //! `None` stands for the value in the file of a broker, which is not known. A change from or to it counts, unless the other value
 //! decides alone.
 
-const POLICY: &str = "cleanup.policy";
+/// The config of a topic that switches most of the others on and off.
+pub const CLEANUP_POLICY: &str = "cleanup.policy";
 
 /// The configs of a topic that decide which records it keeps.
 pub const RETENTION_SETTINGS: [&str; 16] = [
     "retention.ms",
     "retention.bytes",
-    POLICY,
+    CLEANUP_POLICY,
     "local.retention.ms",
     "local.retention.bytes",
     "delete.retention.ms",
@@ -35,7 +36,7 @@ pub fn may_keep_less<'a>(
     old: impl Fn(&str) -> Option<&'a str>,
 ) -> bool {
     let has = |list: Option<&str>, policy| list.map(|list| policies(list).any(|one| one == policy));
-    let switch = |policy| (has(new(POLICY), policy), has(old(POLICY), policy));
+    let switch = |policy| (has(new(CLEANUP_POLICY), policy), has(old(CLEANUP_POLICY), policy));
     let is_switched_on = |(is_on, was_on): (Option<bool>, Option<bool>)| {
         is_on != was_on && is_on != Some(false) && was_on != Some(true)
     };
@@ -43,7 +44,7 @@ pub fn may_keep_less<'a>(
 
     match name {
         // The policy `delete` acts only through its limits.
-        POLICY => is_switched_on(switch("compact")),
+        CLEANUP_POLICY => is_switched_on(switch("compact")),
         "retention.ms" | "retention.bytes" => {
             let delete = switch("delete");
             let has_limit = delete.0 != Some(false) && limit(new(name)) != Some(i64::MAX);
@@ -88,7 +89,7 @@ pub fn may_delete_records(name: &str, before: Option<&str>, after: Option<&str>)
         "segment.jitter.ms" | "roll.jitter.ms" => {
             number(after).unwrap_or(f64::MAX) > number(before).unwrap_or(0.0)
         }
-        "cleanup.policy" => {
+        CLEANUP_POLICY => {
             let had = |policy| before.is_some_and(|before| policies(before).any(|old| old == policy));
             after.map_or(!had("delete") || !had("compact"), |after| !policies(after).all(had))
         }

@@ -2,6 +2,7 @@
 
 use crate::image::Image;
 use crate::settings::{ConfigResource, ConfigValue};
+use std::collections::BTreeSet;
 
 /// Each config of a topic that has a default, and the dynamic config of the brokers that sets it.
 const DEFAULTS: [(&str, &str); 30] = [
@@ -102,6 +103,13 @@ impl Origin {
             Origin::Cluster => of_brokers(""),
         }
     }
+}
+
+/// The brokers that have configs of their own in one of these states.
+pub fn brokers_with_configs(states: &[&Image]) -> BTreeSet<i32> {
+    let owners = states.iter().flat_map(|state| state.configs().keys());
+    let brokers = owners.filter(|owner| owner.resource_type == ConfigResource::BROKER);
+    brokers.filter_map(|broker| broker.name.parse().ok()).collect()
 }
 
 #[cfg(test)]

@@ -7,12 +7,11 @@ use super::effect::Effect;
 use super::plan::Item;
 use crate::wire::Alteration;
 use kraftlog::image::effects::{
-    Origin, RETENTION_SETTINGS, broker_config_of, may_keep_less, topic_config_of,
+    CLEANUP_POLICY, Origin, RETENTION_SETTINGS, broker_config_of, brokers_with_configs, may_keep_less,
+    topic_config_of,
 };
 use kraftlog::image::{ConfigResource, ConfigValue, Image, Topic};
 use std::collections::{BTreeMap, BTreeSet};
-
-const POLICY: &str = "cleanup.policy";
 
 /// A value for each of [`RETENTION_SETTINGS`].
 type Values<'a> = [Option<&'a ConfigValue>; RETENTION_SETTINGS.len()];
@@ -60,8 +59,9 @@ fn find(items: &[Item], earlier: &Image, live: &Image) -> BTreeMap<usize, Effect
     let layer = |origin: Origin, topic: &str| Layer::new(origin, topic, &owners, items, [earlier, live]);
 
     let cluster = layer(Origin::Cluster, "");
-    let mut brokers =
-        Vec::from_iter(broker_ids([earlier, live]).into_iter().map(|id| layer(Origin::Broker(id), "")));
+    let mut brokers = Vec::from_iter(
+        brokers_with_configs(&[earlier, live]).into_iter().map(|id| layer(Origin::Broker(id), "")),
+    );
     brokers.retain(|broker| broker.earlier.iter().chain(&broker.live).any(Option::is_some));
     let are_defaults_risky = brokers.iter().chain([&cluster]).any(|layer| !layer.risky.is_empty());
 
@@ -79,12 +79,6 @@ fn find(items: &[Item], earlier: &Image, live: &Image) -> BTreeMap<usize, Effect
     found
 }
 
-fn broker_ids(states: [&Image; 2]) -> BTreeSet<i32> {
-    let resources = states.into_iter().flat_map(|state| state.configs().keys());
-    let of_brokers = resources.filter(|resource| resource.resource_type == ConfigResource::BROKER);
-    of_brokers.filter_map(|resource| resource.name.parse().ok()).collect()
-}
-
 /// Holds the first layer of each subset that keeps less, the smallest subset first.
 fn judge(topic: &str, layers: &[&Layer<'_>], found: &mut BTreeMap<usize, Effect>) {
     let mut subsets = Vec::from_iter(1..1u8 << layers.len());
@@ -100,7 +94,7 @@ fn judge(topic: &str, layers: &[&Layer<'_>], found: &mut BTreeMap<usize, Effect>
         let Some(name) = mix.keeps_less_by() else { continue };
 
         // The other risky items of the layer are held with these.
-        let is_cause = |key: &str| key == name || key == POLICY;
+        let is_cause = |key: &str| key == name || key == CLEANUP_POLICY;
         let has_cause = layer.risky.iter().any(|(_, key)| is_cause(key));
         for (at, _) in layer.risky.iter().filter(|(_, key)| !has_cause || is_cause(key)) {
             found.entry(*at).or_insert_with(|| mix.effect(topic, name));
@@ -181,7 +175,7 @@ impl<'l, 'a> Mix<'l, 'a> {
             self.values().find_map(|(layer, values)| Some((values[place(name)]?.clone(), layer.origin)));
 
         let mut needs = Vec::new();
-        for key in BTreeSet::from([name, POLICY]) {
+        for key in BTreeSet::from([name, CLEANUP_POLICY]) {
             for (layer, values) in self.values() {
                 let own_name = if layer.origin == Origin::Topic { Some(key) } else { broker_config_of(key) };
                 let differs = values[place(key)] != layer.earlier[place(key)];

@@ -2,7 +2,6 @@
 
 use super::failure::failure;
 use super::node::Node;
-use super::steps::TASKS_FILE;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::base::progress::with_bar;
@@ -10,7 +9,7 @@ use crate::base::quoting::{program, quote_absolute};
 use crate::options::plan;
 use crate::views::lists::counted;
 use kraftlog::restore::{
-    BrokerJoin, BrokerTask, JoinState, ReplicaAction, RestoreError, is_join_interrupted,
+    BROKER_FILE_PREFIX, BrokerJoin, BrokerTask, JoinState, ReplicaAction, RestoreError, is_join_interrupted,
 };
 use kraftlog_io::{EntryKind, rt};
 use serde::Serialize;
@@ -127,14 +126,15 @@ fn restored_log(node: &Node) -> Result<&Path, Failure> {
     let is_other_file = |path: &Path| {
         let is_file =
             matches!(rt::block_on(node.disk.stat(path)), Ok(Some(entry)) if entry.kind == EntryKind::File);
-        is_file && !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(TASKS_FILE))
+        is_file
+            && !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(BROKER_FILE_PREFIX))
     };
 
     match &node.args.from[..] {
         [from] if !is_other_file(from) => Ok(from),
         _ => {
             let sentence = format!(
-                "a broker joins with exactly one copy: the log of the restored controller, or only the file {TASKS_FILE}{} of it",
+                "a broker joins with exactly one copy: the log of the restored controller, or only the file {BROKER_FILE_PREFIX}{} of it",
                 node.config.node_id()
             );
             Err(Failure { sentence, ..failure(&RestoreError::NotOneCopy) })
@@ -146,7 +146,7 @@ fn refuse_other_plan(node: &Node, join: &BrokerJoin) -> Result<(), Failure> {
     match node.args.plan.id {
         Some(read) if Some(read) != join.plan() => {
             let advice = format!(
-                "these files are from another restore, of epoch {}; copy {TASKS_FILE}{} from the restored controller again, and start no broker before it has joined",
+                "these files are from another restore, of epoch {}; copy {BROKER_FILE_PREFIX}{} from the restored controller again, and start no broker before it has joined",
                 join.epoch(),
                 node.config.node_id()
             );

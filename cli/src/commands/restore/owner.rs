@@ -1,5 +1,6 @@
 //! Gives new files to the user who runs Kafka, if the command runs as root.
 
+use kraftlog::node::JOINING_IDENTITY;
 use kraftlog_codecs::names::META_PROPERTIES;
 use rustix::fs::{AtFlags, CWD, Dir, Gid, Mode, OFlags, Uid, chownat, openat};
 use rustix::io;
@@ -9,9 +10,6 @@ use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-
-/// The name of `meta.properties` during a join.
-const JOINING_IDENTITY: &str = "kraftlog.joining";
 
 /// The owner of the directories of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -20,6 +20,6 @@ pub(crate) use content::{KEPT_REPLICAS, KEPT_TOPIC, is_topic_name, text_form};
 pub use content::{Replica, ReplicaEpoch, ReplicaSum, Survey, SurveyError, SurveyedDir};
 pub use pool::SurveyPool;
 pub(crate) use read::replica_sizes;
-pub(crate) use replica::{head, tail};
+pub(crate) use replica::{SMALL_FILE_BYTES_MAX, head, tail};
 pub use settings::{Authorization, BrokerSettings, InternalTopic};
 pub use transactions::{CoordinatedTransaction, OpenTransaction, ReplicaTransactions, TransactionOutcome};

@@ -17,7 +17,7 @@ use kraftlog_codecs::{epochs, producer_snapshot};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
-const SMALL_FILE_BYTES_MAX: usize = 256 << 20;
+pub(crate) const SMALL_FILE_BYTES_MAX: usize = 256 << 20;
 /// For this many of the newest epochs, the first batch and the one before it are read.
 const MARKED_EPOCHS: usize = 4;
 /// The search for such a batch ends after this many others.
@@ -101,15 +101,16 @@ pub(super) async fn read(
     }
 
     let trusted_end = unsynced.first().map_or(log.replica.end, |first| first.base);
-    let snapshot = transactions_at(disk, files, trusted_end).await?;
+    let snapshot = snapshot_up_to(disk, files, trusted_end).await?;
     // Kafka writes a snapshot when it closes a segment, but it does not close a replica that it has set aside.
     if snapshot.is_some() || !is_live {
-        log.transactions = snapshot.unwrap_or_default();
+        let open = snapshot.as_ref().map(|(offset, producers)| OpenTransactions::at(*offset, producers));
+        log.transactions = open.unwrap_or_default();
         log.transactions.read(disk, files, trusted, trusted_end).await?;
     }
 
     log.check(disk, files, unsynced, known, progress).await?;
-    log.add_producers(disk, files).await?;
+    log.add_producers(disk, files, snapshot).await?;
     let replica = log.finish(disk, files).await?;
     // Kafka writes the file before the first record. It sets a replica without the file aside.
     if is_live && topic_id.known().is_none() && replica.records() > 0 {
@@ -228,10 +229,22 @@ impl Log {
     }
 
     /// Adds the newest producer snapshot that is sound. Kafka writes one when it closes a segment, so the checked segments have the rest.
-    async fn add_producers(&mut self, disk: &dyn Disk, files: &Files) -> Result<(), IoError> {
+    /// `known` was read already.
+    async fn add_producers(
+        &mut self,
+        disk: &dyn Disk,
+        files: &Files,
+        mut known: Option<ProducerSnapshot>,
+    ) -> Result<(), IoError> {
         let replica = &mut self.replica;
         for offset in files.snapshots.iter().rev() {
-            let Some(producers) = producers_at(disk, files, *offset).await? else { continue };
+            let producers = match known.take_if(|(known, _)| known == offset) {
+                Some((_, producers)) => producers,
+                None => match producers_at(disk, files, *offset).await? {
+                    Some(producers) => producers,
+                    None => continue,
+                },
+            };
             for producer in producers {
                 replica.producer_id_max = replica.producer_id_max.max(producer.id);
                 replica.coordinator_epoch_max = replica.coordinator_epoch_max.max(producer.coordinator_epoch);
@@ -279,15 +292,18 @@ async fn producers_at(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Opt
     Ok(producer_snapshot::parse(&bytes).ok().map(|producers| producers.map_while(Result::ok).collect()))
 }
 
-/// The open transactions of the newest sound producer snapshot that is not after `end`.
-async fn transactions_at(
+/// Its offset, and its content.
+type ProducerSnapshot = (i64, Vec<Producer>);
+
+/// The newest sound producer snapshot that is not after `end`.
+async fn snapshot_up_to(
     disk: &dyn Disk,
     files: &Files,
     end: i64,
-) -> Result<Option<OpenTransactions>, IoError> {
+) -> Result<Option<ProducerSnapshot>, IoError> {
     for offset in files.snapshots.iter().rev().filter(|offset| **offset <= end) {
         if let Some(producers) = producers_at(disk, files, *offset).await? {
-            return Ok(Some(OpenTransactions::at(*offset, &producers)));
+            return Ok(Some((*offset, producers)));
         }
     }
     Ok(None)

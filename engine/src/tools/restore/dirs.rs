@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 /// The summary of a fit, beside the restored log. The names of the instructions for the brokers begin with it.
 pub(super) const FIT: &str = "kraftlog.fit";
+/// With the id of a broker, the name of its instructions. That is the only file that it needs of the restored log.
+pub const BROKER_FILE_PREFIX: &str = "kraftlog.fit-";
 
 /// The directories of one restore.
 pub(super) struct RestoreDirs {

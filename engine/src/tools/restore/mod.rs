@@ -108,7 +108,7 @@ use no_fitting as fitting;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
 pub use copy::{CopiedSnapshot, LogCopy, OBSERVER_MARKER, TornEnd};
-pub use dirs::{is_incomplete, is_interrupted, is_join_interrupted};
+pub use dirs::{BROKER_FILE_PREFIX, is_incomplete, is_interrupted, is_join_interrupted};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
 pub use facts::{CopyRole, GUARD_BROKER};

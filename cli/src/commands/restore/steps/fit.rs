@@ -1,13 +1,13 @@
 //! The steps that belong to surveys: the one that asks for them, and those of a restore that has them.
 
-use super::join::{FOLDER, SET_CONFIG, TASKS_FILE};
+use super::join::{FOLDER, SET_CONFIG};
 use super::situation::Situation;
 use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute, quote_path};
 use crate::commands::restore::effects::undeleted;
 use crate::options::plan;
 use crate::views::lists::{counted, nodes};
-use kraftlog::restore::{FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
+use kraftlog::restore::{BROKER_FILE_PREFIX, FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 
 impl Situation<'_> {
@@ -41,7 +41,7 @@ impl Situation<'_> {
                 ),
                 &[
                     if fit.has_guard { "A broker with revived partitions cannot register without its join, and logs INVALID_REGISTRATION. Stop it at once: it removes its own *-delete directories. Then run its join, which says how to go on." } else { "" },
-                    &format!("Copy {FOLDER}/{TASKS_FILE}ID to the broker with that id, into a folder {FOLDER}. Run there, as root or as the user of Kafka:"),
+                    &format!("Copy {FOLDER}/{BROKER_FILE_PREFIX}ID to the broker with that id, into a folder {FOLDER}. Run there, as root or as the user of Kafka:"),
                 ],
                 vec![
                     SET_CONFIG.to_owned(),

@@ -5,14 +5,13 @@ use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute};
 use crate::options::plan;
 use crate::views::lists::nodes;
+use kraftlog::restore::BROKER_FILE_PREFIX;
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 
 /// The first command of a step that is done on several machines.
 pub(crate) const SET_CONFIG: &str = "CONFIG=/PATH/OF/ITS/server.properties";
 /// The folder that the operator copies to the other machines.
 pub(crate) const FOLDER: &str = "restored-log";
-/// With the id of a broker, the name of the only file that it needs of the restored log.
-pub(crate) const TASKS_FILE: &str = "kraftlog.fit-";
 
 impl Situation<'_> {
     pub(crate) fn save_restored_log(&self) -> Option<Step> {
@@ -26,13 +25,16 @@ impl Situation<'_> {
             } else {
                 "It contains the secrets of the cluster. When all controllers run, each of them has this log, and you can delete the folder."
             };
-            let brokers =
-                if has_brokers { format!(" && cp -pL {log}/{TASKS_FILE}* {FOLDER}/") } else { String::new() };
+            let brokers = if has_brokers {
+                format!(" && cp -pL {log}/{BROKER_FILE_PREFIX}* {FOLDER}/")
+            } else {
+                String::new()
+            };
             (secrets, format!("cp -rpL {identity} {log} {FOLDER}/{brokers}"))
         } else if has_brokers {
             (
                 "Brokers need only their own part of it, which has no secrets.",
-                format!("cp -pL {log}/{TASKS_FILE}* {FOLDER}/"),
+                format!("cp -pL {log}/{BROKER_FILE_PREFIX}* {FOLDER}/"),
             )
         } else {
             return None;

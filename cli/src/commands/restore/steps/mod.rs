@@ -14,6 +14,5 @@ mod situation;
 mod step;
 
 pub(super) use all::{steps, steps_after_join};
-pub(super) use join::TASKS_FILE;
 pub(super) use situation::{Situation, own_address};
 pub(super) use step::Step;

@@ -4,7 +4,7 @@ use super::closing::Closing;
 use crate::node::JOIN_JOURNAL;
 use crate::offline::survey::is_topic_name;
 use crate::offline::{Place, Replica, Survey, Target};
-use crate::tools::restore::dirs::FIT;
+use crate::tools::restore::dirs::BROKER_FILE_PREFIX;
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::fit::{BrokerTask, NewDirectoryId, ReplicaAction};
 use crate::tools::restore::json_file::{self, VERSION, VERSION_WITH_ADDITIONS};
@@ -94,7 +94,7 @@ impl Instructions {
     }
 
     pub(crate) fn path(part_dir: &Path, broker: i32) -> PathBuf {
-        part_dir.join(format!("{FIT}-{broker}"))
+        part_dir.join(format!("{BROKER_FILE_PREFIX}{broker}"))
     }
 
     pub(crate) async fn read(

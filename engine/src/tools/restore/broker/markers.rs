@@ -7,6 +7,7 @@
 
 use super::closing::{AddedFile, Closing};
 use crate::offline::history::EPOCH_DISTANCE;
+use crate::offline::survey::SMALL_FILE_BYTES_MAX;
 use crate::offline::{Replica, TransactionOutcome};
 use crate::tools::restore::error::RestoreError;
 use crate::tools::restore::fit::AddedMarker;
@@ -19,8 +20,6 @@ use std::path::Path;
 
 /// Far above each epoch that another replica can have, and below that of the fit.
 const MARKER_EPOCH_DISTANCE: i32 = EPOCH_DISTANCE / 2;
-/// Enough for some millions of epochs.
-const EPOCHS_BYTES_MAX: usize = 64 << 20;
 
 /// `dir` has the replica as its survey says, and `markers` is not empty. The segment comes last.
 pub(super) async fn closings(
@@ -63,7 +62,7 @@ pub(super) async fn closings(
 
 /// As Kafka does, it drops the entries that have no records before the new one.
 async fn begin_epoch(disk: &dyn Disk, dir: &Path, new: EpochEntry) -> Result<Closing, RestoreError> {
-    let before = read_file(disk, &dir.join(LEADER_EPOCH_CHECKPOINT), EPOCHS_BYTES_MAX).await?;
+    let before = read_file(disk, &dir.join(LEADER_EPOCH_CHECKPOINT), SMALL_FILE_BYTES_MAX).await?;
 
     let mut entries = before.as_deref().and_then(|bytes| epochs::parse(bytes).ok()).unwrap_or_default();
     entries.retain(|entry| entry.start_offset < new.start_offset && entry.epoch < new.epoch);

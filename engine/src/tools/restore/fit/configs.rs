@@ -2,13 +2,12 @@
 
 use crate::offline::{BrokerSettings, InternalTopic};
 use kraftlog_codecs::names;
-use kraftlog_image::effects::Origin;
+use kraftlog_image::effects::{CLEANUP_POLICY, Origin};
 use kraftlog_image::{ConfigValue, Image, Settings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
-pub(in super::super) const CLEANUP_POLICY: &str = "cleanup.policy";
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// What every topic of a user gets until the operator ends the suspension. Kafka's own topics get only the first.
@@ -64,10 +63,10 @@ impl Internal {
     /// The settings with which a broker creates the topic.
     pub(super) fn at_creation(self, configured: InternalTopic) -> Vec<(&'static str, String)> {
         let fixed: &[(&str, &str)] = match self {
-            Internal::Offsets => &[("cleanup.policy", "compact"), ("compression.type", "producer")],
-            Internal::Transactions => &[("cleanup.policy", "compact"), ("compression.type", "uncompressed")],
+            Internal::Offsets => &[(CLEANUP_POLICY, "compact"), ("compression.type", "producer")],
+            Internal::Transactions => &[(CLEANUP_POLICY, "compact"), ("compression.type", "uncompressed")],
             Internal::ShareGroups => {
-                &[("cleanup.policy", "delete"), ("compression.type", "producer"), ("retention.ms", "-1")]
+                &[(CLEANUP_POLICY, "delete"), ("compression.type", "producer"), ("retention.ms", "-1")]
             }
         };
         let mut all = Vec::from_iter(fixed.iter().map(|(key, value)| (*key, (*value).to_owned())));

@@ -1,7 +1,7 @@
 //! A restore of an earlier state gives no topic a shorter retention than it had later.
 
-use super::configs::{CLEANUP_POLICY, EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
-use kraftlog_image::effects::{RETENTION_SETTINGS, may_delete_records};
+use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
+use kraftlog_image::effects::{CLEANUP_POLICY, RETENTION_SETTINGS, brokers_with_configs, may_delete_records};
 use kraftlog_image::{ConfigResource, ConfigValue, Image};
 use std::collections::BTreeSet;
 
@@ -15,14 +15,8 @@ pub(super) struct TwoStates<'a> {
 
 impl<'a> TwoStates<'a> {
     pub(super) fn new(restored: &'a Image, later: &'a Image) -> TwoStates<'a> {
-        let owners = restored.configs().keys().chain(later.configs().keys());
-        let brokers = owners.filter(|owner| owner.resource_type == ConfigResource::BROKER);
-
-        TwoStates {
-            restored,
-            later,
-            brokers: brokers.map(|owner| owner.name.parse().ok()).chain([None]).collect(),
-        }
+        let brokers = brokers_with_configs(&[restored, later]).into_iter().map(Some).chain([None]);
+        TwoStates { restored, later, brokers: brokers.collect() }
     }
 
     /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. Of two values, it gets

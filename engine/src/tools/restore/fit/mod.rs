@@ -36,8 +36,8 @@ mod tasks;
 mod topic;
 mod transactions;
 
-pub(super) use configs::{CLEANUP_POLICY, TopicConfigs, configs_in, copy_of};
 pub use configs::{EarlierSettings, SUSPENDED_SETTINGS};
+pub(super) use configs::{TopicConfigs, configs_in, copy_of};
 pub use doubt::{Doubt, FitError, ReplicaSide, TopicSide};
 pub(super) use guard_ids::{GuardRequest, NewDirectoryId};
 pub(super) use input::LastFit;

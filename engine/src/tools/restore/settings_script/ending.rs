@@ -1,10 +1,11 @@
 //! The state that a script asks of a running cluster. A revert to that state ends the suspension.
 
-use super::super::fit::{CLEANUP_POLICY, SUSPENDED_SETTINGS};
+use super::super::fit::SUSPENDED_SETTINGS;
 use super::script::{ScriptError, SettingsScript};
 use crate::offline::history::EPOCH_DISTANCE;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
+use kraftlog_image::effects::CLEANUP_POLICY;
 use kraftlog_image::{ConfigResource, ConfigValue, Image, Replayer};
 
 /// The end of a suspension.
