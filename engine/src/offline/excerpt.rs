@@ -63,6 +63,24 @@ impl Directory {
         Ok(walk.header().filter(|header| header.base_offset <= offset.0))
     }
 
+    /// Visits the base offset and the time of each sound batch of the log, in milliseconds since 1970.
+    ///
+    /// # Errors
+    /// Those of the disk, also if a file has changed since it was read.
+    pub async fn batch_times(
+        &self,
+        disk: &dyn Disk,
+        mut visit: impl FnMut(Offset, i64),
+    ) -> Result<(), IoError> {
+        let runs = if self.report.is_replaced { Vec::new() } else { self.report.map.runs() };
+        let mut walk = Walk::new(disk, runs, &|_| {}).await?;
+        while let Some(header) = walk.header() {
+            visit(Offset(header.base_offset), header.max_timestamp);
+            walk.advance().await?;
+        }
+        Ok(())
+    }
+
     /// Plans a copy that has the state before the offset `reach`, and all later records that [`records`](Directory::records) visits. If the
     /// directory does not reach back that far without a gap, the copy begins with the oldest state that does.
     ///
