@@ -29,6 +29,7 @@ mod fit;
 mod format;
 mod format_order;
 mod history_points;
+mod history_unknown;
 mod identity_warnings;
 mod info;
 mod kafka_storage_texts;

@@ -4,6 +4,7 @@ use super::at::{At, AtView};
 use super::event_json::Details;
 use super::event_text::{Sentence, moves_replicas};
 use super::leader_sum::{LeaderSum, SumView};
+use super::unknown_sum::UnknownSum;
 use crate::base::clock::local_time;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
@@ -30,6 +31,8 @@ pub(crate) struct Narrator {
     burst: Option<LeaderSum>,
     /// The line of a broker that begins to shut down. It waits for the end of its burst.
     cause: Option<BrokerLine>,
+    /// The unknown records since the last line. JSON has an object for each of them instead.
+    unknown: Option<UnknownSum>,
     /// While the net result of several records is told: the offset of the first one.
     net_from: Option<i64>,
     /// The text of the last second that was printed.
@@ -76,6 +79,7 @@ impl Narrator {
             earlier: None,
             burst: None,
             cause: None,
+            unknown: None,
             net_from: None,
             second: (i64::MIN, String::new()),
             lines: 0,
@@ -90,6 +94,10 @@ impl Narrator {
             Event::Leadership(change) => {
                 let is_selected = self.selection.topic.is_empty() || self.has_topic_of(change);
                 self.count(at, is_selected.then_some((change.leader, change.changes_isr)), out)
+            }
+            Event::UnknownRecord(api_key) if !out.is_json() => {
+                self.unknown.get_or_insert_with(|| UnknownSum::at(at)).count(*api_key, at.offset);
+                Ok(())
             }
             _ => self.tell_other(at, event, out),
         }
@@ -120,6 +128,11 @@ impl Narrator {
 
     /// Prints the lines that wait.
     pub(crate) fn flush(&mut self, out: &mut Output) -> Result<(), Failure> {
+        self.flush_leaders(out)?;
+        self.print_unknown(out)
+    }
+
+    fn flush_leaders(&mut self, out: &mut Output) -> Result<(), Failure> {
         self.end_burst(out)?;
         self.print_earlier(out)
     }
@@ -154,7 +167,7 @@ impl Narrator {
         if subject.is_some_and(|(kind, about)| !self.selection.has(kind, about)) {
             return Ok(());
         }
-        self.flush(out)?;
+        self.flush_leaders(out)?;
 
         let secrets = self.secrets;
         let content = || Content {
@@ -186,7 +199,7 @@ impl Narrator {
 
         let own =
             self.burst.take_if(|burst| can_move_leaders && self.cause.is_none() && burst.is_continued_by(at));
-        self.flush(out)?;
+        self.flush_leaders(out)?;
 
         if begins_shutdown && own.is_none() {
             self.burst = Some(LeaderSum::at(at));
@@ -230,6 +243,10 @@ impl Narrator {
         self.print(sum.first, sum.text(), content, out)
     }
 
+    fn print_unknown(&mut self, out: &mut Output) -> Result<(), Failure> {
+        self.unknown.take().map_or(Ok(()), |sum| self.print_text(sum.first, &sum, out))
+    }
+
     fn print_broker(&mut self, line: BrokerLine, sum: LeaderSum, out: &mut Output) -> Result<(), Failure> {
         if sum.is_empty() && !self.selection.has(Kind::Broker, About::Cluster) {
             return Ok(());
@@ -261,8 +278,8 @@ impl Narrator {
         content: impl FnOnce() -> Content,
         out: &mut Output,
     ) -> Result<(), Failure> {
-        self.lines += 1;
         if out.is_json() {
+            self.lines += 1;
             let first_offset = self.net_from;
             return out.object(&LineView {
                 content: content(),
@@ -272,6 +289,14 @@ impl Narrator {
             });
         }
 
+        if self.unknown.as_ref().is_some_and(|sum| sum.first.offset < at.offset) {
+            self.print_unknown(out)?;
+        }
+        self.print_text(at, text, out)
+    }
+
+    fn print_text(&mut self, at: At, text: impl Display, out: &mut Output) -> Result<(), Failure> {
+        self.lines += 1;
         if self.second.0 != at.time_ms.div_euclid(1000) {
             self.second = (at.time_ms.div_euclid(1000), local_time(at.time_ms));
         }
