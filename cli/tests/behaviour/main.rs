@@ -42,6 +42,7 @@ mod one_verdict;
 mod other_nodes;
 #[cfg(all(feature = "backup", target_os = "linux"))]
 mod released_output;
+mod renamed_files;
 mod repair;
 mod repair_identity;
 mod repair_keep_in;

@@ -13,7 +13,8 @@ use crate::files::steps::list_through_links;
 use crate::recover::found::{FoundDir, FoundSegment};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use bytes::BytesMut;
-use kraftlog_codecs::batch::{BatchHeader, HEADER_BYTES};
+use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
+use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow, disk};
 use std::path::{Path, PathBuf};
@@ -114,14 +115,22 @@ impl Listed {
         Ok(())
     }
 
-    /// Every file is taken for a snapshot, unless its name says that it is a segment.
+    /// The name counts if it is that of a node's file. With another name, the first batch says what the file is. If that batch is
+    /// damaged, the file is taken for a snapshot, unless its name ends with `.log`.
     async fn add_only_file(&mut self, disk: &dyn Disk, path: &Path, len: u64) -> Result<(), IoError> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let name = name.strip_suffix(".deleted").unwrap_or(&name);
-        if name.ends_with(".log") {
-            let head =
-                disk.open(path, OpenHow::Read).await?.read_at(0, HEADER_BYTES, BytesMut::new()).await?;
-            let base = Offset(BatchHeader::parse(&head).map_or(0, |header| header.base_offset.max(0)));
+        let first = first_batch(disk, path).await?;
+
+        let stem = name.strip_suffix(".log");
+        let has_own_name = snapshot_id(name).is_some() || stem.and_then(number).is_some();
+        let is_segment = match begins_snapshot(&first) {
+            Some(is_snapshot) if !has_own_name => !is_snapshot,
+            _ => stem.is_some(),
+        };
+
+        if is_segment {
+            let base = Offset(BatchHeader::parse(&first).map_or(0, |header| header.base_offset.max(0)));
             self.segments.push(FoundSegment { base, path: path.to_path_buf(), len });
         } else {
             let zero = SnapshotId { end_offset: Offset::ZERO, epoch: Epoch::ZERO };
@@ -130,6 +139,29 @@ impl Listed {
         self.has_files = true;
         Ok(())
     }
+}
+
+/// The bytes of the first batch of a file, as far as it has them. Only those of the header, if its length is invalid.
+async fn first_batch(disk: &dyn Disk, path: &Path) -> Result<BytesMut, IoError> {
+    let file = disk.open(path, OpenHow::Read).await?;
+    let head = file.read_at(0, HEADER_BYTES, BytesMut::new()).await?;
+
+    match BatchHeader::parse(&head).map(|header| header.size()) {
+        Ok(size @ ..=BATCH_BYTES_MAX) => file.read_at(0, size, BytesMut::new()).await,
+        _ => Ok(head),
+    }
+}
+
+/// Whether the batch has the header of a snapshot. `None` if it is damaged.
+fn begins_snapshot(bytes: &[u8]) -> Option<bool> {
+    let batch = Batch::check(bytes).ok()?;
+    if !batch.header().is_control() {
+        return Some(false);
+    }
+
+    let record = batch.records().ok()?.next()?.ok()?;
+    let control = ControlRecord::decode(record.key?, record.payload()).ok()?;
+    Some(matches!(control, ControlRecord::SnapshotHeader(_)))
 }
 
 fn snapshot_id(name: &str) -> Option<SnapshotId> {
