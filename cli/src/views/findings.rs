@@ -3,6 +3,7 @@
 use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::base::quoting::printable;
+use crate::views::sentences::values::Name;
 use indicatif::HumanBytes;
 use kraftlog::verify::{Finding, NodeReport, Remedy};
 use serde::Serialize;
@@ -99,7 +100,7 @@ pub(crate) fn print_summary(out: &mut Output, node: &NodeReport) -> Result<(), F
     if let (Some(id), Some(cluster)) = (node.node_id, &node.cluster_id) {
         let role =
             node.is_voter().map_or("", |is_voter| if is_voter { ", a voter" } else { ", not a voter" });
-        line(out, format_args!("  node {id} of cluster {cluster}{role}"))?;
+        line(out, format_args!("  node {id} of cluster {}{role}", Name(cluster)))?;
     }
     let Some(log) = &node.log else { return Ok(()) };
     let start = log.start;

@@ -93,7 +93,9 @@ fn every_version_of_meta_properties_is_recognized() {
         ("version=one\nnode.id=1\ncluster.id=x\n", 1, "version is \"one\", expected a number"),
         ("version=1\nnode.id=1 \ncluster.id=x\n", 1, "node.id is \"1 \", expected a number"),
         ("", 1, "no entry in the file"),
-        ("broker.id=1\ncluster.id=x\n", 1, "the directories are formatted for legacy mode."),
+        ("broker.id=1\ncluster.id=x\n", 0, "It stays after the migration"),
+        ("broker.id=1\n", 1, "the directories are formatted for legacy mode."),
+        ("version=0\ncluster.id=x\n", 1, "the directories are formatted for legacy mode."),
     ] {
         let place = Place::new(STATIC);
         place.write("d1/meta.properties", text);

@@ -36,6 +36,7 @@ mod kafka_storage_texts;
 mod manual;
 #[cfg(feature = "backup")]
 mod manual_commands;
+mod migrated;
 #[cfg(feature = "observe")]
 mod observe;
 mod one_verdict;

@@ -82,12 +82,6 @@ fn one_damaged_line_is_damage_and_the_node_gets_all_its_ids_back() {
 }
 
 #[test]
-fn the_file_of_a_broker_with_zookeeper_is_not_rebuilt() {
-    let place = damaged("c3-stopped", 3, &[("version=1", "version=0"), ("node.id", "broker.id")]);
-    assert_eq!(unchanged_json(&place, &REBUILD).0, 5);
-}
-
-#[test]
 fn a_single_node_without_a_copy_takes_its_cluster_id_from_the_option() {
     let place = prepared("three_runs; rm d/meta.properties");
     let (rebuild, id) =

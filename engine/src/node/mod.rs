@@ -58,7 +58,7 @@ pub use loopback::LoopbackVoter;
 pub use plan::{OfflineDir, PlannedFile, StartPlan, StartWarning};
 
 pub(crate) use cluster_id::fault as cluster_id_fault;
-pub(crate) use ensemble::{FORMAT_MARKER, META_PROPERTIES_BYTES_MAX};
+pub(crate) use ensemble::{FORMAT_MARKER, META_PROPERTIES_BYTES_MAX, is_legacy};
 pub(crate) use ensemble::{JOIN_INTERRUPTED, JOIN_JOURNAL};
 pub(crate) use findings::misplaced_log;
 pub(crate) use identity_files::IdentityFiles;

@@ -192,7 +192,8 @@ kinds! {
     /// A record sets an unknown kraft.version.
     UnsupportedKRaftVersion: Newer, NEWER;
     /// A migration from ZooKeeper has not ended.
-    MigrationUnfinished: Inconsistent, Advice("finish it with the Kafka release that began it");
+    MigrationUnfinished: Inconsistent,
+        Advice("finish it with the Kafka release that began it; if it was rolled back to ZooKeeper, move this log away before the next one");
     /// A record does not fit the state before it.
     ReplayConflict: Inconsistent, Replace;
 
@@ -242,6 +243,8 @@ kinds! {
     // New kinds go last, so that the others keep their numbers.
     /// A file in which a broker has an offset for each partition, such as `replication-offset-checkpoint`, cannot be read.
     OffsetCheckpointInvalid: Inconsistent, Repair;
+    /// The cluster id is one that `format` would refuse as a typing error, for example an empty one.
+    OddClusterId: Sound, Advice("Kafka runs with it; all nodes of the cluster need the same id, so do not change it on only one");
 }
 
 impl Kind {

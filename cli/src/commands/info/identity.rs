@@ -1,4 +1,6 @@
 //! What `info` says about the identity in the directories of a node. The texts are those of `kafka-storage info`, where it has one.
+//!
+//! That tool also calls a broker that was migrated from ZooKeeper a problem. Kafka starts on it, so here it gets only a note.
 
 use crate::base::output::say;
 use kraftlog::NodeId;
@@ -51,11 +53,15 @@ pub(super) fn problems(disk: &dyn Disk, ensemble: &Ensemble, named: Named) -> Ve
 
     let node_id = if let Named::Node(id) = named { Some(id) } else { None };
     problems.extend(disagreements(ensemble, node_id));
-    if first(ensemble).is_some_and(|props| props.version == MetaVersion::V0) {
+    if ensemble.dirs().iter().any(LogDir::is_legacy) {
         problems.push(
             "The kafka configuration file appears to be for a cluster in KRaft mode, but the directories are \
              formatted for legacy mode."
                 .to_owned(),
+        );
+    } else if first(ensemble).is_some_and(|props| props.version == MetaVersion::V0) {
+        say(
+            "note: version 0 is that of a broker from ZooKeeper. It stays after the migration, and Kafka starts on it",
         );
     }
     problems

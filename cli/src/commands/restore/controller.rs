@@ -11,6 +11,7 @@ use crate::base::clock::now_ms;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::base::quoting::absolute;
+use crate::views::sentences::values::Name;
 use kraftlog::restore::{QuorumKind, RestorePlan};
 
 pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
@@ -80,7 +81,7 @@ fn print_restored(report: &Report<'_>, out: &mut Output) -> Result<Exit, Failure
     out.line(format_args!(
         "Restored: node {} {state} of cluster {}, in {}. These steps are left:",
         plan.voter().id,
-        plan.cluster_id(),
+        Name(plan.cluster_id()),
         plan.metadata_dir().display()
     ))?;
     out.line("")?;

@@ -18,6 +18,7 @@ use crate::base::output::Output;
 use crate::views::findings::{fact, first_ones};
 use crate::views::lists::nodes;
 use crate::views::lists::{counted, list};
+use crate::views::sentences::values::Name;
 use kraftlog::PlanId;
 use kraftlog::offline::Kind;
 use kraftlog::restore::{Fit, FitReport, RestorePlan};
@@ -115,7 +116,7 @@ impl<'a> Report<'a> {
             .newest_record_ms
             .map_or_else(String::new, |time| format!(", {}", time_and_age(time, self.now_ms)));
         let source = if self.args.rebuild {
-            format!("no copy. Cluster {} is rebuilt from the disks.", self.plan.cluster_id())
+            format!("no copy. Cluster {} is rebuilt from the disks.", Name(self.plan.cluster_id()))
         } else {
             format!("{}, up to offset {}{time}.", chosen.path.display(), chosen.end - 1)
         };

@@ -11,6 +11,7 @@ use super::steps_left::print_steps_left;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::findings::{fact, first_ones};
+use crate::views::sentences::values::Name;
 use kraftlog::restore::FitSummary;
 use kraftlog_io::rt;
 use serde::Serialize;
@@ -46,7 +47,8 @@ pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 
     let id = plan.voter().id;
     let dir = plan.metadata_dir().display();
-    let log = format!("the restored log of cluster {}, epoch {}, in {dir}", plan.cluster_id(), plan.epoch());
+    let log =
+        format!("the restored log of cluster {}, epoch {}, in {dir}", Name(plan.cluster_id()), plan.epoch());
     if node.args.yes {
         node.execute(&plan)?;
         return print_steps_left(node, &Copies::default(), &format!("Node {id} has {log}."), out);

@@ -105,6 +105,27 @@ fn a_broker_that_has_changed_runs_or_has_no_tasks_is_refused() {
     assert!(refusal(&cluster, 11, "--undo --yes", 5).contains("has run since its join"));
 }
 
+/// The surveys of such brokers exited with 1.
+#[test]
+fn brokers_from_zookeeper_are_surveyed_and_join_and_keep_their_identity() {
+    let cluster = with_stray();
+    let migrate = r"for file in 1?[ab]/meta.properties; do
+        sed 's/^version=1/version=0/; s/^node.id/broker.id/' $file >edited && mv edited $file; done";
+    succeeded(cluster.place.shell(migrate));
+    let identity = cluster.place.read("11a/meta.properties");
+    assert!(identity.starts_with(b"version=0"));
+
+    for id in BROKERS {
+        succeeded(cluster.info(id));
+    }
+    cluster.rescue("");
+
+    assert!(cluster.place.path("11b/orders-0").exists());
+    assert_eq!(cluster.place.read("11a/meta.properties"), identity);
+    succeeded(cluster.place.run(&["verify", "-c", "11.properties"]));
+    succeeded(cluster.place.run(&["check-start", "-c", "11.properties", "--for", "kafka"]));
+}
+
 #[test]
 fn another_choice_after_a_join_works_after_its_undo() {
     let cluster = Cluster::new();

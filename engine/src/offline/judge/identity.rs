@@ -1,11 +1,14 @@
 //! The `meta.properties` of all log directories of a node.
 //!
 //! A damaged file usually has lines that can still be read. Their ids count as much as those of a valid file.
+//!
+//! A broker that was migrated from ZooKeeper keeps version 0 and `broker.id` for ever, and Kafka starts on that. A log that a
+//! migration has left when it was rolled back is recognized by its records (`MigrationUnfinished`).
 
 use crate::node::JOIN_INTERRUPTED;
 use crate::node::{
     DirState, Ensemble, IdentityError, LogDir, LogDirError, META_PROPERTIES_BYTES_MAX, NodeConfig,
-    cluster_id_fault, misplaced_log,
+    cluster_id_fault, is_legacy, misplaced_log,
 };
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy};
@@ -20,7 +23,7 @@ use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
 const EXPECTED: &str = "a meta.properties with the ids of a KRaft node";
-const KEYS: [&str; 4] = ["version", "node.id", "cluster.id", "directory.id"];
+const KEYS: [&str; 5] = ["version", "node.id", "broker.id", "cluster.id", "directory.id"];
 
 /// What can be read of one `meta.properties`, even if it is damaged.
 #[derive(Debug, Clone, Default)]
@@ -30,8 +33,10 @@ pub(crate) struct Ids {
     pub(crate) directory: Option<Uuid>,
     /// A KRaft node can read the file.
     pub(crate) is_valid: bool,
-    /// No broker with ZooKeeper has written these keys.
-    has_kraft_keys: bool,
+    /// The id of the node has the key of version 0.
+    pub(crate) has_broker_id: bool,
+    /// Every release that writes `node.id` or `directory.id` also writes the other ids.
+    needs_all_ids: bool,
     /// What is left of these two values, if the file is damaged.
     node_text: Vec<u8>,
     directory_text: Vec<u8>,
@@ -58,18 +63,23 @@ impl Ids {
             node: props.node_id.map(NodeId),
             cluster: props.cluster_id.clone(),
             directory: props.directory_id.filter(|id| !id.is_reserved_directory()),
-            is_valid: props.version != MetaVersion::V0,
+            is_valid: true,
+            has_broker_id: props.version == MetaVersion::V0,
             ..Ids::default()
         }
     }
 
     fn parse(bytes: &[u8]) -> Ids {
         if let Ok(props) = MetaProperties::parse(bytes)
-            && props.node_id.is_some()
+            && !is_legacy(&props)
         {
             return Ids::of(&props);
         }
-        let [version, node, cluster, directory] = KEYS.map(|key| value(bytes, key).unwrap_or_default());
+        let [_, kraft_node, broker, cluster, directory] =
+            KEYS.map(|key| value(bytes, key).unwrap_or_default());
+        let has_broker_id = kraft_node.0.is_empty() && !broker.0.is_empty();
+        let node = if has_broker_id { broker } else { kraft_node };
+
         let decoded = |text: &[u8]| Some(properties::entries(&[b"key=", text].concat()).next()?.ok()?.value);
         let directory_id = decoded(directory.0).and_then(|text| text.parse::<Uuid>().ok());
         Ids {
@@ -78,7 +88,8 @@ impl Ids {
                 .filter(|id| (cluster.1 && cluster_id_fault(id).is_none()) || id.parse::<Uuid>().is_ok()),
             directory: directory_id.filter(|id| !id.is_reserved_directory()),
             is_valid: false,
-            has_kraft_keys: !node.0.is_empty() || (!directory.0.is_empty() && version.0 != b"0"),
+            has_broker_id,
+            needs_all_ids: !kraft_node.0.is_empty() || !directory.0.is_empty(),
             node_text: node.0.to_vec(),
             directory_text: directory.0.to_vec(),
         }
@@ -92,7 +103,7 @@ pub(super) async fn check(job: Job<'_>, has_log: bool, report: &mut NodeReport) 
     let mut all = Vec::new();
     for dir in ensemble.dirs() {
         let ids = match &dir.state {
-            DirState::Props(props) if props.node_id.is_some() => Ids::of(props),
+            DirState::Props(props) if !dir.is_legacy() => Ids::of(props),
             DirState::Props(_) | DirState::Error(LogDirError::Malformed { .. }) => {
                 Ids::read(job.disk, &dir.meta_path()).await?
             }
@@ -107,6 +118,9 @@ pub(super) async fn check(job: Job<'_>, has_log: bool, report: &mut NodeReport) 
     report.directory_id =
         all.iter().find(|(dir, _)| dir.path == place.home).and_then(|(_, ids)| ids.directory);
     report.directory_ids = all.iter().filter_map(|(_, ids)| ids.directory).collect();
+    report.add_all(all.iter().find_map(|(dir, _)| odd_cluster_id(dir)));
+    report.add_all(ensemble.dir(&place.home).filter(|_| !has_log).and_then(maybe_not_migrated));
+
     let mut disagreements = Vec::from_iter(ensemble.verify(None, configured).err().map(disagreement));
     for (dir, ids) in all.iter().filter(|(_, ids)| !ids.is_valid) {
         disagreements.extend(contradiction(&dir.meta_path(), ids, report));
@@ -126,28 +140,33 @@ pub(super) async fn check(job: Job<'_>, has_log: bool, report: &mut NodeReport) 
 fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Option<Finding>, IoError> {
     let finding = |kind, found: &str| Finding::new(kind, dir.meta_path(), EXPECTED, found);
     let orphan = || {
-        finding(
-            Kind::DirectoryHasData,
-            &format!("a metadata log without KRaft identity in {}", job.place.part_dir.display()),
-        )
+        let found = format!("a metadata log without KRaft identity in {}", job.place.part_dir.display());
+        Finding { remedy: Remedy::Identity, ..finding(Kind::DirectoryHasData, &found) }
     };
     Ok(Some(match &dir.state {
-        DirState::Props(props) if props.version != MetaVersion::V0 => return Ok(None),
+        DirState::Props(_) if !dir.is_legacy() => return Ok(None),
         // A file without any known key is read as version 0.
         DirState::Props(props) if props.node_id.is_none() && props.cluster_id.is_none() => {
             finding(Kind::MetaPropertiesInvalid, "neither a version nor an id")
         }
-        DirState::Props(props) if props.node_id.is_none() && ids.has_kraft_keys => {
+        DirState::Props(props) if ids.needs_all_ids && ids.has_broker_id => {
+            let key = if props.node_id.is_none() { "broker.id" } else { "cluster.id" };
+            finding(Kind::MetaPropertiesInvalid, &format!("version 0 without a line with {key}"))
+        }
+        DirState::Props(_) if ids.needs_all_ids && ids.node_text.is_empty() => {
+            finding(Kind::MetaPropertiesInvalid, "no line with the id of the node")
+        }
+        DirState::Props(_) if ids.needs_all_ids => {
             finding(Kind::MetaPropertiesInvalid, "the ids of a KRaft node, but no line \"version=1\"")
         }
         DirState::Props(_) if has_log => orphan(),
         DirState::Props(_) => {
-            finding(Kind::NotFormatted, "version 0, which is that of a broker with ZooKeeper")
+            finding(Kind::NotFormatted, "version 0 without the id of the broker or of its cluster")
         }
         DirState::Blank if job.place.is_log_only => {
             finding(Kind::NotChecked, "no file, so node and cluster are not known")
         }
-        DirState::Blank if has_log => Finding { remedy: Remedy::Identity, ..orphan() },
+        DirState::Blank if has_log => orphan(),
         DirState::Blank => finding(Kind::NotFormatted, "no file"),
         DirState::Missing | DirState::Error(LogDirError::NotADirectory { .. }) => {
             finding(Kind::NotFormatted, "no directory")
@@ -172,6 +191,27 @@ fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Opt
             finding(kind, &cause.to_string())
         }
     }))
+}
+
+/// A node starts with any cluster id.
+fn odd_cluster_id(dir: &LogDir) -> Option<Finding> {
+    let id = dir.props()?.cluster_id.as_deref()?;
+    let found = format!("{id:?}; {}", cluster_id_fault(id)?);
+    Some(Finding::new(
+        Kind::OddClusterId,
+        dir.meta_path(),
+        "a cluster.id as `kraftlog random-uuid` prints it",
+        found,
+    ))
+}
+
+/// Without a metadata log, nothing shows whether the migration has happened.
+fn maybe_not_migrated(dir: &LogDir) -> Option<Finding> {
+    dir.props().filter(|props| props.version == MetaVersion::V0 && !dir.is_legacy())?;
+
+    let found = "version 0, which a broker has with ZooKeeper and after its migration";
+    let note = Finding::new(Kind::NotChecked, dir.meta_path(), EXPECTED, found);
+    Some(note.as_note("if its cluster still uses ZooKeeper, do not start this broker in KRaft mode"))
 }
 
 pub(crate) fn disagreement(error: IdentityError) -> Finding {
@@ -253,13 +293,17 @@ mod tests {
     const CLUSTER: &str = "Q3Bu0TqZTxKyZfXkL9b2Hg";
     const DIRECTORY: &str = "m1KAr_0IT5JdsRgmQx9icA";
 
-    /// The lines in each order that a Java writes them.
+    /// The lines of version 1 in each order that a Java writes them.
     fn files() -> impl Iterator<Item = Vec<u8>> {
-        (0..4).map(|first| {
+        files_with("node.id=13", "version=1")
+    }
+
+    fn files_with(node: &str, version: &str) -> impl Iterator<Item = Vec<u8>> {
+        (0..4).map(move |first| {
             let mut lines = [
-                "node.id=13".into(),
+                node.into(),
                 format!("directory.id={DIRECTORY}"),
-                "version=1".into(),
+                version.into(),
                 format!("cluster.id={CLUSTER}"),
             ];
             lines.rotate_left(first);
@@ -269,7 +313,7 @@ mod tests {
 
     #[test]
     fn a_changed_bit_that_makes_the_file_invalid_loses_at_most_one_id() {
-        for file in files() {
+        for file in files().chain(files_with("broker.id=13", "version=0")) {
             for bit in 0..8 * file.len() {
                 let mut bytes = file.clone();
                 bytes[bit / 8] ^= 1 << (bit % 8);

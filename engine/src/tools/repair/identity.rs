@@ -67,7 +67,8 @@ pub(super) async fn rebuild(
     };
     let reason = format!("cluster.id {cluster_id:?}, node.id {node_id}, and {directory}");
     let props = MetaProperties {
-        version: MetaVersion::V1,
+        // A broker whose migration is not final can return to ZooKeeper only with version 0.
+        version: if old.has_broker_id { MetaVersion::V0 } else { MetaVersion::V1 },
         cluster_id: Some(cluster_id),
         node_id: Some(node_id.0),
         directory_id: Some(directory_id),
