@@ -9,6 +9,11 @@ use std::fmt;
 /// Name of the feature in FeatureLevelRecords.
 pub const METADATA_VERSION: &str = "metadata.version";
 
+/// True for the name of a feature that another distribution has in the place of metadata.version, such as `confluent.metadata.version`.
+pub fn replaces_metadata_version(feature: &str) -> bool {
+    feature.strip_suffix(METADATA_VERSION).is_some_and(|vendor| vendor.ends_with('.'))
+}
+
 /// One level of metadata.version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Level {

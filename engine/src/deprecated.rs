@@ -92,7 +92,7 @@ impl SnapshotHead {
     /// [`SnapshotFault`] if it is not a valid header batch.
     #[deprecated(note = "use `SnapshotFile::head` or `SnapshotReader::head`")]
     pub fn from_batch(batch: &Batch<'_>) -> Result<SnapshotHead, SnapshotFault> {
-        SnapshotHead::read(batch, batch.bytes().len() as u64)
+        SnapshotHead::read(batch, batch.bytes().len() as u64, crate::values::snapshot::head::Quorums::Known)
     }
 }
 

@@ -6,7 +6,7 @@ use kraftlog_codecs::uuid::Uuid;
 
 /// A record cannot be applied. No correct controller writes it at this place.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the record at offset {offset} cannot be applied; compare it with the copy of another node")]
+#[error("the record at offset {offset} cannot be applied; {}", conflict.next_step())]
 #[non_exhaustive]
 pub struct ReplayError {
     /// The offset of the record. The offsets in a snapshot start at 0.
@@ -102,6 +102,17 @@ pub enum Conflict {
     /// A Begin, End, or Abort record in a snapshot.
     #[error("a snapshot cannot contain transactions")]
     TransactionInSnapshot,
+}
+
+impl Conflict {
+    fn next_step(&self) -> &'static str {
+        match self {
+            Conflict::BadRecord(DecodeError::BadFrameVersion) => {
+                "this build does not know its frame version; the state before it can be read, and a backup has all its bytes"
+            }
+            _ => "compare it with the copy of another node",
+        }
+    }
 }
 
 impl ReplayError {

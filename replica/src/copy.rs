@@ -171,9 +171,10 @@ impl MetadataCopy {
             event => event,
         })?;
         if !stored.has_replaced_log && self.log.conflict().is_none() {
-            // It was fetched because the log is too large. After a conflict, the retention decides when the log is open again.
+            // It takes the place of an own snapshot, so the retention decides what goes, with its hold for backups. After a
+            // conflict, it does so when the log is open again.
             self.log.update_high_watermark(stored.id.end_offset);
-            self.log.delete_before(stored.id).await.map_err(|cause| failed(cause.kind(), cause))?;
+            self.log.clean().await.map_err(|cause| failed(cause.kind(), cause))?;
         }
         Ok(Event::Done)
     }

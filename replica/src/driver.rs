@@ -197,13 +197,20 @@ impl<N: Network, F: FnMut(Notice<'_>)> Driver<N, F> {
     }
 
     /// True if the loader has stopped, or if the copy writes no snapshots and its log is larger than the retention.
+    ///
+    /// A copy that does not understand its records takes each new snapshot of the leader, as often as it would write its own. So
+    /// the retention works as usual, and a backup has little log after its snapshot. A copy that keeps everything needs none.
     async fn needs_leaders_snapshot(&mut self) -> Result<bool, ObserveError> {
         let ((_, images), now) = (opened(&mut self.open), self.directory.rt.monotonic());
         if !self.status.is_caught_up || images.writes_snapshots() || now < self.next_snapshot_check {
             return Ok(false);
         }
         self.next_snapshot_check = now + SNAPSHOT_CHECK_EVERY;
+
+        let retention = &self.config.log;
+        let has_retention = retention.retention_bytes.is_some() || retention.retention_ms.is_some();
         Ok(images.is_stale()
+            || (has_retention && images.is_not_understood())
             || self.directory.log_bytes().await? > self.config.log.retention_bytes.unwrap_or(u64::MAX))
     }
 

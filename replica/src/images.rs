@@ -14,7 +14,9 @@ use std::error::Error;
 const REPORTED_BYTES_MAX: usize = 16 << 20;
 
 #[derive(Debug, thiserror::Error)]
-#[error("the log has no record of metadata.version, as in a cluster from before Kafka 3.3")]
+#[error(
+    "the log has no record of metadata.version, as in a cluster from before Kafka 3.3, or of another distribution"
+)]
 struct NoVersion;
 
 pub(crate) struct Images {
@@ -71,6 +73,12 @@ impl Images {
 
     pub(crate) fn writes_snapshots(&self) -> bool {
         self.writes_snapshots
+    }
+
+    /// True if only the leader can make the snapshots of this log. A full disk, in contrast, is no reason to fetch one.
+    pub(crate) fn is_not_understood(&self) -> bool {
+        let image = self.newest();
+        self.is_stale || image.incomplete().is_some() || image.metadata_version().is_none()
     }
 
     /// Waits for the image of all committed records. Changes are reported after the first call with `begins_changes`.

@@ -16,7 +16,7 @@ use crate::progress::OnProgress;
 use crate::source::{Source, private_dir};
 use kraftlog::Offset;
 use kraftlog::io::{Op, PortableDisk, rt::block_on};
-use kraftlog::offline::{Directory, Excerpt, Finding, Target, Verdict, VerifyOptions};
+use kraftlog::offline::{Directory, Excerpt, Finding, Target, VerifyOptions};
 use std::fs::File;
 use std::io::{BufReader, BufWriter};
 use std::path::{Path, PathBuf};
@@ -29,6 +29,7 @@ pub struct Archive {
     path: PathBuf,
     name: BackupName,
     findings: Vec<Finding>,
+    limits: Vec<Finding>,
     pub(crate) sum: Sum,
     pub(crate) content: Excerpt,
 }
@@ -37,7 +38,7 @@ impl Archive {
     /// Backs up a log directory, also beside its node. The backup reaches as far back as the directory does.
     ///
     /// # Errors
-    /// [`BackupError`], also for a directory that `restore` would not take.
+    /// [`BackupError`], also for a directory with damage that `restore` would not take.
     pub fn make(
         dir: &Path,
         options: &BackupOptions,
@@ -78,6 +79,17 @@ impl Archive {
         &self.findings
     }
 
+    /// True if it has no findings, or only those that are [not understood](Finding::is_not_understood).
+    pub fn is_intact(&self) -> bool {
+        self.findings.iter().all(Finding::is_not_understood)
+    }
+
+    /// The findings and notes that are [not understood](Finding::is_not_understood). The remedy of each says what this prevents, and
+    /// what still works.
+    pub fn limits(&self) -> &[Finding] {
+        &self.limits
+    }
+
     pub(crate) fn of(
         origin: &Origin,
         reach: Offset,
@@ -91,7 +103,7 @@ impl Archive {
         let begins_earlier = origin.newest.start > reach;
         // A node does not replay what is before its newest snapshot, so only with that snapshot may it start.
         let needs_more = match &archive {
-            Ok(archive) => archive.findings.iter().any(|finding| finding.verdict != Verdict::Newer),
+            Ok(archive) => !archive.is_intact(),
             Err(error) => matches!(error, BackupError::FailedCheck { .. }),
         };
         if begins_earlier && needs_more {
@@ -112,9 +124,9 @@ impl Archive {
         let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
         pack(&origin.source, &content, &mut file, &path, progress)?;
         let sum = file.finish();
-        let findings = check(origin, &content, &path, dir.path(), progress)?;
+        let Checked { findings, limits } = check(origin, &content, &path, dir.path(), progress)?;
         let name = BackupName::new(&origin.cluster_id, &content, &sum, false);
-        Ok(Archive { _dir: dir, path, name, findings, sum, content })
+        Ok(Archive { _dir: dir, path, name, findings, limits, sum, content })
     }
 
     fn encrypted(self, origin: &Origin, options: &BackupOptions) -> Result<Archive, BackupError> {
@@ -134,14 +146,20 @@ impl Archive {
     }
 }
 
-/// Returns the findings of an archive that `restore` takes, and that ends where the directory does.
+/// What the check of an archive has found, with the paths inside of it.
+struct Checked {
+    findings: Vec<Finding>,
+    limits: Vec<Finding>,
+}
+
+/// Refuses an archive with damage that `restore` does not take, and one that does not end where the directory does.
 fn check(
     origin: &Origin,
     content: &Excerpt,
     archive: &Path,
     scratch: &Path,
     progress: OnProgress<'_>,
-) -> Result<Vec<Finding>, BackupError> {
+) -> Result<Checked, BackupError> {
     let failed = |why: String| BackupError::FailedCheck { dir: origin.source.path().to_path_buf(), why };
     let into = private_dir(scratch)?;
     let file = File::open(archive).map_err(at(Op::Open, archive))?;
@@ -155,23 +173,28 @@ fn check(
     options.deep = true;
     options.two_threads = true;
     let read = block_on(Directory::read(&*disk, &Target::dir(&dir), options, progress))?;
-    let mut findings = read.report.findings.clone();
-    for finding in &mut findings {
-        finding.path = finding.path.strip_prefix(&dir).unwrap_or(&finding.path).to_path_buf();
-    }
+    let inside = |finding: &Finding| {
+        let mut inside = finding.clone();
+        inside.path = finding.path.strip_prefix(&dir).unwrap_or(&finding.path).to_path_buf();
+        inside
+    };
+    let findings: Vec<_> = read.report.findings.iter().map(inside).collect();
+    let limits = read.report.limits().map(inside).collect();
+
     // A record on which a controller dies is kept: `restore` takes the log without a replay, and can go back to an earlier point.
-    let read = if findings.is_empty() {
+    let read = if read.report.is_intact() {
         read
     } else {
         block_on(Directory::read(&*disk, &Target::dir(&dir), VerifyOptions::default(), progress))?
     };
     if refuse_if_unusable(&*disk, &dir, &read).is_err() {
-        return Err(failed(findings.first().map(Finding::to_string).unwrap_or_default()));
+        let damage = findings.iter().find(|finding| !finding.is_not_understood());
+        return Err(failed(damage.map(Finding::to_string).unwrap_or_default()));
     } else if read.report.position() != Some((content.last_epoch, content.end)) {
         return Err(failed(format!(
             "it does not end at offset {} in epoch {}",
             content.end, content.last_epoch
         )));
     }
-    Ok(findings)
+    Ok(Checked { findings, limits })
 }

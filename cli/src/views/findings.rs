@@ -160,7 +160,18 @@ pub(crate) fn first_ones(texts: impl IntoIterator<Item = String>) -> Vec<String>
     texts
 }
 
-/// The same without the next step.
+/// Leaves out the findings of a kind that an earlier one has. The log and each snapshot often have the same unknown record.
+pub(crate) fn first_of_each_kind<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<&'a Finding> {
+    let mut first: Vec<&Finding> = Vec::new();
+    for finding in findings {
+        if first.iter().all(|known| known.kind != finding.kind) {
+            first.push(finding);
+        }
+    }
+    first
+}
+
+/// A finding in one line, without the next step.
 pub(crate) fn fact(finding: &Finding) -> String {
     let Finding { kind, expected, found, .. } = finding;
     printable(&format!("{}: {}: expected {expected}, found {found}", kind.name(), place(finding)))

@@ -133,15 +133,13 @@ impl Bootstrap {
         Ok(Bootstrap::of(found, records))
     }
 
-    pub(crate) async fn read_legacy(
+    /// Checks the legacy file, and gives each record to `visit`, also if it then fails.
+    pub(crate) async fn visit_legacy(
         disk: &dyn Disk,
         metadata_dir: &Path,
-    ) -> Result<Option<Bootstrap>, BootstrapError> {
-        let mut records = Vec::new();
-        let found =
-            Found::read_file(disk, metadata_dir, FileKind::Legacy, |record| records.push(record.to_vec()))
-                .await?;
-        Ok(found.map(|found| Bootstrap::of(found, records)))
+        visit: impl FnMut(&[u8]),
+    ) -> Result<(), BootstrapError> {
+        Found::read_file(disk, metadata_dir, FileKind::Legacy, visit).await.map(drop)
     }
 
     /// Returns the default: only the latest metadata.version that is ready for production.

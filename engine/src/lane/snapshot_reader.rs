@@ -15,7 +15,7 @@ use crate::sync::blocking::block_on;
 use crate::sync::channel::{Dropped, Receiver, Sender, channel};
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
-use crate::values::snapshot::head::SnapshotHead;
+use crate::values::snapshot::head::{Quorums, SnapshotHead};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_io::{Disk, OpenHow, Rt};
 use std::fmt;
@@ -78,7 +78,7 @@ impl SnapshotReader {
         };
         let head = Batch::parse(first.bytes())
             .map_err(|cause| SnapshotFault::BadBatch { position: 0, cause })
-            .and_then(|batch| SnapshotHead::read(&batch, len))
+            .and_then(|batch| SnapshotHead::read(&batch, len, Quorums::Known))
             .map_err(invalid)?;
         Ok(SnapshotReader {
             id,

@@ -81,6 +81,16 @@ impl Finding {
         self.verdict == Verdict::Sound
     }
 
+    /// Returns true if it is about intact bytes that this build cannot interpret: those of a newer Kafka, of another distribution, or
+    /// of a cluster without a metadata.version. That is no damage. The [`remedy`](Finding::remedy) says what works, and what does not.
+    /// It can be a finding with the verdict [`Newer`](Verdict::Newer), or a note.
+    pub fn is_not_understood(&self) -> bool {
+        // In `bootstrap.checkpoint`, a kind with the usual verdict `Newer` can be a note.
+        self.verdict == Verdict::Newer
+            || self.kind.verdict() == Verdict::Newer
+            || matches!(self.kind, Kind::UnknownField | Kind::UnknownControlRecord | Kind::NoMetadataVersion)
+    }
+
     /// Returns true if no node should start before the operator has taken the next step.
     pub fn forbids_start(&self) -> bool {
         match self.remedy {
@@ -89,6 +99,15 @@ impl Finding {
             Remedy::Repair | Remedy::RepairLater | Remedy::CopyOrLoss | Remedy::Identity => false,
             Remedy::Advice(_) | Remedy::Nothing => false,
         }
+    }
+
+    /// Returns true if it is not understood, but a repair can still mend other files: it only copies batches and reads their headers.
+    pub fn is_left_by_repair(&self) -> bool {
+        use Kind::{OtherDistribution, UnknownRecordType, UnsupportedFeature, UnsupportedMetadataVersion};
+        matches!(
+            self.kind,
+            UnknownRecordType | UnsupportedMetadataVersion | UnsupportedFeature | OtherDistribution
+        )
     }
 
     /// Two findings with the same place are about the same damage.

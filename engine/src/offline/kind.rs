@@ -12,7 +12,7 @@ pub enum Verdict {
     Torn,
     /// The files disagree with each other.
     Inconsistent,
-    /// A newer release wrote it.
+    /// A newer release or another distribution wrote it. The bytes are intact.
     Newer,
     /// Bytes are damaged or missing.
     Corrupt,
@@ -82,6 +82,19 @@ impl fmt::Display for Remedy {
 }
 
 const NEWER: Remedy = Remedy::Operator("use a newer kraftlog, and start only the release that wrote this");
+const NEWER_RECORD: Remedy = Remedy::Operator(
+    "the bytes are intact; use a newer kraftlog if one knows them, and start only the release that wrote them. Backups and a restore \
+     without surveys keep all bytes. A restore with surveys or --at needs a point before this record, and shell, diff, history, and \
+     revert lack what it says",
+);
+const NEWER_FEATURE: Remedy = Remedy::Operator(
+    "the bytes are intact; use a newer kraftlog if one knows this level, and start only the release that wrote it. Backups and restores \
+     keep it",
+);
+const NEWER_QUORUM: Remedy = Remedy::Operator(
+    "the bytes are intact; use a newer kraftlog, and start only the release that wrote them. Backups keep all bytes, but this build \
+     does not observe, repair, or restore such a quorum",
+);
 const WRONG_DISK: Remedy = Remedy::Operator("check the configuration, and which disk is mounted here");
 const AT_START: Remedy = Remedy::Advice("the next start or repair corrects this");
 const WITH_LEADER: Remedy = Remedy::Advice(
@@ -183,14 +196,14 @@ kinds! {
     OtherBatch: Corrupt, Replace;
     /// A record with a right checksum cannot be decoded.
     BadRecord: Corrupt, Replace;
-    /// A record has an unknown type or version.
-    UnknownRecordType: Newer, NEWER;
+    /// A record has an unknown type, version, or frame version.
+    UnknownRecordType: Newer, NEWER_RECORD;
     /// A record sets an unknown metadata.version.
-    UnsupportedMetadataVersion: Newer, NEWER;
+    UnsupportedMetadataVersion: Newer, NEWER_RECORD;
     /// A record sets an unknown feature, or an unknown level of one.
-    UnsupportedFeature: Newer, NEWER;
-    /// A record sets an unknown kraft.version.
-    UnsupportedKRaftVersion: Newer, NEWER;
+    UnsupportedFeature: Newer, NEWER_FEATURE;
+    /// A record sets an unknown kraft.version, or a control record has an unknown version.
+    UnsupportedKRaftVersion: Newer, NEWER_QUORUM;
     /// A migration from ZooKeeper has not ended.
     MigrationUnfinished: Inconsistent,
         Advice("finish it with the Kafka release that began it; if it was rolled back to ZooKeeper, move this log away before the next one");
@@ -245,6 +258,26 @@ kinds! {
     OffsetCheckpointInvalid: Inconsistent, Repair;
     /// The cluster id is one that `format` would refuse as a typing error, for example an empty one.
     OddClusterId: Sound, Advice("Kafka runs with it; all nodes of the cluster need the same id, so do not change it on only one");
+    /// Another distribution wrote the records: it has a feature of its own in the place of metadata.version.
+    OtherDistribution: Newer, Operator(
+        "the bytes are intact; start only the distribution that wrote them. Backups, a restore without surveys, shell, diff, and history \
+         work. A restore with surveys or --at, and revert, need the metadata.version of Apache Kafka"
+    );
+    /// A record has an unknown tagged field.
+    UnknownField: Sound, Advice(
+        "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep the field. \
+         A restore with surveys or --at needs a point before this record, and shell, diff, history, and revert ignore the field"
+    );
+    /// A control record has an unknown type or tagged field.
+    UnknownControlRecord: Sound, Advice(
+        "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep them. \
+         The snapshots that kraftlog writes do not have them"
+    );
+    /// The cluster is from before Kafka 3.3, and has no metadata.version yet.
+    NoMetadataVersion: Sound, Advice(
+        "run Kafka 3.9, and set one with `kafka-features.sh upgrade`; Kafka 4 needs it. Until then, backups and a restore without \
+         surveys work, but a restore with surveys or --at, and revert, do not"
+    );
 }
 
 impl Kind {

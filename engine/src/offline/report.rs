@@ -105,6 +105,17 @@ impl NodeReport {
         self.findings.iter().chain(&self.notes).filter(|finding| finding.kind.concerns_records())
     }
 
+    /// Returns the findings and notes that are [not understood](Finding::is_not_understood). Each file has at most one of each kind, and
+    /// so have all segments together.
+    pub fn limits(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().chain(&self.notes).filter(|finding| finding.is_not_understood())
+    }
+
+    /// Returns true if it has no findings, or only those that are [not understood](Finding::is_not_understood).
+    pub fn is_intact(&self) -> bool {
+        self.findings.iter().all(Finding::is_not_understood)
+    }
+
     /// Returns the finding which says that the log has lost its end, or that it has unless the machine lost power.
     pub fn lost_end(&self) -> Option<&Finding> {
         let is_erased = self.findings.iter().any(|finding| finding.remedy == Remedy::CopyOrLoss);

@@ -73,7 +73,7 @@ pub enum StateError {
     /// `path` is the segment after the gap.
     #[error("{}: offsets {} to {} are missing", path.display(), offsets.start, offsets.end - 1)]
     Missing { path: PathBuf, offsets: Range<Offset>, damage: Option<Box<Finding>> },
-    #[error("{}: the snapshot is damaged or incomplete", path.display())]
+    #[error("{}: the snapshot is {}", path.display(), if source.is_not_understood() { "of a newer Kafka" } else { "damaged or incomplete" })]
     Snapshot { path: PathBuf, source: SnapshotFault },
     #[error("{}: the snapshot is damaged or incomplete at byte {position}", path.display())]
     SnapshotGap { path: PathBuf, position: u64 },

@@ -91,7 +91,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Visits the batches of a snapshot up to its first fault, each with its position.
+/// Visits the batches of a snapshot up to its first fault, each with its position. The visitor judges the control records.
 pub(super) async fn snapshot_batches(
     disk: &dyn Disk,
     path: &Path,
@@ -100,7 +100,7 @@ pub(super) async fn snapshot_batches(
 ) -> Result<Result<SnapshotHead, SnapshotFault>, IoError> {
     let file = disk.open(path, OpenHow::Read).await?;
     let len = file.len().await?;
-    let (mut scan, mut buf) = (BatchScan::new(len), BytesMut::new());
+    let (mut scan, mut buf) = (BatchScan::of_any_quorum(len), BytesMut::new());
     loop {
         let (position, had) = (scan.position(), buf.len());
         match scan.step(&buf) {

@@ -2,6 +2,7 @@
 
 use super::planner::{Revert, Subject};
 use kraftlog::Offset;
+use kraftlog::codecs::features::replaces_metadata_version;
 use kraftlog::offline::{Point, State};
 use std::ops::Range;
 
@@ -43,6 +44,16 @@ pub enum SourceError {
     OtherCluster { cluster_id: String },
     #[error("the source has no cluster id; name the id of its cluster")]
     NoClusterId,
+    /// `feature` is what another distribution has in its place. Without one, the cluster is from before Kafka 3.3.
+    #[error(
+        "the source has {}, so the meaning of its records is not known; `kraftlog diff` shows what has changed, and the tools of Kafka can set it back",
+        match feature {
+            Some(name) => format!("{name:?} of another distribution in the place of metadata.version"),
+            None => "no metadata.version, as before Kafka 3.3 and `kafka-features.sh upgrade`".to_owned(),
+        }
+    )]
+    #[non_exhaustive]
+    NoMetadataVersion { feature: Option<String> },
 }
 
 impl<'a> Revert<'a> {
@@ -69,7 +80,14 @@ impl<'a> Revert<'a> {
 
 fn check_point(state: &State) -> Result<(), SourceError> {
     if state.image.metadata_version().is_none() {
-        return Err(SourceError::NoMetadata);
+        let feature = state.image.features().keys().find(|name| replaces_metadata_version(name));
+        let is_cluster = feature.is_some() || !state.image.brokers().is_empty();
+        let feature = feature.map(ToString::to_string);
+        return Err(if is_cluster {
+            SourceError::NoMetadataVersion { feature }
+        } else {
+            SourceError::NoMetadata
+        });
     }
 
     let end = state.image.provenance();

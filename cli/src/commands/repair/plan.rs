@@ -74,7 +74,7 @@ pub(super) fn print(plan: &RepairPlan, args: &RepairArgs, out: &mut Output) -> R
         before: NodeView::of(&plan.before),
         after: NodeView::of(&plan.after),
         copies: plan.copies.iter().map(NodeView::of).collect(),
-        refused_because: refusal_reasons(&plan.after),
+        refused_because: if plan.is_possible() { Vec::new() } else { refusal_reasons(&plan.after) },
         ways,
     })?;
     out.flush()

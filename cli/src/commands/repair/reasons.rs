@@ -8,6 +8,10 @@ pub(super) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {
     let mut reasons = Vec::new();
     let is_of_another = is_of_another(node);
     let findings = node.findings.iter().filter(|one| !is_of_another || one.remedy != Remedy::Identity);
+    // Records that are not understood are a reason only if there is nothing else to repair.
+    let has_others =
+        node.findings.iter().any(|one| !one.is_left_by_repair() && refusal_reason(one).is_some());
+    let findings = findings.filter(|one| !has_others || !one.is_left_by_repair());
 
     for reason in findings.filter_map(refusal_reason) {
         if !reasons.contains(&reason) {
@@ -29,7 +33,10 @@ fn refusal_reason(finding: &Finding) -> Option<&'static str> {
         (Remedy::Repair | Remedy::RepairLater | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
         (Remedy::CopyOrLoss, _) => "a repair would erase the only sign that records may be missing",
         (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
-        _ if finding.verdict == Verdict::Newer => "this release cannot judge what a newer one has written",
+        _ if finding.is_left_by_repair() => {
+            "a newer release or another distribution wrote these records; they are intact, so there is nothing to repair"
+        }
+        _ if finding.is_not_understood() => "this release cannot judge what a newer one has written",
         _ if finding.verdict == Verdict::Foreign => {
             "the files may belong to another node, cluster, or program"
         }

@@ -3,10 +3,12 @@
 use super::doubts;
 use super::loss::missing_lines;
 use crate::base::exit::{Exit, Failure, chain, io_cause, next_step};
+use crate::views::findings::fact;
 use crate::views::lists::topics_line;
 use crate::views::report_file;
-use kraftlog::ErrorKind;
+use kraftlog::offline::{Finding, Kind};
 use kraftlog::restore::RestoreError;
+use kraftlog::{ErrorKind, Offset};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 
 /// The exit status follows from what the operator can do.
@@ -53,6 +55,7 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
             })
             .into_iter()
             .collect(),
+        RestoreError::NotUnderstood { finding, known_up_to, .. } => ways_without_state(finding, *known_up_to),
         _ => Vec::new(),
     };
 
@@ -64,6 +67,16 @@ pub(crate) fn failure(error: &RestoreError) -> Failure {
         .with(lost)
         .with(advice(error).map(str::to_owned))
         .with(next_step(error))
+}
+
+fn ways_without_state(finding: &Finding, known_up_to: Option<Offset>) -> Vec<String> {
+    let plain = "the bytes are intact, and a plain restore keeps them all: name the copy with --from, without surveys and without --at";
+    let earlier = known_up_to
+        .map(|last| format!("to restore the state before this record, with the surveys, use: --at {last}"));
+    let upgrade = (finding.kind == Kind::NoMetadataVersion)
+        .then(|| "when the cluster runs again with Kafka 3.9, set a metadata.version with `kafka-features.sh upgrade`".to_owned());
+
+    [fact(finding), plain.to_owned()].into_iter().chain(earlier).chain(upgrade).collect()
 }
 
 const LOG_MAY_BE_NEWER: &str = "this log may be newer than the copies: copy its files to another place, and name that place with --from, too";
@@ -84,6 +97,9 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
         // Without a meta.properties beside it, the log is not compared with the other copies.
         RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
         RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
+        RestoreError::UnusableCopy { cause, .. } if cause.is_limit_of_build() => Some(
+            "this copy is intact, so keep it; it can be backed up, but this build restores no part of it",
+        ),
         RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
         RestoreError::OtherHistory { other: None, .. }
         | RestoreError::RestoredFromOlder { other: None, .. } => {

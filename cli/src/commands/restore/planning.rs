@@ -138,7 +138,9 @@ fn offers<'a>(error: &'a RestoreError, own: &Path, args: &RestoreArgs) -> Vec<(&
         RestoreError::UnusableCopy { next: Some(next), .. } => {
             vec![("the newest good copy on this machine is", next)]
         }
-        RestoreError::UnusableCopy { dir, .. } if dir == own || args.at.is_some() => {
+        RestoreError::UnusableCopy { dir, cause, .. }
+            if (dir == own || args.at.is_some()) && !cause.is_limit_of_build() =>
+        {
             vec![("if there is no better copy, see what is left before the damage in", dir)]
         }
         RestoreError::NewerElsewhere { here, .. } => {

@@ -15,7 +15,7 @@ use super::wrap::{print_section, print_with_paths, print_wrapped};
 use crate::base::clock::time_and_age;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
-use crate::views::findings::{fact, first_ones};
+use crate::views::findings::{fact, first_of_each_kind, first_ones};
 use crate::views::lists::nodes;
 use crate::views::lists::{counted, list};
 use crate::views::sentences::values::Name;
@@ -374,6 +374,17 @@ impl<'a> Report<'a> {
             ));
         }
 
+        // A fit begins with a state that is understood.
+        if self.plan.fit().is_none() {
+            warnings.extend(first_of_each_kind(self.plan.chosen().report.limits()).into_iter().map(
+                |limit| {
+                    format!(
+                        "This build does not understand all of the copy, and keeps its bytes: {}.",
+                        fact(limit)
+                    )
+                },
+            ));
+        }
         if !self.plan.is_replayed() {
             warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
         }

@@ -9,7 +9,7 @@
 //! batches, which the reader of a batch checks.
 
 use crate::values::snapshot::fault::SnapshotFault;
-use crate::values::snapshot::head::SnapshotHead;
+use crate::values::snapshot::head::{Quorums, SnapshotHead};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, CRC_FROM, HEADER_BYTES};
 use kraftlog_codecs::crc;
 use kraftlog_codecs::cursor::Reader;
@@ -46,11 +46,19 @@ pub(crate) struct FileCheck {
     /// The last batch was the footer.
     has_footer: bool,
     summary: SnapshotSummary,
+    quorums: Quorums,
 }
 
 impl FileCheck {
     pub(crate) fn new(len: u64) -> FileCheck {
-        FileCheck { len, position: 0, head: None, has_footer: false, summary: SnapshotSummary::default() }
+        FileCheck {
+            len,
+            position: 0,
+            head: None,
+            has_footer: false,
+            summary: SnapshotSummary::default(),
+            quorums: Quorums::Known,
+        }
     }
 
     /// Where the next batch starts.
@@ -117,7 +125,7 @@ impl FileCheck {
         if self.head.is_none() {
             let batch = bytes.get(..header.size()).unwrap_or(bytes);
             let batch = Batch::parse(batch).map_err(|cause| SnapshotFault::BadBatch { position, cause })?;
-            self.head = Some(SnapshotHead::read(&batch, self.len)?);
+            self.head = Some(SnapshotHead::read(&batch, self.len, self.quorums)?);
         }
         self.pass(header, bytes);
         Ok(())
@@ -203,6 +211,11 @@ struct Open {
 impl BatchScan {
     pub(crate) fn new(len: u64) -> BatchScan {
         BatchScan { check: FileCheck::new(len), open: None }
+    }
+
+    /// For a reader that does not continue the quorum of the snapshot.
+    pub(crate) fn of_any_quorum(len: u64) -> BatchScan {
+        BatchScan { check: FileCheck { quorums: Quorums::Any, ..FileCheck::new(len) }, open: None }
     }
 
     /// Checks `bytes`, which are all bytes read from the next batch on. After `Batch`, the caller takes

@@ -1,4 +1,6 @@
 //! Replays the log, and compares each snapshot with the state at its end. The rules for records are those of the check of a start.
+//!
+//! The replay pauses at a record that is not understood, and continues at the next snapshot that is.
 
 use super::same_state::first_difference;
 use super::segments::Log;
@@ -7,7 +9,7 @@ use crate::contents::catalog::checkpoint_path;
 use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
 use crate::offline::finding::Finding;
-use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::kind::{Kind, Remedy};
 use crate::offline::load::Load;
 use crate::offline::progress::{Progress, Task};
 use crate::offline::replay::{conflict, replay, unusable};
@@ -28,19 +30,14 @@ pub(super) async fn check(
     report: &mut NodeReport,
 ) -> Result<(), IoError> {
     let part_dir = &job.place.part_dir;
-    let is_unreadable =
-        |one: &Finding| one.kind == Kind::BadRecord || (one.verdict == Verdict::Newer && one.fix.is_none());
-    if !log.is_whole || report.findings.iter().any(is_unreadable) {
-        report.add(Finding::new(
-            Kind::NotChecked,
-            part_dir,
-            "a log that can be replayed",
-            "findings that prevent a replay",
-        ));
+    if !log.is_whole || report.findings.iter().any(|finding| finding.kind == Kind::BadRecord) {
+        report.add(not_checked(part_dir));
         return Ok(());
     }
     let newest = report.map.snapshots.last().filter(|id| id.end_offset > Offset::ZERO);
-    if !log.records.is_bootstrapped && (newest.is_some() || log.records.has_data) {
+    let may_lack_version =
+        report.limits().any(|limit| matches!(limit.kind, Kind::NoMetadataVersion | Kind::UnknownRecordType));
+    if !log.records.is_bootstrapped && !may_lack_version && (newest.is_some() || log.records.has_data) {
         // This may be the log of another state machine, or of a first leader that has not written all bootstrap records.
         let finding = match newest {
             Some(id) => unusable(&checkpoint_path(part_dir, *id), 0, RecordFault::NoMetadataVersion),
@@ -60,20 +57,32 @@ pub(super) async fn check(
     let mut replay = Replay {
         walk: Walk::new(job.disk, runs, job.progress).await?,
         state: Some((Content::default(), Offset::ZERO)),
+        has_paused: false,
     };
     let mut newest = None;
     // The records of the zero checkpoint count only when a leader has written them to the log.
     for id in report.map.snapshots.clone().into_iter().skip_while(|id| id.end_offset == Offset::ZERO) {
         replay.up_to(id.end_offset, report).await?;
         let path = checkpoint_path(part_dir, id);
+        let has_newer_quorum =
+            report.limits().any(|limit| limit.kind == Kind::UnsupportedKRaftVersion && limit.path == path);
+        let loaded = if has_newer_quorum { None } else { load(job, &path, id).await? };
+        let Some(loaded) = loaded else {
+            replay.has_paused = true;
+            newest = None;
+            continue;
+        };
+
         let replayed =
             replay.state.as_ref().filter(|(_, end)| *end == id.end_offset).map(|(content, _)| content);
-        match load(job, &path, id).await?.and_then(|loaded| compare(&path, replayed, loaded)) {
+        match loaded.and_then(|loaded| compare(&path, replayed, loaded)) {
             Ok(loaded) => (replay.state, newest) = (Some((loaded, id.end_offset)), Some(id)),
             Err(finding) => reject(report, id, *finding),
         }
     }
     replay.up_to(Offset(i64::MAX), report).await?;
+    report.add_all(replay.has_paused.then(|| not_checked(part_dir)));
+
     if let (Some(id), Some((content, _))) = (newest, &replay.state)
         && content.first_transaction == Some(id.end_offset)
         && report.is_voter() != Some(false)
@@ -83,10 +92,16 @@ pub(super) async fn check(
     Ok(())
 }
 
+fn not_checked(part_dir: &Path) -> Finding {
+    Finding::new(Kind::NotChecked, part_dir, "a log that can be replayed", "findings that prevent a replay")
+}
+
 struct Replay<'a> {
     walk: Walk<'a>,
     /// The state and its end offset. `None` from a missing or refused record to the next snapshot.
     state: Option<(Content, Offset)>,
+    /// It has left out records, because they or earlier ones are not understood.
+    has_paused: bool,
 }
 
 impl Replay<'_> {
@@ -99,15 +114,19 @@ impl Replay<'_> {
             self.state.take_if(|(_, end)| *end < base);
             if let Some((content, end)) = &mut self.state {
                 *end = Offset(batch.header().next_offset()).max(*end);
-                if let Err(fault) = with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
-                    let mut finding = conflict(&run.path, &fault);
-                    if report.map.snapshots.last().is_some_and(|id| id.end_offset > base) {
-                        finding.remedy = Remedy::Advice(
-                            "keep the newer snapshot; a node that starts from it does not replay this",
-                        );
+                match with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
+                    Ok(()) => {}
+                    Err(fault) if fault.is_not_understood() => (self.state, self.has_paused) = (None, true),
+                    Err(fault) => {
+                        let mut finding = conflict(&run.path, &fault);
+                        if report.map.snapshots.last().is_some_and(|id| id.end_offset > base) {
+                            finding.remedy = Remedy::Advice(
+                                "keep the newer snapshot; a node that starts from it does not replay this",
+                            );
+                        }
+                        report.add(finding.at(run.bytes.start, base));
+                        self.state = None;
                     }
-                    report.add(finding.at(run.bytes.start, base));
-                    self.state = None;
                 }
             }
             self.walk.advance().await?;
@@ -116,12 +135,18 @@ impl Replay<'_> {
     }
 }
 
-async fn load(job: Job<'_>, path: &Path, id: SnapshotId) -> Result<Result<Content, Box<Finding>>, IoError> {
+/// `None` if the snapshot is not understood.
+async fn load(
+    job: Job<'_>,
+    path: &Path,
+    id: SnapshotId,
+) -> Result<Option<Result<Content, Box<Finding>>>, IoError> {
     let chain = Chain::new(Some((id, path.to_path_buf())), Vec::new());
     let threads = job.options.deep_threads.unwrap_or(NonZeroUsize::MIN);
     match replay(Load { disk: job.disk, threads, progress: job.progress }, &chain).await {
-        Ok(content) => Ok(Ok(content)),
-        Err(Stop::Visitor(refused)) => Ok(Err(Box::new(refused.finding()))),
+        Ok(content) => Ok(Some(Ok(content))),
+        Err(Stop::Visitor(refused)) if refused.fault.is_not_understood() => Ok(None),
+        Err(Stop::Visitor(refused)) => Ok(Some(Err(Box::new(refused.finding())))),
         Err(stop) => Err(stop.into_io(&chain)),
     }
 }
@@ -134,6 +159,9 @@ fn compare(path: &Path, replayed: Option<&Content>, loaded: Content) -> Result<C
             0,
             format!("it ends inside the transaction that begins at offset {begin}"),
         )));
+    }
+    if !replayed.is_understood() || !loaded.is_understood() {
+        return Ok(loaded);
     }
     match first_difference(replayed.image(), loaded.image()) {
         Some(what) => {

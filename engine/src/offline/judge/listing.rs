@@ -1,11 +1,10 @@
 //! The files beside segments and snapshots: small ones, leftovers, and names that do not belong there.
 
+use super::bootstrap_file;
 use super::kafka_files::{
     COMPANION_PREFIX, DamagedOffsets, Harm, damaged_offsets, is_reserved_dir, misleading_names,
 };
-use super::records::newer_level;
 use super::refusal::partition_metadata;
-use crate::bootstrap::{Bootstrap, BootstrapError};
 use crate::contents::state::STATE_FILE;
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Verdict};
@@ -105,16 +104,7 @@ pub(super) async fn check_home(
     report: &mut NodeReport,
 ) -> Result<(), IoError> {
     let home = &job.place.home;
-    let path = home.join(names::BOOTSTRAP_CHECKPOINT);
-    match Bootstrap::read_legacy(job.disk, home).await {
-        Ok(found) => report.add_all(found.and_then(|found| newer_level(&path, found.metadata_version().0))),
-        Err(BootstrapError::Invalid { fault, .. }) => {
-            let finding = Finding::new(Kind::BootstrapInvalid, path, "the bootstrap records", fault);
-            report.add(if is_bootstrapped { finding.fixed_by(Fix::Remove) } else { finding });
-        }
-        Err(BootstrapError::Io(error)) => return Err(error),
-        Err(BootstrapError::LaneGone) => unreachable!("the file is read without a lane"),
-    }
+    bootstrap_file::check(job, is_bootstrapped, report).await?;
     check_offset_files(job, report).await?;
     if job.place.is_log_only || report.cluster_id.is_none() || job.disk.stat(home).await?.is_none() {
         return Ok(());

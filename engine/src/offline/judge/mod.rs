@@ -5,6 +5,7 @@
 //!
 //! `signs` collects what proves that a log was longer, and `log_end` compares that with its end.
 
+mod bootstrap_file;
 #[cfg(feature = "image")]
 mod deep;
 mod epochs;

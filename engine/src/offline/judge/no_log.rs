@@ -11,7 +11,8 @@ use std::path::Path;
 
 pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), IoError> {
     let has_records = report.log.as_ref().is_some_and(|log| log.end.0 > 0);
-    let is_explained = report.findings.iter().any(|finding| finding.forbids_start());
+    let is_explained =
+        report.findings.iter().any(|finding| finding.forbids_start() && !finding.is_left_by_repair());
     if has_records || is_explained || job.place.is_log_only || report.cluster_id.is_none() {
         return Ok(());
     }

@@ -16,6 +16,7 @@ use crate::offline::request::Job;
 use crate::recover::found::{FoundDir, look_at_all};
 use crate::recover::voters::check_static_voters;
 use crate::values::config::LogConfig;
+use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::head::Inspected;
@@ -31,8 +32,10 @@ use std::thread::{self, Scope, ScopedJoinHandle};
 /// What was read on the way, for the tools that use the log.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Details {
-    /// Why recovery refuses a small file, or the records of the log.
+    /// Why recovery refuses a damaged or foreign small file.
     pub(crate) unusable: Option<OpenError>,
+    /// Why this build cannot continue the log, although its bytes are intact: a newer kind of quorum, or a migration from ZooKeeper.
+    pub(crate) cannot_continue: Option<OpenError>,
     /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
     pub(crate) damage: Option<OpenError>,
     /// File, position, and cause of the first record in the log that cannot be decoded.
@@ -66,13 +69,16 @@ pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError>
         let entries = list_through_links(disk, &place.part_dir).await?;
         match look_at_all(disk, &place.part_dir, &entries, &config).await {
             Ok((found, refusals)) => {
-                let first = refusals.first().cloned();
+                let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
+                let newer = refusals.iter().find(is_newer).cloned();
+                let unusable = refusals.iter().find(|error| !is_newer(error)).cloned();
                 for error in refusals {
                     report.add_all(refusal::finding(&place.part_dir, error)?);
                 }
                 listing::check_partition(job, &entries, &found, &config, &mut report).await?;
                 details = check_log(job, &found, &config, &mut report).await?;
-                (details.unusable, details.files) = (first.or(details.unusable), log_files(&entries));
+                details.cannot_continue = newer.or(details.cannot_continue);
+                (details.unusable, details.files) = (unusable, log_files(&entries));
             }
             // Everything else is a result of the interrupted restore.
             Err(error) => {
@@ -104,7 +110,9 @@ fn limit_promises(entries: &[Entry], report: &mut NodeReport) {
                 Remedy::Operator("it is a link; put the file itself there, and then run `kraftlog repair`");
         }
     }
-    let is_in_the_way = |finding: &Finding| !matches!(finding.remedy, Remedy::Repair | Remedy::Advice(_));
+    let is_in_the_way = |finding: &Finding| {
+        !matches!(finding.remedy, Remedy::Repair | Remedy::Advice(_)) && !finding.is_left_by_repair()
+    };
     if report.reached.is_some() || report.findings.iter().any(is_in_the_way) {
         let fixable = report.findings.iter_mut().filter(|finding| finding.remedy == Remedy::Repair);
         fixable.for_each(|finding| finding.remedy = Remedy::RepairLater);
@@ -133,7 +141,9 @@ async fn check_log(
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
     let (mut log, read) = read_files(job, found, report).await?;
-    let (unusable, snapshots) = (log.records.refusal().or(read.refusal()), read.inspected);
+    let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
+    let cannot_continue = newer_quorum.or(log.records.migration_refusal());
+    let snapshots = read.inspected;
     log.records.add_snapshots(read.records);
     report.map.snapshots = read.sound;
     report.add_all(read.findings);
@@ -158,6 +168,7 @@ async fn check_log(
         report.add_all(refusal::finding(part_dir, error)?);
     }
     report.add_all(log.records.unfinished_migration());
+    report.add_all(log.records.no_metadata_version());
     log.records.unknown_topics.check(report);
     #[cfg(feature = "image")]
     if job.options.deep {
@@ -169,7 +180,8 @@ async fn check_log(
         offer_start_at_snapshot(&log, report);
     }
     Ok(Details {
-        unusable,
+        unusable: None,
+        cannot_continue,
         damage: log.refusal,
         undecodable: log.records.undecodable.map(|bad| (bad.path, bad.position, bad.value)),
         vote: found.quorum.clone(),

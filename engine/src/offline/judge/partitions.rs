@@ -4,7 +4,7 @@ use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
 use crate::offline::partition_dir::{TopicId, partition_names};
 use crate::offline::report::NodeReport;
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
 use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
@@ -43,6 +43,8 @@ impl UnknownTopics {
             _ if self.0.is_empty() => {}
             MetadataRecord::Topic(topic) => drop(self.0.remove(&topic.topic_id)),
             MetadataRecord::RemoveTopic(topic) => drop(self.0.remove(&topic.topic_id)),
+            // It may be about any topic.
+            MetadataRecord::Unknown(unknown) if unknown.api_key == TopicRecord::API_KEY => self.0.clear(),
             _ => {}
         }
     }
@@ -64,7 +66,11 @@ impl UnknownTopics {
 
     /// Any other node can be ahead of its log, and gets the rest from the leader.
     pub(super) fn check(&self, report: &mut NodeReport) {
-        let is_explained = report.findings.iter().any(|finding| finding.forbids_start());
+        // A record of an unknown type may create a topic. A level of a feature does not.
+        let may_hide_topics =
+            |finding: &Finding| finding.kind == Kind::UnknownRecordType || !finding.is_left_by_repair();
+        let is_explained =
+            report.findings.iter().any(|finding| finding.forbids_start() && may_hide_topics(finding));
         let Some(finding) =
             self.finding(&report.part_dir).filter(|_| report.is_only_voter() && !is_explained)
         else {

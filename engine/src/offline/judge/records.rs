@@ -6,18 +6,18 @@ use crate::contents::control::check_kraft_version;
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
 use crate::offline::report::NodeReport;
+use crate::offline::unknown::Unknown;
 use crate::recover::survey::refuse_migration;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{NodeId, Offset, VoterSet};
-use crate::values::outcome::control::KRAFT_VERSION_MAX;
+use crate::values::outcome::control::{ControlError, KRAFT_VERSION_MAX};
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::error::DecodeError;
-use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::{MetadataRecord, PartitionRecord};
+use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
+use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::disk;
 use std::path::{Path, PathBuf};
 
 /// The place of a batch.
@@ -55,12 +55,16 @@ pub(super) struct Records {
     pub(super) has_data: bool,
     /// A metadata.version has taken effect.
     pub(super) is_bootstrapped: bool,
+    /// A record sets one, whether it has taken effect or not.
+    has_metadata_version: bool,
+    /// The first registration of a broker in the version of a Kafka before 3.3.
+    old_registration: Option<Located<()>>,
     in_transaction: bool,
     pub(super) unknown_topics: UnknownTopics,
     /// The first batch with a record that cannot be decoded.
     pub(super) undecodable: Option<Located<DecodeError>>,
-    /// Why recovery refuses the first record of a newer release.
-    newer: Option<OpenError>,
+    /// Why recovery refuses the first control record of a newer release.
+    newer_quorum: Option<OpenError>,
 }
 
 impl Records {
@@ -99,14 +103,27 @@ impl Records {
         self.kraft_version = self.kraft_version.max(other.kraft_version);
         self.unknown_topics.keep_common(&other.unknown_topics);
         self.is_bootstrapped |= other.is_bootstrapped;
+        self.has_metadata_version |= other.has_metadata_version;
+        self.old_registration = self.old_registration.take().or(other.old_registration);
         other.migration.into_iter().for_each(|state| state.replace_older(&mut self.migration));
         other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
     }
 
+    /// Why this build cannot continue the quorum of these records.
+    pub(super) fn newer_quorum(&self) -> Option<OpenError> {
+        self.newer_quorum.clone()
+    }
+
     /// Why recovery refuses a log with these records.
-    pub(super) fn refusal(&self) -> Option<OpenError> {
-        let migration = self.migration.as_ref().map(|state| (state.offset, state.value));
-        self.newer.clone().or(refuse_migration(migration).err())
+    pub(super) fn migration_refusal(&self) -> Option<OpenError> {
+        refuse_migration(self.migration.as_ref().map(|state| (state.offset, state.value))).err()
+    }
+
+    /// The note for a cluster from before Kafka 3.3 whose features were never upgraded.
+    pub(super) fn no_metadata_version(&self) -> Option<Finding> {
+        let registration = self.old_registration.as_ref().filter(|_| !self.has_metadata_version)?;
+        let found = "none, as in a cluster from before Kafka 3.3";
+        Some(Finding::new(Kind::NoMetadataVersion, &registration.path, "a metadata.version", found))
     }
 
     pub(super) fn unfinished_migration(&self) -> Option<Finding> {
@@ -128,15 +145,31 @@ impl Records {
         let mut has_leader_change = false;
         for record in batch.records()? {
             let record = record?;
-            match ControlRecord::decode(record.key.unwrap_or_default(), record.payload())? {
+            let (key, value) = (record.key.unwrap_or_default(), record.payload());
+            let control = match ControlRecord::decode(key, value) {
+                Ok(control) => control,
+                Err(cause) => {
+                    let unknown = Unknown::of_undecodable_control(key, value).ok_or(cause)?;
+                    self.add_unknown(source, record.offset, &unknown);
+                    let offset = source.locate(record.offset, ()).offset;
+                    self.newer_quorum.get_or_insert(ControlError::Undecodable { offset, cause }.into());
+                    continue;
+                }
+            };
+
+            if let Some(unknown) = Unknown::of_control(&control) {
+                self.add_unknown(source, record.offset, &unknown);
+            }
+            match control {
                 ControlRecord::LeaderChange(_) => has_leader_change = true,
                 ControlRecord::Voters(voters) if source.snapshot.is_none() => {
                     self.voters.push(source.locate(record.offset, voters))
                 }
                 ControlRecord::KRaftVersion(version) => {
                     self.kraft_version = self.kraft_version.max(version.kraft_version);
-                    if let Err(error) = check_kraft_version(Offset(record.offset), version.kraft_version) {
-                        self.newer.get_or_insert(error.into());
+                    let offset = source.locate(record.offset, ()).offset;
+                    if let Err(error) = check_kraft_version(offset, version.kraft_version) {
+                        self.newer_quorum.get_or_insert(error.into());
                         self.add(
                             source,
                             record.offset,
@@ -159,54 +192,34 @@ impl Records {
                 continue;
             }
             match &MetadataRecord::decode(record.payload()) {
-                Ok(framed) => self.check_record(source, record.offset, &framed.record),
-                Err(cause) => return Err(*cause),
+                Ok(framed) => self.check_record(source, record.offset, framed),
+                Err(cause) => {
+                    let unknown = Unknown::of_value(record.payload()).ok_or(*cause)?;
+                    self.add_unknown(source, record.offset, &unknown);
+                }
             }
         }
         Ok(())
     }
 
     #[inline]
-    fn check_record(&mut self, source: Source<'_>, offset: i64, record: &MetadataRecord<'_>) {
+    fn check_record(&mut self, source: Source<'_>, offset: i64, framed: &Framed<'_>) {
+        let record = &framed.record;
         self.unknown_topics.add(record);
+        if let Some(unknown) = Unknown::of_record(record) {
+            self.add_unknown(source, offset, &unknown);
+        }
+        if framed.version == 0 && matches!(record, MetadataRecord::RegisterBroker(_)) {
+            self.old_registration.get_or_insert_with(|| source.locate(offset, ()));
+        }
+
         match record {
-            MetadataRecord::Unknown(unknown) => {
-                let (api_key, version) = (unknown.api_key, unknown.version);
-                self.newer.get_or_insert_with(|| OpenError::UnknownRecordType {
-                    path: disk::parent(source.path),
-                    offset: Offset(offset),
-                    api_key,
-                    version,
-                });
-                let found = format!("type {api_key} version {version}");
-                self.add(
-                    source,
-                    offset,
-                    Finding::new(
-                        Kind::UnknownRecordType,
-                        source.path,
-                        "a record that this build knows",
-                        found,
-                    ),
-                );
-            }
-            MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
+            MetadataRecord::FeatureLevel(feature)
+                if feature.name == METADATA_VERSION || replaces_metadata_version(feature.name) =>
+            {
+                self.has_metadata_version |= source.snapshot != Some(Offset::ZERO);
                 self.is_bootstrapped |=
                     source.snapshot.map_or(!self.in_transaction, |end| end > Offset::ZERO);
-                if let Some(finding) = newer_level(source.path, feature.feature_level) {
-                    let (path, level) = (disk::parent(source.path), feature.feature_level);
-                    self.newer.get_or_insert(OpenError::UnsupportedMetadataVersion {
-                        path,
-                        offset: Offset(offset),
-                        level,
-                    });
-                    self.add(source, offset, finding);
-                }
-            }
-            MetadataRecord::FeatureLevel(feature) => {
-                if let Some(finding) = newer_feature(source.path, feature.name, feature.feature_level) {
-                    self.add(source, offset, finding);
-                }
             }
             MetadataRecord::RegisterBroker(broker) if Some(NodeId(broker.broker_id)) == self.node_id => {
                 source
@@ -227,6 +240,14 @@ impl Records {
                 source.locate(offset, record.zk_migration_state).replace_older(&mut self.migration);
             }
             _ => {}
+        }
+    }
+
+    /// Each record of a log may have the same unknown field, so only the first one gets its texts.
+    #[cold]
+    fn add_unknown(&mut self, source: Source<'_>, offset: i64, unknown: &Unknown) {
+        if self.findings.iter().all(|known| known.kind != unknown.kind()) {
+            self.add(source, offset, unknown.finding(source.path));
         }
     }
 
@@ -253,27 +274,7 @@ impl Source<'_> {
     }
 }
 
-/// Levels below the supported ones are no finding: the logs of old clusters begin with them.
-pub(super) fn newer_level(path: &Path, level: i16) -> Option<Finding> {
-    let (min, max) = (MetadataVersion::MINIMUM.0, MetadataVersion::LATEST_TESTING.0);
-    let (expected, found) = (format!("metadata.version {min} to {max}"), format!("metadata.version {level}"));
-    (level > max && !MetadataVersion(level).is_supported())
-        .then(|| Finding::new(Kind::UnsupportedMetadataVersion, path, expected, found))
-}
-
-fn newer_feature(path: &Path, name: &str, level: i16) -> Option<Finding> {
-    let max = Feature::from_name(name).map_or(0, Feature::level_max);
-    (level > max).then(|| {
-        Finding::new(
-            Kind::UnsupportedFeature,
-            path,
-            format!("{name:?} with at most level {max}"),
-            format!("level {level}"),
-        )
-    })
-}
-
-pub(super) fn newer_kraft_version(path: &Path, found: i16) -> Finding {
+fn newer_kraft_version(path: &Path, found: i16) -> Finding {
     let expected = format!("kraft.version 0 to {KRAFT_VERSION_MAX}");
     Finding::new(Kind::UnsupportedKRaftVersion, path, expected, format!("kraft.version {found}"))
 }

@@ -141,7 +141,7 @@ pub(crate) async fn read(
     if let Some(highest) = pass.log.starts.iter().map(|start| start.epoch).chain(last).max() {
         pass.log.gathered.last_epoch = highest;
     }
-    pass.report.findings.append(&mut pass.log.records.findings);
+    pass.report.add_all(std::mem::take(&mut pass.log.records.findings));
     Ok(pass.log)
 }
 

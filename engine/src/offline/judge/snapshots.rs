@@ -1,19 +1,17 @@
 //! Reads every snapshot completely, and decides which of the unusable ones the log does not need.
 
-use super::records::{Records, Source, newer_kraft_version};
+use super::records::{Records, Source};
 use super::segments::Log;
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::epochs::epoch_at;
 use crate::offline::finding::{Finding, Fix, with_causes};
-use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::kind::{Kind, Remedy};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use crate::offline::walk::snapshot_batches;
 use crate::recover::choose_snapshot::{LogExtent, is_redundant};
 use crate::recover::found::FoundDir;
 use crate::values::ids::{SnapshotId, VoterSet};
-use crate::values::outcome::control::ControlError;
-use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::Inspected;
 use kraftlog_io::IoError;
@@ -27,18 +25,6 @@ pub(super) struct Snapshots {
     pub(super) sound: Vec<SnapshotId>,
     pub(super) findings: Vec<Finding>,
     pub(super) records: Records,
-}
-
-impl Snapshots {
-    /// Why recovery refuses a snapshot of a newer release. No older snapshot may take its place.
-    pub(super) fn refusal(&self) -> Option<OpenError> {
-        self.inspected.iter().find_map(|one| match one.content {
-            Err(SnapshotFault::UnsupportedKRaftVersion { found }) => {
-                Some(ControlError::UnsupportedKRaftVersion { offset: one.id.end_offset - 1, found }.into())
-            }
-            _ => None,
-        })
-    }
 }
 
 /// One file is open at a time.
@@ -63,7 +49,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
         .await?;
         let mut findings = std::mem::take(&mut records.findings);
         findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
-        if content.is_ok() && findings.iter().all(|finding| finding.verdict == Verdict::Newer) {
+        if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
             all.sound.push(id);
         }
         all.findings.extend(findings);
@@ -74,8 +60,9 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
 
 pub(crate) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
     let position = match fault {
-        SnapshotFault::UnsupportedKRaftVersion { found } => return newer_kraft_version(path, *found),
-        SnapshotFault::NoHeader { .. } | SnapshotFault::Removed => 0,
+        SnapshotFault::NoHeader { .. }
+        | SnapshotFault::UnsupportedKRaftVersion { .. }
+        | SnapshotFault::Removed => 0,
         SnapshotFault::NoFooter { len: position }
         | SnapshotFault::BatchTooLarge { position, .. }
         | SnapshotFault::Truncated { position, .. }
@@ -131,7 +118,7 @@ pub(super) fn offer_redundant(part_dir: &Path, found: &FoundDir, log: LogExtent,
     };
     for (id, _) in found.catalog.known().filter(|(id, _)| is_redundant(*id, None, log, latest) && fits(*id)) {
         let path = checkpoint_path(part_dir, id);
-        let of_file = |finding: &Finding| finding.path == path;
+        let of_file = |finding: &Finding| finding.path == path && !finding.is_not_understood();
         let is_unusable = |finding: &Finding| finding.remedy == Remedy::Copy;
         if report.findings.iter().all(|finding| !of_file(finding) || is_unusable(finding)) {
             for finding in report.findings.iter_mut().filter(|finding| of_file(finding)) {

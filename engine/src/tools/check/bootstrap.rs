@@ -5,18 +5,39 @@ use super::finding::{Effect, Finding};
 use crate::bootstrap::{Bootstrap, BootstrapError, FileFault, check_kafka_limits, records_of_leader};
 use crate::node::{NodeConfig, ProcessRole};
 use crate::offline::content::Content;
-use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
+use crate::offline::{Kind, NodeReport};
+use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion, replaces_metadata_version};
+use kraftlog_codecs::names;
 use kraftlog_io::Disk;
 
 pub(super) async fn check(
     disk: &dyn Disk,
     config: &NodeConfig,
     content: &Content,
+    report: Option<&NodeReport>,
     findings: &mut Vec<Finding>,
 ) {
     let dir = config.metadata_dir();
     findings.extend(content.features.iter().find_map(|(name, level)| unsupported(config, name, *level)));
-    if config.has_role(ProcessRole::Controller) && content.image().metadata_version().is_none() {
+    let limits = || report.into_iter().flat_map(NodeReport::limits);
+    let judged = |limit: &crate::offline::Finding| Cause::Judged(Box::new(limit.clone()));
+
+    let old_cluster = limits().find(|limit| limit.kind == Kind::NoMetadataVersion);
+    findings.extend(old_cluster.map(|limit| Finding::both(Effect::Unsafe, judged(limit))));
+
+    // Neither this build nor Kafka 4.4 can use such a file, but it is not damaged.
+    let legacy = dir.join(names::BOOTSTRAP_CHECKPOINT);
+    let is_unreadable = |kind| matches!(kind, Kind::OtherDistribution | Kind::UnknownRecordType);
+    let of_file =
+        limits().find(|limit| limit.path == legacy && !limit.is_note() && is_unreadable(limit.kind));
+    if let Some(limit) = of_file {
+        return findings.push(Finding::kafka(Effect::Stops, judged(limit)));
+    }
+
+    let is_new = content.image().metadata_version().is_none()
+        && !content.is_of_other_distribution()
+        && old_cluster.is_none();
+    if config.has_role(ProcessRole::Controller) && is_new {
         match Bootstrap::read(disk, dir).await {
             Ok(bootstrap) => findings.extend(first_leader(config, content, &bootstrap)),
             Err(error) => {
@@ -26,7 +47,7 @@ pub(super) async fn check(
         }
     }
     // Every Kafka node reads the legacy file at every start, but without its CRCs.
-    if let Err(error) = Bootstrap::read_legacy(disk, dir).await {
+    if let Err(error) = Bootstrap::visit_legacy(disk, dir, |_| {}).await {
         let is_certain = matches!(error, BootstrapError::Invalid { fault: FileFault::NoMetadataVersion, .. });
         let effect = if is_certain { Effect::Stops } else { Effect::Unsafe };
         findings.push(Finding::kafka(effect, Cause::BootstrapInvalid { error, is_needed: false }));
@@ -54,7 +75,10 @@ fn unsupported(config: &NodeConfig, name: &str, level: i16) -> Option<Finding> {
             version.is_supported(),
         )
     } else {
-        (Feature::from_name(name).map_or(level == 0, |feature| feature.has_level(level)), true)
+        (
+            Feature::from_name(name).map_or(level == 0, |feature| feature.has_level(level)),
+            !replaces_metadata_version(name),
+        )
     };
     (!by_kafka).then(|| Finding {
         cause: Cause::UnsupportedFeature {

@@ -59,9 +59,9 @@ pub enum Cause {
     LostEnd { dir: PathBuf, end: Offset, reached: Offset },
     #[error("the snapshot {} is damaged ({fault}); {}", path.display(), way_out(*is_redundant))]
     SnapshotDamaged { path: PathBuf, fault: SnapshotFault, is_redundant: bool },
-    #[error("the snapshot {} cannot be loaded: {fault}; {}", path.display(), way_out(*is_redundant))]
+    #[error("the snapshot {} cannot be loaded: {fault}; {}", path.display(), way_out_of(fault, *is_redundant))]
     SnapshotContent { path: PathBuf, fault: RecordFault, is_redundant: bool },
-    #[error("the batch at byte {position} of {} cannot be replayed: {fault}; {FROM_A_COPY}", path.display())]
+    #[error("the batch at byte {position} of {} cannot be replayed: {fault}; {}", path.display(), way_out_of(fault, false))]
     LogContent { path: PathBuf, position: u64, fault: RecordFault },
     #[error("the metadata in {} has {} at level {level}, which Kafka 4.4 does not support with this configuration; use the release and the settings that wrote it", dir.display(), name.escape_debug())]
     UnsupportedFeature { dir: PathBuf, name: String, level: i16 },
@@ -111,6 +111,14 @@ pub enum Cause {
     /// `voters` has each as `id@host:port`.
     #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}; a leader stores the new address, so move one controller at a time; if most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
     OtherVoterAddress { configured: String, voters: Vec<String> },
+}
+
+fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
+    if fault.is_not_understood() {
+        "the bytes are intact, and a newer Kafka or another distribution wrote them; keep the files, and start only that release"
+    } else {
+        way_out(is_redundant)
+    }
 }
 
 fn way_out(is_redundant: bool) -> &'static str {

@@ -47,7 +47,8 @@ pub(super) async fn check(
 ) -> Option<LogFacts> {
     match read(disk, config, cluster_id, directory, findings).await {
         Ok(facts) => {
-            bootstrap::check(disk, config, &facts.content, findings).await;
+            bootstrap::check(disk, config, &facts.content, directory.ok().map(|read| &read.report), findings)
+                .await;
             Some(facts)
         }
         Err(finding) => {

@@ -97,7 +97,7 @@ impl RepairPlan {
             }
         }
         let Planner { view, copies, .. } = planner;
-        let writes = if only_advice_remains(&after) {
+        let writes = if is_possible(&before, &after) {
             Writes::of(transfer, view, store.clone(), files, &after).await?
         } else {
             None
@@ -130,9 +130,10 @@ impl RepairPlan {
         self.writes.is_none() || self.id() == read || self.continues.contains(&read)
     }
 
-    /// Returns true if only findings with [`Remedy::Advice`] remain. Otherwise the plan has no changes.
+    /// Returns true if only findings with [`Remedy::Advice`] remain. If it mends other findings, records that are
+    /// [not understood](Finding::is_left_by_repair) may remain, too. Otherwise the plan has no changes.
     pub fn is_possible(&self) -> bool {
-        only_advice_remains(&self.after)
+        is_possible(&self.before, &self.after)
     }
 
     /// Returns the changes in their order.
@@ -176,10 +177,19 @@ impl fmt::Debug for RepairPlan {
     }
 }
 
+fn is_possible(before: &NodeReport, after: &NodeReport) -> bool {
+    let can_remain = |finding: &Finding| is_advice(finding) || finding.is_left_by_repair();
+    let has_work = !before.findings.iter().all(can_remain);
+
+    only_advice_remains(after) || (has_work && after.findings.iter().all(can_remain))
+}
+
 fn only_advice_remains(node: &NodeReport) -> bool {
-    node.findings
-        .iter()
-        .all(|finding| matches!(finding.remedy, Remedy::Advice(_)) && finding.verdict < Verdict::Corrupt)
+    node.findings.iter().all(is_advice)
+}
+
+fn is_advice(finding: &Finding) -> bool {
+    matches!(finding.remedy, Remedy::Advice(_)) && finding.verdict < Verdict::Corrupt
 }
 
 struct Planner<'a> {

@@ -1,7 +1,8 @@
 //! One copy of the metadata log: where it is, what it contains, and whether it can be used.
 //!
 //! The directory may belong to a running broker, so nothing is locked and nothing is written. The judgement is that of
-//! [`offline`](crate::offline): a copy can be used if nothing is damaged before the end of its log.
+//! [`offline`](crate::offline): a copy can be used if nothing is damaged before the end of its log. Metadata records that are not
+//! understood are copied as they are.
 
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
@@ -14,6 +15,8 @@ use crate::offline::{
     Age, Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };
 use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
+use crate::values::outcome::control::ControlError;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
@@ -117,7 +120,8 @@ impl LogCopy {
 
     /// Reads a copy, and compares its newest record with a limit. One that cannot be used is too old. `now` is the time since 1970.
     pub async fn age(disk: &dyn Disk, path: &Path, age_max: Duration, now: Duration) -> Age {
-        let newest_ms = LogCopy::read(disk, path).await.ok().and_then(|copy| copy.newest_record_ms);
+        let read = async { LogCopy::of_intact(disk, path, &read_directory(disk, path).await?).await };
+        let newest_ms = read.await.ok().and_then(|copy| copy.newest_record_ms);
         Age::new(newest_ms, age_max, now)
     }
 
@@ -126,7 +130,21 @@ impl LogCopy {
     /// # Errors
     /// Those of [`read`](LogCopy::read).
     pub async fn of(disk: &dyn Disk, path: &Path, directory: &Directory) -> Result<LogCopy, CopyError> {
-        let copy = LogCopy::up_to_damage(disk, path, directory).await;
+        refuse_if_not_continued(directory)?;
+        LogCopy::of_intact(disk, path, directory).await
+    }
+
+    /// As [`of`](LogCopy::of), for a caller that only keeps the bytes. It also takes an intact log that this build cannot continue: one
+    /// of a newer kraft.version, or one during a migration from ZooKeeper. Do not restore the result.
+    ///
+    /// # Errors
+    /// Those of [`read`](LogCopy::read), for damage.
+    pub async fn of_intact(
+        disk: &dyn Disk,
+        path: &Path,
+        directory: &Directory,
+    ) -> Result<LogCopy, CopyError> {
+        let copy = LogCopy::first_part(disk, path, directory).await;
         match (&copy, damage(directory)) {
             (Ok(_) | Err(CopyError::Empty { .. }), Some(error)) => Err(error),
             _ => copy,
@@ -139,6 +157,11 @@ impl LogCopy {
         path: &Path,
         directory: &Directory,
     ) -> Result<LogCopy, CopyError> {
+        refuse_if_not_continued(directory)?;
+        LogCopy::first_part(disk, path, directory).await
+    }
+
+    async fn first_part(disk: &dyn Disk, path: &Path, directory: &Directory) -> Result<LogCopy, CopyError> {
         let Directory { place, report, details } = directory;
         let identity_path = place.home.join(names::META_PROPERTIES);
         let identity = read_file(disk, &identity_path, META_PROPERTIES_BYTES_MAX)
@@ -332,6 +355,19 @@ pub(super) async fn read_directory(disk: &dyn Disk, path: &Path) -> Result<Direc
         return Err(CopyError::NoLog { path: path.to_path_buf() });
     }
     Ok(Directory::read(disk, &Target::dir(path), VerifyOptions::default(), &|_| {}).await?)
+}
+
+/// A restore writes the voters and the vote, so it must know their form.
+fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Result<(), CopyError> {
+    let newer_quorum = report.limits().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);
+
+    match (&details.cannot_continue, newer_quorum) {
+        (None, _) => Ok(()),
+        (Some(OpenError::Control(ControlError::Undecodable { .. })), Some(finding)) => {
+            Err(CopyError::NotUnderstood(Box::new(finding.clone())))
+        }
+        (Some(error), _) => Err(error.clone().into()),
+    }
 }
 
 /// The first damage that is not at the end of the log. Files that no start needs do not count, and neither do segments that are missing

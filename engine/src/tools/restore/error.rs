@@ -49,9 +49,24 @@ pub enum CopyError {
     Io(#[from] IoError),
     #[error(transparent)]
     Unsound(Box<Finding>),
+    /// A control record has a version that this build does not know.
+    #[error(transparent)]
+    NotUnderstood(Box<Finding>),
 }
 
 impl CopyError {
+    /// True if the refusal is no damage: the quorum is of a newer Kafka, or it migrates from ZooKeeper. No part of this copy is restored.
+    pub fn is_limit_of_build(&self) -> bool {
+        self.kind() == ErrorKind::Unsupported
+            || matches!(
+                self,
+                CopyError::Log(
+                    OpenError::MigrationUnfinished { .. }
+                        | OpenError::Control(ControlError::UnsupportedKRaftVersion { .. })
+                )
+            )
+    }
+
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -60,6 +75,7 @@ impl CopyError {
             | CopyError::Damaged { .. }
             | CopyError::Control(_)
             | CopyError::Unsound(_) => ErrorKind::Corrupt,
+            CopyError::NotUnderstood(_) => ErrorKind::Unsupported,
             CopyError::Log(error) => error.kind(),
             CopyError::Io(cause) => io_kind(cause),
         }
@@ -347,6 +363,13 @@ pub enum RestoreError {
     #[error("{} does not have the line directory.id={id}; write it in this form, without escapes, and try again", path.display())]
     #[non_exhaustive]
     DirectoryIdNotFound { path: PathBuf, id: String },
+    /// `known_up_to` is the last offset before the record at which the copy has a complete state.
+    #[error(
+        "a restore with surveys or to an earlier point needs the complete state, but this build does not understand all records in {}",
+        dir.display()
+    )]
+    #[non_exhaustive]
+    NotUnderstood { dir: PathBuf, finding: Box<Finding>, known_up_to: Option<Offset> },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

@@ -84,6 +84,8 @@ mod later;
 mod missing;
 #[cfg(not(feature = "image"))]
 mod no_fitting;
+#[cfg(feature = "image")]
+mod not_understood;
 mod old_files;
 mod plan;
 mod planner;

@@ -221,7 +221,9 @@ pub(super) fn refuse_needless(request: &RestoreRequest) -> Result<(), RestoreErr
     let Some(own) = request.own_copy() else { return Ok(()) };
     let dir = request.config.metadata_dir().to_path_buf();
 
-    Err(match own.report.findings.iter().find(|finding| !matches!(finding.remedy, Remedy::Advice(_))) {
+    let needs_work =
+        |finding: &&Finding| !matches!(finding.remedy, Remedy::Advice(_)) && !finding.is_left_by_repair();
+    Err(match own.report.findings.iter().find(needs_work) {
         None => RestoreError::NotNeeded { node_id: request.config.node_id(), dir },
         Some(finding) => RestoreError::Unsound {
             dir,

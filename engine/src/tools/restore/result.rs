@@ -41,7 +41,10 @@ pub(super) async fn replay(
             None => {
                 let image = content.image().clone();
                 return Ok((
-                    Replayed { is_complete: image.incomplete().is_none(), doubt: None },
+                    Replayed {
+                        is_complete: image.incomplete().is_none() && !content.is_before_metadata_version(),
+                        doubt: None,
+                    },
                     Some(image),
                 ));
             }
@@ -49,10 +52,11 @@ pub(super) async fn replay(
         Err(Stop::Visitor(refused)) => refused,
         Err(stop) => return Err(stop.into_io(&copy.chain).into()),
     };
-    // A newer release knows more records, and clusters from before 3.3 have no metadata.version.
-    let may_work = refused.fault.is_accepted_by_kafka()
-        || matches!(refused.fault, RecordFault::UnknownType { .. } | RecordFault::NoMetadataVersion);
-    if may_work {
+    // The report of the copy names the record, and the release that wrote it can replay it.
+    if refused.fault.is_not_understood() {
+        return Ok((Replayed::default(), None));
+    }
+    if refused.fault.is_accepted_by_kafka() || refused.fault == RecordFault::NoMetadataVersion {
         return Ok((Replayed { is_complete: false, doubt: Some(refused.finding()) }, None));
     }
     Err(RestoreError::NotReplayable { dir: copy.path.clone(), finding: Box::new(refused.finding()) })

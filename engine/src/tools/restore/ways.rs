@@ -13,10 +13,12 @@ use kraftlog_io::Disk;
 use {
     super::copy::LogCopy,
     super::fitting::{FitRequest, Fitting, before_unused_fit},
+    super::not_understood::refuse_incomplete_state,
     super::result::Replayed,
     super::source::{Rebuild, RestoreSource},
     crate::node::ProcessRole,
-    crate::offline::{Comparison, Point},
+    crate::offline::{Comparison, Point, StateError},
+    kraftlog_image::Image,
 };
 
 /// What a request asks for.
@@ -194,6 +196,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
             refuse_needless(request)?;
         }
 
+        refuse_incomplete_state(disk, &whole, self.fitting.image.as_ref()).await?;
         let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
         self.refuse_unusable(&decision).await?;
         decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
@@ -218,11 +221,22 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let cluster_id = self.cluster_id(&whole)?;
         let mut chosen = self.fitting.go_back(disk, &whole, point).await;
+        let mut source = &whole;
         // The newest log may begin after the point.
         for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
             if matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
                 chosen = self.fitting.go_back(disk, older, point).await.or(chosen);
+                source = if chosen.is_ok() { older } else { source };
             }
+        }
+        // An empty state is before the first records, and a later point helps.
+        let has_records = match &chosen {
+            Ok(_) => self.fitting.image.as_ref().is_some_and(|image| *image != Image::default()),
+            Err(RestoreError::NoSuchPoint { cause, .. }) => matches!(**cause, StateError::Replay { .. }),
+            Err(_) => false,
+        };
+        if has_records {
+            refuse_incomplete_state(disk, source, self.fitting.image.as_ref()).await?;
         }
         let chosen = chosen?;
 

@@ -98,6 +98,11 @@ pub enum SnapshotFault {
 }
 
 impl SnapshotFault {
+    /// True if the file is intact, and only a newer build can read it.
+    pub(crate) fn is_not_understood(&self) -> bool {
+        self.kind() == ErrorKind::Unsupported
+    }
+
     /// What the caller can do.
     pub(crate) fn kind(&self) -> ErrorKind {
         match self {

@@ -18,6 +18,15 @@ pub struct SnapshotHead {
     pub voters: Option<VoterSet>,
 }
 
+/// Which control records a reader accepts after the header.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Quorums {
+    /// Those of a kraft.version that this build knows.
+    Known,
+    /// All. The reader judges them itself.
+    Any,
+}
+
 impl SnapshotHead {
     /// Reads the first batch of a file of `len` bytes.
     ///
@@ -27,20 +36,24 @@ impl SnapshotHead {
     /// # Errors
     /// [`SnapshotFault`]: a record is invalid, there is no SnapshotHeader, or only a newer build knows the
     /// kraft.version.
-    pub(crate) fn read(batch: &Batch<'_>, len: u64) -> Result<SnapshotHead, SnapshotFault> {
+    pub(crate) fn read(batch: &Batch<'_>, len: u64, quorums: Quorums) -> Result<SnapshotHead, SnapshotFault> {
         let bad = |cause: DecodeError| SnapshotFault::BadBatch { position: 0, cause };
         let mut head = None;
         for record in batch.records().map_err(bad)? {
             let record = record.map_err(bad)?;
             let (key, value) = (record.key.unwrap_or_default(), record.value.unwrap_or_default());
-            match (ControlRecord::decode(key, value).map_err(bad)?, &mut head) {
+            let control = match ControlRecord::decode(key, value) {
+                Err(_) if quorums == Quorums::Any && head.is_some() => continue,
+                decoded => decoded.map_err(bad)?,
+            };
+            match (control, &mut head) {
                 (ControlRecord::SnapshotHeader(header), None) => {
                     let last_contained_log_timestamp = header.last_contained_log_timestamp;
                     head = Some(SnapshotHead { last_contained_log_timestamp, ..SnapshotHead::default() });
                 }
                 (ControlRecord::KRaftVersion(version), Some(head)) => {
                     let found = version.kraft_version;
-                    if !(0..=KRAFT_VERSION_MAX).contains(&found) {
+                    if quorums == Quorums::Known && !(0..=KRAFT_VERSION_MAX).contains(&found) {
                         return Err(SnapshotFault::UnsupportedKRaftVersion { found });
                     }
                     head.kraft_version = Some(found);

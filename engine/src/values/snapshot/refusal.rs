@@ -25,7 +25,8 @@ pub enum SnapshotRefusal {
     },
     /// A snapshot cannot be used, and the log does not contain all of its records.
     #[error(
-        "cannot use snapshot {id}, and the log from {log_start} to {log_end} does not contain the same records; restore the snapshot from a good copy, or fetch it again"
+        "cannot use snapshot {id}, and the log from {log_start} to {log_end} does not contain the same records; {}",
+        if fault.is_not_understood() { "keep the file, which is intact" } else { "restore the snapshot from a good copy, or fetch it again" }
     )]
     SnapshotInvalid {
         /// The snapshot.
