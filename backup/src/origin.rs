@@ -43,7 +43,7 @@ impl Origin {
         repeated(may_have_changed, || work(&Origin::read(source, progress)?))
     }
 
-    /// Refuses what `restore` would refuse.
+    /// Refuses damage that `restore` would refuse. Bytes that are not understood are backed up.
     fn read(source: &Source, progress: OnProgress<'_>) -> Result<Origin, BackupError> {
         let disk = source.disk();
         let path = source.path();
@@ -114,7 +114,7 @@ pub(crate) fn refuse_if_unusable(
         return Ok(());
     }
     let dir = path.to_path_buf();
-    match block_on(LogCopy::of(disk, path, directory)) {
+    match block_on(LogCopy::of_intact(disk, path, directory)) {
         Err(cause) => Err(BackupError::Unusable { dir, source: Box::new(cause) }),
         Ok(copy) => copy
             .loss()

@@ -37,6 +37,8 @@ mod manual;
 #[cfg(feature = "backup")]
 mod manual_commands;
 mod migrated;
+#[cfg(feature = "backup")]
+mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;
 mod one_verdict;

@@ -109,7 +109,8 @@ fn a_report_tells_a_log_that_cannot_be_read_from_one_that_is_gone() {
         ("broker; rm -r $M", false),
         ("three_runs; damage $LOG 3400", true),
         ("three_runs; rm $M/*0[07]0.* $M/*[12].checkpoint; damage $NEWEST 300", true),
-        ("append 01630000", true),
+        ("append 01020009", true),
+        ("append 01630000", false),
     ] {
         let place = prepared(damage);
         let out = survey(&place, &[]).out;

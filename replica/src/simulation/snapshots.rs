@@ -5,7 +5,7 @@ use super::world::{MINUTE, World, check, honest};
 use crate::error::ObserveError;
 use crate::wire::{Request, Response};
 use kraftlog::codecs::metadata::RegisterBrokerRecord;
-use kraftlog::{ErrorKind, NodeId};
+use kraftlog::{ErrorKind, NodeId, Offset, RetentionHold};
 
 fn small_retention() -> World {
     let mut world = World::new(1);
@@ -25,24 +25,52 @@ fn single_runs_write_snapshots_and_remove_the_log_before_them() {
     assert_eq!(world.notices, ["metadata.version"; 4]);
 }
 
+/// An unknown type, frame version, tagged field, and metadata.version.
+fn unknown_records() -> [Vec<u8>; 4] {
+    [vec![1, 99, 0, 0], vec![2, 20, 0, 0], vec![1, 20, 0, 1, 100, 1, 7], metadata_version(999)]
+}
+
+/// The leader writes a snapshot, and still has the records that the copy needs.
+fn grow_with_snapshot(world: &mut World) -> i64 {
+    world.quorum.grow(30);
+    world.catch_up();
+
+    let mut cleaned = world.quorum.clone();
+    cleaned.clean();
+    world.catch_up_with(|asked| Ok(cleaned.answer(asked.to, asked.request)));
+    cleaned.end()
+}
+
+/// `check` also compares the records of each snapshot with those of the quorum.
 #[test]
-fn after_a_record_that_it_does_not_know_the_copy_takes_the_snapshots_of_the_leader() {
-    let unknown_type = vec![1, 99, 0, 0];
-    for record in [unknown_type, metadata_version(999)] {
+fn after_a_record_that_it_does_not_know_the_copy_takes_each_snapshot_of_the_leader() {
+    for record in unknown_records() {
         let mut world = small_retention();
         world.quorum.append(vec![record.clone()]);
-        for (batches, is_too_large) in [(20, false), (30, true)] {
-            world.quorum.grow(batches);
-            world.catch_up();
-            let written = check(&world.disk, &world.quorum).snapshot_end;
-            assert!(written <= 3, "a snapshot up to {written} contains {record:?}");
-            let mut cleaned = world.quorum.clone();
-            cleaned.clean();
-            world.catch_up_with(|asked| Ok(cleaned.answer(asked.to, asked.request)));
-            assert_eq!(check(&world.disk, &world.quorum).snapshot_end == cleaned.end(), is_too_large);
+
+        let mut ends = Vec::new();
+        for _ in 0..5 {
+            ends.push(grow_with_snapshot(&mut world));
+            assert_eq!(Some(&check(&world.disk, &world.quorum).snapshot_end), ends.last(), "{record:?}");
         }
-        assert_eq!(check(&world.disk, &world.quorum).start.0, 104);
-        assert_eq!(world.count("no snapshots"), 4, "once in each run");
+        assert!(check(&world.disk, &world.quorum).start.0 >= ends[2], "{record:?}");
+    }
+}
+
+/// A snapshot of the leader removed all records before it, also those that no backup had yet.
+#[test]
+fn a_snapshot_of_the_leader_removes_no_record_that_is_held() {
+    for record in unknown_records() {
+        let mut world = small_retention();
+        let hold = world.config.log.retention_hold.insert(RetentionHold::new(1 << 20)).clone();
+        world.quorum.append(vec![record.clone()]);
+
+        let ends: Vec<i64> = (0..4).map(|_| grow_with_snapshot(&mut world)).collect();
+        assert_eq!(check(&world.disk, &world.quorum).start.0, 0, "{record:?}");
+
+        hold.keep_from(Offset(ends[1] + 1));
+        grow_with_snapshot(&mut world);
+        assert_eq!(check(&world.disk, &world.quorum).start.0, ends[1], "{record:?}");
     }
 }
 

@@ -199,8 +199,8 @@ fn a_topic_without_directories_is_deleted_only_if_the_log_of_its_broker_may_say_
 #[test]
 fn a_log_that_its_survey_could_not_read_is_named() {
     let cluster = Cluster::new();
-    let unknown = [batch(0, 1, &[1, 0x84, 4, 0, 0]), batch(1, 1, &[1, 20, 0, 0])].concat();
-    cluster.place.write("11a/__cluster_metadata-0/00000000000000000000.log", unknown);
+    let undecodable = [batch(0, 1, &[1, 2, 0, 9]), batch(1, 1, &[1, 20, 0, 0])].concat();
+    cluster.place.write("11a/__cluster_metadata-0/00000000000000000000.log", undecodable);
     cluster.survey_all();
 
     for words in ["--from backup", "--rebuild --release-version 4.0"] {

@@ -1,0 +1,272 @@
+//! Intact bytes of a newer Kafka or of another distribution: no command calls them damaged, and backups and restores keep them.
+//!
+//! The directories are built here. Type 516 is one of AutoMQ, tag 100 one of Inkless, and `confluent.metadata.version` is of Confluent Server.
+
+use crate::support::{DIR_A, ID, Place, Ran};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::{
+    FeatureLevelRecord, MetadataRecord, RegisterBrokerRecord, RemoveTopicRecord, ZkMigrationStateRecord,
+};
+
+const LOG: &str = "__cluster_metadata-0/00000000000000000000.log";
+const SNAPSHOT: &str = "__cluster_metadata-0/00000000000000000003-0000000001.checkpoint";
+const TIME_MS: i64 = 1_700_000_000_000;
+
+const NO_OP: &[u8] = &[1, 20, 0, 0];
+const TYPE_516: &[u8] = &[1, 0x84, 4, 0, 0xab, 0xcd];
+const TAG_100: &[u8] = &[1, 20, 0, 1, 100, 2, 0xab, 0xcd];
+
+/// Controller 1 on the empty directory `n`.
+const CONFIG: &str = "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://127.0.0.1:9093\n\
+    controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@127.0.0.1:9093\nlog.dirs=n\n";
+
+/// The content of a batch with one record.
+#[derive(Clone)]
+enum Entry {
+    Data(Vec<u8>),
+    Control(u8, Vec<u8>),
+}
+use Entry::{Control, Data};
+
+fn encoded<'a>(record: impl Into<MetadataRecord<'a>>) -> Entry {
+    let mut value = Vec::new();
+    record.into().encode(0, &mut value).unwrap();
+    Data(value)
+}
+
+fn feature(name: &str, feature_level: i16) -> Entry {
+    encoded(FeatureLevelRecord { name, feature_level, ..Default::default() })
+}
+
+fn apache() -> Entry {
+    feature("metadata.version", 21)
+}
+
+/// It removes a topic that no record has created.
+fn conflict() -> Entry {
+    encoded(RemoveTopicRecord::default())
+}
+
+fn batches(entries: &[Entry]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for (offset, entry) in (0..).zip(entries) {
+        let (options, key, value) = match entry {
+            Data(value) => (BatchOptions::data(offset, 1, TIME_MS), None, value),
+            Control(kind, value) => {
+                (BatchOptions::control(offset, 1, TIME_MS), Some([0, 0, 0, *kind]), value)
+            }
+        };
+        let mut batch = BatchBuilder::new(&mut bytes, options);
+        batch.append(key.as_ref().map(|key| &key[..]), value).unwrap();
+        batch.finish();
+    }
+    bytes
+}
+
+fn snapshot(entries: &[Entry]) -> Vec<u8> {
+    let header = Control(3, [&[0, 0][..], &TIME_MS.to_be_bytes(), &[0]].concat());
+    batches(&[&[header], entries, &[Control(4, vec![0, 0, 0])]].concat())
+}
+
+/// The directory `d`, with `first` at offset 1, a snapshot that ends at 3, and `later` from there on. The file `own` is its configuration.
+fn node(first: Entry, in_snapshot: &[Entry], later: &[Entry]) -> Place {
+    let place = Place::new(CONFIG);
+    place.write("own", CONFIG.replace("log.dirs=n", "log.dirs=d"));
+    std::fs::create_dir_all(place.path("n")).unwrap();
+
+    let leader_change = Control(2, vec![0, 0, 0, 0, 0, 1, 1, 1, 0]);
+    let log = [&[leader_change, first.clone(), Data(NO_OP.into())], later, &[Data(NO_OP.into())]].concat();
+    place.write(&format!("d/{LOG}"), batches(&log));
+    place.write(&format!("d/{SNAPSHOT}"), snapshot(&[&[first], in_snapshot].concat()));
+    place
+        .write("d/meta.properties", format!("version=1\nnode.id=1\ncluster.id={ID}\ndirectory.id={DIR_A}\n"));
+    place.write(
+        "d/__cluster_metadata-0/quorum-state",
+        r#"{"clusterId":"","leaderId":1,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}"#,
+    );
+    place
+}
+
+fn run(place: &Place, line: &str) -> Ran {
+    let ran = place.run(&line.split(' ').collect::<Vec<_>>());
+    // The plan of a restore wraps its lines.
+    let flat = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    Ran { code: ran.code, out: flat(&ran.out), err: flat(&ran.err) }
+}
+
+/// Runs a command that must neither speak of damage, nor advise to remove or replace a file.
+#[track_caller]
+fn calm(place: &Place, line: &str) -> Ran {
+    let ran = run(place, line);
+    let text = format!("{} {}", ran.out, ran.err);
+    for word in
+        ["corrupt", "inconsistent", "damage", "move it", "from another", "of another node", "--older-copy"]
+    {
+        assert!(!text.contains(word), "{line} says {word:?}: {text}");
+    }
+    ran
+}
+
+/// Each record with the exit status of `verify`, and the words that name it.
+fn records() -> Vec<(Entry, i32, &'static str)> {
+    vec![
+        (Data(TYPE_516.into()), 1, "type 516 version 0"),
+        (Data(vec![1, 2, 9, 0xab]), 1, "type 2 version 9"),
+        (Data(vec![2, 20, 0, 0]), 1, "frame version 2"),
+        (Data(TAG_100.into()), 0, "type 20 with the tagged field 100"),
+        (feature("metadata.version", 40), 1, "metadata.version 40"),
+        (feature("group.version", 9), 1, "level 9"),
+        (feature("stream.version", 1), 1, "stream.version"),
+        (Control(9, vec![0, 0, 0]), 0, "control type 9"),
+    ]
+}
+
+/// Backs `d` up, restores that backup to `n`, and compares the bytes.
+#[track_caller]
+fn back_up_and_restore(place: &Place, code: i32, words: &str) {
+    assert!(calm(place, "backup d --to store").code <= code, "{words}");
+    calm(place, "restore -c F --from store --yes").expect(0, words);
+
+    let (old, new) = (place.read(&format!("d/{LOG}")), run(place, "verify n d"));
+    assert!(new.out.contains(words), "{}", new.out);
+    let restored =
+        place.tree().into_iter().filter(|(name, _)| name.starts_with("n/") && name.ends_with(".log"));
+    let restored: Vec<u8> = restored.flat_map(|(_, (_, bytes))| bytes.unwrap()).collect();
+    assert!(restored.starts_with(&old), "{words}");
+}
+
+#[test]
+fn a_record_in_the_log_is_named_backed_up_and_restored() {
+    for (entry, code, words) in records() {
+        let place = node(apache(), &[], &[entry]);
+
+        calm(&place, "verify d").expect(code, words);
+        calm(&place, "verify d --deep").expect(code, "offset 3");
+        for line in ["check-start -c own", "repair d", "info -c own", "shell d ls", "history d"] {
+            calm(&place, line);
+        }
+        back_up_and_restore(&place, code, words);
+    }
+}
+
+#[test]
+fn a_record_in_a_snapshot_is_named_and_the_snapshot_is_restored_as_it_is() {
+    for (entry, code, words) in records() {
+        let place = node(apache(), &[entry], &[]);
+        // Now only the snapshot has the state.
+        std::fs::remove_file(place.path(&format!("d/{LOG}"))).unwrap();
+        let no_op = Data(NO_OP.into());
+        let last = batches(&vec![no_op.clone(); 4]).split_off(batches(&vec![no_op; 3]).len());
+        place.write("d/__cluster_metadata-0/00000000000000000003.log", last);
+
+        calm(&place, "verify d --deep").expect(code, words);
+        for line in ["check-start -c own", "repair d", "shell d ls", "backup d --to store"] {
+            calm(&place, line);
+        }
+        calm(&place, "restore -c F --from store --yes").expect(0, words);
+        assert!(place.read(&format!("n/{SNAPSHOT}")) == place.read(&format!("d/{SNAPSHOT}")), "{words}");
+    }
+}
+
+#[test]
+fn a_conflict_is_damage_before_such_a_record_but_not_after_it() {
+    for (entry, code, words) in records().into_iter().filter(|(entry, ..)| matches!(entry, Data(_))) {
+        let after = node(apache(), &[], &[entry.clone(), conflict()]);
+        calm(&after, "verify d --deep").expect(code, words);
+        calm(&after, "restore -c F --from d").expect(0, words);
+
+        let before = node(apache(), &[], &[conflict(), entry]);
+        run(&before, "verify d --deep").expect(1, "ReplayConflict");
+        run(&before, "restore -c F --from d").expect(5, "no controller could replay");
+    }
+}
+
+#[test]
+fn damage_after_such_a_record_is_found_and_repaired() {
+    for (entry, code, words) in records() {
+        let undecodable = node(apache(), &[], &[entry.clone(), Data(vec![1, 2, 0, 9])]);
+        run(&undecodable, "verify d").expect(1, "BadRecord (corrupt)");
+
+        let place = node(apache(), &[], &[entry, Data(NO_OP.into())]);
+        assert_eq!(place.shell("cp -r d copy").code, 0);
+        let good = place.read(&format!("d/{LOG}"));
+        let mut damaged = good.clone();
+        damaged[good.len() - batches(&[Data(NO_OP.into())]).len() - 3] ^= 1;
+        place.write(&format!("d/{LOG}"), damaged);
+
+        run(&place, "verify d").expect(1, "CorruptBatch").expect(1, "repair --from COPY");
+        assert_eq!(run(&place, "backup d --to store").code, 5, "{words}");
+        run(&place, "repair d --from copy --yes").expect(code, "Repaired");
+        assert!(place.read(&format!("d/{LOG}")) == good, "{words}");
+    }
+}
+
+/// The refusal named no record, and `--at` before it was refused, too.
+#[test]
+fn a_fit_names_the_record_and_each_way_that_it_offers_works() {
+    let prevents_fit =
+        |words: &str| words.starts_with("type") || words.starts_with("frame") || words.ends_with("40");
+
+    for (entry, _, words) in records().into_iter().filter(|(_, _, words)| prevents_fit(words)) {
+        let place = node(apache(), &[], &[Data(NO_OP.into()), entry]);
+
+        for line in ["restore -c F --from d --at 5", "restore -c F --from d --accept-uncompared"] {
+            calm(&place, line).expect(5, words).expect(5, "offset 4").expect(5, "use: --at 3");
+        }
+        assert_eq!(calm(&place, "restore -c F --from d").code, 0);
+        assert_eq!(calm(&place, "restore -c F --from d --at 3 --yes").code, 0);
+        calm(&place, "verify n --deep").expect(0, "Verdict: sound");
+    }
+}
+
+/// `verify` said "corrupt", `check-start` advised moving the snapshot away, and `--at` asked for a later point.
+#[test]
+fn another_distribution_is_named() {
+    const NAME: &str = "confluent.metadata.version";
+    let place = node(feature(NAME, 127), &[], &[]);
+    place.write("d/bootstrap.checkpoint", snapshot(&[feature(NAME, 127)]));
+    let before = place.tree();
+
+    calm(&place, "verify d --deep").expect(1, "OtherDistribution (newer): d/bootstrap.checkpoint");
+    calm(&place, "check-start -c own").expect(1, NAME);
+    calm(&place, "repair d --yes").expect(5, "nothing to repair");
+    calm(&place, "restore -c F --from d --at 3").expect(5, NAME);
+    #[cfg(feature = "observe")]
+    calm(&place, "revert d --at 3 --all -c own").expect(5, NAME);
+    assert!(place.tree() == before);
+    back_up_and_restore(&place, 1, NAME);
+
+    let mut cut = place.read("d/bootstrap.checkpoint");
+    cut.pop();
+    place.write("d/bootstrap.checkpoint", cut);
+    run(&place, "verify d").expect(1, "BootstrapInvalid (corrupt)");
+}
+
+#[test]
+fn a_cluster_from_before_kafka_3_3_is_sound_and_gets_its_next_step() {
+    let place = node(encoded(RegisterBrokerRecord { broker_id: 7, ..Default::default() }), &[], &[]);
+
+    calm(&place, "verify d --deep").expect(0, "kafka-features.sh upgrade");
+    calm(&place, "check-start -c own").expect(1, "kafka-features.sh upgrade");
+    calm(&place, "restore -c F --from d --at 3").expect(5, "kafka-features.sh upgrade");
+    back_up_and_restore(&place, 0, "before Kafka 3.3");
+}
+
+#[test]
+fn a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered() {
+    let kraft_version_2 = Control(5, vec![0, 0, 0, 2, 0]);
+    let migration = encoded(ZkMigrationStateRecord { zk_migration_state: 1, ..Default::default() });
+
+    for (place, words) in [
+        (node(apache(), &[], std::slice::from_ref(&kraft_version_2)), "kraft.version 2"),
+        (node(apache(), &[kraft_version_2], &[]), "kraft.version 2"),
+        (node(apache(), &[], &[Control(6, vec![0, 1, 0xab])]), "control type 6 version 1"),
+        (node(apache(), &[], &[migration]), "migration from ZooKeeper"),
+    ] {
+        run(&place, "verify d --deep").expect(1, words);
+        assert!(run(&place, "backup d --to store").code <= 1, "{words}");
+        assert!(place.tree().keys().any(|name| name.ends_with(".tar.gz")), "{words}");
+
+        calm(&place, "restore -c own --from d").expect(5, words).expect(5, "this copy is intact");
+    }
+}
