@@ -67,6 +67,12 @@ pub enum BackupError {
     )]
     #[non_exhaustive]
     ColdStorage { name: String, why: String },
+    #[error("{} is an encrypted key; decrypt it into a pipe: age --decrypt FILE | kraftlog ... --identity /dev/stdin", path.display())]
+    #[non_exhaustive]
+    EncryptedIdentity { path: PathBuf },
+    #[error("{}{} cannot be used", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
+    #[non_exhaustive]
+    RecipientsFile { path: PathBuf, line: Option<usize>, source: Box<BackupError> },
 }
 
 /// Why an archive cannot be unpacked. Names from the archive are escaped.
@@ -90,10 +96,24 @@ pub enum ArchiveFault {
     Sparse(PathBuf),
     #[error("it has more than {max} {what}; unpack it with `tar`")]
     Limit { what: &'static str, max: u64 },
-    #[error("it has no metadata log")]
+    #[error(
+        "it has no metadata log. Folders with names such as orders-0 are skipped as those of topics; if one has the log, unpack the archive with `tar`, and name that folder"
+    )]
     NoLog,
     #[error("it has several logs, in {0:?} and {1:?}; unpack it with `tar`, and name one")]
     SeveralLogs(PathBuf, PathBuf),
+    #[error(
+        "its metadata log is in {0:?}, which is skipped, because the folders of topics have such names; unpack the archive with `tar`, and name that folder"
+    )]
+    SkippedLog(PathBuf),
+    #[error(
+        "it has no metadata log, but other archives, such as {0:?}; unpack it with `tar`, and name one of them, or their store"
+    )]
+    InnerArchive(PathBuf),
+    #[error(
+        "it is encrypted with `age --armor`; decrypt it with `age --decrypt --identity KEY --output FILE`, and name that file"
+    )]
+    Armored,
 }
 
 impl BackupError {

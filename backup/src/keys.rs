@@ -3,11 +3,13 @@
 use crate::error::{ArchiveFault, BackupError};
 use age::{DecryptError, Decryptor, Encryptor, x25519};
 use std::fmt;
+use std::fs::File;
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
 use std::str::FromStr;
 
 pub(crate) const AGE_MAGIC: &[u8] = b"age-encryption.org/";
+pub(crate) const ARMOR_MAGIC: &[u8] = b"-----BEGIN AGE ENCRYPTED FILE-----";
 pub(crate) const RECIPIENTS_MAX: usize = 100;
 /// The time to parse a header grows with the square of its size.
 const HEADER_BYTES_MAX: u64 = 16 << 10;
@@ -19,6 +21,30 @@ pub struct Recipient(x25519::Recipient);
 /// Secret keys. The default has none.
 #[derive(Default)]
 pub struct Identities(Vec<x25519::Identity>);
+
+impl Recipient {
+    /// Reads a file with one public key in each line, as `age --recipients-file` does. Empty lines and comments with `#` are skipped.
+    ///
+    /// # Errors
+    /// The file cannot be read, has no key, or has a line that is none.
+    pub fn read_file(path: &Path) -> Result<Vec<Recipient>, BackupError> {
+        let text = kraftlog::settings::read_text(path)?;
+        let refused = |line, cause| BackupError::RecipientsFile {
+            path: path.to_path_buf(),
+            line,
+            source: Box::new(cause),
+        };
+
+        let keys =
+            key_lines(&text).map(|(line, number)| line.parse().map_err(|cause| refused(Some(number), cause)));
+        let keys = keys.collect::<Result<Vec<_>, _>>()?;
+        // Without a recipient, the backups would not be encrypted.
+        if keys.is_empty() {
+            return Err(refused(None, BackupError::InvalidRecipient));
+        }
+        Ok(keys)
+    }
+}
 
 impl FromStr for Recipient {
     type Err = BackupError;
@@ -50,13 +76,13 @@ impl Identities {
     /// # Errors
     /// The file cannot be read, has no key, or has a line that is none.
     pub fn add_file(&mut self, path: &Path) -> Result<(), BackupError> {
+        if is_encrypted_file(path) {
+            return Err(BackupError::EncryptedIdentity { path: path.to_path_buf() });
+        }
         let text = kraftlog::settings::read_text(path)?;
-        // The reader of the crate age takes no byte-order mark and no spaces, which editors add.
         let refused = |line| BackupError::InvalidIdentity { path: path.to_path_buf(), line };
-        let lines =
-            text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim);
-        let keys = lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-        let keys = keys.map(|(line, number)| line.parse().map_err(|_| refused(Some(number))));
+
+        let keys = key_lines(&text).map(|(line, number)| line.parse().map_err(|_| refused(Some(number))));
         let keys = keys.collect::<Result<Vec<_>, _>>()?;
         if keys.is_empty() {
             return Err(refused(None));
@@ -88,6 +114,22 @@ impl Identities {
                 _ => ArchiveFault::Unreadable("the header of its encryption is not valid".to_owned()),
             })
     }
+}
+
+/// Each with its number. The reader of the crate age takes no byte-order mark and no spaces, which editors add.
+fn key_lines(text: &str) -> impl Iterator<Item = (&str, usize)> {
+    let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')).map(str::trim);
+    lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))
+}
+
+/// False for a pipe, which can be read only once.
+fn is_encrypted_file(path: &Path) -> bool {
+    let mut head = Vec::new();
+    let mut read_head = || File::open(path)?.take(ARMOR_MAGIC.len() as u64).read_to_end(&mut head);
+
+    path.is_file()
+        && read_head().is_ok()
+        && [AGE_MAGIC, ARMOR_MAGIC].iter().any(|magic| head.starts_with(magic))
 }
 
 pub(crate) fn encrypt(recipients: &[Recipient], from: &mut impl Read, to: impl Write) -> io::Result<()> {

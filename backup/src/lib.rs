@@ -34,5 +34,5 @@ pub use read::{
 };
 pub use schedule::Schedule;
 pub use source::Source;
-pub use store::{Location, Store, StoreOptions, has_archive_ending};
+pub use store::{Listing, Location, Store, StoreOptions, has_archive_ending, unused_settings};
 pub use writer::Backup;

@@ -2,6 +2,7 @@
 
 mod layers;
 mod layout;
+mod logs;
 mod make;
 mod pack;
 mod unpack;

@@ -5,15 +5,13 @@
 
 use super::layers::{self, unreadable};
 use super::layout::{CHUNK_BYTES, VERSION_FILE};
+use super::logs::{Logs, is_log_file, is_topic_dir, last_name};
 use crate::error::{ArchiveFault, BackupError, at};
 use crate::keys::Identities;
 use crate::manifest::FORMAT;
-use kraftlog::codecs::names::{
-    BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR, Name, PartitionDir,
-};
+use kraftlog::codecs::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION_DIR};
 use kraftlog::io::Op;
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -26,8 +24,13 @@ const ENTRIES_MAX: u64 = 10_000_000;
 /// The number of files that are unpacked.
 const FILES_MAX: u64 = 20_000;
 const DEPTH_MAX: u64 = 32;
-/// The library keeps long names and other extensions of a header in memory. What follows the last entry has this limit, too.
+/// The library keeps long names and other extensions of a header in memory.
 const HEADER_BYTES_MAX: u64 = 1 << 20;
+/// `tar` fills its last record with zeros. Many zeros can also be the rest of an interrupted copy, so they count only in an archive
+/// whose length fits large records, as those of `tar -b 4096`.
+const PADDING_BYTES_MAX: u64 = 1 << 20;
+const LARGE_PADDING_BYTES_MAX: u64 = 64 << 20;
+const LARGE_RECORD_UNIT: u64 = 512 << 10;
 /// Other programs use the same disk.
 const FREE_BYTES_MIN: u64 = 16 << 20;
 
@@ -35,6 +38,7 @@ const FREE_BYTES_MIN: u64 = 16 << 20;
 struct Limited<'a, R> {
     input: R,
     left: &'a Cell<u64>,
+    position: u64,
 }
 
 struct Unpacker<'a> {
@@ -44,8 +48,7 @@ struct Unpacker<'a> {
     bytes: u64,
     unpacked_bytes: u64,
     files: u64,
-    /// The directories that have a log, each after whether that log has another name than Kafka's, and its depth.
-    logs: BTreeSet<(bool, usize, PathBuf)>,
+    logs: Logs,
 }
 
 /// Unpacks a backup, or any tar archive of a log directory, into the empty directory `into`. Returns the log directory in it. `name` is
@@ -63,11 +66,11 @@ pub fn unpack(input: impl Read, name: &str, keys: &Identities, into: &Path) -> R
         bytes: 0,
         unpacked_bytes: 0,
         files: 0,
-        logs: BTreeSet::new(),
+        logs: Logs::default(),
     };
     let left = Cell::new(HEADER_BYTES_MAX);
     let input = layers::open(input, keys).map_err(|fault| unpacker.refused(fault))?;
-    let mut tar = tar::Archive::new(Limited { input, left: &left });
+    let mut tar = tar::Archive::new(Limited { input, left: &left, position: 0 });
     for (entry, count) in tar.entries().map_err(|error| unpacker.unreadable(error))?.zip(1..) {
         let mut entry = entry.map_err(|error| unpacker.unreadable(error))?;
         unpacker.limit(count, ENTRIES_MAX, "entries")?;
@@ -75,13 +78,7 @@ pub fn unpack(input: impl Read, name: &str, keys: &Identities, into: &Path) -> R
         unpacker.add(&mut entry)?;
         left.set(HEADER_BYTES_MAX);
     }
-    let mut rest = tar.into_inner().input.take(HEADER_BYTES_MAX + 1);
-    let mut after = Vec::new();
-    rest.read_to_end(&mut after).map_err(|error| unpacker.unreadable(error))?;
-    // A header that has become zeros looks like the end.
-    if rest.limit() == 0 || after.iter().any(|byte| *byte != 0) {
-        return Err(unpacker.unreadable(io::Error::other("there are bytes after its end")));
-    }
+    unpacker.read_padding(tar.into_inner())?;
     unpacker.log_dir()
 }
 
@@ -91,7 +88,7 @@ impl Unpacker<'_> {
         self.limit(self.bytes, BYTES_MAX, "bytes")?;
         let path = self.relative(&entry.path().map_err(|error| self.unreadable(error))?)?;
         let (file, folder) = (last_name(&path), path.parent().map_or("", last_name));
-        let is_log_file = matches!(Name::parse(file), Name::Segment(_) | Name::Checkpoint { .. });
+        let is_log_file = is_log_file(file);
         // A log directory can have a name such as `kafka-1`, too.
         let is_of_node = [META_PROPERTIES, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION_DIR].contains(&file)
             || file.starts_with("kraftlog.");
@@ -105,18 +102,18 @@ impl Unpacker<'_> {
         {
             // The library does not read this form of the format pax. Without the file, the log would look shorter.
             return Err(self.refused(ArchiveFault::Sparse(path)));
-        } else if is_of_topic
-            || file.is_empty()
+        } else if is_of_topic {
+            self.logs.add_skipped(&path);
+            return self.copy(entry, |_| Ok(()));
+        } else if file.is_empty()
+            // Only this shows a folder in the format v7.
+            || entry.path_bytes().ends_with(b"/")
             || !(kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse())
         {
             return self.copy(entry, |_| Ok(()));
         }
-        if is_log_file {
-            let part_dir = path.parent().unwrap_or(Path::new(""));
-            let is_renamed = folder != METADATA_PARTITION_DIR;
-            let dir = part_dir.parent().filter(|_| !is_renamed).unwrap_or(part_dir);
-            self.logs.insert((is_renamed, dir.components().count(), dir.to_path_buf()));
-        }
+
+        self.logs.add_unpacked(&path);
         let path = self.into.join(path);
         let mut created = self.create(&path, entry.size())?;
         self.copy(entry, |bytes| created.write_all(bytes).map_err(at(Op::Write, &path)))
@@ -165,17 +162,34 @@ impl Unpacker<'_> {
         }
     }
 
-    /// The one nearest to the top. Old files of a restore and earlier states of an observer are further down.
     fn log_dir(&self) -> Result<PathBuf, BackupError> {
-        let mut logs = self.logs.iter();
-        let (is_renamed, depth, dir) = logs.next().ok_or_else(|| self.refused(ArchiveFault::NoLog))?;
-        if let Some((.., other)) = logs.find(|other| {
-            (other.0, other.1) == (*is_renamed, *depth) || !other.2.starts_with(dir) && !other.0
-        }) {
-            return Err(self.refused(ArchiveFault::SeveralLogs(dir.clone(), other.clone())));
-        }
+        let dir = self.logs.only_one().map_err(|fault| self.refused(fault))?;
         let dir = PathBuf::from_iter(self.into.components().chain(dir.components()));
         self.check_format(&dir).map(|()| dir)
+    }
+
+    /// Reads what follows the last entry.
+    fn read_padding(&mut self, rest: Limited<'_, impl Read>) -> Result<(), BackupError> {
+        let Limited { mut input, position, .. } = rest;
+        let mut zeros = 0;
+
+        while let read @ 1.. = input.read(&mut self.buffer).map_err(|error| self.unreadable(error))? {
+            // A header that has become zeros looks like the end.
+            if self.buffer[..read].iter().any(|byte| *byte != 0) {
+                return Err(self.unreadable(io::Error::other("there are bytes after its end")));
+            }
+            zeros += read as u64;
+            self.limit(zeros, LARGE_PADDING_BYTES_MAX, "zeros after its last file")?;
+        }
+
+        // The block of a label is not counted.
+        let has_large_records =
+            [0, 512].iter().any(|label| (label + position + zeros).is_multiple_of(LARGE_RECORD_UNIT));
+        if has_large_records {
+            Ok(())
+        } else {
+            self.limit(zeros, PADDING_BYTES_MAX, "zeros after its last file")
+        }
     }
 
     fn check_format(&self, dir: &Path) -> Result<(), BackupError> {
@@ -203,21 +217,13 @@ impl Unpacker<'_> {
     }
 }
 
-fn is_topic_dir(name: &str) -> bool {
-    name != METADATA_PARTITION_DIR && PartitionDir::parse(name).is_some()
-}
-
-/// A name that is not UTF-8 is none of Kafka's.
-fn last_name(path: &Path) -> &str {
-    path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
-}
-
 impl<R: Read> Read for Limited<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.input.read(buffer)?;
         if read == 0 && !buffer.is_empty() {
             return Err(io::Error::other("it ends too early"));
         }
+        self.position += read as u64;
         let left = self.left.get().checked_sub(read as u64);
         self.left.set(left.ok_or_else(|| io::Error::other("a header is larger than 1 MiB"))?);
         Ok(read)

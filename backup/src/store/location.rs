@@ -1,13 +1,30 @@
 //! Where a store or a file is.
 
+use super::remote_form::{looks_remote, may_have_secret};
 use crate::error::BackupError;
 use crate::name::{is_line_name, owner};
 use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-const FILE_ENDINGS: [&str; 9] =
-    [".tar.gz", ".tgz", ".tar", ".age", ".tar.zst", ".tar.xz", ".tar.bz2", ".tbz", ".zip"];
+const FILE_ENDINGS: [&str; 16] = [
+    ".tar.gz",
+    ".tgz",
+    ".tar",
+    ".age",
+    ".tar.zst",
+    ".tzst",
+    ".tar.xz",
+    ".txz",
+    ".tar.bz2",
+    ".tbz",
+    ".tbz2",
+    ".tar.lz4",
+    ".tar.lz",
+    ".tar.lzma",
+    ".zip",
+    ".7z",
+];
 
 /// A path of this machine, or a key in a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,11 +102,40 @@ impl Location {
         }
     }
 
+    /// True for a path of this machine that other programs take for a remote place, such as `host:/srv/kafka` or `s3//bucket`. Ask
+    /// before the path is made absolute.
+    pub fn looks_remote(&self) -> bool {
+        matches!(self, Location::Local(path) if looks_remote(&path.to_string_lossy()))
+    }
+
+    /// Refuses a target that [looks remote](Location::looks_remote), unless its folder exists.
+    ///
+    /// # Errors
+    /// [`BackupError::Location`].
+    pub fn refuse_if_mistaken_for_remote(&self) -> Result<(), BackupError> {
+        let Location::Local(path) = self else { return Ok(()) };
+        let folder = if self.split_file().is_some() { path.parent() } else { Some(path.as_path()) };
+        if !self.looks_remote() || folder.is_some_and(Path::is_dir) {
+            return Ok(());
+        }
+
+        let name = Some(self.to_string()).filter(|name| !may_have_secret(name));
+        let why = if path.is_absolute() {
+            "it has a URL in it, but is a path of this machine; name s3://BUCKET/PREFIX alone, or create this folder first"
+        } else {
+            "it looks like a place on another machine, but the backups would stay on this one; name s3://BUCKET/PREFIX or a mounted \
+            folder. If you mean a path of this machine, write ./ before it"
+        };
+        Err(BackupError::Location { name: name.unwrap_or_else(|| "the target".to_owned()), why })
+    }
+
     /// Refuses a place to which the backups of `dir` must not go.
     ///
     /// # Errors
     /// [`BackupError::Location`].
     pub fn refuse_as_target(&self, dir: &Path) -> Result<(), BackupError> {
+        self.refuse_if_mistaken_for_remote()?;
+
         let refused = |why| Err(BackupError::Location { name: self.to_string(), why });
         if self.to_string().trim_end_matches('/').rsplit('/').next().is_some_and(is_line_name) {
             return refused("it is one line of a store; name the store, which chooses the line");

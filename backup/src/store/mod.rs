@@ -1,15 +1,20 @@
 //! A place for backups: reads and writes its objects, and compares each with its hash. `writer` and `retention` decide what they are.
 
 mod folder;
+mod listing;
 mod location;
 mod objects;
 mod options;
+mod remote_form;
 #[cfg(feature = "s3")]
 mod s3;
+mod unused_settings;
 
+pub use listing::Listing;
 pub use location::{Location, has_archive_ending};
 pub(crate) use objects::Existing;
 pub use options::StoreOptions;
+pub use unused_settings::unused_settings;
 
 use crate::archive::{Archive, UNPACKED_BYTES_MAX, unpack};
 use crate::error::{BackupError, at, repeated};

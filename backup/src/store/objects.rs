@@ -17,10 +17,23 @@ pub(crate) enum Existing {
 /// Gets the bytes of an object, in their order.
 pub(super) type Sink<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), BackupError>;
 
+/// The result of a listing that continues after a line that cannot be listed. `Listing` describes the fields.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) keys: Vec<String>,
+    pub(super) unlisted: Vec<(String, BackupError)>,
+    pub(super) taken_names: Vec<String>,
+}
+
 /// Each call makes one attempt, apart from the repetitions of single requests.
 pub(super) trait Objects: Send + Sync {
     /// A place that does not exist yet has no objects.
     fn list(&self) -> Result<Vec<String>, BackupError>;
+
+    /// As `list`, but a line that cannot be listed is no error. Only a folder has such lines.
+    fn list_readable(&self) -> Result<Found, BackupError> {
+        Ok(Found { keys: self.list()?, ..Found::default() })
+    }
 
     /// Calls `begin` with the size first.
     fn get(&self, key: &str, begin: &dyn Fn(u64), sink: Sink<'_>) -> Result<(), BackupError>;

@@ -114,6 +114,39 @@ fn the_log_is_the_one_above_all_others() {
     }
 }
 
+/// A user saw: `restore` took the old log in `kafka` for "the newest one", and did not name that in `kafka/data`.
+#[test]
+fn only_the_logs_in_our_own_folders_are_passed_over() {
+    let beside_log = |other: &str| of_entries(&[file(&format!("kafka/{SEGMENT}")), file(other)]);
+
+    for other in [
+        &format!("kafka/data/{SEGMENT}"),
+        "kafka/__cluster_metadata-0.bak/00000000000000000000.log",
+        "kafka/metadata-20261228/quorum-state",
+    ] {
+        assert!(matches!(fault(beside_log(other)), ArchiveFault::SeveralLogs(..)), "{other}");
+    }
+    for other in [
+        &format!("kafka/.backup/tmp/{SEGMENT}"),
+        &format!("kafka/kraftlog.old-1/{SEGMENT}"),
+        "kafka/__cluster_metadata-0/kraftlog.repair-1/00000000000000000000.log",
+        "kafka/__cluster_metadata-0.0123456789abcdef0123456789abcdef-delete/quorum-state",
+        "kafka/orders-0.bak/00000000000000000000.log",
+    ] {
+        assert_eq!(beside_log(other).unwrap(), PathBuf::from("kafka"), "{other}");
+    }
+}
+
+#[test]
+fn many_zeros_after_the_last_file_count_only_as_the_rest_of_a_large_record() {
+    let of_length = |bytes: u64| unpacked(file(SEGMENT).chain(std::io::repeat(0)).take(bytes));
+
+    of_length(2 << 20).unwrap();
+    for bytes in [(2 << 20) + 10_240, u64::MAX] {
+        assert!(fault(of_length(bytes)).to_string().contains("zeros after its last file"));
+    }
+}
+
 #[test]
 fn every_cut_archive_is_refused_and_so_is_a_newer_format() {
     let archive = Archive::make(Node::formatted(1).path(), &options(), &|_| {}).unwrap();

@@ -7,6 +7,7 @@ mod support;
 
 mod archives;
 mod crash;
+mod foreign;
 mod histories;
 mod reader;
 mod retention;

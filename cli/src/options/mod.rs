@@ -7,6 +7,8 @@ pub(crate) mod config;
 pub(crate) mod connection;
 #[cfg(feature = "backup")]
 pub(crate) mod keep;
+#[cfg(feature = "backup")]
+mod permission;
 pub(crate) mod plan;
 pub(crate) mod point;
 pub(crate) mod secrets;

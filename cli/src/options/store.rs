@@ -1,11 +1,14 @@
 //! How a store is reached, and the exit status and the next step for each error of a backup.
 
+use super::permission::next_step_in_store;
 use crate::base::exit::{Exit, Failure, chain, io_cause, next_step};
+use crate::base::output::say;
 use crate::base::quoting::{absolute, printable, program, quote_absolute};
 use clap::Args;
 use kraftlog::ErrorKind;
-use kraftlog_backup::{ArchiveFault, BackupError, Location, Store, StoreOptions};
+use kraftlog_backup::{ArchiveFault, BackupError, Location, Store, StoreOptions, unused_settings};
 use std::io;
+use std::sync::Once;
 
 pub(crate) const HEADING: &str = "Backups and stores";
 
@@ -25,11 +28,23 @@ impl StoreArgs {
 
     /// A store to which backups are written.
     pub(crate) fn open(self, location: Location) -> Result<Store, Failure> {
+        warn_of_unused_settings(&location);
+
         let location = match location {
             Location::Local(path) => Location::Local(absolute(&path)),
             remote => remote,
         };
         Store::open(location, &self.options()).map_err(failure)
+    }
+}
+
+/// All buckets have the same settings, so a command warns once.
+pub(super) fn warn_of_unused_settings(location: &Location) {
+    static WARNED: Once = Once::new();
+
+    let warnings = unused_settings(location);
+    if !warnings.is_empty() {
+        WARNED.call_once(|| warnings.iter().for_each(|warning| say(format_args!("warning: {warning}"))));
     }
 }
 
@@ -54,6 +69,9 @@ pub(crate) fn failure(error: BackupError) -> Failure {
         _ if error.is_damaged_or_newer() => (Exit::IO, "BackupNotReadable", None),
         BackupError::FailedCheck { .. } => {
             (Exit::IO, "FailedCheck", Some("run the command again".to_owned()))
+        }
+        BackupError::Io(denied) if denied.cause.kind() == io::ErrorKind::PermissionDenied => {
+            (Exit::IO, "IoError", next_step_in_store(&denied.path).or_else(|| next_step(&error)))
         }
         BackupError::Io(_) | BackupError::KeyFile(_) => (Exit::IO, "IoError", next_step(&error)),
         _ if error.kind() == ErrorKind::Refused => (Exit::REFUSED, "Refused", None),

@@ -1,6 +1,7 @@
 //! Says why a request failed, whether it may work later, and what to do.
 
 use super::answer::{Answer, Secrets};
+use super::credentials::Credentials;
 use crate::error::BackupError;
 use object_store::Error;
 
@@ -21,7 +22,7 @@ pub(super) fn of(action: &'static str, name: String, error: &Error, secrets: &Se
         let advice = if is_redirect {
             SET_REGION
         } else if cause.contains("certificate") {
-            "check AWS_ENDPOINT_URL, or name the CA of the server in AWS_CA_BUNDLE"
+            "check AWS_ENDPOINT_URL, install the package ca-certificates, or name the CA of the server in AWS_CA_BUNDLE"
         } else {
             "check AWS_ENDPOINT_URL and the network, and try again"
         };
@@ -42,6 +43,24 @@ pub(super) fn of(action: &'static str, name: String, error: &Error, secrets: &Se
 
     let why = format!("{why}; {}", advice(&answer));
     BackupError::Request { action, name, why, is_permanent: !may_pass(&answer) }
+}
+
+/// The bucket was not asked.
+pub(super) fn of_credentials(
+    credentials: Credentials,
+    name: String,
+    error: &Error,
+    secrets: &Secrets,
+) -> BackupError {
+    let answer = Answer::parse(&error.to_string(), secrets);
+    let (giver, advice) = credentials.giver_and_advice();
+
+    let why = if answer.is_from_server() {
+        format!("{giver} answers {answer}; {advice}")
+    } else {
+        format!("none came from {giver}: {}; {advice}", root_cause(error, secrets))
+    };
+    BackupError::Request { action: "get the credentials for", name, why, is_permanent: !may_pass(&answer) }
 }
 
 fn is_full(answer: &Answer) -> bool {

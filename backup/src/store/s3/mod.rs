@@ -1,9 +1,12 @@
 //! A store in S3. The calls block; each runs its requests on the runtime of the bucket.
 
 mod answer;
+mod credentials;
 mod failure;
+mod http;
 mod settings;
 mod signing;
+mod variables;
 mod xml;
 
 use super::location::Location;
@@ -11,6 +14,7 @@ use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
 use super::options::StoreOptions;
 use crate::error::{BackupError, at};
 use answer::Secrets;
+use credentials::Credentials;
 use futures_util::TryStreamExt;
 use kraftlog::io::Op;
 use object_store::aws::AmazonS3;
@@ -18,6 +22,7 @@ use object_store::path::Path;
 use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
 use std::io::Read;
 use tokio::runtime::Runtime;
+use variables::Variables;
 
 /// One part is in memory at a time. S3 takes 10,000 of them.
 const PART_BYTES: usize = 8 << 20;
@@ -27,8 +32,14 @@ pub(super) struct Bucket {
     prefix: Path,
     client: AmazonS3,
     secrets: Secrets,
+    /// `None` if requests are not signed.
+    credentials: Option<Credentials>,
     /// `None` only during the drop.
     runtime: Option<Runtime>,
+}
+
+pub(super) fn unused_settings() -> Vec<String> {
+    settings::warnings(&Variables::of_process())
 }
 
 impl Bucket {
@@ -41,16 +52,37 @@ impl Bucket {
         let why = "a part of its prefix is empty, is a dot, or has a control character";
         let prefix =
             Path::parse(prefix).map_err(|_| BackupError::Location { name: location.to_string(), why })?;
-        let variables = settings::variables();
+        let variables = Variables::of_process();
         let client = settings::client(location, bucket, options, &variables)?;
-        let secrets = settings::secrets(&variables);
+        let secrets = variables.secrets();
+        let credentials = (!variables.is_true("AWS_SKIP_SIGNATURE")).then(|| Credentials::of(&variables));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(at(Op::Open, location.to_string().as_ref()))?;
-        Ok(Bucket { location: location.clone(), prefix, client, secrets, runtime: Some(runtime) })
+        Ok(Bucket {
+            location: location.clone(),
+            prefix,
+            client,
+            secrets,
+            credentials,
+            runtime: Some(runtime),
+        })
     }
 
-    fn run<T>(&self, work: impl Future<Output = T>) -> T {
-        self.runtime.as_ref().expect("the bucket has its runtime").block_on(work)
+    /// Gets the credentials first, which the client keeps. Within a request, that failure would look like one of the bucket.
+    fn run<T>(&self, work: impl Future<Output = Result<T, BackupError>>) -> Result<T, BackupError> {
+        let runtime = self.runtime.as_ref().expect("the bucket has its runtime");
+
+        if let Some(credentials) = self.credentials
+            && let Err(error) = runtime.block_on(self.client.credentials().get_credential())
+        {
+            return Err(failure::of_credentials(
+                credentials,
+                self.location.to_string(),
+                &error,
+                &self.secrets,
+            ));
+        }
+        runtime.block_on(work)
     }
 
     fn path(&self, key: &str) -> Result<Path, BackupError> {
@@ -143,10 +175,12 @@ impl Objects for Bucket {
     }
 
     fn remove(&self, key: &str) -> Result<(), BackupError> {
-        match self.run(self.client.delete(&self.path(key)?)) {
-            Err(object_store::Error::NotFound { .. }) => Ok(()),
-            removed => removed.map_err(self.failed("remove", key)),
-        }
+        self.run(async {
+            match self.client.delete(&self.path(key)?).await {
+                Err(object_store::Error::NotFound { .. }) => Ok(()),
+                removed => removed.map_err(self.failed("remove", key)),
+            }
+        })
     }
 }
 

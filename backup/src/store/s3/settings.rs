@@ -1,40 +1,28 @@
-//! From the `AWS_` variables to a client. Nothing here sends a request.
+//! From the `AWS_` variables to a client. Nothing here sends a request. No message repeats the value of a variable that may be a secret.
 
-use super::answer::Secrets;
+use super::credentials::Credentials;
+use super::http::Connector;
 use super::signing::Crypto;
+use super::variables::Variables;
 use crate::error::BackupError;
 use crate::store::location::Location;
 use crate::store::options::StoreOptions;
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
-use std::collections::BTreeMap;
+use reqwest::Url;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A transfer may take any time while its bytes move. This is also the time for the upload of one part.
+/// A download may take any time while its bytes move. `http` has the time for an upload.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-type Variables = BTreeMap<String, String>;
+/// The first one that is set counts.
+const ENDPOINT_NAMES: [&str; 3] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
+const REGION_NAMES: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
+const VIRTUAL_HOSTED: &str = "AWS_VIRTUAL_HOSTED_STYLE_REQUEST";
 
-/// Those that begin with `AWS_`. An empty one is not set.
-pub(super) fn variables() -> Variables {
-    let texts = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let trimmed = texts.map(|(name, value)| (name, value.trim().to_owned()));
-    trimmed.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect()
-}
-
-/// The values that no message may repeat.
-pub(super) fn secrets(variables: &Variables) -> Secrets {
-    let names = [
-        "AWS_ACCESS_KEY_ID",
-        "AWS_SECRET_ACCESS_KEY",
-        "AWS_SESSION_TOKEN",
-        "AWS_TOKEN",
-        "AWS_SSE_CUSTOMER_KEY_BASE64",
-    ];
-    Secrets(names.iter().filter_map(|name| variables.get(*name).cloned()).collect())
-}
+/// The start of the names of the regions in a partition, and its domain. object_store knows only `amazonaws.com`.
+const PARTITIONS: [(&str, &str); 2] = [("cn-", "amazonaws.com.cn"), ("eusc-", "amazonaws.eu")];
 
 pub(super) fn client(
     location: &Location,
@@ -42,112 +30,154 @@ pub(super) fn client(
     options: &StoreOptions,
     variables: &Variables,
 ) -> Result<AmazonS3, BackupError> {
-    let has_all = |names: [&str; 2]| names.iter().all(|name| variables.contains_key(*name));
-    let invalid = |why: String| BackupError::Settings { name: location.to_string(), why };
-    // With neither pair, object_store would ask the metadata service.
-    if !has_all(["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"])
-        && !has_all(["AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"])
-        && !options.asks_metadata_service
-    {
+    if Credentials::of(variables).needs_metadata_service() && !options.asks_metadata_service {
         return Err(BackupError::NoCredentials { name: location.to_string() });
     }
-    // object_store panics on a value that does not fit into a header or a URL.
-    let is_in_request = |name: &str| {
-        ["KEY", "TOKEN", "REGION"].iter().any(|part| name.contains(part)) && !name.ends_with("_FILE")
-    };
-    if let Some((name, _)) = variables
-        .iter()
-        .find(|(name, value)| is_in_request(name) && !value.bytes().all(|byte| byte.is_ascii_graphic()))
+
+    let invalid = |why: String| BackupError::Settings { name: location.to_string(), why };
+    let builder = builder(bucket, variables).map_err(invalid)?;
+    builder.build().map_err(|error| invalid(variables.secrets().printable(&error.to_string())))
+}
+
+/// One sentence for each variable that has no effect, although the user will count on one.
+pub(super) fn warnings(variables: &Variables) -> Vec<String> {
+    let mut warnings = Vec::new();
+
+    if variables.has("AWS_ROLE_ARN") && Credentials::of(variables) != Credentials::WebIdentity {
+        warnings.push(
+            "AWS_ROLE_ARN is not used: kraftlog takes that role only with AWS_WEB_IDENTITY_TOKEN_FILE, and without AWS_ACCESS_KEY_ID",
+        );
+    }
+    if variables.has("AWS_SSE_CUSTOMER_KEY_BASE64")
+        && variables.get("AWS_SERVER_SIDE_ENCRYPTION") != Some("sse-c")
     {
-        return Err(invalid(format!("{name} has a space or another character that it cannot have")));
+        warnings.push("AWS_SSE_CUSTOMER_KEY_BASE64 is not used: it needs AWS_SERVER_SIDE_ENCRYPTION=sse-c");
     }
-    let mut client = ClientOptions::new().with_timeout_disabled().with_read_timeout(SILENCE_MAX);
-    for name in ["AWS_ENDPOINT", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {
-        let Some(url) = variables.get(name) else { continue };
-        let is_valid = |url: &reqwest::Url| {
-            matches!(url.scheme(), "http" | "https") && url.username().is_empty() && url.password().is_none()
-        };
-        let parsed =
-            reqwest::Url::parse(url).ok().filter(|parsed| is_valid(parsed) && url.bytes().all(is_plain));
-        let parsed = parsed.ok_or_else(|| invalid(format!("{name} must have the form https://HOST:PORT")))?;
-        client = client.with_allow_http(parsed.scheme() == "http");
-    }
-    for name in ["AWS_REGION", "AWS_DEFAULT_REGION"] {
-        if variables.get(name).is_some_and(|region| {
-            !region.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
-        }) {
-            return Err(invalid(format!("{name} must be a name such as eu-central-1")));
-        }
-    }
-    if let Some(path) = variables.get("AWS_CA_BUNDLE") {
-        let pem = kraftlog::settings::read_file(path.as_ref())
-            .map_err(|error| invalid(format!("AWS_CA_BUNDLE: {error}")))?;
-        let certificates = Certificate::from_pem_bundle(&pem).ok().filter(|all| !all.is_empty());
-        let certificates = certificates
-            .ok_or_else(|| invalid(format!("AWS_CA_BUNDLE: {path} has no certificate in PEM")))?;
-        client = certificates.into_iter().fold(client, ClientOptions::with_root_certificate);
-    }
+    warnings.into_iter().map(str::to_owned).collect()
+}
+
+fn builder(bucket: &str, variables: &Variables) -> Result<AmazonS3Builder, String> {
+    check_characters(variables)?;
+    check_container(variables)?;
+    let endpoint = endpoint(bucket, variables)?;
+
+    let is_plain_http = endpoint.as_ref().is_some_and(|url| url.scheme() == "http");
     let backoff = BackoffConfig {
         init_backoff: Duration::from_millis(100),
         max_backoff: Duration::from_secs(3),
         base: 3.0,
     };
-    let retry = RetryConfig { backoff, max_retries: 5, retry_timeout: SILENCE_MAX };
-    // Not every server has the request that deletes many objects.
-    let mut builder =
-        AmazonS3Builder::new().with_client_options(client).with_retry(retry).with_disable_bulk_delete(true);
-    for (name, value) in variables {
+    let mut builder = AmazonS3Builder::new()
+        .with_client_options(client_options(variables)?.with_allow_http(is_plain_http))
+        .with_retry(RetryConfig { backoff, max_retries: 5, retry_timeout: SILENCE_MAX })
+        // Not every server has the request that deletes many objects.
+        .with_disable_bulk_delete(true);
+
+    // The variables replace these defaults.
+    builder = with_partition(builder, bucket, variables);
+    if let Some(key) = variables.get("AWS_SSE_KMS_KEY_ID") {
+        builder = builder.with_sse_kms_encryption(key);
+    }
+    for (name, value) in variables.iter() {
         if let Ok(key) = name.to_ascii_lowercase().parse() {
             builder = builder.with_config(key, value);
         }
     }
-    let built = builder.with_bucket_name(bucket).with_crypto_provider(Arc::new(Crypto)).build();
-    built.map_err(|error| invalid(error.to_string()))
+
+    Ok(builder.with_bucket_name(bucket).with_crypto_provider(Arc::new(Crypto)).with_http_connector(Connector))
 }
 
-fn is_plain(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"-._:/[]".contains(&byte)
+/// object_store panics on a value that does not fit into a header or a URL.
+fn check_characters(variables: &Variables) -> Result<(), String> {
+    for (name, value) in variables.iter() {
+        let is_in_request =
+            ["KEY", "TOKEN", "REGION"].iter().any(|part| name.contains(part)) && !name.ends_with("_FILE");
+        if is_in_request && !value.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(format!("{name} has a space or another character that it cannot have"));
+        }
+
+        let is_word = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        if REGION_NAMES.contains(&name) && !is_word {
+            return Err(format!("{name} must be a name such as eu-central-1"));
+        }
+    }
+    Ok(())
+}
+
+/// object_store would take the role of the machine, which can have other permissions than that of the container.
+fn check_container(variables: &Variables) -> Result<(), String> {
+    if Credentials::of(variables) == Credentials::Machine
+        && variables.has("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+    {
+        return Err(
+            "AWS_CONTAINER_CREDENTIALS_FULL_URI needs AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE".to_owned()
+        );
+    }
+    Ok(())
+}
+
+/// The server that the user has named.
+fn endpoint(bucket: &str, variables: &Variables) -> Result<Option<Url>, String> {
+    let named = ENDPOINT_NAMES.iter().filter_map(|name| Some((name, variables.get(name)?)));
+    let urls = named.map(|(name, text)| parse_url(name, text).map(|url| (name, url)));
+    let Some((name, url)) = urls.collect::<Result<Vec<_>, _>>()?.into_iter().next() else { return Ok(None) };
+
+    // object_store would leave out the bucket, and the server would take the prefix for it.
+    if variables.is_true(VIRTUAL_HOSTED) && !names_bucket(&url, bucket) {
+        return Err(format!(
+            "with {VIRTUAL_HOSTED}, {name} must have the bucket, as in https://{bucket}.HOST; or unset {VIRTUAL_HOSTED}"
+        ));
+    }
+    Ok(Some(url))
+}
+
+fn parse_url(name: &str, text: &str) -> Result<Url, String> {
+    // Without `@`, it has no user and no password.
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._:/[]".contains(&byte));
+    let url = Url::parse(text).ok().filter(|url| is_plain && matches!(url.scheme(), "http" | "https"));
+
+    url.ok_or_else(|| format!("{name} must have the form https://HOST:PORT"))
+}
+
+fn names_bucket(url: &Url, bucket: &str) -> bool {
+    let after_bucket = url.domain().and_then(|host| host.strip_prefix(&bucket.to_ascii_lowercase()));
+    let is_in_host =
+        after_bucket.is_some_and(|rest| rest.starts_with('.') || (rest.is_empty() && bucket.contains('.')));
+
+    match url.path().trim_matches('/') {
+        "" => is_in_host,
+        path => is_in_host || path.rsplit('/').next() == Some(bucket),
+    }
+}
+
+fn client_options(variables: &Variables) -> Result<ClientOptions, String> {
+    let options = ClientOptions::new().with_timeout_disabled().with_read_timeout(SILENCE_MAX);
+    let Some(path) = variables.get("AWS_CA_BUNDLE") else { return Ok(options) };
+
+    let pem =
+        kraftlog::settings::read_file(path.as_ref()).map_err(|error| format!("AWS_CA_BUNDLE: {error}"))?;
+    let certificates = Certificate::from_pem_bundle(&pem).ok().filter(|all| !all.is_empty());
+    let certificates =
+        certificates.ok_or_else(|| format!("AWS_CA_BUNDLE: {path} has no certificate in PEM"))?;
+
+    Ok(certificates.into_iter().fold(options, ClientOptions::with_root_certificate))
+}
+
+/// Sets the endpoints for a region with another domain than `amazonaws.com`.
+fn with_partition(builder: AmazonS3Builder, bucket: &str, variables: &Variables) -> AmazonS3Builder {
+    let region = REGION_NAMES.iter().find_map(|name| variables.get(name)).unwrap_or_default();
+    let Some((_, domain)) = PARTITIONS.iter().find(|(start, _)| region.starts_with(start)) else {
+        return builder;
+    };
+
+    let in_host = if variables.is_true(VIRTUAL_HOSTED) { format!("{bucket}.") } else { String::new() };
+    let service = if variables.is_true("AWS_USE_DUALSTACK_ENDPOINT") { "s3.dualstack" } else { "s3" };
+
+    builder
+        .with_endpoint(format!("https://{in_host}{service}.{region}.{domain}"))
+        .with_config(AmazonS3ConfigKey::StsEndpoint, format!("https://sts.{region}.{domain}"))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// No test here sends a request.
-    fn built(variables: &[(&str, &str)], asks_metadata_service: bool) -> Result<AmazonS3, BackupError> {
-        let endpoint =
-            [("AWS_ENDPOINT_URL", "http://127.0.0.1:1"), ("AWS_METADATA_ENDPOINT", "http://127.0.0.1:1")];
-        let variables =
-            endpoint.iter().chain(variables).map(|(name, value)| (name.to_string(), value.to_string()));
-        let location = Location::S3 { bucket: "b".to_owned(), prefix: String::new() };
-        client(&location, "b", &StoreOptions { asks_metadata_service }, &variables.collect())
-    }
-
-    #[test]
-    fn without_keys_there_is_no_client_unless_it_may_ask_the_metadata_service() {
-        for partly in
-            [&[][..], &[("AWS_ACCESS_KEY_ID", "test")], &[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/x")]]
-        {
-            assert!(matches!(built(partly, false), Err(BackupError::NoCredentials { .. })), "{partly:?}");
-        }
-        assert!(built(&[], true).is_ok());
-    }
-
-    #[test]
-    fn a_value_that_cannot_be_sent_is_named_and_not_repeated() {
-        for (name, value) in [
-            ("AWS_ACCESS_KEY_ID", "hid\nden"),
-            ("AWS_SESSION_TOKEN", "hid\u{e4}den"),
-            ("AWS_REGION", "hid/den"),
-            ("AWS_ENDPOINT_URL", "hid:9000"),
-            ("AWS_ENDPOINT_URL", "http://user:hid@127.0.0.1:1"),
-        ] {
-            let error = built(
-                &[("AWS_ACCESS_KEY_ID", "test"), ("AWS_SECRET_ACCESS_KEY", "test"), (name, value)],
-                false,
-            );
-            let text = error.unwrap_err().to_string();
-            assert!(text.contains(name) && !text.contains("hid"), "{text}");
-        }
-    }
-}
+#[path = "settings_tests.rs"]
+mod tests;

@@ -5,15 +5,17 @@ pub(crate) use kraftlog_backup::{Source, is_archive_or_store};
 use super::events::with_events;
 use super::failure::failure;
 use super::purpose::Purpose;
-use crate::base::exit::Failure;
-use crate::base::quoting::quote_absolute;
+use crate::base::exit::{Exit, Failure};
+use crate::base::output::say;
+use crate::base::quoting::{printable, quote_absolute};
 use crate::base::temporary_dir::TemporaryDir;
 use crate::options::point::{Point, or_end};
 use crate::options::store::{self, HEADING, StoreArgs};
 use clap::Args;
 use kraftlog::Offset;
-use kraftlog_backup::{Identities, Location, ReadOptions, Reader};
+use kraftlog_backup::{Identities, Location, ReadOptions, Reader, has_archive_ending};
 use std::ops::ControlFlow;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 
 /// For a command that has its own option for a point.
@@ -52,6 +54,10 @@ impl ReadArgs {
 
     /// For these names. Without a backup among them, it reads no key and creates no directory.
     pub(crate) fn sources(&self, names: &[impl AsRef<Path>], purpose: Purpose) -> Result<Sources, Failure> {
+        for name in names {
+            look_at(name.as_ref(), purpose)?;
+        }
+
         let mut options = ReadOptions::new(std::env::temp_dir());
         options.store = self.store.options();
         options.takes_latest_line = purpose == Purpose::Show;
@@ -71,6 +77,11 @@ impl ReadArgs {
         for path in &self.identity {
             if path.to_string_lossy().contains("AGE-SECRET-KEY-") {
                 return Err(Failure::usage("--identity takes a file, not the key itself"));
+            }
+            if path == Path::new("-") && !path.exists() {
+                return Err(Failure::usage(
+                    "--identity takes a file; for standard input, write --identity /dev/stdin",
+                ));
             }
             keys.add_file(path).map_err(store::failure)?;
         }
@@ -115,4 +126,25 @@ impl Sources {
         }
         Ok(())
     }
+}
+
+/// Says what the reader would report only as "not a directory" or as damage, or not at all.
+fn look_at(name: &Path, purpose: Purpose) -> Result<(), Failure> {
+    let text = printable(&name.to_string_lossy());
+
+    // A command that changes something can read a report from a pipe.
+    if purpose == Purpose::Show && name.metadata().is_ok_and(|about| about.file_type().is_fifo()) {
+        let next = "to read an archive from a pipe, send it to standard input, and name `-`. Save a segment or a snapshot in a file";
+        return Err(Failure::new(Exit::IO, "IoError", format!("{text} is a pipe")).with([next.to_owned()]));
+    }
+
+    let is_compressed = [".zst", ".xz", ".bz2", ".lz4"].iter().any(|ending| text.ends_with(ending));
+    if is_compressed && name.is_file() && !has_archive_ending(&text) {
+        say(format_args!("note: {text} seems to be compressed, and not with gzip; unpack it first"));
+    }
+
+    if let Ok(location) = Location::parse(name) {
+        store::warn_of_unused_settings(&location);
+    }
+    Ok(())
 }

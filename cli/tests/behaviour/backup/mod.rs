@@ -6,6 +6,9 @@ mod keep;
 mod observer;
 mod proxy;
 mod s3;
+mod s3_answers;
+mod set_up;
+mod staged_s3;
 
 use crate::support::{DYNAMIC, Place, Ran};
 use serde_json::Value;
