@@ -1,6 +1,12 @@
 # An observer with its copy on a volume of its own. This example was only written, and not run in a cluster.
 # Push the image of the release to your registry, and change `image` and the addresses of the controllers.
 # Their network policy must admit this pod. For TLS or SASL, mount a Secret and add --command-config; see docs/observe.md.
+#
+# A StatefulSet does not replace a pod that is not ready, as with a wrong address. After you have applied the correction, run
+# `kubectl delete pod kraftlog-0`. The copy stays on its claim.
+#
+# If the observer ends with exit status 5, `kubectl logs kraftlog-0` says why. The image has no shell to move the copy away.
+# To begin a new copy, change --dir, for example to /data/copy-2, and delete the pod. The old copy stays beside it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -46,7 +52,10 @@ spec:
             - --bootstrap-controller=controller-0.kafka:9093,controller-1.kafka:9093,controller-2.kafka:9093
             - --status-listener=0.0.0.0:9404
             - --timestamps
-            # For backups, add --backup-to and --recipient, and the keys of S3 from a Secret; see docs/backup.md.
+            # For backups, add --backup-to and --recipient, and for the role of EKS Pod Identity --aws-metadata-service; see docs/s3.md.
+          # The AWS_ variables, if there is such a Secret.
+          envFrom:
+            - secretRef: { name: kraftlog-s3, optional: true }
           ports:
             - { name: status, containerPort: 9404 }
           # The start checks every byte of the copy.
