@@ -99,9 +99,16 @@ fn run(place: &Place, line: &str) -> Ran {
 fn calm(place: &Place, line: &str) -> Ran {
     let ran = run(place, line);
     let text = format!("{} {}", ran.out, ran.err);
-    for word in
-        ["corrupt", "inconsistent", "damage", "move it", "from another", "of another node", "--older-copy"]
-    {
+    for word in [
+        "corrupt",
+        "inconsistent",
+        "damaged",
+        "the damage",
+        "move it",
+        "from another",
+        "compare it with",
+        "--older-copy",
+    ] {
         assert!(!text.contains(word), "{line} says {word:?}: {text}");
     }
     ran
@@ -146,6 +153,35 @@ fn a_record_in_the_log_is_named_backed_up_and_restored() {
             calm(&place, line);
         }
         back_up_and_restore(&place, code, words);
+    }
+}
+
+#[test]
+fn a_later_backup_begins_at_the_snapshot_of_kafka() {
+    let unknown = Data(TYPE_516.into());
+    let place = node(apache(), std::slice::from_ref(&unknown), &[]);
+    calm(&place, "backup d --to store");
+
+    let longer = node(apache(), &[], &[Data(NO_OP.into()), unknown]);
+    place.write(&format!("d/{LOG}"), longer.read(&format!("d/{LOG}")));
+    calm(&place, "backup d --to store");
+    assert!(place.tree().keys().any(|name| name.contains("_000000000003-000000000006_")));
+}
+
+#[cfg(feature = "observe")]
+#[test]
+fn the_copy_of_an_observer_and_its_backups_are_restored_with_an_unknown_field() {
+    use crate::observe::quorum::{once, quorum};
+
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    leader.append_records(vec![TAG_100.into()]).unwrap();
+    once(&place, &["--backup-to", "store"]).expect(0, "tagged field 100");
+
+    for source in ["copy", "store"] {
+        place.write("new", CONFIG.replace("log.dirs=n", &format!("log.dirs=from-{source}")));
+        calm(&place, &format!("restore -c new --from {source} --yes")).expect(0, "tagged field 100");
+        calm(&place, &format!("verify from-{source}")).expect(0, "tagged field 100");
     }
 }
 
@@ -202,13 +238,19 @@ fn damage_after_such_a_record_is_found_and_repaired() {
 }
 
 /// The refusal named no record, and `--at` before it was refused, too.
+///
+/// Follows the row "does not understand all records".
 #[test]
 fn a_fit_names_the_record_and_each_way_that_it_offers_works() {
     let prevents_fit =
         |words: &str| words.starts_with("type") || words.starts_with("frame") || words.ends_with("40");
 
-    for (entry, _, words) in records().into_iter().filter(|(_, _, words)| prevents_fit(words)) {
+    for (entry, _, words) in records() {
         let place = node(apache(), &[], &[Data(NO_OP.into()), entry]);
+        if !prevents_fit(words) {
+            assert_eq!(calm(&place, "restore -c F --from d --at 5 --yes").code, 0, "{words}");
+            continue;
+        }
 
         for line in ["restore -c F --from d --at 5", "restore -c F --from d --accept-uncompared"] {
             calm(&place, line).expect(5, words).expect(5, "offset 4").expect(5, "use: --at 3");
@@ -252,12 +294,19 @@ fn a_cluster_from_before_kafka_3_3_is_sound_and_gets_its_next_step() {
     back_up_and_restore(&place, 0, "before Kafka 3.3");
 }
 
+/// Follows the row "of a `kraft.version` above 1".
+/// Follows the row "during a migration from ZooKeeper".
 #[test]
 fn a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered() {
     let kraft_version_2 = Control(5, vec![0, 0, 0, 2, 0]);
     let migration = encoded(ZkMigrationStateRecord { zk_migration_state: 1, ..Default::default() });
 
+    let newer_vote = node(apache(), &[], &[]);
+    newer_vote
+        .write("d/__cluster_metadata-0/quorum-state", r#"{"leaderId":1,"leaderEpoch":1,"data_version":2}"#);
+
     for (place, words) in [
+        (newer_vote, "version 2"),
         (node(apache(), &[], std::slice::from_ref(&kraft_version_2)), "kraft.version 2"),
         (node(apache(), &[kraft_version_2], &[]), "kraft.version 2"),
         (node(apache(), &[], &[Control(6, vec![0, 1, 0xab])]), "control type 6 version 1"),

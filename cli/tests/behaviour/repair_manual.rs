@@ -26,6 +26,14 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
     ("`newer`", &["newer/record-type"]),
     ("`corrupt`", &["batch/record"]),
     ("`foreign`", &["identity/other-node"]),
+    ("a record type, record version", NOT_UNDERSTOOD),
+    ("a tagged field", NOT_UNDERSTOOD),
+    ("a `metadata.version`", NOT_UNDERSTOOD),
+    ("another feature", NOT_UNDERSTOOD),
+    ("the type or a tagged field", NOT_UNDERSTOOD),
+    ("a feature such as", &["another_distribution_is_named"]),
+    ("no `metadata.version`", &["a_cluster_from_before_kafka_3_3_is_sound_and_gets_its_next_step"]),
+    ("a `kraft.version`", &["a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered"]),
     ("several directories", &["the_logs_of_one_quorum_agree"]),
     ("`--deep`", &["snapshot/other-state"]),
     ("`--threads COUNT`", &["the_number_of_threads_changes_no_output"]),
@@ -76,6 +84,10 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
     ("a log whose end was cut", &["another_copy_shows_a_cut_end_and_has_what_an_index_names"]),
     ("several changed bits", &["a_last_batch_with_a_sector_of_zeros_comes_from_a_copy"]),
     ("another valid id", &["identity/other-node", "another_node_shows_a_changed_cluster_id"]),
+];
+const NOT_UNDERSTOOD: &[&str] = &[
+    "a_record_in_the_log_is_named_backed_up_and_restored",
+    "a_fit_names_the_record_and_each_way_that_it_offers_works",
 ];
 const SIGN: &[&str] = &["a_repair_erases_the_only_sign_of_missing_records_only_on_request"];
 const OFFSET_FILES: &[&str] =

@@ -374,17 +374,6 @@ impl<'a> Report<'a> {
             ));
         }
 
-        // A fit begins with a state that is understood.
-        if self.plan.fit().is_none() {
-            warnings.extend(first_of_each_kind(self.plan.chosen().report.limits()).into_iter().map(
-                |limit| {
-                    format!(
-                        "This build does not understand all of the copy, and keeps its bytes: {}.",
-                        fact(limit)
-                    )
-                },
-            ));
-        }
         if !self.plan.is_replayed() {
             warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
         }
@@ -410,7 +399,15 @@ impl<'a> Report<'a> {
 
     /// The warnings that still count when the restore is done.
     fn effects(&self) -> Vec<String> {
-        self.plan.fit().map(|fit| effects::warnings(fit.report(), self.args.skip_copies)).unwrap_or_default()
+        // A fit begins with a state that is understood.
+        if let Some(fit) = self.plan.fit() {
+            return effects::warnings(fit.report(), self.args.skip_copies);
+        }
+
+        let kept = |limit| {
+            format!("This build does not understand all of the copy, and keeps its bytes: {}.", fact(limit))
+        };
+        first_of_each_kind(self.plan.chosen().report.limits()).into_iter().map(kept).collect()
     }
 
     /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.
