@@ -60,7 +60,7 @@ fn a_transfer_for_the_retention_continues_after_a_broken_connection_and_new_reco
         Err(ControllerFault::Disconnected)
     });
     assert_eq!(positions[..4], [0, 600, 1200, 1200]);
-    assert_eq!(check(&world.disk, &world.quorum).start, world.quorum.snapshot.unwrap().0.end_offset);
+    assert_eq!(check(&world.disk, &world.quorum).snapshot_end, world.quorum.snapshot.unwrap().0.end_offset.0);
 }
 
 #[test]
@@ -166,6 +166,13 @@ fn a_log_without_a_metadata_version_warns_and_takes_the_snapshots_of_the_leader(
     world.quorum.grow(50);
     world.catch_up();
     assert_eq!(world.notices, ["no snapshots"]);
+    world.quorum.clean();
+    world.catch_up();
+    assert_eq!(check(&world.disk, &world.quorum).snapshot_end, world.quorum.end());
+
+    // As in Kafka, the retention removes records only together with an older snapshot.
+    world.quorum.grow(50);
+    world.catch_up();
     world.quorum.clean();
     world.catch_up();
     assert_eq!(check(&world.disk, &world.quorum).start.0, world.quorum.end());
