@@ -38,6 +38,9 @@ parts_with_random_tests() {
         with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
         with SEEDS=0..500 test_crates kraftlog-backup --test behaviour a_line_has
+    $part backup-years backup "Ten simulated years of a store" with SEEDS=0..10 test_crates kraftlog-backup --test behaviour year:: -- --nocapture
+    $part backup-cost "backup cli/src/commands/observe" "The requests of an observer in stores of 500 and 50,000 backups" \
+        test_crates kraftlog-cli --test behaviour backup::cost -- --include-ignored --nocapture
     $part effects "image/src/effects replica/src/revert cli/src/commands/revert" "200 random reverts have no effect that their plans lack" \
         with SEEDS=0..200 test_crates kraftlog-cli --test behaviour undo::effects
     $part effects-old-faults cli/tests/behaviour/undo/effects "200 random reverts find the faults of release 0.1.1" old_effects_are_found

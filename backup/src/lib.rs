@@ -2,7 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod archive;
-mod continuation;
+mod clock;
 mod error;
 mod hash;
 mod keys;
@@ -13,13 +13,13 @@ mod options;
 mod origin;
 mod progress;
 mod read;
-mod retention;
 mod schedule;
 mod source;
 mod store;
-mod writer;
+mod write;
 
 pub use archive::{Archive, is_archive, unpack};
+pub use clock::TimeJump;
 pub use error::{ArchiveFault, BackupError};
 pub use keys::{Identities, Recipient};
 pub use line::Line;
@@ -35,4 +35,4 @@ pub use read::{
 pub use schedule::Schedule;
 pub use source::Source;
 pub use store::{Listing, Location, Store, StoreOptions, has_archive_ending, unused_settings};
-pub use writer::Backup;
+pub use write::{Backup, Retention, RetentionStop, StopCause, Writer, Written};

@@ -1,5 +1,6 @@
 //! The backups of one history, as a listing shows them. No I/O.
 
+use crate::clock::{TimeJump, place_of};
 use crate::name::{BackupName, MANIFEST_SUFFIX, is_line_name, owner};
 use kraftlog::Offset;
 use kraftlog::offline::Point;
@@ -84,13 +85,35 @@ impl Line {
             Point::Offset(offset) if offset < newest.end => {
                 newest_first.filter(|one| one.start - 1 <= offset && offset < one.end).collect()
             }
-            // A name has only the second of its time.
-            Point::TimeMs(time) if time.div_euclid(1000) <= newest.time_s => {
-                let second = time.div_euclid(1000);
-                let after = self.backups.iter().find(|one| one.time_s > second).unwrap_or(newest);
-                newest_first.filter(|one| one.time_s >= second && one.start <= after.end).collect()
+            Point::TimeMs(time_ms) => {
+                // A name has only the second of its time.
+                let second = time_ms.div_euclid(1000);
+                let place = place_of(&Vec::from_iter(&self.backups), second).index;
+                let (before, after) = self.backups.split_at(place);
+                let end = after.first().unwrap_or(newest).end;
+
+                let later = after.iter().take_while(|one| one.time_s >= second);
+                let mut candidates = Vec::from_iter(later.filter(|one| one.start <= end));
+                candidates.reverse();
+                candidates.extend(before.iter().rev().take_while(|one| {
+                    one.time_s == second || (after.is_empty() && one.position() == newest.position())
+                }));
+                candidates
             }
             _ => newest_first.take_while(|one| one.position() == newest.position()).collect(),
+        }
+    }
+
+    /// A jump of the times that makes it unsure which backup has the state at this time.
+    pub(crate) fn jump_at(&self, time_ms: i64) -> Option<TimeJump> {
+        place_of(&Vec::from_iter(&self.backups), time_ms.div_euclid(1000)).doubt
+    }
+
+    /// As a new listing would show a backup that was stored.
+    pub(crate) fn add(&mut self, backup: &BackupName) {
+        self.missing.remove(backup);
+        if let Err(place) = self.backups.binary_search(backup) {
+            self.backups.insert(place, backup.clone());
         }
     }
 }

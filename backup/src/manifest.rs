@@ -34,6 +34,12 @@ pub struct Manifest {
     pub end_time_ms: i64,
     /// False if the replay of the writer had findings, such as a record of a newer Kafka.
     pub is_sound: bool,
+    /// True if all these findings are of what the writer did not understand.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_otherwise_sound: bool,
+    /// True if its writer did not understand a part of it: a record, a field, or a feature of a newer Kafka or of a vendor.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_unknown_parts: bool,
     /// The number of topics at its end.
     pub topics: u64,
     pub(crate) traces: Traces,
@@ -59,6 +65,11 @@ struct Version {
 }
 
 impl Manifest {
+    /// True if its writer found nothing wrong, apart from what it did not understand. Such a backup counts for the retention.
+    pub fn is_intact(&self) -> bool {
+        self.is_sound || self.is_otherwise_sound
+    }
+
     /// `shown` is the name of the file in messages.
     pub(crate) fn parse(bytes: &[u8], of: &BackupName, shown: &str) -> Result<Manifest, BackupError> {
         let damaged = |why: &str| BackupError::Damaged { name: shown.to_owned(), why: why.to_owned() };

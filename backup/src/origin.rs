@@ -34,7 +34,7 @@ impl Origin {
     pub(crate) fn with_retries<T>(
         source: &Source,
         progress: OnProgress<'_>,
-        work: impl Fn(&Origin) -> Result<T, BackupError>,
+        mut work: impl FnMut(&Origin) -> Result<T, BackupError>,
     ) -> Result<T, BackupError> {
         let may_have_changed = |error: &BackupError| match error {
             BackupError::Io(error) => error.kind() == IoErrorKind::NotFound,

@@ -55,3 +55,32 @@ tests:
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="failing"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="unsound"}', value: 1 }
           - { labels: '{alertname="KafkaMetadataHasNoBackups",instance="no-backups"}', value: 1 }
+  # The retention, the size of a store, and records of a newer Kafka. The last observer dies every four minutes.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="kraftlog",instance="sound"}', values: 1x20 }
+      - { series: 'kraftlog_observer_backup_retention_stopped{instance="sound"}', values: 0x20 }
+      - { series: 'kraftlog_observer_backup_store_objects{instance="sound"}', values: 1500000x20 }
+      - { series: 'kraftlog_observer_last_backup_damaged{instance="sound"}', values: 0x20 }
+      - { series: 'kraftlog_observer_last_backup_not_understood{instance="sound"}', values: 0x20 }
+      - { series: 'kraftlog_observer_backup_retention_stopped{instance="failed-once"}', values: 0 1 1 0x17 }
+      - { series: 'kraftlog_observer_backup_retention_stopped{instance="stopped"}', values: 1x20 }
+      - { series: 'kraftlog_observer_backup_store_objects{instance="large"}', values: 1500001x20 }
+      - { series: 'kraftlog_observer_last_backup_unsound{instance="newer"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_damaged{instance="newer"}', values: 0x20 }
+      - { series: 'kraftlog_observer_last_backup_not_understood{instance="newer"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_unsound{instance="newer-and-damaged"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_damaged{instance="newer-and-damaged"}', values: 1x20 }
+      - { series: 'kraftlog_observer_last_backup_not_understood{instance="newer-and-damaged"}', values: 1x20 }
+      - series: 'kraftlog_observer_backup_retention_stopped{instance="dying"}'
+        values: 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1 1 1 stale 1
+    promql_expr_test:
+      - expr: sum by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="KafkaMetadataRetentionHasStopped",instance="stopped"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataRetentionHasStopped",instance="dying"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataStoreIsTooLarge",instance="large"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataIsNotUnderstood",instance="newer"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataIsNotUnderstood",instance="newer-and-damaged"}', value: 1 }
+          - { labels: '{alertname="KafkaMetadataBackupIsOld",instance="newer-and-damaged"}', value: 1 }

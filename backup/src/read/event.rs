@@ -1,5 +1,6 @@
 //! What a reader tells while it works.
 
+use crate::clock::TimeJump;
 use crate::error::BackupError;
 use kraftlog::Offset;
 use kraftlog::offline::Progress;
@@ -35,6 +36,8 @@ pub enum ReadEvent<'a> {
     },
     /// This archive may be newer than all that is read. It does not count, because it has no manifest.
     WithoutManifest(&'a StoredArchive),
+    /// A time was asked for, but the times of the records jump. The state may not be the one that the cluster had then.
+    UnsureTime(TimeJump),
 }
 
 /// An archive in a store. A reader takes its name in the place of the store.

@@ -6,7 +6,7 @@ use super::options::ReadOptions;
 use super::summary::LineSummary;
 use crate::line::Line;
 use crate::name::BackupName;
-use crate::store::Store;
+use crate::store::{Listing, Store};
 
 /// The lines with a finished backup, the latest first. There is at least one, and only one if the caller must choose.
 pub(super) fn readable_lines(
@@ -14,8 +14,16 @@ pub(super) fn readable_lines(
     options: &ReadOptions,
     on: OnRead<'_>,
 ) -> Result<Vec<Line>, ReadError> {
-    let (finished, others): (Vec<_>, Vec<_>) =
-        store.lines()?.into_iter().partition(|line| !line.backups.is_empty());
+    let Listing { lines, unlisted, .. } = store.listing()?;
+    let (finished, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| !line.backups.is_empty());
+    for (_, error) in unlisted {
+        // It may be the latest line.
+        if finished.is_empty() || !options.takes_latest_line {
+            return Err(error.into());
+        }
+        on(ReadEvent::PassedOver(&error));
+    }
+
     let unfinished: Vec<_> = others.iter().filter_map(|line| without_manifest(store, line)).collect();
     let name = store.location().to_string();
 

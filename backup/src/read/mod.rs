@@ -12,7 +12,8 @@
 //! | no key | as for damage | fails: with the key, there would be no gap | not replayed; the hash is compared |
 //! | newer format | fails | fails | not sound |
 //!
-//! Any other error, such as a file that this user may not read, ends the call.
+//! Any other error, such as a file that this user may not read, ends the call. Only the verdict goes on, if the error is in a line that
+//! has ended, or if a backup is in cold storage.
 //!
 //! `damage_rules` has the first two columns, and `store_check` the third. No older state is ever taken in the place of one that cannot be read.
 
@@ -28,6 +29,7 @@ mod store_check;
 mod store_report;
 mod summary;
 mod verify;
+mod wrong_clock;
 
 pub use error::ReadError;
 pub use event::{OnRead, ReadEvent, StoredArchive};

@@ -7,6 +7,7 @@ use super::kind::{Kind, from_root, has_name_of_archive};
 use super::lines::{readable_lines, stored, tell_of_newer_archive, tell_of_other_lines};
 use super::options::ReadOptions;
 use super::summary::LineSummary;
+use super::wrong_clock::set_back_in;
 use crate::archive::unpack;
 use crate::error::{ArchiveFault, BackupError, Obstacle, at};
 use crate::line::Line;
@@ -141,11 +142,17 @@ impl Reader {
     ) -> Result<Option<Source>, ReadError> {
         let mut attempts = Attempts::default();
         for (backup, manifest) in store.backups_at(line, point) {
-            if let Some(source) =
-                attempts.unpack(Candidate { store, line, backup }, manifest, &self.options, on)?
+            let known = manifest.as_ref().ok().cloned();
+            let candidate = Candidate { store, line, backup };
+            let Some(source) = attempts.unpack(candidate, manifest, &self.options, on)? else { continue };
+
+            if let Point::TimeMs(time_ms) = point
+                && let Some(jump) =
+                    set_back_in(&source, line, (backup, known.as_ref()), on)?.or(line.jump_at(time_ms))
             {
-                return Ok(Some(source));
+                on(ReadEvent::UnsureTime(jump));
             }
+            return Ok(Some(source));
         }
 
         let Some((unread, cause)) = attempts.failure else { return Ok(None) };

@@ -148,10 +148,16 @@ impl LineCursor<'_> {
             }
         }
 
+        // After a wrong clock, a later backup can have an earlier time.
+        let first_since = self.line.backups.iter().find(|backup| match self.since {
+            Some(Point::TimeMs(time_ms)) => backup.time_s >= time_ms.div_euclid(1000),
+            _ => true,
+        });
+
         // One that ends before `since` comes first, so that a gap after it is seen.
         let ends_before = |backup: &&BackupName| match self.since.filter(|_| self.last.is_none()) {
             Some(Point::Offset(offset)) => backup.end <= offset,
-            Some(Point::TimeMs(time_ms)) => backup.time_s < time_ms.div_euclid(1000),
+            Some(Point::TimeMs(_)) => first_since.is_none_or(|first| *backup < first),
             _ => false,
         };
         needed.iter().copied().find(ends_before).or(needed.last().copied())

@@ -8,46 +8,61 @@ use super::store_report::{LineReport, Problem, StoreReport};
 use super::summary::LineSummary;
 use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
+use crate::manifest::Manifest;
 use crate::name::BackupName;
-use crate::store::Store;
+use crate::store::{Listing, Store};
+use kraftlog::Offset;
 use kraftlog::io::{Rt, rt::block_on};
-use kraftlog::offline::{Age, Directory, Finding, Target, VerifyOptions};
-use std::collections::BTreeSet;
+use kraftlog::offline::{Age, Directory, NodeReport, Target, VerifyOptions};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
+
+/// A backup that ends more than this after the time of the check has a wrong time.
+const AHEAD_MAX: Duration = Duration::from_secs(60 * 60);
 
 pub(super) struct StoreCheck<'a> {
     pub(super) store: &'a Store,
     pub(super) read: &'a ReadOptions,
     /// `deep` asks for all backups. Each one is replayed in any case.
     pub(super) options: VerifyOptions,
+    pub(super) accepted_gaps: &'a [Range<Offset>],
     pub(super) on: OnRead<'a>,
 }
 
 /// A backup whose hash is right.
 enum Checked {
-    Replayed(Vec<Finding>),
-    OnlyHashed { was_sound: bool },
+    Replayed(Box<NodeReport>),
+    OnlyHashed(Box<Manifest>),
 }
 
 impl StoreCheck<'_> {
     pub(super) fn run(&self, age_max: Option<Duration>, rt: &dyn Rt) -> Result<StoreReport, BackupError> {
-        let lines = self.store.lines()?;
+        let Listing { lines, mut unlisted, .. } = self.store.listing()?;
+        if !unlisted.is_empty() && lines.iter().all(|line| line.backups.is_empty()) {
+            return Err(unlisted.remove(0).1);
+        }
         // The age is that at the time of the listing, because the check of all backups can take hours.
         let now = rt.now();
 
-        let mut clusters = BTreeSet::new();
+        let current = current_lines(&lines, now);
         let mut reports = Vec::new();
         for line in &lines {
-            let mut report = self.line(line)?;
+            let is_current = current.contains(line.name.as_str());
+            let mut report = self.line(line, is_current)?;
 
-            // The other lines of a cluster have ended.
-            if let Some(newest) = line.backups.last().filter(|newest| clusters.insert(&newest.cluster))
+            if let Some(newest) = line.backups.last().filter(|_| is_current)
                 && let Some(age_max) = age_max
             {
                 // A name has only the second of its time.
                 let age = Age::new(Some(newest.time_s * 1000 + 999), age_max, now);
                 report.problems.extend(age.is_too_old.then_some(Problem::TooOld(age)));
             }
+            reports.push(report);
+        }
+        for (name, error) in unlisted {
+            let mut report = LineReport::new(Line { name, ..Line::default() }, None);
+            report.problems.push(Problem::OutOfReach(error));
             reports.push(report);
         }
 
@@ -58,11 +73,9 @@ impl StoreCheck<'_> {
         })
     }
 
-    fn line(&self, line: &Line) -> Result<LineReport, BackupError> {
+    fn line(&self, line: &Line, is_current: bool) -> Result<LineReport, BackupError> {
         let store = self.store;
-        let summary = LineSummary::of(store, line);
-        let mut report =
-            LineReport { line: line.clone(), summary, replayed: 0, only_hashed: 0, problems: Vec::new() };
+        let mut report = LineReport::new(line.clone(), LineSummary::of(store, line));
 
         let all = if self.options.deep { line.present().count() } else { 1 };
         let mut unusable = BTreeSet::new();
@@ -70,32 +83,50 @@ impl StoreCheck<'_> {
             if self.options.deep {
                 (self.on)(ReadEvent::Checked { done, all });
             }
-            if !self.check_into(Candidate { store, line, backup }, &mut report)? {
-                unusable.insert(backup);
+            match self.check_into(Candidate { store, line, backup }, &mut report) {
+                Ok(true) => {}
+                Ok(false) => _ = unusable.insert(backup),
+                Err(error) if error.is_in_cold_storage() => {
+                    let is_needed_first = is_current && done == 0;
+                    let problem = if is_needed_first { Problem::OutOfReach } else { Problem::InColdStorage };
+                    report.problems.push(problem(error));
+                }
+                Err(error) if is_current => return Err(error),
+                Err(error) => {
+                    report.problems.push(Problem::OutOfReach(error));
+                    break;
+                }
             }
         }
 
         let missing = line.missing.iter().map(|backup| stored(store, line, backup));
         report.problems.extend(missing.map(Problem::Missing));
-        report.problems.extend(line.gaps(|backup| !unusable.contains(backup)).into_iter().map(Problem::Gap));
+        for gap in line.gaps(|backup| !unusable.contains(backup)) {
+            let is_accepted = self.accepted_gaps.contains(&gap);
+            report.problems.push(if is_accepted { Problem::AcceptedGap(gap) } else { Problem::Gap(gap) });
+        }
         Ok(report)
     }
 
     /// Adds its result to the report. Returns false if the backup cannot be used with any key.
     fn check_into(&self, candidate: Candidate<'_>, report: &mut LineReport) -> Result<bool, BackupError> {
         match self.check(candidate) {
-            Ok(Checked::Replayed(findings)) => {
+            Ok(Checked::Replayed(node)) => {
                 report.replayed += 1;
+                if report.limits.is_empty() {
+                    report.limits.extend(node.limits().cloned());
+                    report.has_unknown_parts |= !report.limits.is_empty();
+                }
+                let findings = node.findings;
                 report.problems.extend((!findings.is_empty()).then_some(Problem::Findings(findings)));
             }
-            Ok(Checked::OnlyHashed { was_sound }) => {
+            Ok(Checked::OnlyHashed(manifest)) => {
                 report.only_hashed += 1;
-                if !was_sound {
-                    report.problems.push(Problem::WrittenUnsound(stored(
-                        self.store,
-                        candidate.line,
-                        candidate.backup,
-                    )));
+                report.has_unknown_parts |= manifest.has_unknown_parts;
+                if !manifest.is_sound {
+                    let problem =
+                        if manifest.is_intact() { Problem::WrittenNewer } else { Problem::WrittenUnsound };
+                    report.problems.push(problem(stored(self.store, candidate.line, candidate.backup)));
                 }
             }
             Err(BackupError::Missing { .. })
@@ -117,7 +148,7 @@ impl StoreCheck<'_> {
         let manifest = candidate.manifest()?;
         if candidate.backup.is_encrypted && self.read.keys.is_empty() {
             self.store.compare_hash(candidate.line, &manifest, progress)?;
-            return Ok(Checked::OnlyHashed { was_sound: manifest.is_sound });
+            return Ok(Checked::OnlyHashed(Box::new(manifest)));
         }
 
         let mut options = self.options;
@@ -134,12 +165,25 @@ impl StoreCheck<'_> {
             let why = "its content is not what its name says".to_owned();
             return Err(BackupError::Damaged { name: candidate.name(), why });
         }
-        Ok(Checked::Replayed(report.findings))
+        Ok(Checked::Replayed(Box::new(report)))
     }
 
     /// True if the retention of a writer has removed it since the listing.
     fn is_removed(&self, line: &Line, backup: &BackupName) -> Result<bool, BackupError> {
-        let lines = self.store.lines()?;
+        let lines = self.store.listing()?.lines;
         Ok(lines.iter().any(|now| now.name == line.name && now.backups.first() > Some(backup)))
     }
+}
+
+/// The latest line of each cluster; the others have ended. A time in the future does not make a line the latest.
+fn current_lines(lines: &[Line], now: Duration) -> BTreeSet<&str> {
+    let mut current = BTreeMap::new();
+    let mut with_newest = Vec::from_iter(lines.iter().filter_map(|line| Some((line, line.backups.last()?))));
+    with_newest
+        .sort_by_key(|(_, newest)| newest.time_s.unsigned_abs() > now.saturating_add(AHEAD_MAX).as_secs());
+
+    for (line, newest) in with_newest {
+        current.entry(&newest.cluster).or_insert(line.name.as_str());
+    }
+    current.into_values().collect()
 }

@@ -7,6 +7,7 @@ use crate::line::Line;
 use crate::store::Location;
 use kraftlog::Offset;
 use kraftlog::offline::{Age, Finding};
+use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Range;
 
@@ -28,7 +29,7 @@ pub struct StoreReport {
 pub struct LineReport {
     /// Its files.
     pub line: Line,
-    /// `None` if it has no finished backup.
+    /// `None` if it has no finished backup, or cannot be listed.
     pub summary: Option<LineSummary>,
     /// The number of backups whose records were replayed.
     pub replayed: usize,
@@ -36,6 +37,10 @@ pub struct LineReport {
     pub only_hashed: usize,
     /// What is wrong.
     pub problems: Vec<Problem>,
+    /// What the newest replay with such a part did not understand, and what that prevents. Findings are among the problems, too.
+    pub limits: Vec<Finding>,
+    /// True if a backup that was checked has a part that its writer or this build does not understand.
+    pub has_unknown_parts: bool,
 }
 
 /// Something that is wrong in a line.
@@ -54,15 +59,23 @@ pub enum Problem {
     WrittenUnsound(StoredArchive),
     /// It is the latest line of its cluster, and is not recent.
     TooOld(Age),
+    /// The writer of this backup did not understand all records, and found nothing else. Without its key, they are not known.
+    WrittenNewer(StoredArchive),
+    /// A gap that the request has accepted.
+    AcceptedGap(Range<Offset>),
+    /// This backup was not checked, because it is in cold storage. It is not the newest one of its cluster.
+    InColdStorage(BackupError),
+    /// The newest backup of a cluster is in cold storage, or another line cannot be listed or read.
+    OutOfReach(BackupError),
 }
 
 /// The greater one is worse. `Display` has the words of `kraftlog verify`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StoreVerdict {
     /// Nothing is wrong.
     Sound,
-    /// The hashes are right, but encrypted backups were not replayed, because there is no key.
+    /// Nothing wrong was found, but backups were not replayed: there is no key for them, or they are in cold storage.
     NotReplayed,
     /// A line has a gap.
     Incomplete,
@@ -70,26 +83,40 @@ pub enum StoreVerdict {
     TooOld,
     /// A backup is encrypted for another key.
     WrongKey,
-    /// A backup has findings or a newer format.
+    /// A backup has findings or a newer format, or is out of reach.
     NotSound,
     /// A backup or a manifest is damaged or missing.
     Corrupt,
     /// There is no finished backup.
     Empty,
+    /// A backup is intact, but has records that this build does not understand. It ranks just above `NotReplayed`, so it hides no fault.
+    Newer,
 }
 
 impl StoreReport {
     /// The worst verdict of the lines with a backup.
     pub fn verdict(&self) -> StoreVerdict {
-        let finished = self.lines.iter().filter(|line| line.summary.is_some());
-        finished.map(LineReport::verdict).max().unwrap_or(StoreVerdict::Empty)
+        let verdicts = self.lines.iter().map(LineReport::verdict);
+        verdicts.filter(|verdict| *verdict != StoreVerdict::Empty).max().unwrap_or(StoreVerdict::Empty)
     }
 }
 
 impl LineReport {
+    pub(super) fn new(line: Line, summary: Option<LineSummary>) -> LineReport {
+        LineReport {
+            line,
+            summary,
+            replayed: 0,
+            only_hashed: 0,
+            problems: Vec::new(),
+            limits: Vec::new(),
+            has_unknown_parts: false,
+        }
+    }
+
     /// The worst verdict of its problems.
     pub fn verdict(&self) -> StoreVerdict {
-        if self.summary.is_none() {
+        if self.summary.is_none() && self.problems.is_empty() {
             return StoreVerdict::Empty;
         }
 
@@ -109,7 +136,15 @@ impl Problem {
             },
             Problem::Missing(_) => StoreVerdict::Corrupt,
             Problem::Gap(_) => StoreVerdict::Incomplete,
-            Problem::Findings(_) | Problem::WrittenUnsound(_) => StoreVerdict::NotSound,
+            Problem::Findings(findings) if findings.iter().all(Finding::is_not_understood) => {
+                StoreVerdict::Newer
+            }
+            Problem::WrittenNewer(_) => StoreVerdict::Newer,
+            Problem::AcceptedGap(_) => StoreVerdict::Sound,
+            Problem::InColdStorage(_) => StoreVerdict::NotReplayed,
+            Problem::Findings(_) | Problem::WrittenUnsound(_) | Problem::OutOfReach(_) => {
+                StoreVerdict::NotSound
+            }
             Problem::TooOld(_) => StoreVerdict::TooOld,
         }
     }
@@ -119,6 +154,25 @@ impl StoreVerdict {
     /// True if nothing wrong was found, with or without a replay.
     pub fn is_sound(self) -> bool {
         self <= StoreVerdict::NotReplayed
+    }
+
+    fn rank(self) -> (u8, bool) {
+        match self {
+            StoreVerdict::Newer => (StoreVerdict::NotReplayed as u8, true),
+            other => (other as u8, false),
+        }
+    }
+}
+
+impl Ord for StoreVerdict {
+    fn cmp(&self, other: &StoreVerdict) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for StoreVerdict {
+    fn partial_cmp(&self, other: &StoreVerdict) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 
@@ -133,6 +187,7 @@ impl fmt::Display for StoreVerdict {
             StoreVerdict::NotSound => "not sound",
             StoreVerdict::Corrupt => "corrupt",
             StoreVerdict::Empty => "no backup",
+            StoreVerdict::Newer => "newer",
         })
     }
 }

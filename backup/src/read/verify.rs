@@ -9,11 +9,13 @@ use super::open::Reader;
 use super::store_check::StoreCheck;
 use super::store_report::{StoreReport, StoreVerdict};
 use crate::source::Source;
+use kraftlog::Offset;
 use kraftlog::io::{PortableDisk, Rt, rt::block_on};
 use kraftlog::offline::{self, Age, Point, Report, Target, Verdict, VerifyOptions};
 use kraftlog::restore::LogCopy;
 use kraftlog::verify::verify;
 use std::fmt;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -31,6 +33,8 @@ pub struct VerifyRequest {
     pub options: VerifyOptions,
     /// A log or a store whose newest record is older is not sound.
     pub age_max: Option<Duration>,
+    /// The gaps in stores that the caller knows. They are reported, but do not count for the verdict.
+    pub accepted_gaps: Vec<Range<Offset>>,
 }
 
 /// What [`Reader::verify`] has found.
@@ -121,7 +125,13 @@ impl Reader {
         };
 
         for store in &stores {
-            let check = StoreCheck { store, read: &self.options, options: request.options, on };
+            let check = StoreCheck {
+                store,
+                read: &self.options,
+                options: request.options,
+                accepted_gaps: &request.accepted_gaps,
+                on,
+            };
             found.stores.push(check.run(request.age_max, rt)?);
         }
         Ok(found)

@@ -1,4 +1,4 @@
-//! A place for backups: reads and writes its objects, and compares each with its hash. `writer` and `retention` decide what they are.
+//! A place for backups: reads and writes its objects, and compares each with its hash. `write/` decides what they are.
 
 mod folder;
 mod listing;
@@ -40,6 +40,9 @@ pub struct Store {
 }
 
 impl Store {
+    /// A store with more objects cannot be listed. Each backup has two.
+    pub const OBJECTS_MAX: usize = objects::OBJECTS_MAX;
+
     /// Sends no request, and creates nothing. For S3, it reads the `AWS_` variables.
     ///
     /// # Errors
@@ -169,10 +172,19 @@ impl Store {
     /// # Errors
     /// [`BackupError::Exists`], and those of the store.
     pub fn save(&self, name: &str, archive: &Archive, progress: OnProgress<'_>) -> Result<(), BackupError> {
-        let exists = || BackupError::Exists { name: self.location.name_of(name) };
-        match transfer(|| self.objects.get(name, &|_| {}, &mut |_| Err(exists()))) {
-            Err(BackupError::Missing { .. }) => self.put_archive(name, archive, Existing::Refuse, progress),
-            other => other.and(Err(exists())),
+        if self.has(name)? {
+            return Err(BackupError::Exists { name: self.location.name_of(name) });
+        }
+        self.put_archive(name, archive, Existing::Refuse, progress)
+    }
+
+    /// It begins a download, and ends it at the first bytes.
+    pub(crate) fn has(&self, key: &str) -> Result<bool, BackupError> {
+        let exists = || BackupError::Exists { name: key.to_owned() };
+        match transfer(|| self.objects.get(key, &|_| {}, &mut |_| Err(exists()))) {
+            Ok(()) | Err(BackupError::Exists { .. }) => Ok(true),
+            Err(BackupError::Missing { .. }) => Ok(false),
+            Err(error) => Err(error),
         }
     }
 

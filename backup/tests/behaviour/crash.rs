@@ -1,20 +1,10 @@
 //! A store in a folder, with a power cut before each step, and with each step failed. The source and the temporary files are on the real disk.
 
-use crate::support::{Node, options};
-use kraftlog::io::sim::{Errno, Fault, FileSystem, Latency, Machine, SimDisk};
-use kraftlog_backup::{Backup, BackupError, BackupName, Store};
-use std::path::Path;
+use crate::support::{Node, options, store_on};
+use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
+use kraftlog_backup::{Backup, BackupError, BackupName};
 use std::sync::mpsc::channel;
 use std::time::Duration;
-
-/// Without latency, the disk of a lane works on any thread.
-fn store_on(disk: &SimDisk) -> Store {
-    let (machine, (sender, of_lane)) = (Machine::with_disk(disk.clone(), Latency::None, 0), channel());
-    let lane = Box::new(move |disk| Box::pin(async move { sender.send(disk).unwrap() }) as _);
-    machine.rt().spawn_lane("store", Path::new("/"), lane).unwrap();
-    machine.run_until_idle();
-    Store::on_disk(of_lane.recv().unwrap(), Path::new("/backups/prod"))
-}
 
 /// Each backup that counts is complete, and there is no gap. Returns the newest one.
 fn newest(disk: &SimDisk) -> Option<BackupName> {

@@ -1,18 +1,11 @@
 //! Lines have every offset of one history, and nothing of another one.
 
-use crate::support::{Folder, Node};
+use crate::support::{Folder, Node, seeds};
 use kraftlog::codecs::metadata::RemoveTopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::offline::Point;
 use kraftlog::{Offset, RetentionHold};
 use kraftlog_tests::fixtures::capture;
-
-/// `SEEDS=0..1000` runs others.
-fn seeds() -> std::ops::Range<u64> {
-    let range = std::env::var("SEEDS").unwrap_or("0..8".to_owned());
-    let (first, end) = range.split_once("..").unwrap();
-    first.parse().unwrap()..end.parse().unwrap()
-}
 
 /// Appends, snapshots, cleaning, and elections that replace records of a backup.
 fn play(node: &mut Node, folder: &Folder, random: &mut fastrand::Rng) {
@@ -38,7 +31,7 @@ fn play(node: &mut Node, folder: &Folder, random: &mut fastrand::Rng) {
 
 #[test]
 fn a_line_has_the_state_at_each_offset_and_time_and_another_history_gets_another_line() {
-    for seed in seeds() {
+    for seed in seeds(0..8) {
         println!("seed {seed}");
         let (mut node, folder, mut random) =
             (Node::formatted(seed), Folder::new(), fastrand::Rng::with_seed(seed));

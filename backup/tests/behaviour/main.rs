@@ -11,3 +11,5 @@ mod foreign;
 mod histories;
 mod reader;
 mod retention;
+mod writer;
+mod year;

@@ -3,6 +3,7 @@
 use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
 use kraftlog::codecs::uuid::Uuid;
+use kraftlog::io::sim::{Latency, Machine, SimDisk};
 use kraftlog::io::{BackendChoice, PortableDisk, rt::block_on};
 use kraftlog::offline::{Point, state_at};
 use kraftlog::{
@@ -10,9 +11,12 @@ use kraftlog::{
 };
 use kraftlog_backup::{Backup, BackupOptions, Identities, Line, Store};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
 use tempfile::TempDir;
 
+pub(crate) const SIMULATED_STORE: &str = "/backups/prod";
 pub(crate) const START_MS: i64 = 1_790_000_000_000;
 
 /// One batch with one record.
@@ -198,4 +202,20 @@ impl Folder {
 
 pub(crate) fn options() -> BackupOptions {
     BackupOptions::new(std::env::temp_dir())
+}
+
+/// Without latency, the disk of a lane works on any thread.
+pub(crate) fn store_on(disk: &SimDisk) -> Store {
+    let (machine, (sender, of_lane)) = (Machine::with_disk(disk.clone(), Latency::None, 0), channel());
+    let lane = Box::new(move |disk| Box::pin(async move { sender.send(disk).unwrap() }) as _);
+    machine.rt().spawn_lane("store", Path::new("/"), lane).unwrap();
+    machine.run_until_idle();
+    Store::on_disk(of_lane.recv().unwrap(), Path::new(SIMULATED_STORE))
+}
+
+/// `SEEDS=0..1000` runs others.
+pub(crate) fn seeds(default: Range<u64>) -> Range<u64> {
+    let Ok(range) = std::env::var("SEEDS") else { return default };
+    let (first, end) = range.split_once("..").unwrap();
+    first.parse().unwrap()..end.parse().unwrap()
 }

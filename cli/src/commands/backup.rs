@@ -1,23 +1,26 @@
-//! `backup`: writes one checked archive to a store, to a file, or to standard output.
+//! `backup`: writes one checked archive to each target: a store, a file, or standard output.
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine;
-use crate::base::output::{Output, say};
-use crate::base::progress::with_bar;
+use crate::base::output::{Output, report, say};
+use crate::base::progress::{with_bar, with_bar_at_hand};
 use crate::base::temporary_dir::TemporaryDir;
-use crate::options::backup_target::TargetArgs;
+use crate::options::backup_target::{TargetArgs, locations};
 use crate::options::config::read_config;
 use crate::options::keep::Keep;
 use crate::options::source::{PickArgs, Purpose, Source};
 use crate::options::store::failure;
-use crate::views::backup::{BackupView, finding_warnings, warnings};
+use crate::views::backup::{
+    BackupView, finding_warnings, full_store_steps, missing_parent_warning, store_warnings,
+};
 use clap::Args;
-use kraftlog_backup::{Archive, BackupOptions, Location, Store};
+use kraftlog_backup::{Archive, BackupOptions, Location, OnProgress, Store, Writer};
 use serde::Serialize;
 use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
 
 #[derive(Args)]
 pub(crate) struct BackupArgs {
@@ -28,8 +31,9 @@ pub(crate) struct BackupArgs {
     #[arg(long, short, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A store: a folder or s3://BUCKET/PREFIX. Or one new file, whose name ends with .tar.gz or .age. Or `-` for standard output.
-    #[arg(long, value_name = "STORE|FILE")]
-    to: PathBuf,
+    /// Stores and files can be repeated, and each gets a backup.
+    #[arg(long, value_name = "STORE|FILE", required = true)]
+    to: Vec<PathBuf>,
     #[command(flatten)]
     target: TargetArgs,
     #[command(flatten)]
@@ -46,15 +50,36 @@ struct WrittenView {
     removed: Option<Option<usize>>,
 }
 
+/// A store, or a file in a place.
+struct Target {
+    place: Store,
+    file: Option<String>,
+}
+
+/// What all targets get.
+struct Job<'a> {
+    source: &'a Source,
+    options: &'a BackupOptions,
+    args: &'a TargetArgs,
+}
+
+/// A backup that was written. The removal of old ones may have failed after it.
+struct Done {
+    view: WrittenView,
+    result: Result<Exit, Failure>,
+}
+
 pub(crate) fn run(args: &BackupArgs, out: &mut Output) -> Result<Exit, Failure> {
-    let to = Location::parse(&args.to).map_err(failure)?;
-    let recipients = args.target.recipients(&to)?;
-    let file = to.split_file();
-    let is_stdout = args.to == Path::new("-");
-    if args.target.keep.is_some() && (is_stdout || file.is_some()) {
+    let locations = locations(&args.to)?;
+    let recipients = args.target.recipients(&locations)?;
+    let is_stdout = args.to.iter().any(|to| to == Path::new("-"));
+    if args.target.keep.is_some() && (is_stdout || locations.iter().any(|to| to.split_file().is_some())) {
         return Err(Failure::usage("--keep needs a store; name a folder or a prefix in --to"));
-    }
-    if is_stdout && io::stdout().is_terminal() {
+    } else if is_stdout && locations.len() > 1 {
+        return Err(Failure::usage(
+            "standard output must be the only target; run a second command for the others",
+        ));
+    } else if is_stdout && io::stdout().is_terminal() {
         return Err(Failure::usage("standard output is a terminal; send it to a file or a program"));
     }
 
@@ -68,68 +93,116 @@ pub(crate) fn run(args: &BackupArgs, out: &mut Output) -> Result<Exit, Failure> 
     let scratch = TemporaryDir::for_copies_in_tmp()?;
     let mut options = BackupOptions::new(scratch.path());
     options.recipients = recipients;
+    if is_stdout {
+        return to_stdout(source, &options);
+    }
 
-    let stores = args.pick.read.store;
-    match file {
-        _ if is_stdout => to_stdout(source, &options),
-        Some((place, name)) => to_file(source, &stores.open(place)?, &name, &options, out),
-        None => to_store(source, &stores.open(to)?, &options, args.target.keep, out),
+    let job = Job { source, options: &options, args: &args.target };
+    let targets = locations.into_iter().map(|to| job.open(to, args));
+    job.write_all(targets.collect::<Result<_, _>>()?, out)
+}
+
+impl Job<'_> {
+    /// Refuses a target before any is written.
+    fn open(&self, to: Location, args: &BackupArgs) -> Result<Target, Failure> {
+        let (place, file) = to.split_file().map_or((to, None), |(place, name)| (place, Some(name)));
+        let place = args.pick.read.store.open(place)?;
+        place.location().refuse_as_target(self.source.local_path()).map_err(failure)?;
+
+        if let Some(name) = &file {
+            let is_gzip = name.ends_with(".tar.gz") || name.ends_with(".tgz");
+            let fits = if self.options.recipients.is_empty() { is_gzip } else { name.ends_with(".age") };
+            if !fits {
+                return Err(Failure::usage(format!(
+                    "{name} is no name for this backup; it ends with .tar.gz, or with .age if you add --recipient KEY"
+                )));
+            }
+        }
+        Ok(Target { place, file })
+    }
+
+    /// Each target has a thread, so that one that is down holds up no other. The bar is that of the first one.
+    fn write_all(&self, targets: Vec<Target>, out: &mut Output) -> Result<Exit, Failure> {
+        let results: Vec<Result<Exit, Failure>> = with_bar_at_hand(|bar, progress| {
+            std::thread::scope(|scope| {
+                let (sender, ended) = channel();
+                for (number, target) in targets.into_iter().enumerate() {
+                    let sender = sender.clone();
+                    let progress: OnProgress<'_> = if number == 0 { progress } else { &|_| {} };
+                    scope.spawn(move || sender.send(self.write(target, progress)));
+                }
+                drop(sender);
+
+                ended.into_iter().map(|done| bar.suspend(|| done?.print(out))).collect()
+            })
+        });
+
+        let has_findings = results.iter().any(|result| matches!(result, Ok(Exit::FINDINGS)));
+        let mut failures: Vec<Failure> = results.into_iter().filter_map(Result::err).collect();
+        let Some(last) = failures.pop() else {
+            return Ok(if has_findings { Exit::FINDINGS } else { Exit::SOUND });
+        };
+        failures.iter().for_each(|failure| report(failure, out.is_json()));
+        Err(last)
+    }
+
+    fn write(&self, Target { place, file }: Target, progress: OnProgress<'_>) -> Result<Done, Failure> {
+        let location = match (place.location(), &file) {
+            (Location::Local(folder), Some(name)) => Location::Local(folder.join(name)),
+            (location, _) => location.clone(),
+        };
+        let created = missing_parent_warning(&location);
+
+        let mut done = match file {
+            Some(name) => self.to_file(&place, &name, progress),
+            None => self.to_store(place, progress),
+        }?;
+        done.view.warnings.extend(created);
+        Ok(done)
+    }
+
+    fn to_store(&self, store: Store, progress: OnProgress<'_>) -> Result<Done, Failure> {
+        let keep = self.args.keep;
+        let mut writer = Writer::new(store, self.args.retention());
+        let written = writer.back_up_source(self.source, self.options, machine()?.now(), progress).map_err(
+            |error| {
+                let steps = full_store_steps(&error, &writer, keep.is_some());
+                failure(error).with(steps)
+            },
+        )?;
+
+        let mut warnings = store_warnings(&written, self.args.no_encryption);
+        warnings.extend(finding_warnings(&written.backup.findings, &written.backup.limits));
+        warnings.extend(keep.and_then(Keep::warning));
+
+        let view = WrittenView {
+            backup: BackupView::in_store(writer.store(), &written.backup),
+            warnings,
+            removed: Some((keep.is_some() && written.removal_error.is_none()).then_some(written.removed)),
+        };
+        let result = match written.removal_error {
+            Some(error) => Err(failure(error).with(["the new backup is complete".to_owned()])),
+            None if written.backup.manifest.is_sound => Ok(Exit::SOUND),
+            None => Ok(Exit::FINDINGS),
+        };
+        Ok(Done { view, result })
+    }
+
+    fn to_file(&self, place: &Store, name: &str, progress: OnProgress<'_>) -> Result<Done, Failure> {
+        let archive = Archive::of_source(self.source, self.options, progress).map_err(failure)?;
+        place.save(name, &archive, progress).map_err(failure)?;
+
+        let backup = BackupView::new(place.location().name_of(name), archive.name(), archive.bytes());
+        let warnings = finding_warnings(archive.findings(), archive.limits());
+        Ok(Done { view: WrittenView { backup, warnings, removed: None }, result: Ok(verdict(&archive)) })
     }
 }
 
-fn to_store(
-    source: &Source,
-    store: &Store,
-    options: &BackupOptions,
-    keep: Option<Keep>,
-    out: &mut Output,
-) -> Result<Exit, Failure> {
-    let backup = with_bar(|bar| store.back_up_source(source, options, bar)).map_err(failure)?;
-
-    let now = machine()?.now();
-    let remove =
-        |keep: Keep| with_bar(|bar| store.remove_old_within(&backup, keep.ages_to_remove(), now, bar));
-    let removed = keep.map(remove).transpose();
-
-    let mut warnings = warnings(&backup);
-    warnings.extend(keep.and_then(Keep::warning));
-    let count = removed.as_ref().ok().copied().flatten();
-    let printed = print(
-        &WrittenView { backup: BackupView::in_store(store, &backup), warnings, removed: Some(count) },
-        out,
-    );
-    removed.map_err(|error| failure(error).with(["the new backup is complete".to_owned()]))?;
-
-    let exit = if backup.manifest.is_sound { Exit::SOUND } else { Exit::FINDINGS };
-    exit.after(printed.and_then(|()| match count {
-        Some(count @ 1..) => out.line(format_args!("removed {count} old backup(s)")),
-        _ => Ok(()),
-    }))
-}
-
-fn to_file(
-    source: &Source,
-    place: &Store,
-    name: &str,
-    options: &BackupOptions,
-    out: &mut Output,
-) -> Result<Exit, Failure> {
-    place.location().refuse_as_target(source.local_path()).map_err(failure)?;
-    let is_gzip = name.ends_with(".tar.gz") || name.ends_with(".tgz");
-    let fits = if options.recipients.is_empty() { is_gzip } else { name.ends_with(".age") };
-    if !fits {
-        let sentence = format!(
-            "{name} is no name for this backup; it ends with .tar.gz, or with .age if you add --recipient KEY"
-        );
-        return Err(Failure::usage(sentence));
+impl Done {
+    fn print(self, out: &mut Output) -> Result<Exit, Failure> {
+        let printed = print(&self.view, out);
+        self.result?.after(printed)
     }
-
-    let archive = with_bar(|bar| Archive::of_source(source, options, bar)).map_err(failure)?;
-    with_bar(|bar| place.save(name, &archive, bar)).map_err(failure)?;
-
-    let backup = BackupView::new(place.location().name_of(name), archive.name(), archive.bytes());
-    let view = WrittenView { backup, warnings: finding_warnings(archive.findings()), removed: None };
-    verdict(&archive).after(print(&view, out))
 }
 
 /// No byte is written before the check. A closed pipe is a failure.
@@ -143,7 +216,10 @@ fn to_stdout(source: &Source, options: &BackupOptions) -> Result<Exit, Failure> 
     write().map_err(|error: io::Error| {
         Failure::new(Exit::IO, "IoError", format!("the backup on standard output is not complete: {error}"))
     })?;
-    finding_warnings(archive.findings()).iter().for_each(|text| say(format_args!("warning: {text}")));
+
+    for text in finding_warnings(archive.findings(), archive.limits()) {
+        say(format_args!("warning: {text}"));
+    }
     Ok(verdict(&archive))
 }
 
@@ -157,6 +233,9 @@ fn print(view: &WrittenView, out: &mut Output) -> Result<(), Failure> {
     }
 
     out.line(&view.backup)?;
+    if let Some(Some(count @ 1..)) = view.removed {
+        out.line(format_args!("removed {count} old backup(s)"))?;
+    }
     out.object(view)?;
     out.flush()
 }

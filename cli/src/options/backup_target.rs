@@ -4,8 +4,10 @@ use super::keep::Keep;
 use super::store::{HEADING, failure};
 use crate::base::exit::Failure;
 use crate::base::output::say;
+use crate::base::quoting::absolute;
 use clap::Args;
-use kraftlog_backup::{Location, Recipient};
+use kraftlog_backup::{Location, Recipient, Retention};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -19,10 +21,13 @@ pub(crate) struct TargetArgs {
     recipients_file: Vec<PathBuf>,
     /// Send backups to S3 without encryption, although they contain credentials.
     #[arg(long, conflicts_with_all = ["recipient", "recipients_file"], help_heading = HEADING)]
-    no_encryption: bool,
-    /// Remove older backups of this cluster from the store, for example 30d, 12h, or 90min. The newest sound one of each line stays.
+    pub(crate) no_encryption: bool,
+    /// Remove older backups of this cluster from the store, for example 30d, 12h, or 90min. The newest intact one of each line stays.
     #[arg(long, value_name = "AGE", help_heading = HEADING)]
     pub(crate) keep: Option<Keep>,
+    /// With --keep, each line keeps this many backups, however old they are.
+    #[arg(long, value_name = "COUNT", default_value_t = Retention::AT_LEAST, requires = "keep", help_heading = HEADING)]
+    keep_at_least: NonZeroUsize,
 }
 
 impl TargetArgs {
@@ -30,16 +35,14 @@ impl TargetArgs {
         self.has_recipients() || self.no_encryption || self.keep.is_some()
     }
 
-    /// Checks a target as the user has written it, and returns who can read its backups.
-    pub(crate) fn recipients(&self, to: &Location) -> Result<Vec<Recipient>, Failure> {
-        to.refuse_if_mistaken_for_remote().map_err(failure)?;
-        if to.looks_remote() {
-            say(
-                "warning: a target looks like a place on another machine, but is a folder on this one. If you mean that, write ./ before it",
-            );
-        }
+    pub(crate) fn retention(&self) -> Option<Retention> {
+        self.keep.map(|keep| keep.retention(self.keep_at_least))
+    }
 
-        if !self.has_recipients() && !self.no_encryption && !matches!(to, Location::Local(_)) {
+    /// Who can read the backups in these places.
+    pub(crate) fn recipients(&self, locations: &[Location]) -> Result<Vec<Recipient>, Failure> {
+        let remote = locations.iter().find(|to| !matches!(to, Location::Local(_)));
+        if let Some(to) = remote.filter(|_| !self.has_recipients() && !self.no_encryption) {
             let sentence = format!(
                 "backups contain credentials, so they go to {to} only with --recipient KEY, or with --no-encryption"
             );
@@ -63,4 +66,27 @@ impl TargetArgs {
     fn has_recipients(&self) -> bool {
         !self.recipient.is_empty() || !self.recipients_file.is_empty()
     }
+}
+
+/// Checks the targets as the user has written them. One that is named twice counts once.
+pub(crate) fn locations(names: &[PathBuf]) -> Result<Vec<Location>, Failure> {
+    let mut locations = Vec::new();
+    for name in names {
+        let to = Location::parse(name).map_err(failure)?;
+        to.refuse_if_mistaken_for_remote().map_err(failure)?;
+        if to.looks_remote() {
+            say(
+                "warning: a target looks like a place on another machine, but is a folder on this one. If you mean that, write ./ before it",
+            );
+        }
+
+        let is_same = |other: &Location| match (other, &to) {
+            (Location::Local(other), Location::Local(path)) => absolute(other) == absolute(path),
+            _ => *other == to,
+        };
+        if !locations.iter().any(is_same) {
+            locations.push(to);
+        }
+    }
+    Ok(locations)
 }

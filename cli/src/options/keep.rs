@@ -3,7 +3,8 @@
 //! The unit `m` means minutes here, but months in other backup tools. So it gets a warning, and cannot remove a long history.
 
 use crate::options::point::duration;
-use std::ops::RangeInclusive;
+use kraftlog_backup::Retention;
+use std::num::NonZeroUsize;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -31,10 +32,13 @@ impl FromStr for Keep {
 }
 
 impl Keep {
-    /// The ages of the backups that may be removed.
-    pub(crate) fn ages_to_remove(self) -> RangeInclusive<Duration> {
-        let oldest = if self.may_mean_months { self.age.saturating_add(DAY) } else { Duration::MAX };
-        self.age..=oldest
+    pub(crate) fn retention(self, at_least: NonZeroUsize) -> Retention {
+        let mut retention = Retention::new(self.age);
+        retention.at_least = at_least;
+        if self.may_mean_months {
+            retention.age_max = self.age.saturating_add(DAY);
+        }
+        retention
     }
 
     pub(crate) fn warning(self) -> Option<String> {

@@ -1,11 +1,15 @@
 //! What `backup` and `observe` say about a backup that they have written.
 
-use super::findings::{fact, first_ones};
+use super::findings::{fact, first_ones, sentence};
 use crate::base::clock::utc;
-use crate::base::quoting::quote;
+use crate::base::exit::chain;
+use crate::base::quoting::{printable, quote, quote_path};
+use crate::options::source::lines::time_jump;
 use indicatif::HumanBytes;
 use kraftlog::verify::Finding;
-use kraftlog_backup::{Backup, BackupName, Store};
+use kraftlog_backup::{
+    Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
+};
 use serde::Serialize;
 use std::fmt;
 
@@ -63,7 +67,20 @@ impl fmt::Display for BackupView {
     }
 }
 
-pub(crate) fn warnings(backup: &Backup) -> Vec<String> {
+/// To be asked before the first backup creates the folder.
+pub(crate) fn missing_parent_warning(store: &Location) -> Option<String> {
+    let Location::Local(path) = store else { return None };
+    let parent = path.parent().filter(|parent| matches!(parent.try_exists(), Ok(false)))?;
+
+    Some(format!(
+        "{} did not exist, so it is created on this machine. If a volume belongs there, mount it: this backup is not on it",
+        quote_path(parent)
+    ))
+}
+
+/// The warnings about the store, except for a failed removal. `is_plain`: the user has asked for backups without encryption.
+pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
+    let backup = &written.backup;
     let line = (!backup.other_lines.is_empty()).then(|| {
         format!(
             "this log continues no backup in the store, as after a restore or a new format, so a new line begins. The other lines stay: {}",
@@ -78,13 +95,77 @@ pub(crate) fn warnings(backup: &Backup) -> Vec<String> {
         )
     });
 
-    line.into_iter().chain(gap).chain(finding_warnings(&backup.findings)).collect()
+    let passed_over = backup.passed_over.iter().map(|error| {
+        format!(
+            "the new backup does not rely on a part of the store that cannot be read: {}",
+            printable(&chain(error))
+        )
+    });
+    let plain = (backup.is_plain_beside_encrypted && !is_plain).then(|| {
+        "this backup contains credentials and is not encrypted, but others in the store are. Add --recipient KEY, or --no-encryption".to_owned()
+    });
+    let objects = (written.objects > Store::OBJECTS_MAX / 4 * 3).then(|| {
+        format!(
+            "the store will soon have {} objects, and then it can no longer be listed. Add or shorten --keep, or begin another store",
+            Store::OBJECTS_MAX
+        )
+    });
+
+    let mut all = first_ones(passed_over);
+    all.extend(line.into_iter().chain(gap).chain(plain));
+    all.extend(written.stops.iter().map(stop_warning).chain(objects));
+    all
 }
 
-pub(crate) fn finding_warnings(findings: &[Finding]) -> Vec<String> {
-    first_ones(
-        findings
-            .iter()
-            .map(|finding| format!("the backup has every record, but is not sound: {}", fact(finding))),
-    )
+/// It has no time that changes with each backup, so that an observer prints it once.
+fn stop_warning(stop: &RetentionStop) -> String {
+    let why = match &stop.cause {
+        StopCause::Jump(jump) => format!(
+            "{}. That time does not count for --keep, so the earlier backups go only as later ones come. Check the clocks",
+            time_jump(jump)
+        ),
+        StopCause::Clocks { newest_ms, now_ms, oldest_ms, .. } => {
+            let wrong = if oldest_ms > newest_ms {
+                "the newest record has an earlier time than older ones"
+            } else if newest_ms > now_ms {
+                "the records have later times than the clock of this machine"
+            } else {
+                "the times of its backups are not in order"
+            };
+            format!("{wrong}. Check the clocks of this machine and of the controllers")
+        }
+        StopCause::AboveAgeMax => {
+            "its first backup is more than a day older than a --keep with the unit m".to_owned()
+        }
+        StopCause::NoIntactBackup => {
+            "none of the later backups is intact; `kraftlog verify` with this line says why".to_owned()
+        }
+        StopCause::Failed(error) => printable(&chain(error)),
+        _ => "`kraftlog verify` with this line may say why".to_owned(),
+    };
+    format!("old backups stay in {}: {why}", quote(&stop.line))
+}
+
+/// `limits` is what was not understood. That can be among the findings, too.
+pub(crate) fn finding_warnings(findings: &[Finding], limits: &[Finding]) -> Vec<String> {
+    let damage = findings.iter().filter(|finding| !finding.is_not_understood());
+    let damage =
+        damage.map(|finding| format!("the backup has every record, but is not sound: {}", fact(finding)));
+    let limits = limits
+        .iter()
+        .map(|limit| format!("the backup has every byte, but not all is understood: {}", sentence(limit)));
+
+    first_ones(damage.chain(limits))
+}
+
+/// The next step after a backup for which the store had no room.
+pub(crate) fn full_store_steps(error: &BackupError, writer: &Writer, has_keep: bool) -> Vec<String> {
+    let count = writer.removed_for_room();
+    let removed = (count > 0).then(|| format!("removed {count} old backup(s) to make room"));
+    let step = error.is_full().then_some(if has_keep {
+        "if the store is what is full, a shorter --keep or a smaller --keep-at-least lets the next backup make more room"
+    } else {
+        "if the store is what is full, --keep lets a backup make room by removing old ones"
+    });
+    removed.into_iter().chain(step.map(str::to_owned)).collect()
 }

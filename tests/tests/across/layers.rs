@@ -80,10 +80,10 @@ const LAYERS: [(&str, &[&str]); 7] = [
         "backup",
         &[
             "error hash progress schedule",
-            "keys name manifest line options source",
-            "origin continuation archive",
+            "keys name clock manifest line options source",
+            "origin archive",
             "store",
-            "writer retention read",
+            "write read",
         ],
     ),
     ("cli", &["base", "options", "views", "commands", "main"]),

@@ -8,14 +8,14 @@ use std::time::Duration;
 /// A copy stays ready during an election.
 const READY_FOR: Duration = Duration::from_secs(10);
 
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct Health {
     status: Status,
     /// Before the first Fetch, the time of the start.
     fetched_at: Duration,
     caught_up_at: Option<Duration>,
-    /// `None` without `--backup-to`.
-    pub(super) backups: Option<BackupHealth>,
+    /// One for each `--backup-to`.
+    pub(super) backups: Vec<BackupHealth>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -25,12 +25,17 @@ pub(super) struct BackupHealth {
     pub(super) end_offset: i64,
     pub(super) bytes: u64,
     pub(super) is_unsound: bool,
+    /// It is unsound for another reason than a part that was not understood.
+    pub(super) is_damaged: bool,
+    pub(super) has_unknown_parts: bool,
     pub(super) failures_in_a_row: i64,
+    pub(super) has_retention_stopped: bool,
+    pub(super) objects: usize,
 }
 
 impl Health {
     pub(crate) fn new(now: Duration) -> Health {
-        Health { status: Status::default(), fetched_at: now, caught_up_at: None, backups: None }
+        Health { status: Status::default(), fetched_at: now, caught_up_at: None, backups: Vec::new() }
     }
 
     pub(crate) fn update(&mut self, status: Status, now: Duration) {
@@ -77,7 +82,9 @@ impl Health {
         );
         registry.register("fetches", "Accepted answers", ConstCounter::new(status.fetches));
         registry.register("failures", "Failed attempts", ConstCounter::new(status.failures));
-        self.backups.iter().for_each(|backups| backups.register(&mut registry, now));
+        if let Some(worst) = self.backups.iter().copied().reduce(BackupHealth::worse) {
+            worst.register(&mut registry, now);
+        }
 
         let mut text = String::new();
         // Writing to a string cannot fail.
@@ -87,6 +94,21 @@ impl Health {
 }
 
 impl BackupHealth {
+    /// Of each value, the worse one. So no store hides the fault of another.
+    fn worse(self, other: BackupHealth) -> BackupHealth {
+        BackupHealth {
+            checked_at: self.checked_at.min(other.checked_at),
+            end_offset: self.end_offset.min(other.end_offset),
+            bytes: self.bytes.max(other.bytes),
+            is_unsound: self.is_unsound || other.is_unsound,
+            is_damaged: self.is_damaged || other.is_damaged,
+            has_unknown_parts: self.has_unknown_parts || other.has_unknown_parts,
+            failures_in_a_row: self.failures_in_a_row.max(other.failures_in_a_row),
+            has_retention_stopped: self.has_retention_stopped || other.has_retention_stopped,
+            objects: self.objects.max(other.objects),
+        }
+    }
+
     fn register(&self, registry: &mut Registry, now: Duration) {
         // The time since the start would hide an observer that starts again and again.
         let age = self.checked_at.map_or(f64::INFINITY, |then| now.saturating_sub(then).as_secs_f64());
@@ -99,7 +121,27 @@ impl BackupHealth {
             ("last_backup_end_offset", "The offset after its last record", self.end_offset),
             ("last_backup_bytes", "Its size", i64::try_from(self.bytes).unwrap_or(i64::MAX)),
             ("last_backup_unsound", "1 if its replay had findings", self.is_unsound.into()),
+            (
+                "last_backup_damaged",
+                "1 if it had other findings than parts that were not understood",
+                self.is_damaged.into(),
+            ),
+            (
+                "last_backup_not_understood",
+                "1 if it has parts that this build cannot interpret",
+                self.has_unknown_parts.into(),
+            ),
             ("backup_failures_in_a_row", "Failed attempts since then", self.failures_in_a_row),
+            (
+                "backup_retention_stopped",
+                "1 if old backups stay in spite of --keep",
+                self.has_retention_stopped.into(),
+            ),
+            (
+                "backup_store_objects",
+                "The number of files in the store",
+                i64::try_from(self.objects).unwrap_or(i64::MAX),
+            ),
         ] {
             registry.register(name, help, ConstGauge::<i64>::new(value));
         }

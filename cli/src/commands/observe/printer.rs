@@ -26,6 +26,7 @@ pub(crate) struct Printer {
 }
 
 /// Prints events from another thread. After the end of the printer, they are dropped.
+#[derive(Clone)]
 pub(crate) struct Events {
     shared: Arc<Shared>,
     stream: usize,

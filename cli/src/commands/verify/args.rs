@@ -26,6 +26,10 @@ pub(crate) struct VerifyArgs {
     #[arg(long, value_name = "AGE", value_parser = duration)]
     #[cfg_attr(feature = "backup", arg(conflicts_with = "at"))]
     pub(super) max_age: Option<Duration>,
+    /// A gap in a store that no node can fill, as in 600-799. It is shown, but does not count for the verdict. Can be repeated.
+    #[cfg(feature = "backup")]
+    #[arg(long, value_name = "FIRST-LAST", value_parser = gap, conflicts_with = "at")]
+    pub(super) accept_gap: Vec<std::ops::Range<kraftlog::Offset>>,
     #[command(flatten)]
     threads: Threads,
     #[command(flatten)]
@@ -41,4 +45,14 @@ impl VerifyArgs {
         options.deep_threads = Some(self.threads.count());
         options
     }
+}
+
+#[cfg(feature = "backup")]
+fn gap(text: &str) -> Result<std::ops::Range<kraftlog::Offset>, &'static str> {
+    let parse = || {
+        let (first, last) = text.split_once('-')?;
+        let (first, end) = (first.parse().ok()?, last.parse::<i64>().ok()?.checked_add(1)?);
+        (first < end).then_some(kraftlog::Offset(first)..kraftlog::Offset(end))
+    };
+    parse().ok_or("write the first and the last offset of the gap, as in 600-799")
 }

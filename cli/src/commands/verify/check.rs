@@ -30,6 +30,7 @@ pub(super) fn run(args: &VerifyArgs, nodes: Vec<Target>, out: &mut Output) -> Re
     request.at = at.map(Into::into);
     request.options = args.options();
     request.age_max = args.max_age;
+    request.accepted_gaps.clone_from(&args.accept_gap);
 
     let machine = machine()?;
     let mut sources = args.pick.read.sources(&args.dirs, Purpose::Show)?;

@@ -4,7 +4,7 @@ use super::logs::why_too_old;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::options::source::lines::summary;
-use crate::views::findings::{fact, first_ones, line as print_line};
+use crate::views::findings::{fact, first_ones, line as print_line, sentence};
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -36,6 +36,9 @@ struct LineView<'a> {
     only_hashed: usize,
     unfinished: &'a [String],
     problems: Vec<ProblemView>,
+    /// What is not understood, and what that prevents.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    limits: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -74,8 +77,18 @@ impl<'a> LineView<'a> {
             only_hashed: report.only_hashed,
             unfinished: &line.unfinished,
             problems: report.problems.iter().flat_map(ProblemView::all).collect(),
+            limits: limits(report),
         }
     }
+}
+
+fn limits(report: &LineReport) -> Vec<String> {
+    if report.has_unknown_parts && report.limits.is_empty() {
+        let text = "its writer did not understand all records or fields. The backups have all bytes, but not every kind of restore may \
+                    work; --identity shows more";
+        return vec![text.to_owned()];
+    }
+    first_ones(report.limits.iter().map(sentence))
 }
 
 impl ProblemView {
@@ -83,18 +96,26 @@ impl ProblemView {
     fn all(problem: &Problem) -> impl Iterator<Item = ProblemView> {
         let texts = match problem {
             Problem::Findings(findings) => first_ones(findings.iter().map(fact)),
-            Problem::Unreadable(error) => vec![chain(error)],
+            Problem::Unreadable(error) | Problem::InColdStorage(error) | Problem::OutOfReach(error) => {
+                vec![chain(error)]
+            }
             Problem::Missing(StoredArchive { name, .. }) => {
                 vec![format!("{name} is missing; only its manifest is left")]
             }
             Problem::WrittenUnsound(StoredArchive { name, .. }) => {
                 vec![format!("{name} was not sound when it was written; --identity shows why")]
             }
+            Problem::WrittenNewer(StoredArchive { name, .. }) => {
+                vec![format!("{name} has records that its writer did not understand")]
+            }
             Problem::Gap(gap) => vec![format!(
                 "gap: no backup has offsets {} to {}. The states before and after it can be restored",
                 gap.start,
                 gap.end - 1
             )],
+            Problem::AcceptedGap(gap) => {
+                vec![format!("accepted gap: no backup has offsets {} to {}", gap.start, gap.end - 1)]
+            }
             Problem::TooOld(age) => vec![why_too_old(age)],
             other => vec![other.verdict().to_string()],
         };
@@ -109,9 +130,11 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
     }
 
     for report in &store.lines {
-        let LineView { path, verdict, replayed, only_hashed, unfinished, problems, .. } =
+        let LineView { path, verdict, replayed, only_hashed, unfinished, problems, limits, .. } =
             LineView::of(&store.location, report);
-        let content = report.summary.as_ref().map_or_else(|| "no finished backup".to_owned(), summary);
+        let without_backups =
+            if problems.is_empty() { "no finished backup" } else { "its backups are not known" };
+        let content = report.summary.as_ref().map_or_else(|| without_backups.to_owned(), summary);
 
         print_line(out, format_args!("{path}: {verdict}"))?;
         print_line(out, format_args!("  {content}"))?;
@@ -126,6 +149,9 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
         if problems.len() > SHOWN_MAX {
             out.line(format_args!("  ... and {} more; --output json has all", problems.len() - SHOWN_MAX))?;
         }
+        for limit in limits {
+            print_line(out, format_args!("  not understood: {limit}"))?;
+        }
         out.line("")?;
     }
     Ok(())
@@ -133,12 +159,35 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
 
 /// Each step once, and what was not checked.
 pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Result<(), Failure> {
-    let problems = stores.iter().flat_map(|store| &store.lines).flat_map(|line| &line.problems);
-    let verdicts: BTreeSet<StoreVerdict> =
-        problems.map(Problem::verdict).chain(stores.iter().map(StoreReport::verdict)).collect();
+    let lines = || stores.iter().flat_map(|store| &store.lines);
+    let problems = || lines().flat_map(|line| &line.problems);
 
-    for step in verdicts.into_iter().filter_map(next_step) {
-        out.line(step)?;
+    // The errors of the others have their next step.
+    let needs_step =
+        |problem: &&Problem| !matches!(problem, Problem::InColdStorage(_) | Problem::OutOfReach(_));
+    let mut verdicts: BTreeSet<StoreVerdict> = problems().filter(needs_step).map(Problem::verdict).collect();
+    for store in stores {
+        let lacks_key = store.lines.iter().any(|line| line.only_hashed > 0);
+        verdicts.extend(match store.verdict() {
+            StoreVerdict::NotReplayed if lacks_key => Some(StoreVerdict::NotReplayed),
+            verdict => (verdict == StoreVerdict::Empty).then_some(verdict),
+        });
+    }
+
+    for verdict in verdicts {
+        next_step(verdict).map_or(Ok(()), |step| out.line(step))?;
+    }
+
+    let gaps = problems().filter_map(|problem| match problem {
+        Problem::Gap(gap) => Some(format!(" --accept-gap {}-{}", gap.start, gap.end - 1)),
+        _ => None,
+    });
+    let options: String = gaps.take(SHOWN_MAX).collect();
+    // The gap of a damaged backup may close when that backup is stored again.
+    if !options.is_empty() && problems().all(|problem| problem.verdict() != StoreVerdict::Corrupt) {
+        out.line(format_args!(
+            "If no node has them, only new faults change the status of this command after you add:{options}"
+        ))?;
     }
 
     let mut partly_read = stores.iter().filter(|store| !store.is_deep).flat_map(|store| &store.lines);

@@ -1,6 +1,6 @@
 //! Shows what a reader tells while it works.
 
-use super::lines::without_manifest;
+use super::lines::{time_jump, without_manifest};
 use crate::base::exit::chain;
 use crate::base::output::say;
 use crate::base::progress::with_bar_at_hand;
@@ -28,6 +28,11 @@ fn message(event: ReadEvent<'_>) -> Option<String> {
         ReadEvent::WithoutManifest(archive) => format!("warning: {}", without_manifest(archive)),
         ReadEvent::OneOfSeveralLines { line, lines, .. } => format!(
             "warning: the store has {lines} lines, each with another history, and this is {line}; `kraftlog verify` lists them"
+        ),
+        ReadEvent::UnsureTime(jump) => format!(
+            "warning: this may not be the state that the cluster had at this time, because {}. `kraftlog history` shows the offset of \
+             each change; name an offset in the place of the time",
+            time_jump(&jump)
         ),
         _ => return None,
     })

@@ -1,8 +1,8 @@
 //! Describes the lines of a store, and the archives that can be named in its place.
 
-use crate::base::clock::{now_ms, time_and_age};
+use crate::base::clock::{now_ms, time_and_age, utc};
 use crate::base::quoting::quote;
-use kraftlog_backup::{LineSummary, StoredArchive};
+use kraftlog_backup::{LineSummary, StoredArchive, TimeJump};
 
 /// What a line has, in one sentence.
 pub(crate) fn summary(line: &LineSummary) -> String {
@@ -28,5 +28,16 @@ pub(super) fn without_manifest(archive: &StoredArchive) -> String {
         "an archive that ends at offset {} does not count, because it has no manifest. To use it, name it in the place of the store: {}",
         archive.end,
         quote(&archive.name)
+    )
+}
+
+pub(crate) fn time_jump(jump: &TimeJump) -> String {
+    let TimeJump { offset, from_ms, to_ms, .. } = *jump;
+    let cause =
+        if to_ms < from_ms { "a clock was wrong" } else { "a clock was wrong, or the cluster was down" };
+    format!(
+        "the time of the records jumps from {} to {} near offset {offset} ({cause})",
+        utc(from_ms),
+        utc(to_ms)
     )
 }

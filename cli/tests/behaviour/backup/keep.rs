@@ -1,7 +1,7 @@
-//! The units of `--keep`.
+//! `--keep`: its units, its least number, and wrong clocks.
 
 use super::run;
-use crate::observe::quorum::{once, quorum};
+use crate::observe::quorum::{Observing, get, once, quorum};
 use crate::support::{Place, Ran};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{MetadataRecord, NoOpRecord};
@@ -12,8 +12,8 @@ const HOUR_MS: i64 = 60 * 60 * 1000;
 
 /// Both commands that write backups, with a value of `--keep`.
 const WRITERS: [fn(&Place, &str) -> Ran; 2] = [
-    |place, keep| place.run(&["backup", "copy", "--to", "store", "--keep", keep]),
-    |place, keep| once(place, &["--backup-to", "store", "--keep", keep]),
+    |place, keep| place.run(&["backup", "copy", "--to", "store", "--keep", keep, "--keep-at-least", "1"]),
+    |place, keep| once(place, &["--backup-to", "store", "--keep", keep, "--keep-at-least", "1"]),
 ];
 
 /// A store with backups of these ages, and a leader with a newer record.
@@ -47,7 +47,7 @@ fn backups(place: &Place) -> usize {
 #[test]
 fn a_bare_m_removes_no_long_history_and_the_units_of_its_warning_are_exact() {
     for write in WRITERS {
-        let (place, _leader) = with_backups(&[200 * 24, 25, 2]);
+        let (place, _leader) = with_backups(&[200 * 24, 100 * 24, 50 * 24]);
 
         write(&place, "6m").expect(0, WARNING).expect(0, "6min").expect(0, "180d");
         assert_eq!(backups(&place), 4);
@@ -69,4 +69,36 @@ fn a_bare_m_still_means_minutes() {
         write(&place, "90m").expect(0, WARNING).expect(0, "removed 2 old backup(s)");
         assert_eq!(backups(&place), 2);
     }
+}
+
+#[test]
+fn three_backups_stay_unless_another_number_is_given() {
+    let (place, _leader) = with_backups(&[4, 3, 2, 1]);
+
+    run(&place, "backup copy --to store --keep 1s", 0, "removed 2 old backup(s)");
+    run(&place, "backup copy --to store --keep 1s --keep-at-least 2", 0, "removed 1 old backup(s)");
+    run(&place, "backup copy --to store --keep 1s --keep-at-least 0", 2, "--keep-at-least");
+    assert_eq!(backups(&place), 2);
+}
+
+#[test]
+fn a_jump_in_time_stops_the_removal_with_a_warning_and_a_metric() {
+    let (place, _leader) = with_backups(&[9003, 9002, 9001, 9000]);
+
+    run(&place, "backup copy --to store --keep 30d", 0, "old backups stay in ").expect(0, "jumps from");
+    assert_eq!(backups(&place), 5);
+
+    let (mut observer, address) =
+        Observing::start(&place, &["-c", "F", "--backup-to", "store", "--keep", "30d"]);
+    observer.wait_for("warning: old backups stay in ");
+    assert!(get(&address, "/metrics").contains("\nkraftlog_observer_backup_retention_stopped 1\n"));
+}
+
+#[test]
+fn a_time_in_a_store_with_a_wrong_clock_gets_a_warning_and_the_offset_of_its_advice_none() {
+    let (place, _leader) = with_backups(&[-9000, 3, 1]);
+
+    run(&place, "shell store --at 1ms ls", 0, "this may not be the state").expect(0, "name an offset");
+    let history = run(&place, "history store", 0, "offset 12   topic leader created").out;
+    assert!(!run(&place, "shell store --at 12 ls", 0, "").err.contains("warning"), "{history}");
 }

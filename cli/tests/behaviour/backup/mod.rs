@@ -1,6 +1,7 @@
 //! `backup`, `observe --backup-to`, and the commands that read archives and stores. A real cluster is in `tests/interop/drill`.
 
 mod commands;
+mod cost;
 mod damage;
 mod keep;
 mod observer;
@@ -9,6 +10,7 @@ mod s3;
 mod s3_answers;
 mod set_up;
 mod staged_s3;
+mod targets;
 
 use crate::support::{DYNAMIC, Place, Ran};
 use serde_json::Value;

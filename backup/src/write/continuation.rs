@@ -15,7 +15,7 @@ const ELECTIONS_MAX: u32 = 1000;
 
 /// What shows that both have one history, the weakest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Evidence {
+pub(super) enum Evidence {
     /// Topic ids are random, so a cluster that was formatted again has none of the old ones.
     Topics,
     /// Both have the same first batch of an epoch.
@@ -25,13 +25,13 @@ pub(crate) enum Evidence {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Continuation {
-    pub(crate) evidence: Evidence,
+pub(super) struct Continuation {
+    pub(super) evidence: Evidence,
     /// From here on, the backup does not have the records of the log.
-    pub(crate) common_end: Offset,
+    pub(super) common_end: Offset,
 }
 
-pub(crate) fn continuation(
+pub(super) fn continuation(
     origin: &Origin,
     name: &BackupName,
     backup: &Manifest,
@@ -40,8 +40,7 @@ pub(crate) fn continuation(
     let theirs = backup.traces.history(name.end);
     let log = &origin.newest;
     let relation = ours.relation(&theirs);
-    let is_restored = log.last_epoch.0.abs_diff(name.epoch.0) >= EPOCH_DISTANCE.unsigned_abs() / 2;
-    if backup.cluster_id != origin.cluster_id || is_restored || !relation.may_be_one_history() {
+    if backup.cluster_id != origin.cluster_id || is_restored(origin, name) || !relation.may_be_one_history() {
         return Ok(None);
     }
     if let (Some(crc), Some(own)) = (backup.traces.last_batch_crc, origin.batch_at(name.end - 1)?)
@@ -87,8 +86,13 @@ pub(crate) fn continuation(
         .map(|evidence| Continuation { evidence, common_end: ours.common_end(&theirs) }))
 }
 
+/// True if a restore lies between a log and a backup.
+pub(super) fn is_restored(origin: &Origin, name: &BackupName) -> bool {
+    origin.newest.last_epoch.0.abs_diff(name.epoch.0) >= EPOCH_DISTANCE.unsigned_abs() / 2
+}
+
 /// True if a log ends before the newest backup of a line, although its last record is much later. Its backups would never be picked.
-pub(crate) fn is_overtaken(origin: &Origin, newest: &BackupName) -> bool {
+pub(super) fn is_overtaken(origin: &Origin, newest: &BackupName) -> bool {
     let log = &origin.newest;
     (log.last_epoch, log.end) < newest.position()
         && log.end_time_ms.unwrap_or(0).saturating_sub(newest.time_s * 1000) > UNCOMMITTED_MS_MAX

@@ -1,0 +1,193 @@
+//! Removes old backups.
+//!
+//! A line loses only backups that are older than one which was intact when it was written, and whose hash was compared just now. So the
+//! rest has no new gap, and two programs that remove at the same time leave the newer one of their two.
+
+use super::inventory::Inventory;
+use super::retention::{RetentionStop, Rule, StopCause};
+use crate::error::BackupError;
+use crate::line::Line;
+use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
+use crate::progress::OnProgress;
+use crate::store::Store;
+use kraftlog::ErrorKind;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// What a writer keeps from one removal to the next.
+#[derive(Debug, Default)]
+pub(super) struct Memory {
+    /// The number of backups that were removed since it was last taken.
+    pub(super) removed: usize,
+    /// Those of the lines other than the current one, which are looked at only after a listing.
+    pub(super) other_stops: Vec<RetentionStop>,
+    /// The keys of the backups that are not intact, so that each is read only once.
+    pub(super) not_intact: BTreeSet<String>,
+}
+
+pub(super) struct Removal<'a> {
+    pub(super) store: &'a Store,
+    pub(super) rule: Rule<'a>,
+    /// The line of the newest backup of the rule.
+    pub(super) current: &'a str,
+    /// True if that backup is intact, and was read back from the store just now.
+    pub(super) is_newest_checked: bool,
+    pub(super) memory: &'a mut Memory,
+    pub(super) progress: OnProgress<'a>,
+}
+
+impl Removal<'_> {
+    /// Returns the stop of the current line. Only a fault in that line is an error.
+    pub(super) fn run(&mut self, inventory: &mut Inventory) -> Result<Option<RetentionStop>, BackupError> {
+        let is_fresh = inventory.is_fresh;
+        let newest = self.rule.newest;
+        let (mut current, others): (Vec<_>, Vec<_>) =
+            inventory.lines.iter_mut().partition(|line| line.name == self.current);
+        let mut current = current.pop();
+
+        if is_fresh {
+            let mut clock = current.as_ref().map_or_else(Vec::new, |line| line.backups.clone());
+            clock.retain(|one| one < newest);
+            clock.push(newest.clone());
+
+            self.memory.other_stops.clear();
+            self.other_lines(others, &clock);
+            for (name, error) in &inventory.unlisted {
+                let stop = self.stop(name, StopCause::Failed(Arc::clone(error)));
+                self.memory.other_stops.push(stop);
+            }
+        }
+
+        let Some(line) = &mut current else { return Ok(None) };
+        let waiting = line.backups.last().is_none_or(|last| last < newest).then(|| newest.clone());
+        let cause = self.line(line, waiting.as_slice(), is_fresh)?;
+        Ok(cause.map(|cause| self.stop(&line.name, cause)))
+    }
+
+    /// The time of a line that has ended goes on with the backups of the current one, which are `clock`.
+    fn other_lines(&mut self, lines: Vec<&mut Line>, clock: &[BackupName]) {
+        for line in lines {
+            let Some(last) = line.backups.last().filter(|last| last.cluster == self.rule.newest.cluster)
+            else {
+                continue;
+            };
+            let later = clock.iter().position(|one| one.time_s > last.time_s).unwrap_or(clock.len() - 1);
+
+            let cause = self.line(line, &clock[later..], true);
+            if let Some(cause) = cause.unwrap_or_else(|error| Some(StopCause::Failed(Arc::new(error)))) {
+                let stop = self.stop(&line.name, cause);
+                self.memory.other_stops.push(stop);
+            }
+        }
+    }
+
+    fn stop(&self, line: &str, cause: StopCause) -> RetentionStop {
+        RetentionStop { line: self.store.location().name_of(line), cause }
+    }
+
+    /// Only a fresh listing says which files are unfinished.
+    fn line(
+        &mut self,
+        line: &mut Line,
+        later: &[BackupName],
+        is_fresh: bool,
+    ) -> Result<Option<StopCause>, BackupError> {
+        let last_to_stay = line.present().nth_back(self.rule.retention.at_least.get() - 1);
+        let removable = last_to_stay.map_or(0, |first| line.backups.partition_point(|one| one < first));
+        let old = self.rule.old(&Vec::from_iter(line.backups.iter().chain(later)), removable);
+
+        let is_left_over = |file: &String| self.is_left_over(line, file, false);
+        if old.count == 0 && !(is_fresh && line.unfinished.iter().any(is_left_over)) {
+            return Ok(old.stop);
+        }
+
+        let intact = self.newest_intact(line, old.count)?;
+        let count = old.count.min(intact.unwrap_or(0));
+        if intact.is_some() {
+            self.store.sync(line)?;
+            self.remove_first(line, count)?;
+            if is_fresh {
+                self.remove_unfinished(line, count > 0)?;
+            }
+        }
+        Ok(if count < old.count { Some(StopCause::NoIntactBackup) } else { old.stop })
+    }
+
+    /// Returns its place in the line. The new backup will do, if `wanted` or more are before it.
+    fn newest_intact(&mut self, line: &Line, wanted: usize) -> Result<Option<usize>, BackupError> {
+        if self.is_newest_checked
+            && line.name == self.current
+            && let Ok(place) = line.backups.binary_search(self.rule.newest)
+            && place >= wanted
+        {
+            return Ok(Some(place));
+        }
+
+        for (place, name) in line.backups.iter().enumerate().rev() {
+            let key = line.key(name);
+            // Nothing is before the first one, so its content decides about no backup.
+            if place == 0 && wanted > 0 {
+                break;
+            } else if line.missing.contains(name) || self.memory.not_intact.contains(&key) {
+                continue;
+            } else if self.is_intact(line, name)? {
+                return Ok(Some(place));
+            }
+            self.memory.not_intact.insert(key);
+        }
+        Ok(None)
+    }
+
+    fn is_intact(&self, line: &Line, name: &BackupName) -> Result<bool, BackupError> {
+        let checked = self.store.manifest(line, name).and_then(|manifest| {
+            if manifest.is_intact() {
+                self.store.compare_hash(line, &manifest, self.progress)?;
+            }
+            Ok(manifest.is_intact())
+        });
+        match checked {
+            Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Unsupported) => Ok(false),
+            checked => checked,
+        }
+    }
+
+    /// The line shows what was removed, also after an error.
+    fn remove_first(&mut self, line: &mut Line, count: usize) -> Result<(), BackupError> {
+        let mut done = 0;
+        let result = line.backups[..count].iter().try_for_each(|backup| {
+            // Without its manifest, a backup does not count. So an interruption leaves none whose archive is missing.
+            self.store.remove(&line.key(format_args!("{backup}{MANIFEST_SUFFIX}")))?;
+            self.store.remove(&line.key(backup))?;
+            self.memory.not_intact.remove(&line.key(backup));
+            done += 1;
+            Ok(())
+        });
+
+        for backup in line.backups.drain(..done) {
+            line.missing.remove(&backup);
+        }
+        self.memory.removed += done;
+        result
+    }
+
+    /// True for an unfinished file before the first backup. It is old if the backups around it were, or else if the clocks say so.
+    fn is_left_over(&self, line: &Line, file: &str, were_others_old: bool) -> bool {
+        let name = owner(file).filter(|name| Some(name) < line.backups.first());
+        name.is_some_and(|name| were_others_old || self.rule.is_old_by_clocks(&name))
+    }
+
+    fn remove_unfinished(&self, line: &mut Line, were_others_old: bool) -> Result<(), BackupError> {
+        let can_go = |file: &String| self.is_left_over(line, file, were_others_old);
+        let (old, others): (Vec<_>, Vec<_>) = line.unfinished.iter().cloned().partition(can_go);
+
+        for file in old {
+            self.store.remove(&line.key(&file))?;
+            // Its writer may have run after all. If it adds the manifest even later, it sees that the archive is gone.
+            if BackupName::parse(&file).is_some() {
+                self.store.remove(&line.key(format_args!("{file}{MANIFEST_SUFFIX}")))?;
+            }
+        }
+        line.unfinished = others;
+        Ok(())
+    }
+}

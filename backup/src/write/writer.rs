@@ -1,0 +1,225 @@
+//! Writes backups to one store, and applies the retention.
+
+use super::add::{Addition, Backup, MakeRoom};
+use super::inventory::Inventory;
+use super::removal::{Memory, Removal};
+use super::retention::{Retention, RetentionStop, Rule, StopCause};
+use crate::error::BackupError;
+use crate::name::BackupName;
+use crate::options::BackupOptions;
+use crate::origin::Origin;
+use crate::progress::OnProgress;
+use crate::source::Source;
+use crate::store::Store;
+use std::num::NonZeroUsize;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Writes backups to a store, and removes old ones. All calls block.
+///
+/// Keep it for all backups of a program. It remembers what the store has, so that a backup takes about eight requests in a store of any
+/// size. Other writers can share the store.
+#[derive(Debug)]
+pub struct Writer {
+    store: Store,
+    retention: Option<Retention>,
+    inventory: Inventory,
+    memory: Memory,
+}
+
+/// A new backup, and what the retention has done.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Written {
+    /// It is complete, whatever the other fields say.
+    pub backup: Backup,
+    /// The number of old backups that were removed, also by failed attempts since the last success.
+    pub removed: usize,
+    /// The lines that keep backups which seem to be old.
+    pub stops: Vec<RetentionStop>,
+    /// Why the old backups of its own line were not removed. The next backup tries again.
+    pub removal_error: Option<BackupError>,
+    /// The number of files in the store. Above [`Store::OBJECTS_MAX`], it cannot be listed.
+    pub objects: usize,
+}
+
+impl Writer {
+    /// Without a retention, it removes nothing. This sends no request.
+    pub fn new(store: Store, retention: Option<Retention>) -> Writer {
+        Writer { store, retention, inventory: Inventory::default(), memory: Memory::default() }
+    }
+
+    /// Where it writes.
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    /// As [`Store::back_up`], and then applies the retention. If the store is full, it applies the retention first.
+    ///
+    /// `now` is the time since 1970.
+    ///
+    /// # Errors
+    /// Those of `Store::back_up`.
+    pub fn back_up(
+        &mut self,
+        dir: &Path,
+        options: &BackupOptions,
+        now: Duration,
+        progress: OnProgress<'_>,
+    ) -> Result<Written, BackupError> {
+        self.back_up_source(&Source::files(dir), options, now, progress)
+    }
+
+    /// As [`back_up`](Writer::back_up), also for an archive or a backup of another store.
+    ///
+    /// # Errors
+    /// Those of `back_up`.
+    pub fn back_up_source(
+        &mut self,
+        source: &Source,
+        options: &BackupOptions,
+        now: Duration,
+        progress: OnProgress<'_>,
+    ) -> Result<Written, BackupError> {
+        let Writer { store, retention, inventory, memory } = self;
+
+        let mut make_room = |inventory: &mut Inventory, current: &str, newest: &BackupName| {
+            let Some(retention) = *retention else { return false };
+            let before = memory.removed;
+            let rule = Rule { retention, newest, now };
+            // The caller reports that the store is full, which matters more than why it stays so.
+            let _ =
+                Removal { store, rule, current, is_newest_checked: false, memory, progress }.run(inventory);
+            memory.removed > before
+        };
+        let backup = store.add(source, options, inventory, &mut make_room, progress)?;
+
+        let removal = retention
+            .map(|retention| store.removal(&backup, retention, now, memory, progress).run(inventory));
+        let (stop, removal_error) = match removal.transpose() {
+            Ok(stop) => (stop.flatten(), None),
+            Err(error) => (None, Some(error)),
+        };
+        Ok(Written {
+            backup,
+            removed: std::mem::take(&mut memory.removed),
+            stops: stop.into_iter().chain(memory.other_stops.iter().cloned()).collect(),
+            removal_error,
+            objects: inventory.objects(),
+        })
+    }
+
+    /// The number of old backups that failed attempts have removed since the last success, to make room.
+    pub fn removed_for_room(&self) -> usize {
+        self.memory.removed
+    }
+}
+
+impl Store {
+    /// Backs up a log directory, also beside its node. The backup reaches back to the end of the previous one of its line. The first one
+    /// reaches as far back as the directory does.
+    ///
+    /// On return, archive and manifest are durable, and were read back. Each call lists the store, which a [`Writer`] avoids.
+    ///
+    /// # Errors
+    /// [`BackupError`]. The store then has the same backups as before, or the new one, too.
+    pub fn back_up(
+        &self,
+        dir: &Path,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Backup, BackupError> {
+        self.back_up_source(&Source::files(dir), options, progress)
+    }
+
+    /// As [`back_up`](Store::back_up), also for an archive or a backup of another store.
+    ///
+    /// # Errors
+    /// Those of `back_up`.
+    pub fn back_up_source(
+        &self,
+        source: &Source,
+        options: &BackupOptions,
+        progress: OnProgress<'_>,
+    ) -> Result<Backup, BackupError> {
+        self.add(source, options, &mut Inventory::default(), &mut |_, _, _| false, progress)
+    }
+
+    /// Removes the backups of this cluster that are more than `keep` older than `now` and than `newest`, which the caller has just
+    /// written. The newest intact backup of each line stays. Returns how many were removed.
+    ///
+    /// `now` is the time since 1970. A jump in the times of a line does not count for the age. A [`Writer`] also reports such a jump,
+    /// keeps a least number of backups, and makes room in a full store.
+    ///
+    /// # Errors
+    /// Those of the store. The next call continues.
+    pub fn remove_old(
+        &self,
+        newest: &Backup,
+        keep: Duration,
+        now: Duration,
+        progress: OnProgress<'_>,
+    ) -> Result<usize, BackupError> {
+        self.remove_old_within(newest, keep..=Duration::MAX, now, progress)
+    }
+
+    /// Like [`remove_old`](Store::remove_old) with the start of `ages`, but a backup that is older than the end of `ages` stays. So do
+    /// all later ones of its line, which would otherwise get a gap. This limits the harm of an age that may be a mistake.
+    ///
+    /// # Errors
+    /// Those of the store. The next call continues.
+    pub fn remove_old_within(
+        &self,
+        newest: &Backup,
+        ages: RangeInclusive<Duration>,
+        now: Duration,
+        progress: OnProgress<'_>,
+    ) -> Result<usize, BackupError> {
+        let retention = Retention { age: *ages.start(), at_least: NonZeroUsize::MIN, age_max: *ages.end() };
+        let (mut inventory, mut memory) = (Inventory::default(), Memory::default());
+        inventory.renew(self)?;
+        self.removal(newest, retention, now, &mut memory, progress).run(&mut inventory)?;
+
+        drop(inventory);
+        let failure = memory.other_stops.into_iter().find_map(|stop| match stop.cause {
+            StopCause::Failed(error) => Arc::into_inner(error),
+            _ => None,
+        });
+        failure.map_or(Ok(memory.removed), Err)
+    }
+
+    fn add(
+        &self,
+        source: &Source,
+        options: &BackupOptions,
+        inventory: &mut Inventory,
+        make_room: MakeRoom<'_>,
+        progress: OnProgress<'_>,
+    ) -> Result<Backup, BackupError> {
+        self.location().refuse_as_target(source.local_path())?;
+        Origin::with_retries(source, progress, |origin| {
+            inventory.begin(self)?;
+            Addition { store: self, origin, options, progress }.run(inventory, make_room)
+        })
+    }
+
+    fn removal<'a>(
+        &'a self,
+        newest: &'a Backup,
+        retention: Retention,
+        now: Duration,
+        memory: &'a mut Memory,
+        progress: OnProgress<'a>,
+    ) -> Removal<'a> {
+        Removal {
+            store: self,
+            rule: Rule { retention, newest: &newest.name, now },
+            current: newest.line(),
+            is_newest_checked: newest.manifest.is_intact(),
+            memory,
+            progress,
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! A writer with a retention: wrong clocks, a full store, faults in other lines, and a second writer.
+
+use crate::support::{Folder, Node, START_MS, options, store_on};
+use kraftlog::codecs::metadata::{FeatureLevelRecord, RemoveTopicRecord};
+use kraftlog::codecs::uuid::Uuid;
+use kraftlog::io::PortableDisk;
+use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
+use kraftlog::offline::Point;
+use kraftlog_backup::{
+    BackupError, ReadEvent, ReadOptions, Reader, Retention, StopCause, Store, Writer, Written,
+};
+use std::num::NonZeroUsize;
+use std::sync::Mutex;
+use std::time::Duration;
+
+const DAY_MS: i64 = 86_400_000;
+
+fn keeping(store: Store, days: u32) -> Writer {
+    Writer::new(store, Some(Retention::new(Duration::from_secs(86_400) * days)))
+}
+
+fn of_folder(folder: &Folder, days: u32) -> Writer {
+    keeping(Store::on_disk(PortableDisk::new(), &folder.path("")), days)
+}
+
+/// Adds a record with the time of the first day, and backs up with a clock that shows the second one.
+fn on_day(writer: &mut Writer, node: &mut Node, (record, clock): (i64, i64)) -> Result<Written, BackupError> {
+    node.now_ms = START_MS + record * DAY_MS;
+    node.add_topics(1);
+    let now = Duration::from_millis((START_MS + clock * DAY_MS + 1000) as u64);
+    writer.back_up(node.path(), &options(), now, &|_| {})
+}
+
+/// One backup for each day, without a retention. Each begins at a snapshot.
+fn fill(store: &Store, node: &mut Node, days: impl IntoIterator<Item = i64>) {
+    for day in days {
+        node.now_ms = START_MS + day * DAY_MS;
+        node.add_topics(1);
+        store.back_up(node.path(), &options(), &|_| {}).unwrap();
+        node.snapshot();
+    }
+}
+
+fn days(store: &Store) -> Vec<i64> {
+    let line = store.lines().unwrap().remove(0);
+    line.backups.iter().map(|backup| (backup.time_s * 1000 - START_MS).div_euclid(DAY_MS)).collect()
+}
+
+#[test]
+fn a_backup_from_the_future_goes_in_the_order_of_its_offsets() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, [400, 2, 3, 4, 5, 6, 7, 8]);
+
+    let written = on_day(&mut of_folder(&folder, 4), &mut node, (9, 9)).unwrap();
+    assert_eq!((days(&folder.store), written.stops.len()), (vec![5, 6, 7, 8, 9], 0));
+}
+
+#[test]
+fn a_jump_of_both_clocks_removes_nothing_early_and_is_reported() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, 1..=6);
+    let mut writer = of_folder(&folder, 7);
+
+    for day in 400..402 {
+        let written = on_day(&mut writer, &mut node, (day, day)).unwrap();
+        assert!(
+            matches!(written.stops[0].cause, StopCause::Jump(jump) if jump.to_ms - jump.from_ms == 394 * DAY_MS)
+        );
+        assert_eq!(written.removed, 0);
+    }
+
+    // If the time stays so, the retention goes on by itself.
+    let last = (402..409).map(|day| on_day(&mut writer, &mut node, (day, day)).unwrap()).last().unwrap();
+    assert_eq!((days(&folder.store), last.stops.len()), (Vec::from_iter(401..409), 0));
+}
+
+#[test]
+fn a_first_backup_from_the_future_does_not_hide_that_a_jump_holds_the_next_ones() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, [400, 2, 3, 4, 60]);
+
+    let written = on_day(&mut of_folder(&folder, 30), &mut node, (61, 61)).unwrap();
+    assert!(written.removed == 0 && matches!(written.stops[0].cause, StopCause::Jump(_)), "{written:?}");
+}
+
+#[test]
+fn backups_with_records_that_are_not_understood_count() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    let level = FeatureLevelRecord { name: "vendor.version", feature_level: 1, ..Default::default() };
+    node.append(level.into(), None);
+    let mut writer = of_folder(&folder, 1);
+
+    let last = (1..8).map(|day| on_day(&mut writer, &mut node, (day, day)).unwrap()).last().unwrap();
+    let manifest = &last.backup.manifest;
+    assert!(
+        !manifest.is_sound && manifest.is_intact() && manifest.has_unknown_parts && last.stops.is_empty()
+    );
+    assert_eq!(days(&folder.store), [5, 6, 7]);
+}
+
+#[test]
+fn a_pause_in_which_the_cluster_has_written_its_records_is_no_jump_and_the_least_number_stays() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, 1..=6);
+    node.add_topics(30);
+
+    let written = on_day(&mut of_folder(&folder, 7), &mut node, (40, 40)).unwrap();
+    assert_eq!((days(&folder.store), written.stops.len()), (vec![5, 6, 40], 0));
+}
+
+#[test]
+fn a_writer_whose_clock_is_behind_says_why_nothing_goes() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, 1..=6);
+
+    let written = on_day(&mut of_folder(&folder, 2), &mut node, (7, -300)).unwrap();
+    assert!(
+        written.removed == 0 && matches!(written.stops[0].cause, StopCause::Clocks { .. }),
+        "{written:?}"
+    );
+}
+
+#[test]
+fn without_a_later_intact_backup_nothing_goes_and_that_is_reported() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    fill(&folder.store, &mut node, 1..=2);
+    node.append(RemoveTopicRecord { topic_id: Uuid::random(|| 77), ..Default::default() }.into(), None);
+    let mut writer = of_folder(&folder, 1);
+
+    let last = (3..8).map(|day| on_day(&mut writer, &mut node, (day, day)).unwrap()).last().unwrap();
+    assert!(matches!(last.stops[0].cause, StopCause::NoIntactBackup), "{last:?}");
+    assert_eq!(days(&folder.store), [2, 3, 4, 5, 6, 7]);
+}
+
+#[test]
+fn a_full_store_loses_only_old_backups_to_make_room_and_survives_each_power_cut() {
+    let (mut node, disk) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
+    fill(&store_on(&disk), &mut node, 1..=7);
+    disk.set_capacity(Some(disk.files().values().map(|file| file.len() as u64).sum()));
+
+    let error = on_day(&mut keeping(store_on(&disk), 30), &mut node, (8, 8)).unwrap_err();
+    assert!(error.is_full(), "{error}");
+    assert_eq!(days(&store_on(&disk)).len(), 7);
+
+    let (sender, crashed) = std::sync::mpsc::channel();
+    disk.on_step(move |disk, step| sender.send(disk.crash(step.number)).map(|()| None).unwrap());
+    let written = on_day(&mut keeping(store_on(&disk), 3), &mut node, (8, 8)).unwrap();
+    disk.clear_hook();
+    assert_eq!((days(&store_on(&disk)), written.removed), (vec![5, 6, 7, 8], 4));
+
+    for store in crashed.try_iter().map(|disk| store_on(&disk)) {
+        let line = store.lines().unwrap().remove(0);
+        assert!(line.missing.is_empty() && line.gaps(|_| true).is_empty(), "{line:#?}");
+        assert!([5, 6, 7].iter().all(|day| days(&store).contains(day)), "{line:#?}");
+    }
+}
+
+#[test]
+fn a_fault_in_a_line_that_has_ended_blocks_neither_backups_nor_their_retention() {
+    for epochs in [1_000_123, 0] {
+        let (mut node, disk) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
+        let store = store_on(&disk);
+        fill(&store, &mut node, 1..=5);
+        let ended = store.lines().unwrap().remove(0).name;
+
+        // A restore, or a new format.
+        let mut next = if epochs > 0 { node.copy_until(4) } else { Node::formatted(2) };
+        next.elect(epochs + 1);
+        fill(&store, &mut next, 6..=10);
+        disk.on_step(move |_, step| {
+            let is_of_ended = step.path.parent().is_some_and(|folder| folder.ends_with(&ended));
+            is_of_ended.then_some(Fault::Fails(Errno::IO))
+        });
+
+        let written = on_day(&mut keeping(store, 2), &mut next, (11, 11)).unwrap();
+        assert!(written.removal_error.is_none() && matches!(written.stops[0].cause, StopCause::Failed(_)));
+        assert_eq!(days(&store_on(&disk)), [9, 10, 11]);
+    }
+}
+
+/// The store was corrupt, and both writers had succeeded.
+#[test]
+fn a_writer_with_an_old_log_leaves_no_manifest_without_its_archive_when_another_one_removes_at_any_step() {
+    let (mut node, start) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
+    let old = node.copy_until(2);
+    fill(&store_on(&start), &mut node, 1..=5);
+    let newest = store_on(&start).back_up(node.path(), &options(), &|_| {}).unwrap();
+
+    for wanted in 0.. {
+        let (disk, newest) = (start.fork(0), newest.clone());
+        let (sender, has_removed) = std::sync::mpsc::channel();
+        let mut left = wanted;
+        disk.on_step(move |disk, _| {
+            if left >= 0 {
+                left -= 1;
+                if left < 0 {
+                    let other = disk.fork(0);
+                    // A hook must not block on the executor of the writer.
+                    let remove = || {
+                        store_on(&other).remove_old(&newest, Duration::from_secs(1), Duration::MAX, &|_| {})
+                    };
+                    std::thread::scope(|scope| scope.spawn(remove).join()).unwrap().unwrap();
+                    let kept = other.files();
+                    let gone = disk.files().into_keys().filter(|path| !kept.contains_key(path));
+                    gone.for_each(|path| disk.remove_file(&path).unwrap());
+                    sender.send(()).unwrap();
+                }
+            }
+            None
+        });
+
+        store_on(&disk).back_up(old.path(), &options(), &|_| {}).unwrap();
+        disk.clear_hook();
+        let lines = store_on(&disk).lines().unwrap();
+        assert!(lines.len() == 1 && lines[0].missing.is_empty(), "step {wanted}: {lines:#?}");
+        if has_removed.try_recv().is_err() {
+            return assert!(wanted > 20);
+        }
+    }
+}
+
+/// `--at 2h` gave the state of 90 days ago.
+#[test]
+fn after_a_wrong_clock_a_time_gives_the_recent_state_and_a_warning() {
+    for wrong in [[400, 2, 3, 4, 5], [1, -400, 3, 4, 5], [1, 2, 3, 4, 5]] {
+        let (mut node, folder) = (Node::formatted(1), Folder::new());
+        fill(&folder.store, &mut node, wrong);
+
+        let jumps = Mutex::new(Vec::new());
+        let on = |event: ReadEvent<'_>| {
+            if let ReadEvent::UnsureTime(jump) = event {
+                jumps.lock().unwrap().push(jump);
+            }
+        };
+        let point = Point::TimeMs(START_MS + 4 * DAY_MS + DAY_MS / 2);
+        let source =
+            Reader::new(ReadOptions::new(std::env::temp_dir())).open(&folder.path(""), point, &on).unwrap();
+
+        assert_eq!(source.state_at(point, NonZeroUsize::MIN, &|_| {}).unwrap().end, node.end() - 1);
+        assert_eq!(jumps.into_inner().unwrap().len(), usize::from(wrong[0] == 400), "{wrong:?}");
+    }
+}
