@@ -10,9 +10,9 @@ mod remote_form;
 mod s3;
 mod unused_settings;
 
-pub use listing::Listing;
 pub use location::{Location, has_archive_ending};
 pub(crate) use objects::Existing;
+pub use objects::Listing;
 pub use options::StoreOptions;
 pub use unused_settings::unused_settings;
 

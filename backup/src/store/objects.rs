@@ -1,6 +1,7 @@
 //! What a store needs from its medium. A key is a file name, or a folder and a file name with a slash between them.
 
 use crate::error::BackupError;
+use crate::line::Line;
 use std::io::Read;
 
 /// More objects would need too much memory.
@@ -17,7 +18,19 @@ pub(crate) enum Existing {
 /// Gets the bytes of an object, in their order.
 pub(super) type Sink<'a> = &'a mut dyn FnMut(&[u8]) -> Result<(), BackupError>;
 
-/// The result of a listing that continues after a line that cannot be listed. `Listing` describes the fields.
+/// What a store has.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Listing {
+    /// As [`Store::lines`](crate::Store::lines) gives them.
+    pub lines: Vec<Line>,
+    /// The name of each further line whose folder cannot be listed, and why. It may have the newest backup, so tell the user.
+    pub unlisted: Vec<(String, BackupError)>,
+    /// The names of foreign files that look like those of lines. A new line cannot have one of them.
+    pub taken_names: Vec<String>,
+}
+
+/// A [`Listing`] whose keys are not yet sorted into lines.
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) keys: Vec<String>,
