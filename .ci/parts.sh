@@ -73,8 +73,11 @@ parts_with_kafka() {
     done
 
     for version in 4.4.0 4.3.1 4.0.2 3.9.1 3.7.2; do
-        $part "restore-$version" "$RESTORE_CODE" "Every case of a restored quorum" tests/interop/restore "$version"
+        $part "restore-$version" "$RESTORE_CODE" "Every case of a restored quorum but the migrated one" \
+            with 'INTEROP_ONLY=[!m]*' tests/interop/restore "$version"
     done
+    $part migrated "$RESTORE_CODE engine/src/node backup tests/interop" "A cluster that Kafka has migrated from ZooKeeper is backed up, lost, and restored" \
+        with INTEROP_ONLY=migrated tests/interop/restore 3.9.1
     for seeds in 1..7 8..14 15..20; do
         $part "drill-seeds-${seeds/../-}" "$RESTORE_CODE" "Seeded restores with surveys lose no record" with "DRILL_SEEDS=$seeds" drill 'seed/*' 4.4.0
     done
@@ -98,8 +101,11 @@ parts_with_kafka() {
     done
 
     for version in 4.4.0 4.3.1 4.0.2 3.9.1; do
-        $part "observe-$version" "$OBSERVER_CODE" "Every case of an observer" tests/interop/observe "$version"
+        $part "observe-$version" "$OBSERVER_CODE" "Every case of an observer but those of a newer Kafka" \
+            with 'INTEROP_ONLY=[!n]*' tests/interop/observe "$version"
     done
+    $part newer-kafka "$OBSERVER_CODE $TOOLS_CODE image backup tests/interop" "Backups continue behind a proxy that adds unknown records and tags" \
+        with 'INTEROP_ONLY=newer/*' tests/interop/observe 4.4.0
     $part observe-ten-minutes "$OBSERVER_CODE" "Observers follow a quorum for ten minutes" \
         with OBSERVE_SECONDS=600 INTEROP_ONLY=quorum tests/interop/observe 4.4.0
     $part soak "$OBSERVER_CODE engine" "An observer runs for an hour beside a busy quorum" \

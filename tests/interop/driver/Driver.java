@@ -22,6 +22,8 @@ public final class Driver {
             case "same-lines": rc = Same.lines(rest); break;
             case "same-log": rc = Same.log(rest); break;
             case "same-format": rc = SameFormat.main(rest); break;
+            case "proxy": rc = Proxy.main(rest); break;
+            case "same-as-sent": rc = Sent.main(rest); break;
             default: usage();
         }
         System.out.flush();
@@ -41,6 +43,8 @@ public final class Driver {
         System.err.println("       Driver same-lines KAFKA OURS         two files of dump lines");
         System.err.println("       Driver same-log LOAD OURS            what `load` and what interop-node say of one directory");
         System.err.println("       Driver same-format SCRIPT            formatted directories, pair by pair: NAME<tab>KAFKA<tab>OURS<tab>NODE|-");
+        System.err.println("       Driver proxy types|tags SENT UPGRADE PORT:CONTROLLER_PORT...   adds unknown records once the file UPGRADE exists");
+        System.err.println("       Driver same-as-sent SENT UPGRADE_OFFSET END_OFFSET DIR...      log directories, and what that proxy has sent");
         System.exit(2);
     }
 }

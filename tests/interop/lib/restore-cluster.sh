@@ -71,7 +71,7 @@ format_nodes() { # ID... [--OPTION...]: formats the nodes with Kafka's own tool,
     local id ids=() script=$cluster/format-$1
     while [[ ${1:-} == [0-9]* ]]; do ids+=("$1"); shift; done
     for id in "${ids[@]}"; do
-        (IFS=$'\t'; set -- "$cluster/$id.format" format -c "$cluster/$id.properties" -t "$cluster_id" "$@"; echo "$*")
+        (IFS=$'\t'; set -- "$cluster/$id.format" format -c "$cluster/$id.properties" "--cluster-id=$cluster_id" "$@"; echo "$*")
     done >"$script"
     storage_tool "$script" 2>"$script.err"
     for id in "${ids[@]}"; do

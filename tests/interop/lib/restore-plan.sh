@@ -88,6 +88,10 @@ kafka-metadata-quorum.sh() { # ARGUMENT...
     done
 }
 
+kafka-get-offsets.sh() { # ARGUMENT...
+    kafka_tool org.apache.kafka.tools.GetOffsetShell "$@"
+}
+
 kafka-topics.sh() { # ARGUMENT...
     kafka_tool org.apache.kafka.tools.TopicCommand "$@"
 }
