@@ -18,6 +18,8 @@ use clap::Args;
 use indicatif::ProgressDrawTarget;
 use kraftlog::Offset;
 use kraftlog::offline::{ChangeOptions, ChangeReader, Passage, StateError};
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_image::Conflict;
 use kraftlog_image::Provenance;
 use kraftlog_io::rt;
 use serde::Serialize;
@@ -157,7 +159,12 @@ impl Teller<'_> {
             Err(error @ (StateError::Missing { .. } | StateError::Replay { .. }))
                 if reader.position().is_some() =>
             {
-                let advice = "the history ends there, and later changes are missing; use the log of another node, or a backup";
+                let is_other_frame = matches!(&error, StateError::Replay { source, .. } if source.conflict == Conflict::BadRecord(DecodeError::BadFrameVersion));
+                let advice = if is_other_frame {
+                    "the history ends there, and later changes are missing; a newer Kafka may have written this record, and `kraftlog verify` says more"
+                } else {
+                    "the history ends there, and later changes are missing; use the log of another node, or a backup"
+                };
                 Err(Failure::new(Exit::IO, "HistoryIncomplete", printable(&chain(&error)))
                     .with([advice.to_owned()]))
             }

@@ -1,6 +1,6 @@
 //! What `backup` and `observe` say about a backup that they have written.
 
-use super::findings::{fact, first_ones, sentence};
+use super::findings::{fact, first_of_each_kind, first_ones, sentence};
 use crate::base::clock::utc;
 use crate::base::exit::chain;
 use crate::base::quoting::{printable, quote, quote_path};
@@ -151,8 +151,8 @@ pub(crate) fn finding_warnings(findings: &[Finding], limits: &[Finding]) -> Vec<
     let damage = findings.iter().filter(|finding| !finding.is_not_understood());
     let damage =
         damage.map(|finding| format!("the backup has every record, but is not sound: {}", fact(finding)));
-    let limits = limits
-        .iter()
+    let limits = first_of_each_kind(limits)
+        .into_iter()
         .map(|limit| format!("the backup has every byte, but not all is understood: {}", sentence(limit)));
 
     first_ones(damage.chain(limits))

@@ -4,7 +4,7 @@ use super::log_lines;
 use crate::base::exit::chain;
 use crate::base::machine::host_name;
 use crate::base::progress::with_bar;
-use crate::views::findings::{first_ones, sentence};
+use crate::views::findings::{first_of_each_kind, first_ones, sentence};
 use kraftlog::check::{Cause, Effect, Server, damaged_snapshots};
 use kraftlog::offline::{Directory, Kind, Target, VerifyOptions};
 use kraftlog::restore::{CopyError, LogCopy, LogReport, is_incomplete, is_interrupted, old_files};
@@ -92,6 +92,7 @@ impl LogSection {
             && problems.iter().all(|problem| problem.kind == Kind::LostRecords);
         self.problems.extend(first_ones(problems.into_iter().map(sentence)));
         self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));
+        self.warnings.extend(first_of_each_kind(report.limits()).into_iter().map(sentence));
     }
 
     /// `ReportFile` recognizes the beginning of this sentence, and of the next one.

@@ -47,7 +47,7 @@ impl ObserveBackupArgs {
         let is_stdout = self.backup_to.iter().any(|path| path == Path::new("-"));
 
         if locations.is_empty() && self.target.is_used() {
-            return usage("--recipient, --no-encryption, and --keep need --backup-to");
+            return usage("--recipient, --recipients-file, --no-encryption, and --keep need --backup-to");
         } else if is_stdout || locations.iter().any(|to| to.split_file().is_some()) {
             return usage("--backup-to takes a store, not a file; name a folder or s3://BUCKET/PREFIX");
         } else if self.backup_every > Schedule::INTERVAL_MAX {

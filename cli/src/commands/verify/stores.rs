@@ -4,7 +4,7 @@ use super::logs::why_too_old;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::options::source::lines::summary;
-use crate::views::findings::{fact, first_ones, line as print_line, sentence};
+use crate::views::findings::{fact, first_of_each_kind, first_ones, line as print_line, sentence};
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -88,7 +88,7 @@ fn limits(report: &LineReport) -> Vec<String> {
                     work; --identity shows more";
         return vec![text.to_owned()];
     }
-    first_ones(report.limits.iter().map(sentence))
+    first_of_each_kind(&report.limits).into_iter().map(sentence).collect()
 }
 
 impl ProblemView {
