@@ -183,11 +183,12 @@ restore_from_controller_backup() { # it lacks the last topic, which only the sur
 end_suspension() { # only the restore itself has printed this step
     local plan=$followed.steps command
     cp "$followed" "$plan"
-    follow '. End the suspension' 1 || return 1
+    follow_in_cluster '. End the suspension' 1 || return 1
 
     where=$followed
     command=$(sed -n '/^To apply the plan:/{n;p;}' "$followed")
-    eval "${command:-false}" >>"$followed" 2>&1 || { why="the suspension did not end: $(tail -1 "$followed")"; return 1; }
+    # It saves the earlier state in the current directory.
+    (cd "$cluster" && eval "${command:-false}") >>"$followed" 2>&1 || { why="the suspension did not end: $(tail -1 "$followed")"; return 1; }
 }
 
 upgrade_kafka() { # that release knows no ZooKeeper, and the broker still keeps its old identity
