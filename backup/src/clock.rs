@@ -5,13 +5,18 @@
 
 use crate::name::BackupName;
 use kraftlog::Offset;
+use std::cmp::Reverse;
 
+/// The clocks of two machines may differ by this much.
+pub(crate) const SKEW_MAX_S: i64 = 60;
 /// An observer writes a backup each hour, so a step up to this length needs no explanation.
 const PAUSE_MAX_S: i64 = 2 * 60 * 60;
-/// A step is compared with this many before it, and as many after it.
-const NEIGHBOURS: usize = 4;
-/// A step may be this many times as long as its neighbours let expect.
-const TOLERANCE: f64 = 4.0;
+/// A longer step is usual if the line has this many of about its length, itself included.
+const USUAL_COUNT: usize = 3;
+/// A step that is this many times shorter still has about that length.
+const USUAL_FACTOR: i64 = 4;
+/// By default, an idle controller writes an empty record each 500 ms. So the offsets are a clock, too.
+const IDLE_RECORDS_PER_SECOND: i64 = 2;
 
 /// The time goes back between two records, or far ahead. Either a clock was wrong, or the cluster was down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,53 +30,11 @@ pub struct TimeJump {
     pub to_ms: i64,
 }
 
-/// From the end of one backup to the end of the next one.
-#[derive(Clone, Copy)]
-struct Step {
-    seconds: i64,
-    records: i64,
-}
-
-impl TimeJump {
-    pub(crate) fn between(before: &BackupName, after: &BackupName) -> TimeJump {
-        TimeJump { offset: before.end, from_ms: before.time_s * 1000, to_ms: after.time_s * 1000 }
-    }
-}
-
-impl Step {
-    fn to(backups: &[&BackupName], index: usize) -> Step {
-        let (before, after) = (backups[index - 1], backups[index]);
-        Step { seconds: after.time_s - before.time_s, records: after.end.0.saturating_sub(before.end.0) }
-    }
-}
-
-/// True if nothing but its two times says that the step from `index - 1` to `index` was so long.
-///
-/// A long step is believed if the backups around it are also far apart, or if the cluster has written records at their rate meanwhile.
-pub(crate) fn is_jump(backups: &[&BackupName], index: usize) -> bool {
-    let step = Step::to(backups, index);
-    if step.seconds <= PAUSE_MAX_S {
-        return step.seconds < -PAUSE_MAX_S;
-    }
-
-    let around = index.saturating_sub(NEIGHBOURS).max(1)..backups.len().min(index + NEIGHBOURS + 1);
-    let neighbours = around.filter(|other| *other != index).map(|other| Step::to(backups, other));
-    let neighbours: Vec<Step> = neighbours.filter(|other| other.seconds >= 0).collect();
-
-    let Some(usual) = median(neighbours.iter().map(|other| other.seconds as f64)) else {
-        return backups.len() > 2;
-    };
-    let with_records = neighbours.iter().filter(|other| other.records > 0);
-    let per_record = median(with_records.map(|other| other.seconds as f64 / other.records as f64));
-    let expected = usual.max(per_record.unwrap_or(0.0) * step.records as f64);
-    step.seconds as f64 > TOLERANCE * expected
-}
-
-/// The lower one of two in the middle.
-fn median(values: impl Iterator<Item = f64>) -> Option<f64> {
-    let mut values = Vec::from_iter(values);
-    values.sort_by(f64::total_cmp);
-    values.get(values.len().saturating_sub(1) / 2).copied()
+/// The steps from the end of each backup to the end of the next one. Step `index` leads to `backups[index]`.
+pub(crate) struct Steps<'a> {
+    backups: &'a [&'a BackupName],
+    /// A step up to this length is believed.
+    believed_max_s: i64,
 }
 
 /// Where a time lies in a line.
@@ -82,6 +45,58 @@ pub(crate) struct Place {
     pub(crate) doubt: Option<TimeJump>,
 }
 
+impl<'a> Steps<'a> {
+    pub(crate) fn of(backups: &'a [&'a BackupName]) -> Steps<'a> {
+        let mut longest_first =
+            Vec::from_iter(backups.windows(2).map(|pair| pair[1].time_s - pair[0].time_s));
+        longest_first.sort_unstable_by_key(|seconds| Reverse(*seconds));
+
+        let usual = longest_first.get(USUAL_COUNT - 1).or(longest_first.last()).copied().unwrap_or(0);
+        Steps { backups, believed_max_s: PAUSE_MAX_S.max(USUAL_FACTOR * usual) }
+    }
+
+    /// The time that has passed in a step. Of one that is unusually long, only as much counts as its records prove.
+    pub(crate) fn believed_seconds(&self, index: usize) -> i64 {
+        let seconds = self.seconds(index);
+        let records = self.backups[index].end.0.saturating_sub(self.backups[index - 1].end.0).max(0);
+
+        if seconds <= self.believed_max_s { seconds } else { seconds.min(records / IDLE_RECORDS_PER_SECOND) }
+    }
+
+    /// `None` if most of the step is believed.
+    pub(crate) fn jump_ahead(&self, index: usize) -> Option<TimeJump> {
+        let seconds = self.seconds(index);
+        (seconds > 0 && self.believed_seconds(index) < seconds / 2).then(|| self.as_jump(index))
+    }
+
+    fn set_back(&self, index: usize) -> Option<TimeJump> {
+        (self.seconds(index) < -SKEW_MAX_S).then(|| self.as_jump(index))
+    }
+
+    fn seconds(&self, index: usize) -> i64 {
+        self.backups[index].time_s - self.backups[index - 1].time_s
+    }
+
+    fn as_jump(&self, index: usize) -> TimeJump {
+        let (before, after) = (self.backups[index - 1], self.backups[index]);
+        TimeJump { offset: before.end, from_ms: before.time_s * 1000, to_ms: after.time_s * 1000 }
+    }
+}
+
+/// The places of the backups whose times can be true: not after `now_s`, and not before the time of an earlier such backup.
+pub(crate) fn well_dated(backups: &[&BackupName], now_s: i64) -> Vec<usize> {
+    let mut latest = i64::MIN;
+    let mut places = Vec::new();
+
+    for (place, backup) in backups.iter().enumerate() {
+        if (latest..=now_s.saturating_add(SKEW_MAX_S)).contains(&backup.time_s) {
+            latest = backup.time_s;
+            places.push(place);
+        }
+    }
+    places
+}
+
 /// After a wrong clock, the times of a line pass the same second more than once. This takes the last place where they pass it without a
 /// jump, or else the last one.
 pub(crate) fn place_of(backups: &[&BackupName], second: i64) -> Place {
@@ -90,12 +105,13 @@ pub(crate) fn place_of(backups: &[&BackupName], second: i64) -> Place {
         is_after && index.checked_sub(1).is_none_or(|before| backups[before].time_s <= second)
     };
     let places: Vec<usize> = (0..=backups.len()).filter(passes).collect();
-    let is_inner = |index: usize| (1..backups.len()).contains(&index);
+    let steps = Steps::of(backups);
+    let inner = 1..backups.len();
 
-    let steady = places.iter().rfind(|index| is_inner(**index) && !is_jump(backups, **index));
+    let steady = places.iter().rfind(|index| inner.contains(index) && steps.jump_ahead(**index).is_none());
     let index = *steady.or(places.last()).expect("the times pass each second, if only after their end");
 
-    let goes_back = backups.windows(2).rfind(|pair| pair[0].time_s > second && pair[1].time_s <= second);
-    let jumps = (is_inner(index) && steady.is_none()).then(|| &backups[index - 1..=index]);
-    Place { index, doubt: goes_back.or(jumps).map(|pair| TimeJump::between(pair[0], pair[1])) }
+    // Nothing shows for how long before or after a step back the clock was wrong.
+    let across = || inner.contains(&index).then(|| steps.jump_ahead(index)).flatten();
+    Place { index, doubt: inner.clone().rev().find_map(|index| steps.set_back(index)).or_else(across) }
 }

@@ -2,7 +2,7 @@
 
 use super::damage_rules::{Attempts, Candidate};
 use super::error::ReadError;
-use super::event::OnRead;
+use super::event::{OnRead, ReadEvent};
 use super::kind::Kind;
 use super::lines::{readable_lines, tell_of_newer_archive, tell_of_other_lines};
 use super::open::Reader;
@@ -67,6 +67,11 @@ impl Reader {
 
         let mut lines = readable_lines(&store, &self.options, on)?;
         tell_of_other_lines(&lines[0], &lines, on);
+        if let Some(Point::TimeMs(time_ms)) = since
+            && let Some(jump) = lines[0].jump_at(time_ms)
+        {
+            on(ReadEvent::UnsureTime(jump));
+        }
 
         let mut cursor = LineCursor {
             options: &self.options,

@@ -1,7 +1,7 @@
 //! Finds the signs that a time may lead to another state than the one that the cluster had then.
 
 use super::event::{OnRead, progress_to};
-use crate::clock::TimeJump;
+use crate::clock::{SKEW_MAX_S, TimeJump};
 use crate::error::BackupError;
 use crate::line::Line;
 use crate::manifest::Manifest;
@@ -10,9 +10,6 @@ use crate::source::Source;
 use kraftlog::Offset;
 use kraftlog::io::rt::block_on;
 use kraftlog::offline::{Directory, Target, VerifyOptions};
-
-/// The clocks of two controllers may differ by this much.
-const SKEW_MAX_MS: i64 = 60_000;
 
 /// The first place where the time goes back in a backup. It begins with the time of the backup that ends before it.
 pub(super) fn set_back_in(
@@ -26,7 +23,7 @@ pub(super) fn set_back_in(
     let mut found = None;
     let mut visit = |offset: Offset, to_ms: i64| {
         if let Some(from_ms) = last_ms.replace(to_ms)
-            && from_ms.saturating_sub(to_ms) > SKEW_MAX_MS
+            && from_ms.saturating_sub(to_ms) > SKEW_MAX_S * 1000
         {
             found.get_or_insert(TimeJump { offset, from_ms, to_ms });
         }

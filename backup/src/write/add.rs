@@ -149,7 +149,7 @@ impl Addition<'_> {
             inventory.renew(self.store)?;
         }
 
-        if inventory.lines.iter().any(|line| line.name.is_empty() && !line.backups.is_empty()) {
+        if inventory.is_one_line {
             let why = "it has the files of one line; name a store, or another folder";
             return Err(BackupError::Location { name: self.store.location().to_string(), why });
         }

@@ -15,6 +15,8 @@ const OBJECTS_PER_BACKUP: usize = 200;
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
     pub(super) lines: Vec<Line>,
+    /// True if the place is one line, and no store. Beside lines, backups outside of them are foreign, and are left alone.
+    pub(super) is_one_line: bool,
     /// The further lines, whose folders cannot be listed.
     pub(super) unlisted: Vec<(String, Arc<BackupError>)>,
     /// Foreign files with the names of lines.
@@ -35,6 +37,8 @@ impl Inventory {
 
     pub(super) fn renew(&mut self, store: &Store) -> Result<(), BackupError> {
         let Listing { lines, unlisted, taken_names } = store.listing()?;
+        let (loose, lines): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| line.name.is_empty());
+        self.is_one_line = lines.is_empty() && loose.iter().any(|line| !line.backups.is_empty());
         self.lines = lines;
         self.unlisted = unlisted.into_iter().map(|(name, error)| (name, Arc::new(error))).collect();
         self.taken_names = taken_names;

@@ -19,6 +19,8 @@ use std::sync::Arc;
 pub(super) struct Memory {
     /// The number of backups that were removed since it was last taken.
     pub(super) removed: usize,
+    /// That of the current line, in the last attempt to make room.
+    pub(super) stop_in_full_store: Option<RetentionStop>,
     /// Those of the lines other than the current one, which are looked at only after a listing.
     pub(super) other_stops: Vec<RetentionStop>,
     /// The keys of the backups that are not intact, so that each is read only once.
@@ -67,13 +69,11 @@ impl Removal<'_> {
     /// The time of a line that has ended goes on with the backups of the current one, which are `clock`.
     fn other_lines(&mut self, lines: Vec<&mut Line>, clock: &[BackupName]) {
         for line in lines {
-            let Some(last) = line.backups.last().filter(|last| last.cluster == self.rule.newest.cluster)
-            else {
+            if line.backups.last().is_none_or(|last| last.cluster != self.rule.newest.cluster) {
                 continue;
-            };
-            let later = clock.iter().position(|one| one.time_s > last.time_s).unwrap_or(clock.len() - 1);
+            }
 
-            let cause = self.line(line, &clock[later..], true);
+            let cause = self.line(line, clock, true);
             if let Some(cause) = cause.unwrap_or_else(|error| Some(StopCause::Failed(Arc::new(error)))) {
                 let stop = self.stop(&line.name, cause);
                 self.memory.other_stops.push(stop);

@@ -1,13 +1,14 @@
 //! Says which backups of a line are old. No I/O.
 //!
-//! A line loses its backups in the order of their offsets, and no single clock decides. A backup is old if both measures say so:
+//! A line loses its backups in the order of their offsets, and no single clock decides. Only a backup whose time can be true is asked for
+//! its age. It is old if both measures say so:
 //!
 //! - by the clocks: its time is more than the age before that of the writer, and before that of the new backup;
-//! - by the line: the steps from it to the new backup add up to more than the age, without those that are jumps.
+//! - by the line: the believed steps from it to the new backup add up to more than the age.
 //!
 //! Then all before it are old, too, whatever their own times say.
 
-use crate::clock::{TimeJump, is_jump};
+use crate::clock::{Steps, TimeJump, well_dated};
 use crate::error::BackupError;
 use crate::name::BackupName;
 use std::num::NonZeroUsize;
@@ -45,7 +46,7 @@ pub struct RetentionStop {
 pub enum StopCause {
     /// They are old only if this time has really passed. They go when enough later backups have come.
     Jump(TimeJump),
-    /// They are old by the order of the line, but not by the clocks. Times are in milliseconds since 1970.
+    /// The first one has a later time than the new backup or the writer, so its age is not known. Times are in milliseconds since 1970.
     #[non_exhaustive]
     Clocks {
         /// The time of the first one.
@@ -94,31 +95,53 @@ impl Retention {
 impl Rule<'_> {
     /// `backups` has those of one line, and then the later ones of other lines by which time has passed since. At most `removable` may go.
     pub(super) fn old(&self, backups: &[&BackupName], removable: usize) -> Old {
-        let age = seconds(self.retention.age);
-        let by_line = ages_by_line(backups);
-        let is_old = |index: &usize| by_line[*index] > age && self.is_old_by_clocks(backups[*index]);
-        let count = (0..backups.len()).rfind(is_old).map_or(0, |last| last + 1).min(removable);
+        let places = well_dated(backups, self.now_s());
+        let dated = Vec::from_iter(places.iter().map(|place| backups[*place]));
+        let steps = Steps::of(&dated);
 
-        if count > 0 && self.age_by_clocks(backups[0]) > seconds(self.retention.age_max) {
+        // Without this backup, a later one that is dated too early would look well dated.
+        let is_needed =
+            |place: usize| backups.get(place + 1).is_some_and(|next| next.time_s < backups[place].time_s);
+        let mut age_by_line = 0;
+        let last_old = (1..dated.len()).rev().find(|next| {
+            age_by_line += steps.believed_seconds(*next);
+            age_by_line > seconds(self.retention.age)
+                && self.is_old_by_clocks(dated[next - 1])
+                && !is_needed(places[next - 1])
+        });
+        let count = last_old.map_or(0, |next| places[next - 1] + 1).min(removable);
+
+        if count > 0 && self.age_by_clocks(dated[0]) > seconds(self.retention.age_max) {
             return Old { count: 0, stop: Some(StopCause::AboveAgeMax) };
         } else if count == removable {
             return Old { count, stop: None };
         }
 
-        let overdue = age.saturating_add((age / 10).max(DIFFERENCE_MIN_S));
-        // A time in the future says nothing about the age.
-        let first_dated = (count..removable).find(|index| self.age_by_clocks(backups[*index]) >= 0);
-        let stop =
-            if let Some(index) = first_dated.filter(|index| self.age_by_clocks(backups[*index]) > overdue) {
-                longest_jump(backups, index).map(StopCause::Jump)
-            } else {
-                (by_line[count] > overdue).then(|| StopCause::Clocks {
-                    oldest_ms: backups[count].time_s * 1000,
-                    newest_ms: self.newest.time_s * 1000,
-                    now_ms: seconds(self.now).saturating_mul(1000),
-                })
-            };
-        Old { count, stop }
+        let first = places.partition_point(|place| *place < count);
+        let jumps = (first + 1..dated.len()).filter_map(|next| steps.jump_ahead(next));
+        let jump =
+            jumps.max_by_key(|jump| jump.to_ms - jump.from_ms).filter(|_| self.is_overdue(dated[first]));
+        Old { count, stop: jump.map(StopCause::Jump).or_else(|| self.wrong_clocks(&backups[count..])) }
+    }
+
+    fn is_overdue(&self, backup: &BackupName) -> bool {
+        self.age_by_clocks(backup) > seconds(self.retention.age).saturating_add(self.difference_max_s())
+    }
+
+    /// `backups` are those that stay.
+    fn wrong_clocks(&self, backups: &[&BackupName]) -> Option<StopCause> {
+        let (oldest_s, newest_s, now_s) =
+            (backups.first()?.time_s, backups.last()?.time_s, seconds(self.now));
+
+        (oldest_s - newest_s.min(now_s) > self.difference_max_s()).then(|| StopCause::Clocks {
+            oldest_ms: oldest_s * 1000,
+            newest_ms: newest_s * 1000,
+            now_ms: now_s.saturating_mul(1000),
+        })
+    }
+
+    fn difference_max_s(&self) -> i64 {
+        (seconds(self.retention.age) / 10).max(DIFFERENCE_MIN_S)
     }
 
     pub(super) fn is_old_by_clocks(&self, backup: &BackupName) -> bool {
@@ -126,26 +149,19 @@ impl Rule<'_> {
     }
 
     fn age_by_clocks(&self, backup: &BackupName) -> i64 {
-        seconds(self.now).min(self.newest.time_s) - backup.time_s
+        self.now_s() - backup.time_s
     }
-}
 
-fn ages_by_line(backups: &[&BackupName]) -> Vec<i64> {
-    let mut ages = vec![0; backups.len()];
-    for index in (1..backups.len()).rev() {
-        let step =
-            if is_jump(backups, index) { 0 } else { backups[index].time_s - backups[index - 1].time_s };
-        ages[index - 1] = ages[index] + step;
+    /// The earlier one of the two clocks.
+    fn now_s(&self) -> i64 {
+        seconds(self.now).min(self.newest.time_s)
     }
-    ages
-}
-
-fn longest_jump(backups: &[&BackupName], after: usize) -> Option<TimeJump> {
-    let jumps = (after + 1..backups.len()).filter(|index| is_jump(backups, *index));
-    let jumps = jumps.map(|index| TimeJump::between(backups[index - 1], backups[index]));
-    jumps.max_by_key(|jump| jump.to_ms - jump.from_ms)
 }
 
 fn seconds(time: Duration) -> i64 {
     i64::try_from(time.as_secs()).unwrap_or(i64::MAX)
 }
+
+#[cfg(test)]
+#[path = "retention_tests.rs"]
+mod tests;

@@ -85,13 +85,19 @@ impl Writer {
     ) -> Result<Written, BackupError> {
         let Writer { store, retention, inventory, memory } = self;
 
+        memory.stop_in_full_store = None;
         let mut make_room = |inventory: &mut Inventory, current: &str, newest: &BackupName| {
             let Some(retention) = *retention else { return false };
             let before = memory.removed;
             let rule = Rule { retention, newest, now };
-            // The caller reports that the store is full, which matters more than why it stays so.
-            let _ =
+            let removal =
                 Removal { store, rule, current, is_newest_checked: false, memory, progress }.run(inventory);
+            memory.stop_in_full_store = removal.unwrap_or_else(|error| {
+                Some(RetentionStop {
+                    line: store.location().name_of(current),
+                    cause: StopCause::Failed(Arc::new(error)),
+                })
+            });
             memory.removed > before
         };
         let backup = store.add(source, options, inventory, &mut make_room, progress)?;
@@ -114,6 +120,11 @@ impl Writer {
     /// The number of old backups that failed attempts have removed since the last success, to make room.
     pub fn removed_for_room(&self) -> usize {
         self.memory.removed
+    }
+
+    /// After a backup that has failed in a full store: why the retention has not made more room, if it keeps backups that seem to be old.
+    pub fn stop_in_full_store(&self) -> Option<&RetentionStop> {
+        self.memory.stop_in_full_store.as_ref()
     }
 }
 

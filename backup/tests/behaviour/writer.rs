@@ -99,13 +99,14 @@ fn backups_with_records_that_are_not_understood_count() {
 }
 
 #[test]
-fn a_pause_in_which_the_cluster_has_written_its_records_is_no_jump_and_the_least_number_stays() {
+fn a_backup_that_lies_beside_the_lines_blocks_nothing_and_stays() {
     let (mut node, folder) = (Node::formatted(1), Folder::new());
-    fill(&folder.store, &mut node, 1..=6);
-    node.add_topics(30);
+    let first = folder.back_up(node.path());
+    let stray = folder.path(&format!("{}.json", first.name));
+    std::fs::copy(folder.path(&format!("{}.json", first.key)), &stray).unwrap();
 
-    let written = on_day(&mut of_folder(&folder, 7), &mut node, (40, 40)).unwrap();
-    assert_eq!((days(&folder.store), written.stops.len()), (vec![5, 6, 40], 0));
+    let written = on_day(&mut of_folder(&folder, 1), &mut node, (1, 1)).unwrap();
+    assert!(written.backup.other_lines.is_empty() && stray.exists());
 }
 
 #[test]
@@ -237,6 +238,6 @@ fn after_a_wrong_clock_a_time_gives_the_recent_state_and_a_warning() {
             Reader::new(ReadOptions::new(std::env::temp_dir())).open(&folder.path(""), point, &on).unwrap();
 
         assert_eq!(source.state_at(point, NonZeroUsize::MIN, &|_| {}).unwrap().end, node.end() - 1);
-        assert_eq!(jumps.into_inner().unwrap().len(), usize::from(wrong[0] == 400), "{wrong:?}");
+        assert_eq!(jumps.into_inner().unwrap().len(), usize::from(!wrong.is_sorted()), "{wrong:?}");
     }
 }

@@ -121,19 +121,14 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
 fn stop_warning(stop: &RetentionStop) -> String {
     let why = match &stop.cause {
         StopCause::Jump(jump) => format!(
-            "{}. That time does not count for --keep, so the earlier backups go only as later ones come. Check the clocks",
+            "{}. Most of that time does not count for --keep, so the earlier backups go only as later ones come. Check the clocks",
             time_jump(jump)
         ),
-        StopCause::Clocks { newest_ms, now_ms, oldest_ms, .. } => {
-            let wrong = if oldest_ms > newest_ms {
-                "the newest record has an earlier time than older ones"
-            } else if newest_ms > now_ms {
-                "the records have later times than the clock of this machine"
-            } else {
-                "the times of its backups are not in order"
-            };
-            format!("{wrong}. Check the clocks of this machine and of the controllers")
-        }
+        StopCause::Clocks { oldest_ms, newest_ms, .. } => format!(
+            "the first one has the time {}, which is later than {}. Check the clocks of this machine and of the controllers",
+            utc(*oldest_ms),
+            if oldest_ms > newest_ms { "that of the newest record" } else { "the clock of this machine" }
+        ),
         StopCause::AboveAgeMax => {
             "its first backup is more than a day older than a --keep with the unit m".to_owned()
         }
@@ -167,5 +162,9 @@ pub(crate) fn full_store_steps(error: &BackupError, writer: &Writer, has_keep: b
     } else {
         "if the store is what is full, --keep lets a backup make room by removing old ones"
     });
-    removed.into_iter().chain(step.map(str::to_owned)).collect()
+    removed
+        .into_iter()
+        .chain(writer.stop_in_full_store().map(stop_warning))
+        .chain(step.map(str::to_owned))
+        .collect()
 }

@@ -205,10 +205,17 @@ fn a_record_in_a_snapshot_is_named_and_the_snapshot_is_restored_as_it_is() {
 }
 
 #[test]
-fn a_conflict_is_damage_before_such_a_record_but_not_after_it() {
+fn a_conflict_is_damage_before_such_a_record_and_may_be_none_after_it() {
     for (entry, code, words) in records().into_iter().filter(|(entry, ..)| matches!(entry, Data(_))) {
         let after = node(apache(), &[], &[entry.clone(), conflict()]);
-        calm(&after, "verify d --deep").expect(code, words);
+        if words.contains("tagged field") || !words.contains("version ") || words.contains("metadata.version")
+        {
+            // The replay passes a field or a feature. Such a backup must not count for the retention.
+            run(&after, "verify d --deep").expect(1, "may explain this; keep the files");
+            run(&after, "backup d --to store").expect(1, "is not sound: ReplayConflict");
+        } else {
+            calm(&after, "verify d --deep").expect(code, words).expect(code, "NotChecked");
+        }
         calm(&after, "restore -c F --from d").expect(0, words);
 
         let before = node(apache(), &[], &[conflict(), entry]);
@@ -318,4 +325,11 @@ fn a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered(
 
         calm(&place, "restore -c own --from d").expect(5, words).expect(5, "this copy is intact");
     }
+}
+
+#[test]
+fn a_snapshot_that_differs_from_the_log_is_found_beside_an_unknown_field() {
+    let place = node(apache(), &[Data(TAG_100.into()), feature("group.version", 1)], &[]);
+
+    run(&place, "verify d --deep").expect(1, "SnapshotDiffers").expect(1, "may explain this; keep the files");
 }

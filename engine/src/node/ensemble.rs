@@ -78,7 +78,7 @@ impl LogDir {
 
 /// See [`LogDir::is_legacy`].
 pub(crate) fn is_legacy(props: &MetaProperties) -> bool {
-    props.version == MetaVersion::V0 && (props.node_id.is_none() || props.cluster_id.is_none())
+    props.version == MetaVersion::V0 && (props.node_id.is_none_or(|id| id < 0) || props.cluster_id.is_none())
 }
 
 /// The state of a log directory.

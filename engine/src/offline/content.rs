@@ -34,7 +34,11 @@ pub enum RecordFault {
         "this build does not understand a record ({what}), and so cannot follow the records from there on"
     )]
     #[non_exhaustive]
-    NotUnderstood { what: String },
+    NotUnderstood {
+        what: String,
+        /// What does not fit after that record. It may also be damage.
+        conflict: Option<String>,
+    },
 }
 
 impl RecordFault {
@@ -152,7 +156,9 @@ impl Content {
         );
 
         match &self.unknown {
-            Some(unknown) if !is_own && !fault.is_not_understood() => not_understood(unknown),
+            Some(unknown) if !is_own && !fault.is_not_understood() => {
+                RecordFault::NotUnderstood { what: unknown.to_string(), conflict: Some(fault.to_string()) }
+            }
             _ => fault,
         }
     }
@@ -212,7 +218,7 @@ fn undecodable(at: Offset, cause: DecodeError) -> RecordFault {
 }
 
 fn not_understood(unknown: &Unknown) -> RecordFault {
-    RecordFault::NotUnderstood { what: unknown.to_string() }
+    RecordFault::NotUnderstood { what: unknown.to_string(), conflict: None }
 }
 
 fn conflict(error: ReplayError) -> RecordFault {

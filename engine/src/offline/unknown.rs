@@ -10,12 +10,12 @@ use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion, repl
 use kraftlog_codecs::metadata::{FeatureLevelRecord, MetadataRecord};
 use kraftlog_codecs::quoted::Quoted;
 use std::fmt;
-use std::ops::RangeInclusive;
 use std::path::Path;
 
-/// The next versions of a frame or a control record. A higher number is more likely the begin of a text or of other bytes.
+/// The next versions of a control record. A higher number is more likely the beginning of other bytes.
 const VERSION_MAX: u8 = 8;
-const NEWER_FRAMES: RangeInclusive<u8> = 2..=VERSION_MAX;
+/// Kafka has never had a second frame. Other first bytes are those of foreign records, such as 8 of protobuf.
+const NEXT_FRAME: u8 = 2;
 
 /// What is not understood in one record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl Unknown {
     pub(crate) fn of_value(value: &[u8]) -> Option<Unknown> {
         match MetadataRecord::decode(value) {
             Ok(framed) => Unknown::of_record(&framed.record),
-            Err(_) => value.first().copied().filter(|frame| NEWER_FRAMES.contains(frame)).map(Unknown::Frame),
+            Err(_) => value.first().copied().filter(|frame| *frame == NEXT_FRAME).map(Unknown::Frame),
         }
     }
 

@@ -135,7 +135,7 @@ impl World {
         let steps = |random: &mut fastrand::Rng, days: i64| random.i64(1..=days * steps_per_day);
 
         match self.random.i64(..).rem_euclid(80 * steps_per_day) {
-            0..4 if self.rest == 0 => {
+            0..2 if self.rest == 0 => {
                 let skew =
                     self.random.i64(40 * DAY_MS..400 * DAY_MS) * if self.random.bool() { 1 } else { -1 };
                 self.skews_ms = [(skew, skew), (skew, skew), (skew, 0), (0, skew)][self.random.usize(..4)];
@@ -180,10 +180,13 @@ impl World {
     }
 
     fn add_records(&mut self) {
+        // While one controller has a wrong clock, another one may lead.
+        let skew_ms = if self.skews_ms.1 == 0 && self.random.u8(..3) == 0 { 0 } else { self.skews_ms.0 };
+
         for _ in 0..RECORDS_PER_STEP {
             self.now_ms += self.step_ms / RECORDS_PER_STEP;
             // The node adds this to each time.
-            self.node.now_ms = self.now_ms + self.skews_ms.0 - 400;
+            self.node.now_ms = self.now_ms + skew_ms - 400;
             if self.random.i64(0..20 * DAY_MS / self.step_ms) == 0 {
                 self.node.add_topics(1);
             } else {

@@ -22,6 +22,10 @@ use kraftlog_io::IoError;
 use std::num::NonZeroUsize;
 use std::path::Path;
 
+const MAY_BE_EXPLAINED: Remedy = Remedy::Advice(
+    "a field or a feature that this build does not understand may explain this; keep the files, and check with a newer kraftlog",
+);
+
 /// `replacement` is a snapshot that replaces the log.
 pub(super) async fn check(
     job: Job<'_>,
@@ -66,7 +70,7 @@ pub(super) async fn check(
         let path = checkpoint_path(part_dir, id);
         let has_newer_quorum =
             report.limits().any(|limit| limit.kind == Kind::UnsupportedKRaftVersion && limit.path == path);
-        let loaded = if has_newer_quorum { None } else { load(job, &path, id).await? };
+        let loaded = if has_newer_quorum { None } else { load(job, &path, id, report).await? };
         let Some(loaded) = loaded else {
             replay.has_paused = true;
             newest = None;
@@ -90,6 +94,13 @@ pub(super) async fn check(
         reject(report, id, unusable(&checkpoint_path(part_dir, id), 0, RecordFault::BeforeTransaction));
     }
     Ok(())
+}
+
+/// Only a build that understands all records can tell whether they explain this.
+fn unsure_conflict(path: &Path, fault: &RecordFault) -> Option<Finding> {
+    let RecordFault::NotUnderstood { conflict: Some(found), .. } = fault else { return None };
+    let finding = Finding::new(Kind::ReplayConflict, path, "records that fit the state before them", found);
+    Some(Finding { remedy: MAY_BE_EXPLAINED, ..finding })
 }
 
 fn not_checked(part_dir: &Path) -> Finding {
@@ -116,7 +127,13 @@ impl Replay<'_> {
                 *end = Offset(batch.header().next_offset()).max(*end);
                 match with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
                     Ok(()) => {}
-                    Err(fault) if fault.is_not_understood() => (self.state, self.has_paused) = (None, true),
+                    Err(fault) if fault.is_not_understood() => {
+                        report.add_all(
+                            unsure_conflict(&run.path, &fault)
+                                .map(|finding| finding.at(run.bytes.start, base)),
+                        );
+                        (self.state, self.has_paused) = (None, true);
+                    }
                     Err(fault) => {
                         let mut finding = conflict(&run.path, &fault);
                         if report.map.snapshots.last().is_some_and(|id| id.end_offset > base) {
@@ -140,12 +157,16 @@ async fn load(
     job: Job<'_>,
     path: &Path,
     id: SnapshotId,
+    report: &mut NodeReport,
 ) -> Result<Option<Result<Content, Box<Finding>>>, IoError> {
     let chain = Chain::new(Some((id, path.to_path_buf())), Vec::new());
     let threads = job.options.deep_threads.unwrap_or(NonZeroUsize::MIN);
     match replay(Load { disk: job.disk, threads, progress: job.progress }, &chain).await {
         Ok(content) => Ok(Some(Ok(content))),
-        Err(Stop::Visitor(refused)) if refused.fault.is_not_understood() => Ok(None),
+        Err(Stop::Visitor(refused)) if refused.fault.is_not_understood() => {
+            report.add_all(unsure_conflict(path, &refused.fault));
+            Ok(None)
+        }
         Err(Stop::Visitor(refused)) => Ok(Some(Err(Box::new(refused.finding())))),
         Err(stop) => Err(stop.into_io(&chain)),
     }
@@ -160,18 +181,15 @@ fn compare(path: &Path, replayed: Option<&Content>, loaded: Content) -> Result<C
             format!("it ends inside the transaction that begins at offset {begin}"),
         )));
     }
-    if !replayed.is_understood() || !loaded.is_understood() {
-        return Ok(loaded);
-    }
     match first_difference(replayed.image(), loaded.image()) {
         Some(what) => {
             let found = format!("another state; the first difference is in {what}");
-            Err(Box::new(Finding::new(
-                Kind::SnapshotDiffers,
-                path,
-                "the state that the log has at its end",
-                found,
-            )))
+            let mut finding =
+                Finding::new(Kind::SnapshotDiffers, path, "the state that the log has at its end", found);
+            if !replayed.is_understood() || !loaded.is_understood() {
+                finding.remedy = MAY_BE_EXPLAINED;
+            }
+            Err(Box::new(finding))
         }
         None => Ok(loaded),
     }
