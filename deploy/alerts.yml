@@ -39,7 +39,7 @@ groups:
         expr: last_over_time(kraftlog_observer_backup_retention_stopped[10m]) == 1
         for: 15m
         annotations:
-          summary: Old backups stay in spite of --keep, because a removal fails, a clock is wrong, or no later backup is intact.
+          summary: Old backups stay in spite of --keep, for example because a removal fails, a clock is wrong, or the cluster was down.
           description: The observer's warning about old backups names the cause. See docs/backup.md.
       - alert: KafkaMetadataStoreIsTooLarge
         # At 2,000,000 objects, a store can no longer be listed.

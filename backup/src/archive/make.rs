@@ -29,7 +29,7 @@ pub struct Archive {
     path: PathBuf,
     name: BackupName,
     findings: Vec<Finding>,
-    limits: Vec<Finding>,
+    not_understood: Vec<Finding>,
     pub(crate) sum: Sum,
     pub(crate) content: Excerpt,
 }
@@ -86,8 +86,8 @@ impl Archive {
 
     /// The findings and notes that are [not understood](Finding::is_not_understood). The remedy of each says what this prevents, and
     /// what still works.
-    pub fn limits(&self) -> &[Finding] {
-        &self.limits
+    pub fn not_understood(&self) -> &[Finding] {
+        &self.not_understood
     }
 
     pub(crate) fn of(
@@ -124,9 +124,9 @@ impl Archive {
         let mut file = Hashing::new(File::create_new(&path).map_err(at(Op::Open, &path))?);
         pack(&origin.source, &content, &mut file, &path, progress)?;
         let sum = file.finish();
-        let Checked { findings, limits } = check(origin, &content, &path, dir.path(), progress)?;
+        let Checked { findings, not_understood } = check(origin, &content, &path, dir.path(), progress)?;
         let name = BackupName::new(&origin.cluster_id, &content, &sum, false);
-        Ok(Archive { _dir: dir, path, name, findings, limits, sum, content })
+        Ok(Archive { _dir: dir, path, name, findings, not_understood, sum, content })
     }
 
     fn encrypted(self, origin: &Origin, options: &BackupOptions) -> Result<Archive, BackupError> {
@@ -149,7 +149,7 @@ impl Archive {
 /// What the check of an archive has found, with the paths inside of it.
 struct Checked {
     findings: Vec<Finding>,
-    limits: Vec<Finding>,
+    not_understood: Vec<Finding>,
 }
 
 /// Refuses an archive with damage that `restore` does not take, and one that does not end where the directory does.
@@ -179,7 +179,7 @@ fn check(
         inside
     };
     let findings: Vec<_> = read.report.findings.iter().map(inside).collect();
-    let limits = read.report.limits().map(inside).collect();
+    let not_understood = read.report.not_understood().map(inside).collect();
 
     // A record on which a controller dies is kept: `restore` takes the log without a replay, and can go back to an earlier point.
     let read = if read.report.is_intact() {
@@ -196,5 +196,5 @@ fn check(
             content.end, content.last_epoch
         )));
     }
-    Ok(Checked { findings, limits })
+    Ok(Checked { findings, not_understood })
 }

@@ -7,7 +7,7 @@ use super::kind::{Kind, from_root, has_name_of_archive};
 use super::lines::{readable_lines, stored, tell_of_newer_archive, tell_of_other_lines};
 use super::options::ReadOptions;
 use super::summary::LineSummary;
-use super::wrong_clock::set_back_in;
+use super::wrong_clock::{tell_of_backup, tell_of_log};
 use crate::archive::unpack;
 use crate::error::{ArchiveFault, BackupError, Obstacle, at};
 use crate::line::Line;
@@ -66,6 +66,22 @@ impl Reader {
     /// [`ReadError`].
     pub fn open(&mut self, name: &Path, point: Point, on: OnRead<'_>) -> Result<Source, ReadError> {
         let kind = Kind::of(name, &self.options)?;
+        let is_store = matches!(kind, Kind::Store(_));
+
+        let source = self.open_kind(name, kind, point, on)?;
+        if !is_store {
+            tell_of_log(&source, Some(point), on);
+        }
+        Ok(source)
+    }
+
+    fn open_kind(
+        &mut self,
+        name: &Path,
+        kind: Kind,
+        point: Point,
+        on: OnRead<'_>,
+    ) -> Result<Source, ReadError> {
         let full_name = from_root(name);
         let store_point = matches!(kind, Kind::Store(_)).then_some(point);
 
@@ -146,11 +162,8 @@ impl Reader {
             let candidate = Candidate { store, line, backup };
             let Some(source) = attempts.unpack(candidate, manifest, &self.options, on)? else { continue };
 
-            if let Point::TimeMs(time_ms) = point
-                && let Some(jump) =
-                    set_back_in(&source, line, (backup, known.as_ref()), on)?.or(line.jump_at(time_ms))
-            {
-                on(ReadEvent::UnsureTime(jump));
+            if let Point::TimeMs(time_ms) = point {
+                tell_of_backup(&source, line, (backup, known.as_ref()), time_ms, on)?;
             }
             return Ok(Some(source));
         }

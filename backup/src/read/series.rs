@@ -7,6 +7,7 @@ use super::kind::Kind;
 use super::lines::{readable_lines, tell_of_newer_archive, tell_of_other_lines};
 use super::open::Reader;
 use super::options::ReadOptions;
+use super::wrong_clock::tell_of_log;
 use crate::error::BackupError;
 use crate::line::Line;
 use crate::name::BackupName;
@@ -62,7 +63,9 @@ impl Reader {
         on: OnRead<'_>,
     ) -> Result<Series<'_>, ReadError> {
         let Kind::Store(store) = Kind::of(name, &self.options)? else {
-            return Ok(Series { next: Some(self.open(name, Point::End, on)?), line: None, failure: None });
+            let source = self.open(name, Point::End, on)?;
+            tell_of_log(&source, since, on);
+            return Ok(Series { next: Some(source), line: None, failure: None });
         };
 
         let mut lines = readable_lines(&store, &self.options, on)?;

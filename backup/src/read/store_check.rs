@@ -113,9 +113,9 @@ impl StoreCheck<'_> {
         match self.check(candidate) {
             Ok(Checked::Replayed(node)) => {
                 report.replayed += 1;
-                if report.limits.is_empty() {
-                    report.limits.extend(node.limits().cloned());
-                    report.has_unknown_parts |= !report.limits.is_empty();
+                if report.not_understood.is_empty() {
+                    report.not_understood.extend(node.not_understood().cloned());
+                    report.has_unknown_parts |= !report.not_understood.is_empty();
                 }
                 let findings = node.findings;
                 report.problems.extend((!findings.is_empty()).then_some(Problem::Findings(findings)));

@@ -38,7 +38,7 @@ pub struct LineReport {
     /// What is wrong.
     pub problems: Vec<Problem>,
     /// What the newest replay with such a part did not understand, and what that prevents. Findings are among the problems, too.
-    pub limits: Vec<Finding>,
+    pub not_understood: Vec<Finding>,
     /// True if a backup that was checked has a part that its writer or this build does not understand.
     pub has_unknown_parts: bool,
 }
@@ -109,7 +109,7 @@ impl LineReport {
             replayed: 0,
             only_hashed: 0,
             problems: Vec::new(),
-            limits: Vec::new(),
+            not_understood: Vec::new(),
             has_unknown_parts: false,
         }
     }

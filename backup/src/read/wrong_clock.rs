@@ -1,6 +1,6 @@
 //! Finds the signs that a time may lead to another state than the one that the cluster had then.
 
-use super::event::{OnRead, progress_to};
+use super::event::{OnRead, ReadEvent, progress_to};
 use crate::clock::{SKEW_MAX_S, TimeJump};
 use crate::error::BackupError;
 use crate::line::Line;
@@ -9,17 +9,44 @@ use crate::name::BackupName;
 use crate::source::Source;
 use kraftlog::Offset;
 use kraftlog::io::rt::block_on;
-use kraftlog::offline::{Directory, Target, VerifyOptions};
+use kraftlog::offline::{Directory, Point, Target, VerifyOptions};
 
-/// The first place where the time goes back in a backup. It begins with the time of the backup that ends before it.
-pub(super) fn set_back_in(
+/// Tells the caller if the times in one log go back. One that cannot be read is left to the caller's own reading.
+pub(super) fn tell_of_log(source: &Source, point: Option<Point>, on: OnRead<'_>) {
+    if matches!(point, Some(Point::TimeMs(_)))
+        && source.local_path().is_dir()
+        && let Ok(Some(jump)) = first_set_back(source, &[], on)
+    {
+        on(ReadEvent::UnsureTime(jump));
+    }
+}
+
+/// The same for a backup that was picked for a time, and for its line.
+pub(super) fn tell_of_backup(
     source: &Source,
     line: &Line,
     (name, manifest): (&BackupName, Option<&Manifest>),
+    time_ms: i64,
+    on: OnRead<'_>,
+) -> Result<(), BackupError> {
+    let before =
+        line.backups.iter().rfind(|one| one.end <= name.start).map(|one| (one.end, one.time_s * 1000));
+    let start = manifest.and_then(|manifest| Some((name.start, manifest.start_time_ms?)));
+
+    let inside = first_set_back(source, &Vec::from_iter(before.into_iter().chain(start)), on)?;
+    if let Some(jump) = inside.or(line.jump_at(time_ms)) {
+        on(ReadEvent::UnsureTime(jump));
+    }
+    Ok(())
+}
+
+/// `earlier` has offsets and times from before the first batch.
+fn first_set_back(
+    source: &Source,
+    earlier: &[(Offset, i64)],
     on: OnRead<'_>,
 ) -> Result<Option<TimeJump>, BackupError> {
-    let before = line.backups.iter().rfind(|one| one.end <= name.start);
-    let mut last_ms = before.map(|one| one.time_s * 1000);
+    let mut last_ms = None::<i64>;
     let mut found = None;
     let mut visit = |offset: Offset, to_ms: i64| {
         if let Some(from_ms) = last_ms.replace(to_ms)
@@ -29,9 +56,7 @@ pub(super) fn set_back_in(
         }
     };
 
-    if let Some(start_ms) = manifest.and_then(|manifest| manifest.start_time_ms) {
-        visit(name.start, start_ms);
-    }
+    earlier.iter().for_each(|(offset, time_ms)| visit(*offset, *time_ms));
     let (disk, target) = (source.disk(), Target::dir(source.path()));
     let directory = block_on(Directory::read(&*disk, &target, VerifyOptions::default(), &progress_to(on)))?;
     block_on(directory.batch_times(&*disk, visit))?;

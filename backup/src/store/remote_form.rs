@@ -7,6 +7,8 @@ const SCHEMES: [&str; 16] = [
     "s3", "s3a", "s3n", "gs", "gcs", "az", "abfs", "abfss", "http", "https", "ftp", "sftp", "ssh", "nfs",
     "smb", "hdfs",
 ];
+/// As in `261229-14`.
+const DATE_AND_HOUR_DIGITS: usize = 8;
 const CLOUD_DOMAINS: [&str; 6] = [
     ".amazonaws.com",
     ".amazonaws.com.cn",
@@ -46,7 +48,14 @@ fn has_colon_of_host(name: &str) -> bool {
     let hour_digits = before.bytes().rev().take_while(u8::is_ascii_digit).count();
     let minute_digits = after.bytes().take_while(u8::is_ascii_digit).count();
 
-    hour_digits < 2 || minute_digits != 2 || before.contains('@') || before.parse::<Ipv4Addr>().is_ok()
+    // Without a date, it is more likely a host such as `nas01` or `minio01:80`.
+    let has_date = before.bytes().filter(u8::is_ascii_digit).count() >= DATE_AND_HOUR_DIGITS;
+
+    !has_date
+        || hour_digits < 2
+        || minute_digits != 2
+        || before.contains('@')
+        || before.parse::<Ipv4Addr>().is_ok()
 }
 
 #[cfg(test)]
@@ -60,6 +69,8 @@ mod tests {
             "user@host/srv/kafka",
             "host:",
             "host01:backups",
+            "nas01:22-backups",
+            "minio01:80/bucket",
             "host::module/x",
             "host:x.tar.gz",
             "10.0.0.12:80/bucket",

@@ -21,6 +21,9 @@ use kraftlog::{ErrorKind, Offset};
 use std::ops::Range;
 use std::sync::Arc;
 
+/// A running node is not so far behind the others.
+const LAG_MAX_S: i64 = 60 * 60;
+
 /// A backup that counts.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -39,8 +42,10 @@ pub struct Backup {
     pub gap: Option<Range<Offset>>,
     /// See [`Archive::findings`].
     pub findings: Vec<Finding>,
-    /// See [`Archive::limits`].
-    pub limits: Vec<Finding>,
+    /// See [`Archive::not_understood`].
+    pub not_understood: Vec<Finding>,
+    /// The newest backup of its line, if that is more than an hour later. The node of this directory may have stopped.
+    pub much_newer: Option<BackupName>,
     /// True if the store had no backup before.
     pub is_first: bool,
     /// True if it is new and not encrypted, although the store has encrypted backups.
@@ -75,6 +80,10 @@ impl Addition<'_> {
     ) -> Result<Backup, BackupError> {
         let Addition { origin, options, progress, .. } = *self;
         let Search { previous, passed_over, .. } = self.search(inventory)?;
+        if inventory.is_one_line {
+            let why = "it has the files of one line; name a store, or another folder";
+            return Err(BackupError::Location { name: self.store.location().to_string(), why });
+        }
 
         let mut reach = previous.as_ref().map_or(Offset::ZERO, Previous::reach);
         if let Some(previous) = &previous {
@@ -108,7 +117,7 @@ impl Addition<'_> {
             end_time_ms: archive.content.end_time_ms.unwrap_or(0),
             is_sound,
             is_otherwise_sound: !is_sound && archive.is_intact(),
-            has_unknown_parts: !archive.limits().is_empty(),
+            has_unknown_parts: !archive.not_understood().is_empty(),
             topics: origin.topic_count(),
             traces,
         };
@@ -126,12 +135,16 @@ impl Addition<'_> {
             key: line.key(&name),
             manifest,
             is_new: true,
+            much_newer: previous
+                .as_ref()
+                .map(|previous| previous.name.clone())
+                .filter(|other| *other > name && other.time_s - name.time_s > LAG_MAX_S),
             is_first: previous.is_none() && other_lines.is_empty() && inventory.unlisted.is_empty(),
             is_plain_beside_encrypted: is_plain_beside_encrypted(inventory, &name),
             other_lines,
             gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
-            limits: archive.limits().to_vec(),
+            not_understood: archive.not_understood().to_vec(),
             passed_over,
             name,
         })
@@ -149,10 +162,6 @@ impl Addition<'_> {
             inventory.renew(self.store)?;
         }
 
-        if inventory.is_one_line {
-            let why = "it has the files of one line; name a store, or another folder";
-            return Err(BackupError::Location { name: self.store.location().to_string(), why });
-        }
         Search::run(self.store, self.origin, inventory)
     }
 
@@ -194,7 +203,8 @@ impl Addition<'_> {
                     other_lines: Vec::new(),
                     gap: None,
                     findings: Vec::new(),
-                    limits: Vec::new(),
+                    not_understood: Vec::new(),
+                    much_newer: None,
                     is_first: false,
                     is_plain_beside_encrypted: false,
                     passed_over: Vec::new(),

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// What a writer keeps from one removal to the next.
 #[derive(Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct RemovalState {
     /// The number of backups that were removed since it was last taken.
     pub(super) removed: usize,
     /// That of the current line, in the last attempt to make room.
@@ -34,7 +34,7 @@ pub(super) struct Removal<'a> {
     pub(super) current: &'a str,
     /// True if that backup is intact, and was read back from the store just now.
     pub(super) is_newest_checked: bool,
-    pub(super) memory: &'a mut Memory,
+    pub(super) state: &'a mut RemovalState,
     pub(super) progress: OnProgress<'a>,
 }
 
@@ -48,35 +48,35 @@ impl Removal<'_> {
         let mut current = current.pop();
 
         if is_fresh {
-            let mut clock = current.as_ref().map_or_else(Vec::new, |line| line.backups.clone());
-            clock.retain(|one| one < newest);
-            clock.push(newest.clone());
+            let mut current_backups = current.as_ref().map_or_else(Vec::new, |line| line.backups.clone());
+            current_backups.retain(|one| one < newest);
+            current_backups.push(newest.clone());
 
-            self.memory.other_stops.clear();
-            self.other_lines(others, &clock);
+            self.state.other_stops.clear();
+            self.other_lines(others, &current_backups);
             for (name, error) in &inventory.unlisted {
                 let stop = self.stop(name, StopCause::Failed(Arc::clone(error)));
-                self.memory.other_stops.push(stop);
+                self.state.other_stops.push(stop);
             }
         }
 
         let Some(line) = &mut current else { return Ok(None) };
         let waiting = line.backups.last().is_none_or(|last| last < newest).then(|| newest.clone());
-        let cause = self.line(line, waiting.as_slice(), is_fresh)?;
+        let cause = self.remove_old_of(line, waiting.as_slice(), is_fresh)?;
         Ok(cause.map(|cause| self.stop(&line.name, cause)))
     }
 
-    /// The time of a line that has ended goes on with the backups of the current one, which are `clock`.
-    fn other_lines(&mut self, lines: Vec<&mut Line>, clock: &[BackupName]) {
+    /// The time of a line that has ended goes on with the backups of the current one, which are `later`.
+    fn other_lines(&mut self, lines: Vec<&mut Line>, later: &[BackupName]) {
         for line in lines {
             if line.backups.last().is_none_or(|last| last.cluster != self.rule.newest.cluster) {
                 continue;
             }
 
-            let cause = self.line(line, clock, true);
+            let cause = self.remove_old_of(line, later, true);
             if let Some(cause) = cause.unwrap_or_else(|error| Some(StopCause::Failed(Arc::new(error)))) {
                 let stop = self.stop(&line.name, cause);
-                self.memory.other_stops.push(stop);
+                self.state.other_stops.push(stop);
             }
         }
     }
@@ -86,7 +86,7 @@ impl Removal<'_> {
     }
 
     /// Only a fresh listing says which files are unfinished.
-    fn line(
+    fn remove_old_of(
         &mut self,
         line: &mut Line,
         later: &[BackupName],
@@ -128,17 +128,18 @@ impl Removal<'_> {
             // Nothing is before the first one, so its content decides about no backup.
             if place == 0 && wanted > 0 {
                 break;
-            } else if line.missing.contains(name) || self.memory.not_intact.contains(&key) {
+            } else if line.missing.contains(name) || self.state.not_intact.contains(&key) {
                 continue;
-            } else if self.is_intact(line, name)? {
+            } else if self.download_and_check(line, name)? {
                 return Ok(Some(place));
             }
-            self.memory.not_intact.insert(key);
+            self.state.not_intact.insert(key);
         }
         Ok(None)
     }
 
-    fn is_intact(&self, line: &Line, name: &BackupName) -> Result<bool, BackupError> {
+    /// Returns true if it is intact.
+    fn download_and_check(&self, line: &Line, name: &BackupName) -> Result<bool, BackupError> {
         let checked = self.store.manifest(line, name).and_then(|manifest| {
             if manifest.is_intact() {
                 self.store.compare_hash(line, &manifest, self.progress)?;
@@ -158,7 +159,7 @@ impl Removal<'_> {
             // Without its manifest, a backup does not count. So an interruption leaves none whose archive is missing.
             self.store.remove(&line.key(format_args!("{backup}{MANIFEST_SUFFIX}")))?;
             self.store.remove(&line.key(backup))?;
-            self.memory.not_intact.remove(&line.key(backup));
+            self.state.not_intact.remove(&line.key(backup));
             done += 1;
             Ok(())
         });
@@ -166,7 +167,7 @@ impl Removal<'_> {
         for backup in line.backups.drain(..done) {
             line.missing.remove(&backup);
         }
-        self.memory.removed += done;
+        self.state.removed += done;
         result
     }
 

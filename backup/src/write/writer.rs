@@ -2,7 +2,7 @@
 
 use super::add::{Addition, Backup, MakeRoom};
 use super::inventory::Inventory;
-use super::removal::{Memory, Removal};
+use super::removal::{Removal, RemovalState};
 use super::retention::{Retention, RetentionStop, Rule, StopCause};
 use crate::error::BackupError;
 use crate::name::BackupName;
@@ -26,7 +26,7 @@ pub struct Writer {
     store: Store,
     retention: Option<Retention>,
     inventory: Inventory,
-    memory: Memory,
+    state: RemovalState,
 }
 
 /// A new backup, and what the retention has done.
@@ -48,7 +48,7 @@ pub struct Written {
 impl Writer {
     /// Without a retention, it removes nothing. This sends no request.
     pub fn new(store: Store, retention: Option<Retention>) -> Writer {
-        Writer { store, retention, inventory: Inventory::default(), memory: Memory::default() }
+        Writer { store, retention, inventory: Inventory::default(), state: RemovalState::default() }
     }
 
     /// Where it writes.
@@ -83,35 +83,35 @@ impl Writer {
         now: Duration,
         progress: OnProgress<'_>,
     ) -> Result<Written, BackupError> {
-        let Writer { store, retention, inventory, memory } = self;
+        let Writer { store, retention, inventory, state } = self;
 
-        memory.stop_in_full_store = None;
+        state.stop_in_full_store = None;
         let mut make_room = |inventory: &mut Inventory, current: &str, newest: &BackupName| {
             let Some(retention) = *retention else { return false };
-            let before = memory.removed;
+            let before = state.removed;
             let rule = Rule { retention, newest, now };
             let removal =
-                Removal { store, rule, current, is_newest_checked: false, memory, progress }.run(inventory);
-            memory.stop_in_full_store = removal.unwrap_or_else(|error| {
+                Removal { store, rule, current, is_newest_checked: false, state, progress }.run(inventory);
+            state.stop_in_full_store = removal.unwrap_or_else(|error| {
                 Some(RetentionStop {
                     line: store.location().name_of(current),
                     cause: StopCause::Failed(Arc::new(error)),
                 })
             });
-            memory.removed > before
+            state.removed > before
         };
         let backup = store.add(source, options, inventory, &mut make_room, progress)?;
 
-        let removal = retention
-            .map(|retention| store.removal(&backup, retention, now, memory, progress).run(inventory));
+        let removal =
+            retention.map(|retention| store.removal(&backup, retention, now, state, progress).run(inventory));
         let (stop, removal_error) = match removal.transpose() {
             Ok(stop) => (stop.flatten(), None),
             Err(error) => (None, Some(error)),
         };
         Ok(Written {
             backup,
-            removed: std::mem::take(&mut memory.removed),
-            stops: stop.into_iter().chain(memory.other_stops.iter().cloned()).collect(),
+            removed: std::mem::take(&mut state.removed),
+            stops: stop.into_iter().chain(state.other_stops.iter().cloned()).collect(),
             removal_error,
             objects: inventory.objects(),
         })
@@ -119,12 +119,12 @@ impl Writer {
 
     /// The number of old backups that failed attempts have removed since the last success, to make room.
     pub fn removed_for_room(&self) -> usize {
-        self.memory.removed
+        self.state.removed
     }
 
     /// After a backup that has failed in a full store: why the retention has not made more room, if it keeps backups that seem to be old.
     pub fn stop_in_full_store(&self) -> Option<&RetentionStop> {
-        self.memory.stop_in_full_store.as_ref()
+        self.state.stop_in_full_store.as_ref()
     }
 }
 
@@ -189,16 +189,17 @@ impl Store {
         progress: OnProgress<'_>,
     ) -> Result<usize, BackupError> {
         let retention = Retention { age: *ages.start(), at_least: NonZeroUsize::MIN, age_max: *ages.end() };
-        let (mut inventory, mut memory) = (Inventory::default(), Memory::default());
+        let (mut inventory, mut state) = (Inventory::default(), RemovalState::default());
         inventory.renew(self)?;
-        self.removal(newest, retention, now, &mut memory, progress).run(&mut inventory)?;
+        self.removal(newest, retention, now, &mut state, progress).run(&mut inventory)?;
 
+        // It shares the errors of the lines that cannot be listed.
         drop(inventory);
-        let failure = memory.other_stops.into_iter().find_map(|stop| match stop.cause {
+        let failure = state.other_stops.into_iter().find_map(|stop| match stop.cause {
             StopCause::Failed(error) => Arc::into_inner(error),
             _ => None,
         });
-        failure.map_or(Ok(memory.removed), Err)
+        failure.map_or(Ok(state.removed), Err)
     }
 
     fn add(
@@ -221,7 +222,7 @@ impl Store {
         newest: &'a Backup,
         retention: Retention,
         now: Duration,
-        memory: &'a mut Memory,
+        state: &'a mut RemovalState,
         progress: OnProgress<'a>,
     ) -> Removal<'a> {
         Removal {
@@ -229,7 +230,7 @@ impl Store {
             rule: Rule { retention, newest: &newest.name, now },
             current: newest.line(),
             is_newest_checked: newest.manifest.is_intact(),
-            memory,
+            state,
             progress,
         }
     }

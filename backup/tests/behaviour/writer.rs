@@ -1,16 +1,19 @@
 //! A writer with a retention: wrong clocks, a full store, faults in other lines, and a second writer.
 
-use crate::support::{Folder, Node, START_MS, options, store_on};
+use crate::support::{Folder, Node, SIMULATED_STORE, START_MS, options, store_on};
 use kraftlog::codecs::metadata::{FeatureLevelRecord, RemoveTopicRecord};
 use kraftlog::codecs::uuid::Uuid;
-use kraftlog::io::PortableDisk;
 use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
+use kraftlog::io::{Op, PortableDisk};
 use kraftlog::offline::Point;
+use kraftlog::{Epoch, Offset};
 use kraftlog_backup::{
     BackupError, ReadEvent, ReadOptions, Reader, Retention, StopCause, Store, Writer, Written,
 };
 use std::num::NonZeroUsize;
+use std::path::Path;
 use std::sync::Mutex;
+use std::sync::mpsc::channel;
 use std::time::Duration;
 
 const DAY_MS: i64 = 86_400_000;
@@ -143,7 +146,7 @@ fn a_full_store_loses_only_old_backups_to_make_room_and_survives_each_power_cut(
     assert!(error.is_full(), "{error}");
     assert_eq!(days(&store_on(&disk)).len(), 7);
 
-    let (sender, crashed) = std::sync::mpsc::channel();
+    let (sender, crashed) = channel();
     disk.on_step(move |disk, step| sender.send(disk.crash(step.number)).map(|()| None).unwrap());
     let written = on_day(&mut keeping(store_on(&disk), 3), &mut node, (8, 8)).unwrap();
     disk.clear_hook();
@@ -189,7 +192,7 @@ fn a_writer_with_an_old_log_leaves_no_manifest_without_its_archive_when_another_
 
     for wanted in 0.. {
         let (disk, newest) = (start.fork(0), newest.clone());
-        let (sender, has_removed) = std::sync::mpsc::channel();
+        let (sender, has_removed) = channel();
         let mut left = wanted;
         disk.on_step(move |disk, _| {
             if left >= 0 {
@@ -240,4 +243,100 @@ fn after_a_wrong_clock_a_time_gives_the_recent_state_and_a_warning() {
         assert_eq!(source.state_at(point, NonZeroUsize::MIN, &|_| {}).unwrap().end, node.end() - 1);
         assert_eq!(jumps.into_inner().unwrap().len(), usize::from(!wrong.is_sorted()), "{wrong:?}");
     }
+}
+
+#[test]
+fn a_time_that_goes_back_inside_one_backup_or_directory_gets_a_warning() {
+    let (mut node, folder) = (Node::formatted(1), Folder::new());
+    for day in [400, 2, 3] {
+        node.now_ms = START_MS + day * DAY_MS;
+        node.add_topics(1);
+    }
+    folder.back_up(node.path());
+
+    for name in [&folder.path(""), node.path()] {
+        let (sender, offsets) = channel();
+        let on = |event: ReadEvent<'_>| {
+            if let ReadEvent::UnsureTime(jump) = event {
+                sender.send(jump.offset).unwrap();
+            }
+        };
+        let mut reader = Reader::new(ReadOptions::new(std::env::temp_dir()));
+        reader.open(name, Point::TimeMs(START_MS + 2 * DAY_MS + 1000), &on).unwrap();
+        assert_eq!(Vec::from_iter(offsets.try_iter()), [Offset(3)]);
+    }
+}
+
+#[test]
+fn the_lines_of_another_cluster_stay() {
+    let (mut other, folder) = (Node::formatted(2), Folder::new());
+    std::fs::write(other.path().join("meta.properties"), "version=1\nnode.id=7\ncluster.id=other\n").unwrap();
+    fill(&folder.store, &mut other, 1..=5);
+    let mut node = Node::formatted(1);
+    fill(&folder.store, &mut node, 6..=9);
+
+    let written = on_day(&mut of_folder(&folder, 1), &mut node, (10, 10)).unwrap();
+    assert_eq!((written.removed, folder.store.lines().unwrap()[1].backups.len()), (2, 5));
+}
+
+#[test]
+fn a_failed_removal_and_a_line_that_cannot_be_listed_are_reported_until_they_work() {
+    let (mut node, disk) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
+    fill(&store_on(&disk), &mut node, 1..=5);
+    disk.make_dir(&Path::new(SIMULATED_STORE).join("line-00000000")).unwrap();
+    let mut writer = keeping(store_on(&disk), 1);
+
+    disk.on_step(|_, step| {
+        (step.op == Op::Remove || step.path.ends_with("line-00000000")).then_some(Fault::Fails(Errno::IO))
+    });
+    let written = on_day(&mut writer, &mut node, (6, 6)).unwrap();
+    assert!(
+        written.removal_error.is_some() && written.stops[0].line.ends_with("line-00000000"),
+        "{written:?}"
+    );
+
+    disk.clear_hook();
+    let written = on_day(&mut writer, &mut node, (7, 7)).unwrap();
+    assert!(
+        written.removal_error.is_none() && written.stops.is_empty() && written.removed == 4,
+        "{written:?}"
+    );
+}
+
+#[test]
+fn a_large_store_is_listed_now_and_then_and_before_a_gap_or_a_new_line_is_reported() {
+    let (mut node, disk) = (Node::formatted(1), SimDisk::new(FileSystem::Weak, 0));
+    let first = store_on(&disk).back_up(node.path(), &options(), &|_| {}).unwrap();
+    let line = Path::new(SIMULATED_STORE).join(first.key.split('/').next().unwrap());
+    let mut name = first.name.clone();
+    (name.epoch, name.end) = (Epoch::ZERO, Offset::ZERO);
+    for _ in 0..400 {
+        name.time_s -= 1;
+        ["", ".json"]
+            .iter()
+            .for_each(|suffix| disk.write(&line.join(format!("{name}{suffix}")), b"").unwrap());
+    }
+
+    let (sender, listings) = channel();
+    disk.on_step(move |_, step| {
+        (step.op == Op::List && step.path == Path::new(SIMULATED_STORE)).then(|| sender.send(()).unwrap());
+        None
+    });
+    let mut writer = Writer::new(store_on(&disk), None);
+    (1..=6).for_each(|day| drop(on_day(&mut writer, &mut node, (day, day)).unwrap()));
+    assert_eq!(listings.try_iter().count(), 2);
+
+    // Another writer stores the records that the log then loses.
+    node.add_topics(30);
+    store_on(&disk).back_up(node.path(), &options(), &|_| {}).unwrap();
+    let id = node.snapshot();
+    node.log.delete_before_blocking(id).unwrap();
+    assert_eq!(on_day(&mut writer, &mut node, (7, 7)).unwrap().backup.gap, None);
+
+    // It also begins the line of a restored cluster.
+    let mut restored = node.copy_until(5);
+    restored.elect(1_000_123);
+    restored.add_topics(1);
+    store_on(&disk).back_up(restored.path(), &options(), &|_| {}).unwrap();
+    assert!(on_day(&mut writer, &mut restored, (8, 8)).unwrap().backup.other_lines.is_empty());
 }

@@ -4,6 +4,7 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine;
 use crate::base::output::{Output, report, say};
 use crate::base::progress::{with_bar, with_bar_at_hand};
+use crate::base::quoting::quote;
 use crate::base::temporary_dir::TemporaryDir;
 use crate::options::backup_target::{TargetArgs, locations};
 use crate::options::config::read_config;
@@ -66,6 +67,8 @@ struct Job<'a> {
 /// A backup that was written. The removal of old ones may have failed after it.
 struct Done {
     view: WrittenView,
+    /// It is the first backup in this folder, whose volume may not be mounted.
+    new_store: Option<Location>,
     result: Result<Exit, Failure>,
 }
 
@@ -74,7 +77,7 @@ pub(crate) fn run(args: &BackupArgs, out: &mut Output) -> Result<Exit, Failure> 
     let recipients = args.target.recipients(&locations)?;
     let is_stdout = args.to.iter().any(|to| to == Path::new("-"));
     if args.target.keep.is_some() && (is_stdout || locations.iter().any(|to| to.split_file().is_some())) {
-        return Err(Failure::usage("--keep needs a store; name a folder or a prefix in --to"));
+        return Err(Failure::usage("--keep needs a store; name only folders or prefixes in --to"));
     } else if is_stdout && locations.len() > 1 {
         return Err(Failure::usage(
             "standard output must be the only target; run a second command for the others",
@@ -139,6 +142,8 @@ impl Job<'_> {
 
         let has_findings = results.iter().any(|result| matches!(result, Ok(Exit::FINDINGS)));
         let mut failures: Vec<Failure> = results.into_iter().filter_map(Result::err).collect();
+        // The status must not depend on which thread ends last. An error of a store counts more than a refusal.
+        failures.sort_by_key(|failure| failure.exit == Exit::IO);
         let Some(last) = failures.pop() else {
             return Ok(if has_findings { Exit::FINDINGS } else { Exit::SOUND });
         };
@@ -153,12 +158,19 @@ impl Job<'_> {
         };
         let created = missing_parent_warning(&location);
 
-        let mut done = match file {
+        let done = match file {
             Some(name) => self.to_file(&place, &name, progress),
             None => self.to_store(place, progress),
-        }?;
-        done.view.warnings.extend(created);
-        Ok(done)
+        };
+        match done {
+            Ok(mut done) => {
+                done.view.warnings.extend(created);
+                Ok(done)
+            }
+            Err(failure) => {
+                Err(failure.with(created.filter(|_| missing_parent_warning(&location).is_none())))
+            }
+        }
     }
 
     fn to_store(&self, store: Store, progress: OnProgress<'_>) -> Result<Done, Failure> {
@@ -172,7 +184,7 @@ impl Job<'_> {
         )?;
 
         let mut warnings = store_warnings(&written, self.args.no_encryption);
-        warnings.extend(finding_warnings(&written.backup.findings, &written.backup.limits));
+        warnings.extend(finding_warnings(&written.backup.findings, &written.backup.not_understood));
         warnings.extend(keep.and_then(Keep::warning));
 
         let view = WrittenView {
@@ -185,7 +197,10 @@ impl Job<'_> {
             None if written.backup.manifest.is_sound => Ok(Exit::SOUND),
             None => Ok(Exit::FINDINGS),
         };
-        Ok(Done { view, result })
+        let location = writer.store().location();
+        let new_store =
+            (written.backup.is_first && matches!(location, Location::Local(_))).then(|| location.clone());
+        Ok(Done { view, new_store, result })
     }
 
     fn to_file(&self, place: &Store, name: &str, progress: OnProgress<'_>) -> Result<Done, Failure> {
@@ -193,13 +208,20 @@ impl Job<'_> {
         place.save(name, &archive, progress).map_err(failure)?;
 
         let backup = BackupView::new(place.location().name_of(name), archive.name(), archive.bytes());
-        let warnings = finding_warnings(archive.findings(), archive.limits());
-        Ok(Done { view: WrittenView { backup, warnings, removed: None }, result: Ok(verdict(&archive)) })
+        let warnings = finding_warnings(archive.findings(), archive.not_understood());
+        Ok(Done {
+            view: WrittenView { backup, warnings, removed: None },
+            new_store: None,
+            result: Ok(verdict(&archive)),
+        })
     }
 }
 
 impl Done {
     fn print(self, out: &mut Output) -> Result<Exit, Failure> {
+        if let Some(store) = self.new_store.filter(|_| !out.is_json()) {
+            say(format_args!("note: this is the first backup in {}", quote(&store.to_string())));
+        }
         let printed = print(&self.view, out);
         self.result?.after(printed)
     }
@@ -217,7 +239,7 @@ fn to_stdout(source: &Source, options: &BackupOptions) -> Result<Exit, Failure> 
         Failure::new(Exit::IO, "IoError", format!("the backup on standard output is not complete: {error}"))
     })?;
 
-    for text in finding_warnings(archive.findings(), archive.limits()) {
+    for text in finding_warnings(archive.findings(), archive.not_understood()) {
         say(format_args!("warning: {text}"));
     }
     Ok(verdict(&archive))

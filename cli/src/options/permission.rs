@@ -25,6 +25,8 @@ pub(super) fn next_step_in_store(path: &Path) -> Option<String> {
             store_owner.gid()
         )
     } else {
-        format!("run the command as user {owner}, who owns {obstacle}")
+        format!(
+            "run the command as user {owner}, who owns {obstacle}; or, as root, give the store to your user: chown -R {user} {store}"
+        )
     })
 }

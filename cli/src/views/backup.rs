@@ -1,6 +1,6 @@
 //! What `backup` and `observe` say about a backup that they have written.
 
-use super::findings::{fact, first_of_each_kind, first_ones, sentence};
+use super::findings::{fact_in_backup, first_of_each_kind, first_ones, sentence};
 use crate::base::clock::utc;
 use crate::base::exit::chain;
 use crate::base::quoting::{printable, quote, quote_path};
@@ -104,6 +104,12 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
     let plain = (backup.is_plain_beside_encrypted && !is_plain).then(|| {
         "this backup contains credentials and is not encrypted, but others in the store are. Add --recipient KEY, or --no-encryption".to_owned()
     });
+    let behind = backup.much_newer.as_ref().map(|newer| {
+        format!(
+            "this log ends at offset {}, but the store has records up to offset {}, from {}. Look whether its node still runs",
+            backup.name.end, newer.end, utc(newer.time_s * 1000)
+        )
+    });
     let objects = (written.objects > Store::OBJECTS_MAX / 4 * 3).then(|| {
         format!(
             "the store will soon have {} objects, and then it can no longer be listed. Add or shorten --keep, or begin another store",
@@ -112,7 +118,7 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
     });
 
     let mut all = first_ones(passed_over);
-    all.extend(line.into_iter().chain(gap).chain(plain));
+    all.extend(line.into_iter().chain(gap).chain(behind).chain(plain));
     all.extend(written.stops.iter().map(stop_warning).chain(objects));
     all
 }
@@ -141,16 +147,16 @@ fn stop_warning(stop: &RetentionStop) -> String {
     format!("old backups stay in {}: {why}", quote(&stop.line))
 }
 
-/// `limits` is what was not understood. That can be among the findings, too.
-pub(crate) fn finding_warnings(findings: &[Finding], limits: &[Finding]) -> Vec<String> {
+/// What was not understood can be among the findings, too.
+pub(crate) fn finding_warnings(findings: &[Finding], not_understood: &[Finding]) -> Vec<String> {
     let damage = findings.iter().filter(|finding| !finding.is_not_understood());
-    let damage =
-        damage.map(|finding| format!("the backup has every record, but is not sound: {}", fact(finding)));
-    let limits = first_of_each_kind(limits)
+    let damage = damage
+        .map(|finding| format!("the backup has every record, but is not sound: {}", fact_in_backup(finding)));
+    let not_understood = first_of_each_kind(not_understood)
         .into_iter()
         .map(|limit| format!("the backup has every byte, but not all is understood: {}", sentence(limit)));
 
-    first_ones(damage.chain(limits))
+    first_ones(damage.chain(not_understood))
 }
 
 /// The next step after a backup for which the store had no room.

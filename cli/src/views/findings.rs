@@ -203,3 +203,15 @@ fn place(finding: &Finding) -> String {
         (position, Some(offset)) => format!("{path}, byte {position}, offset {offset}"),
     }
 }
+
+/// As [`fact`], for a finding in a backup. It adds what the reader must know before the day of a restore.
+#[cfg(feature = "backup")]
+pub(crate) fn fact_in_backup(finding: &Finding) -> String {
+    let is_migrating = finding.kind == kraftlog::offline::Kind::MigrationUnfinished;
+    let limit = if is_migrating {
+        ". A backup from the time of a migration is refused by `restore`, so back up ZooKeeper, too"
+    } else {
+        ""
+    };
+    format!("{}{limit}", fact(finding))
+}

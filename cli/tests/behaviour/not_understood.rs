@@ -208,9 +208,8 @@ fn a_record_in_a_snapshot_is_named_and_the_snapshot_is_restored_as_it_is() {
 fn a_conflict_is_damage_before_such_a_record_and_may_be_none_after_it() {
     for (entry, code, words) in records().into_iter().filter(|(entry, ..)| matches!(entry, Data(_))) {
         let after = node(apache(), &[], &[entry.clone(), conflict()]);
-        if words.contains("tagged field") || !words.contains("version ") || words.contains("metadata.version")
-        {
-            // The replay passes a field or a feature. Such a backup must not count for the retention.
+        if ["level 9", "stream.version"].contains(&words) {
+            // The replay passes a feature. Such a backup must not count for the retention.
             run(&after, "verify d --deep").expect(1, "may explain this; keep the files");
             run(&after, "backup d --to store").expect(1, "is not sound: ReplayConflict");
         } else {
@@ -332,4 +331,14 @@ fn a_snapshot_that_differs_from_the_log_is_found_beside_an_unknown_field() {
     let place = node(apache(), &[Data(TAG_100.into()), feature("group.version", 1)], &[]);
 
     run(&place, "verify d --deep").expect(1, "SnapshotDiffers").expect(1, "may explain this; keep the files");
+}
+
+#[test]
+fn the_plan_offers_surveys_only_if_the_restore_takes_them() {
+    for (entry, has_surveys) in [(Data(TAG_100.into()), false), (feature("group.version", 9), true)] {
+        let plan = calm(&node(apache(), &[], &[entry]), "restore -c F --from d").expect(0, "can be lost");
+
+        assert_eq!(plan.out.contains("Survey the brokers"), has_surveys, "{}", plan.out);
+        assert_eq!(plan.out.contains("Surveys cannot prevent that"), !has_surveys);
+    }
 }

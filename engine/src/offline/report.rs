@@ -107,7 +107,7 @@ impl NodeReport {
 
     /// Returns the findings and notes that are [not understood](Finding::is_not_understood). Each file has at most one of each kind, and
     /// so have all segments together.
-    pub fn limits(&self) -> impl Iterator<Item = &Finding> {
+    pub fn not_understood(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().chain(&self.notes).filter(|finding| finding.is_not_understood())
     }
 

@@ -1,4 +1,4 @@
-//! The one rule for what this build does not understand in a record whose checksum is right.
+//! What this build does not understand in a record whose checksum is right.
 //!
 //! A newer Kafka or another distribution writes such records. They are no damage. A record of a known type and version that does not
 //! match its schema is damage, and is not described here.

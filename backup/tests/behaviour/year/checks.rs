@@ -35,12 +35,24 @@ pub(super) fn points(world: &mut World) {
             world.counts.right_offsets += 1;
 
             let time_ms = history.records[offset.0 as usize].0 + 1;
+            let had_wrong_clock = world.now_ms - world.last_wrong_clock_ms < 2 * KEEP_MS;
             match read(&path, Point::TimeMs(time_ms)) {
-                Some((state, false)) if state.is_at_point || state.end == offset + 1 => {
+                Some((_, true)) => world.counts.doubted_times += 1,
+                // The commands warn that the newest record is earlier than the time.
+                Some((state, false)) if !state.is_at_point && had_wrong_clock && state.end != offset + 1 => {
+                    world.counts.doubted_times += 1
+                }
+                Some((state, false)) => {
                     assert_state(history, &state, offset);
                     world.counts.right_times += 1;
                 }
-                _ => world.counts.doubted_times += 1,
+                None => {
+                    assert!(
+                        had_wrong_clock || history.gaps.iter().any(|gap| gap.start == offset + 1),
+                        "offset {offset}"
+                    );
+                    world.counts.refused_times += 1;
+                }
             }
         }
     }

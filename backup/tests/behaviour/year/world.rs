@@ -44,6 +44,7 @@ pub(super) struct Counts {
     pub(super) right_offsets: usize,
     pub(super) right_times: usize,
     pub(super) doubted_times: usize,
+    pub(super) refused_times: usize,
 }
 
 pub(super) struct World {
@@ -51,6 +52,7 @@ pub(super) struct World {
     pub(super) disk: SimDisk,
     pub(super) now_ms: i64,
     pub(super) step_ms: i64,
+    pub(super) last_wrong_clock_ms: i64,
     pub(super) histories: Vec<History>,
     pub(super) counts: Counts,
     pub(super) last: Option<Written>,
@@ -79,6 +81,7 @@ impl World {
             random: fastrand::Rng::with_seed(seed),
             now_ms: START_MS + 10_000,
             step_ms,
+            last_wrong_clock_ms: 0,
             histories: vec![History { records, ..History::default() }],
             counts: Counts::default(),
             last: None,
@@ -182,6 +185,10 @@ impl World {
     fn add_records(&mut self) {
         // While one controller has a wrong clock, another one may lead.
         let skew_ms = if self.skews_ms.1 == 0 && self.random.u8(..3) == 0 { 0 } else { self.skews_ms.0 };
+
+        if skew_ms != 0 {
+            self.last_wrong_clock_ms = self.now_ms;
+        }
 
         for _ in 0..RECORDS_PER_STEP {
             self.now_ms += self.step_ms / RECORDS_PER_STEP;

@@ -92,7 +92,7 @@ impl LogSection {
             && problems.iter().all(|problem| problem.kind == Kind::LostRecords);
         self.problems.extend(first_ones(problems.into_iter().map(sentence)));
         self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));
-        self.warnings.extend(first_of_each_kind(report.limits()).into_iter().map(sentence));
+        self.warnings.extend(first_of_each_kind(report.not_understood()).into_iter().map(sentence));
     }
 
     /// `ReportFile` recognizes the beginning of this sentence, and of the next one.

@@ -85,7 +85,7 @@ impl<'a> Report<'a> {
 
     /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
     fn survey_step(&self, is_json: bool) -> Option<Step> {
-        self.is_old().then(|| Step {
+        (self.is_old() && self.plan.chosen().may_be_fitted()).then(|| Step {
             is_done_after_restore: true,
             ..self.about.survey(&self.args.command(is_json, &[]))
         })
@@ -183,11 +183,14 @@ impl<'a> Report<'a> {
         out.line("")?;
 
         if self.is_old() {
-            print_wrapped(
-                "Warning: ",
-                "if the brokers worked after this copy was made, acknowledged records can be lost. Step 0, the survey, prevents that.",
-                out,
-            )?;
+            let help = if chosen.may_be_fitted() {
+                "Step 0, the survey, prevents that."
+            } else {
+                "Surveys cannot prevent that, because this build does not understand all of the copy. Name the metadata log of each broker \
+                 with --from, too, and copy the log directories of the brokers before they start."
+            };
+            let risk = "if the brokers worked after this copy was made, acknowledged records can be lost.";
+            print_wrapped("Warning: ", &format!("{risk} {help}"), out)?;
             out.line("")?;
         }
 
@@ -407,7 +410,7 @@ impl<'a> Report<'a> {
         let kept = |limit| {
             format!("This build does not understand all of the copy, and keeps its bytes: {}.", fact(limit))
         };
-        first_of_each_kind(self.plan.chosen().report.limits()).into_iter().map(kept).collect()
+        first_of_each_kind(self.plan.chosen().report.not_understood()).into_iter().map(kept).collect()
     }
 
     /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.

@@ -4,7 +4,8 @@ use super::logs::why_too_old;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::options::source::lines::summary;
-use crate::views::findings::{fact, first_of_each_kind, first_ones, line as print_line, sentence};
+use crate::views::findings::{fact_in_backup, first_of_each_kind, first_ones, line as print_line, sentence};
+use kraftlog::verify::Finding;
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -38,7 +39,7 @@ struct LineView<'a> {
     problems: Vec<ProblemView>,
     /// What is not understood, and what that prevents.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    limits: Vec<String>,
+    not_understood: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -77,25 +78,29 @@ impl<'a> LineView<'a> {
             only_hashed: report.only_hashed,
             unfinished: &line.unfinished,
             problems: report.problems.iter().flat_map(ProblemView::all).collect(),
-            limits: limits(report),
+            not_understood: not_understood(report),
         }
     }
 }
 
-fn limits(report: &LineReport) -> Vec<String> {
-    if report.has_unknown_parts && report.limits.is_empty() {
+fn not_understood(report: &LineReport) -> Vec<String> {
+    if report.has_unknown_parts && report.not_understood.is_empty() {
         let text = "its writer did not understand all records or fields. The backups have all bytes, but not every kind of restore may \
                     work; --identity shows more";
         return vec![text.to_owned()];
     }
-    first_of_each_kind(&report.limits).into_iter().map(sentence).collect()
+    // A finding is among the problems already.
+    let text = |one: &Finding| {
+        if one.is_note() { sentence(one) } else { format!("{}: {}", one.kind.name(), one.remedy) }
+    };
+    first_of_each_kind(&report.not_understood).into_iter().map(text).collect()
 }
 
 impl ProblemView {
     /// One for each finding.
     fn all(problem: &Problem) -> impl Iterator<Item = ProblemView> {
         let texts = match problem {
-            Problem::Findings(findings) => first_ones(findings.iter().map(fact)),
+            Problem::Findings(findings) => first_ones(findings.iter().map(fact_in_backup)),
             Problem::Unreadable(error) | Problem::InColdStorage(error) | Problem::OutOfReach(error) => {
                 vec![chain(error)]
             }
@@ -130,7 +135,7 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
     }
 
     for report in &store.lines {
-        let LineView { path, verdict, replayed, only_hashed, unfinished, problems, limits, .. } =
+        let LineView { path, verdict, replayed, only_hashed, unfinished, problems, not_understood, .. } =
             LineView::of(&store.location, report);
         let without_backups =
             if problems.is_empty() { "no finished backup" } else { "its backups are not known" };
@@ -149,8 +154,8 @@ pub(super) fn print_lines(store: &StoreReport, out: &mut Output) -> Result<(), F
         if problems.len() > SHOWN_MAX {
             out.line(format_args!("  ... and {} more; --output json has all", problems.len() - SHOWN_MAX))?;
         }
-        for limit in limits {
-            print_line(out, format_args!("  not understood: {limit}"))?;
+        for text in not_understood {
+            print_line(out, format_args!("  not understood: {text}"))?;
         }
         out.line("")?;
     }
@@ -186,7 +191,7 @@ pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Resu
     // The gap of a damaged backup may close when that backup is stored again.
     if !options.is_empty() && problems().all(|problem| problem.verdict() != StoreVerdict::Corrupt) {
         out.line(format_args!(
-            "If no node has them, only new faults change the status of this command after you add:{options}"
+            "If no node has these records, this command ignores these gaps after you add:{options}"
         ))?;
     }
 

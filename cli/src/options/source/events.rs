@@ -31,7 +31,7 @@ fn message(event: ReadEvent<'_>) -> Option<String> {
         ),
         ReadEvent::UnsureTime(jump) => format!(
             "warning: this may not be the state that the cluster had at this time, because {}. `kraftlog history` shows the offset of \
-             each change; name an offset in the place of the time",
+             each change; name an offset instead of the time",
             time_jump(&jump)
         ),
         _ => return None,

@@ -102,3 +102,14 @@ fn a_time_in_a_store_with_a_wrong_clock_gets_a_warning_and_the_offset_of_its_adv
     let history = run(&place, "history store", 0, "offset 12   topic leader created").out;
     assert!(!run(&place, "shell store --at 12 ls", 0, "").err.contains("warning"), "{history}");
 }
+
+#[test]
+fn the_backup_of_a_node_that_has_stopped_gets_a_warning_that_does_not_blame_the_clocks() {
+    let (place, _leader) = with_backups(&[30]);
+    // It reaches only to the record of 30 hours ago.
+    place.shell("mkdir stale && tar xzf store/*/*.tar.gz -C stale").expect(0, "");
+    run(&place, "backup copy --to store", 0, "");
+
+    let ran = run(&place, "backup stale --to store --keep 1h", 0, "whether its node still runs");
+    assert!(!ran.err.contains("clock"), "{}", ran.err);
+}

@@ -73,7 +73,25 @@ fn a_store_without_its_parent_or_without_its_backups_gets_a_warning() {
 
     run(&place, "backup copy --to other/store", 0, "other did not exist");
     run(&place, "backup copy --to third/one.tar.gz", 0, "third did not exist");
+    assert!(
+        !run(&place, "backup copy --to other/second", 0, "note: this is the first backup in")
+            .err
+            .contains("warning")
+    );
     assert_eq!(run(&place, "backup copy --to other/second", 0, "").err, "");
+}
+
+#[test]
+fn an_observer_goes_on_in_a_store_whose_folder_was_replaced() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    let (mut observer, _) =
+        Observing::start(&place, &["-c", "F", "--backup-to", "store", "--backup-every", "10ms"]);
+    observer.wait_for("backed up");
+
+    place.shell("mv store old && cp -a old store").expect(0, "");
+    leader.create_topic("orders").unwrap();
+    until(|| place.run(&["shell", "store", "ls", "/image/topics/byName"]).out.contains("orders"));
 }
 
 #[test]

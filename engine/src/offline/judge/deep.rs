@@ -39,8 +39,9 @@ pub(super) async fn check(
         return Ok(());
     }
     let newest = report.map.snapshots.last().filter(|id| id.end_offset > Offset::ZERO);
-    let may_lack_version =
-        report.limits().any(|limit| matches!(limit.kind, Kind::NoMetadataVersion | Kind::UnknownRecordType));
+    let may_lack_version = report
+        .not_understood()
+        .any(|limit| matches!(limit.kind, Kind::NoMetadataVersion | Kind::UnknownRecordType));
     if !log.records.is_bootstrapped && !may_lack_version && (newest.is_some() || log.records.has_data) {
         // This may be the log of another state machine, or of a first leader that has not written all bootstrap records.
         let finding = match newest {
@@ -68,8 +69,9 @@ pub(super) async fn check(
     for id in report.map.snapshots.clone().into_iter().skip_while(|id| id.end_offset == Offset::ZERO) {
         replay.up_to(id.end_offset, report).await?;
         let path = checkpoint_path(part_dir, id);
-        let has_newer_quorum =
-            report.limits().any(|limit| limit.kind == Kind::UnsupportedKRaftVersion && limit.path == path);
+        let has_newer_quorum = report
+            .not_understood()
+            .any(|limit| limit.kind == Kind::UnsupportedKRaftVersion && limit.path == path);
         let loaded = if has_newer_quorum { None } else { load(job, &path, id, report).await? };
         let Some(loaded) = loaded else {
             replay.has_paused = true;
@@ -85,6 +87,9 @@ pub(super) async fn check(
         }
     }
     replay.up_to(Offset(i64::MAX), report).await?;
+    // An image takes any record after a field that it does not know.
+    replay.has_paused |=
+        replay.state.as_ref().is_some_and(|(content, _)| content.image().incomplete().is_some());
     report.add_all(replay.has_paused.then(|| not_checked(part_dir)));
 
     if let (Some(id), Some((content, _))) = (newest, &replay.state)

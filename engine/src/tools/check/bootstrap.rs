@@ -19,17 +19,17 @@ pub(super) async fn check(
 ) {
     let dir = config.metadata_dir();
     findings.extend(content.features.iter().find_map(|(name, level)| unsupported(config, name, *level)));
-    let limits = || report.into_iter().flat_map(NodeReport::limits);
+    let not_understood = || report.into_iter().flat_map(NodeReport::not_understood);
     let judged = |limit: &crate::offline::Finding| Cause::Judged(Box::new(limit.clone()));
 
-    let old_cluster = limits().find(|limit| limit.kind == Kind::NoMetadataVersion);
+    let old_cluster = not_understood().find(|limit| limit.kind == Kind::NoMetadataVersion);
     findings.extend(old_cluster.map(|limit| Finding::both(Effect::Unsafe, judged(limit))));
 
     // Neither this build nor Kafka 4.4 can use such a file, but it is not damaged.
     let legacy = dir.join(names::BOOTSTRAP_CHECKPOINT);
     let is_unreadable = |kind| matches!(kind, Kind::OtherDistribution | Kind::UnknownRecordType);
     let of_file =
-        limits().find(|limit| limit.path == legacy && !limit.is_note() && is_unreadable(limit.kind));
+        not_understood().find(|limit| limit.path == legacy && !limit.is_note() && is_unreadable(limit.kind));
     if let Some(limit) = of_file {
         return findings.push(Finding::kafka(Effect::Stops, judged(limit)));
     }

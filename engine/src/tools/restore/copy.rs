@@ -118,6 +118,12 @@ impl LogCopy {
         LogCopy::of(disk, path, &read_directory(disk, path).await?).await
     }
 
+    /// Returns false if its log has something that this build does not understand, and that a restore with surveys would lose.
+    pub fn may_be_fitted(&self) -> bool {
+        let in_log = |finding: &&Finding| finding.path.starts_with(&self.report.part_dir);
+        self.report.not_understood().filter(in_log).all(is_passed_by_replay)
+    }
+
     /// Reads a copy, and compares its newest record with a limit. One that cannot be used is too old. `now` is the time since 1970.
     pub async fn age(disk: &dyn Disk, path: &Path, age_max: Duration, now: Duration) -> Age {
         let read = async { LogCopy::of_intact(disk, path, &read_directory(disk, path).await?).await };
@@ -357,9 +363,14 @@ pub(super) async fn read_directory(disk: &dyn Disk, path: &Path) -> Result<Direc
     Ok(Directory::read(disk, &Target::dir(path), VerifyOptions::default(), &|_| {}).await?)
 }
 
+/// The replay passes a feature that it does not know, and has no use for control records.
+pub(super) fn is_passed_by_replay(finding: &Finding) -> bool {
+    matches!(finding.kind, Kind::UnsupportedFeature | Kind::UnknownControlRecord)
+}
+
 /// A restore writes the voters and the vote, so it must know their form.
 fn refuse_if_not_continued(Directory { report, details, .. }: &Directory) -> Result<(), CopyError> {
-    let newer_quorum = report.limits().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);
+    let newer_quorum = report.not_understood().find(|limit| limit.kind == Kind::UnsupportedKRaftVersion);
 
     match (&details.cannot_continue, newer_quorum) {
         (None, _) => Ok(()),

@@ -116,7 +116,7 @@ impl RestorePlan {
         // No vote names this node as leader yet, and the log would ask for one.
         let mut config = LogConfig { node_id: None, ..self.config.log_config() };
         // Records that are not understood stay as they are. A node that opens the log later checks them again.
-        config.check_records &= self.chosen.report.limits().next().is_none();
+        config.check_records &= self.chosen.report.not_understood().next().is_none();
         let (log, _) = MetadataLog::open(dir, config).await?;
         let appended = self.append(&log).await;
         // Also after a failure: the log would still write while the caller tries again.

@@ -2,9 +2,9 @@
 //!
 //! A fit writes the state as a new snapshot, which would lack all that is not understood. A plain restore copies the bytes, and needs no state.
 
-use super::copy::LogCopy;
+use super::copy::{LogCopy, is_passed_by_replay};
 use super::error::RestoreError;
-use crate::offline::{Finding, Kind, Point, state_at};
+use crate::offline::{Point, state_at};
 use crate::values::ids::Offset;
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
@@ -19,12 +19,10 @@ pub(super) async fn refuse_incomplete_state(
         return Ok(());
     }
 
-    // The replay passes a feature that it does not know, and has no use for control records.
-    let is_less_likely =
-        |finding: &Finding| matches!(finding.kind, Kind::UnsupportedFeature | Kind::UnknownControlRecord);
-    let in_log = copy.report.limits().filter(|finding| finding.path.starts_with(&copy.report.part_dir));
+    let in_log =
+        copy.report.not_understood().filter(|finding| finding.path.starts_with(&copy.report.part_dir));
     let first =
-        in_log.min_by_key(|finding| (is_less_likely(finding), finding.offset.is_none(), finding.offset));
+        in_log.min_by_key(|finding| (is_passed_by_replay(finding), finding.offset.is_none(), finding.offset));
     let Some(finding) = first else { return Ok(()) };
 
     let known_up_to = match finding.offset {

@@ -20,7 +20,7 @@ struct State {
 }
 
 impl Due {
-    /// Each of the two stays true once it was.
+    /// An argument that is false changes nothing.
     pub(super) fn notice(&self, may_begin: bool, has_changed: bool) {
         let mut state = self.lock();
         if (may_begin && !state.may_begin) || (has_changed && !state.has_changed) {

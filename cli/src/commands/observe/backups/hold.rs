@@ -38,7 +38,7 @@ impl Hold {
     }
 
     /// The store with this number has the records before `end`.
-    pub(super) fn release(&self, store: usize, end: Offset) {
+    pub(super) fn mark_stored(&self, store: usize, end: Offset) {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         ends[store] = end;
         let least = ends.iter().copied().fold(end, Ord::min);

@@ -66,7 +66,7 @@ impl Uploaded {
 impl StoreThread {
     pub(super) fn run(mut self, due: &Due) -> Result<(), Failure> {
         let mut printed = Vec::new();
-        let mut told_limits = BTreeSet::new();
+        let mut told_kinds = BTreeSet::new();
         let mut had_backups = self.hold.had_backups;
 
         while let Some(is_last) = due.wait(&self.plan.schedule, &*self.clock) {
@@ -79,14 +79,17 @@ impl StoreThread {
             match written {
                 Ok(written) => {
                     self.plan.schedule.succeeded(began, uploaded);
-                    self.hold.release(self.number, written.backup.name.end);
+                    self.hold.mark_stored(self.number, written.backup.name.end);
                     problems
                         .extend((had_backups && written.backup.is_first).then(|| self.empty_store_warning()));
-                    problems.extend(self.report(written, began, &mut told_limits));
+                    problems.extend(self.report(written, began, &mut told_kinds));
                     had_backups = true;
                 }
                 Err(error) => {
                     let steps = full_store_steps(&error, &self.plan.writer, self.plan.keep.is_some());
+                    if matches!(error, BackupError::Io(_)) {
+                        self.plan.open_again();
+                    }
                     let failure = failure(error).with(steps);
                     if is_last {
                         return Err(failure);
@@ -96,10 +99,12 @@ impl StoreThread {
                     self.plan.schedule.failed(self.clock.monotonic(), uploaded);
                     self.health.send_modify(|health| health.backups[self.number].failures_in_a_row += 1);
                     let why = [vec![failure.sentence], failure.details].concat().join("; ");
-                    problems = vec![format!(
+                    problems
+                        .retain(|_| missing_parent_warning(self.plan.writer.store().location()).is_none());
+                    problems.push(format!(
                         "no backup was stored in {}: {why}. The observer tries again",
                         self.store_name()
-                    )];
+                    ));
                 }
             }
 
@@ -127,7 +132,7 @@ impl StoreThread {
         &self,
         written: Written,
         began: Duration,
-        told_limits: &mut BTreeSet<&'static str>,
+        told_kinds: &mut BTreeSet<&'static str>,
     ) -> Vec<String> {
         let manifest = &written.backup.manifest;
         let health = BackupHealth {
@@ -152,9 +157,10 @@ impl StoreThread {
         }
 
         // Each backup has such a part at another place.
-        let limits = written.backup.limits.iter().filter(|limit| told_limits.insert(limit.kind.name()));
+        let not_understood =
+            written.backup.not_understood.iter().filter(|limit| told_kinds.insert(limit.kind.name()));
         let mut warnings = store_warnings(&written, self.plan.is_plain);
-        warnings.extend(finding_warnings(&written.backup.findings, &Vec::from_iter(limits.cloned())));
+        warnings.extend(finding_warnings(&written.backup.findings, &Vec::from_iter(not_understood.cloned())));
 
         let not_removed = written.removal_error.map(|error| failure(error).sentence);
         warnings.extend(not_removed.map(|why| format!("old backups were not removed: {why}")));
