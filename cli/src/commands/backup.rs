@@ -132,7 +132,7 @@ impl Job<'_> {
                 for (number, target) in targets.into_iter().enumerate() {
                     let sender = sender.clone();
                     let progress: OnProgress<'_> = if number == 0 { progress } else { &|_| {} };
-                    scope.spawn(move || sender.send(self.write(target, progress)));
+                    scope.spawn(move || drop(sender.send(self.write(target, progress))));
                 }
                 drop(sender);
 
