@@ -117,7 +117,7 @@ impl Follower<'_, '_> {
         let (node, copy) = (round.path(NODE), round.path(COPY));
         let is_unusable = list(&plan.json["unusableCopies"]).iter().any(|bad| bad["name"] == *node);
         let is_sound =
-            plain.is_sound() && Report::of(&self.statements.deep).is_sound() && round.own.reach > 0;
+            plain.is_intact() && Report::of(&self.statements.deep).is_intact() && round.own.reach > 0;
         round.forbid(
             is_sound && is_unusable,
             plan,
@@ -155,8 +155,8 @@ impl Follower<'_, '_> {
         let (round, name) = (&mut *self.round, if step.is_restore { "restore" } else { "repair" });
         let (story, copy) = (round.story, round.path(COPY));
         let read = if step.is_restore { Evidence::of_restored } else { Evidence::of };
-        let (as_own, as_other) = (read(result, story.node.origin), read(result, story.copy.origin));
-        let is_related = story.node.origin.has_history_of(story.copy.origin);
+        let (as_own, as_other) = (read(result, &story.node.origin), read(result, &story.copy.origin));
+        let is_related = story.node.origin.has_history_of(&story.copy.origin);
         let (own, other) = (&round.own, &round.other);
         let lacks_own = as_own.reach < own.has;
         let lacks_other = step.names(&copy)
@@ -187,9 +187,9 @@ impl Follower<'_, '_> {
             let is_lost = lacks_own || (lacks_other && step.is_restore) || hidden_loss.is_some();
             // A batch with a wrong epoch has its records, but only a copy can tell whether it or the one before it is wrong.
             let (changed, origin) = if takes_copy {
-                (&other.changed, story.copy.origin)
+                (&other.changed, &story.copy.origin)
             } else {
-                (&own.changed, story.node.origin)
+                (&own.changed, &story.node.origin)
             };
             let after = origin.history.batches.get(&kept).map_or(kept, |batch| batch.next());
             let ends_at_change = changed.contains(&kept) || changed.contains(&after);
@@ -236,7 +236,7 @@ impl Follower<'_, '_> {
             let is_good = if step.is_restore {
                 deep.log_damage().is_none() && !blames_log(check_start)
             } else {
-                verdict.is_sound()
+                verdict.is_intact()
             };
             return self.round.forbid(
                 !is_good,
@@ -254,9 +254,11 @@ impl Follower<'_, '_> {
         let config = self.round.path(RESULT_CONFIG);
         let target = step.value("").map_or(vec!["-c", &config], |dir| vec![dir]);
         let verify = self.round.json(&[&["verify", "--deep"], &target[..]].concat());
-        let finding = Report::of(&verify).0["findings"][0]["name"].as_str().unwrap_or("an error").to_owned();
+        let report = Report::of(&verify);
+        let finding =
+            report.damage().next().and_then(|finding| finding["name"].as_str()).unwrap_or("an error");
         self.round.forbid(
-            verify.code != 0,
+            verify.code != 0 && !(report.is_intact() && report.names_unknown_record()),
             done,
             format!("4: {name} succeeds, but its result is not sound [{finding}]"),
         );
@@ -274,7 +276,7 @@ impl Follower<'_, '_> {
 
     /// The operator finds the copy only after the restore, and names it then.
     fn check_later_copy(&mut self, home: &str) {
-        let (origin, has) = (self.round.story.copy.origin, self.round.other.reach);
+        let (origin, has) = (&self.round.story.copy.origin, self.round.other.reach);
         let lacks = |round: &Round<'_>| Evidence::of_restored(&round.read(home), origin).reach < has;
         if lacks(self.round) && self.round.other.sign.is_none() {
             self.round.configure(RESULT_CONFIG, home, has_static_voters(&self.round.read(home)));

@@ -12,15 +12,15 @@ const GLOBS: &[&str] =
 /// A directory, and what it was before the events.
 #[derive(Clone)]
 pub(super) struct Subject {
-    pub(super) origin: &'static Origin,
+    pub(super) origin: Origin,
     pub(super) dir: Dir,
 }
 
 type Event = fn(&mut Subject, &mut Dice) -> Option<String>;
 
 impl Subject {
-    pub(super) fn new(origin: &'static Origin) -> Subject {
-        Subject { origin, dir: origin.dir.clone() }
+    pub(super) fn new(origin: &Origin) -> Subject {
+        Subject { origin: origin.clone(), dir: origin.dir.clone() }
     }
 
     pub(super) fn trim_indexes(&mut self) {
@@ -217,7 +217,7 @@ fn rename(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
 
 /// Copies an older backup of the metadata partition over the files.
 fn copy_backup(subject: &mut Subject, dice: &mut Dice) -> Option<String> {
-    let own = subject.origin;
+    let own = &subject.origin;
     let mut backups = own.relatives();
     backups.retain(|old| {
         (1..own.end).contains(&old.end) && old.identity("directory.id") == own.identity("directory.id")

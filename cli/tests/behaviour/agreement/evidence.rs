@@ -203,9 +203,10 @@ impl Reader<'_> {
         let (dir, after) = (self.dir, Some(reach + 1));
         let is_alone = self.origin.role == Role::OnlyVoter
             && dir.others.get(META).is_some_and(|meta| {
-                ["version", "node.id", "directory.id"]
-                    .iter()
-                    .all(|key| meta.text().contains(&format!("\n{key}={}\n", self.origin.identity(key))))
+                let written = self.origin.dir.others[META].text();
+                let is_needed = |line: &&str| !line.starts_with('#') && !line.starts_with("cluster.id");
+                let mut lines = written.split_inclusive('\n').filter(is_needed);
+                lines.all(|line| meta.text().contains(&format!("\n{line}")))
             })
             && (!self.origin.is_static() || self.witness(VOTE).is_some());
         let (indexed, is_torn) = (self.indexed_end(log), log.torn_bytes > 0);

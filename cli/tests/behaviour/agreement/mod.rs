@@ -59,11 +59,24 @@
 //!
 //! `stores/` has rounds of its own, which damage backups and name several sources at once.
 //!
+//! # 6. What is unusual is not damaged
+//!
+//! The rounds of a second test begin with events that are no damage (`unusual`): a record type, version, tag, or feature level that this
+//! build does not know, in the log or in snapshots; the identity of a broker from ZooKeeper; small files with CRLF. They change what the
+//! cluster wrote, and so the truth. If no other event follows:
+//! - no command speaks of damage, or advises to remove a file (`wording`);
+//! - `verify` names a record that it does not know, and finds nothing else. Without such a record, all commands succeed;
+//! - a backup has the bytes of every batch from the oldest state on, and a restore from it has them, too (`intact`).
+//!
+//! Half of these rounds also get damage, and properties 1 to 4 hold in all of them. There, a verdict, a problem, or a warning that is only
+//! about an unknown record counts as "sound", so it cannot stand in for one about the damage. A backup stores no changed batch, and
+//! lacks no record in silence.
+//!
 //! # Environment
 //!
 //! | variable | meaning |
 //! | --- | --- |
-//! | `SEEDS` | one seed, or a range such as `0..10000` |
+//! | `SEEDS` | one seed, or a range such as `0..10000`. Property 6 plays its first quarter |
 //! | `KRAFTLOG_BIN` | the binary, if not that of this build |
 //! | `AGREEMENT_KEEP` | a directory that gets, for the first seed of each broken rule, the files after the events and all output |
 //! | `AGREEMENT_RESCUED` | a directory that gets one result of each round that has one, for `tests/start/rescued` |
@@ -74,6 +87,7 @@ mod dice;
 mod events;
 mod evidence;
 mod files;
+mod intact;
 mod round;
 mod said;
 mod seeds;
@@ -81,28 +95,25 @@ mod statements;
 mod steps;
 mod stores;
 mod truth;
+mod unusual;
+mod wording;
 
 use crate::support::binary;
 use advice::Rescued;
 use round::{COPY, NODE, Round, Story};
 use seeds::Violations;
 use statements::{Report, Statements, has_warning};
+use std::ops::Range;
 use std::path::Path;
 
 #[test]
 fn commands_agree_about_damage_and_their_advice_loses_no_record() {
-    let binary = binary();
+    check_stories(seeds::wanted(0..30), Story::of, "");
+}
 
-    seeds::check(
-        seeds::wanted(),
-        |seed| play(&binary, seed),
-        |seed| {
-            if let Some(kept) = std::env::var_os("AGREEMENT_KEEP") {
-                keep(&binary, seed, &Path::new(&kept).join(seed.to_string()));
-            }
-            Story::of(seed).events
-        },
-    );
+#[test]
+fn what_is_unusual_is_not_called_damaged_and_hides_no_damage() {
+    check_stories(seeds::first_quarter(seeds::wanted(0..40)), Story::with_unusual, "unusual-");
 }
 
 /// Otherwise a warning that a directory always gets could hide that a command misses its damage.
@@ -125,16 +136,36 @@ fn every_real_directory_is_sound_and_gets_no_warning() {
     }
 }
 
+/// In `AGREEMENT_KEEP`, the directory of a round has `prefix` and its seed as its name.
+fn check_stories(seeds: Range<u64>, story_of: fn(u64) -> Story, prefix: &str) {
+    let binary = binary();
+
+    seeds::check(
+        seeds,
+        |seed| play(&binary, &story_of(seed), seed),
+        |seed| {
+            let story = story_of(seed);
+            if let Some(kept) = std::env::var_os("AGREEMENT_KEEP") {
+                keep(&binary, &story, &Path::new(&kept).join(format!("{prefix}{seed}")));
+            }
+            story.events
+        },
+    );
+}
+
 /// Returns the first command that broke each rule.
-fn play(binary: &Path, seed: u64) -> Violations {
-    let (story, root) = (Story::of(seed), tempfile::tempdir().unwrap());
+fn play(binary: &Path, story: &Story, seed: u64) -> Violations {
+    let root = tempfile::tempdir().unwrap();
     let root = root.path().canonicalize().unwrap();
-    let mut round = Round::new(binary, &story, &root);
+    let mut round = Round::new(binary, story, &root);
     let rescued = run_commands(&mut round);
+
+    // No Kafka of today starts on unknown records.
     if let Some(dir) = std::env::var_os("AGREEMENT_RESCUED")
+        && story.unusual.is_empty()
         && let Some(one) = dice::Dice(seed).pick(&Vec::from_iter(&rescued))
     {
-        export(one, &story, &Path::new(&dir).join(seed.to_string()));
+        export(one, story, &Path::new(&dir).join(seed.to_string()));
     }
     round.violations
 }
@@ -143,17 +174,20 @@ fn run_commands(round: &mut Round<'_>) -> Vec<Rescued> {
     let (node, copy) = (round.read(NODE), round.read(COPY));
     let statements = Statements::collect(round);
     statements.check(round);
+    if !round.story.unusual.is_empty() {
+        intact::check(round, &statements);
+    }
     let rescued = advice::follow(round, &statements, node);
     round.forbid(round.read(COPY) != copy, &statements.with_copy, "0: a command changes the copy");
     rescued
 }
 
 /// Plays a round again in `dir`, and leaves the files as they were after the events.
-fn keep(binary: &Path, seed: u64, dir: &Path) {
+fn keep(binary: &Path, story: &Story, dir: &Path) {
     files::remove(dir);
     std::fs::create_dir_all(dir).unwrap();
-    let (story, dir) = (Story::of(seed), dir.canonicalize().unwrap());
-    let mut round = Round::new(binary, &story, &dir);
+    let dir = dir.canonicalize().unwrap();
+    let mut round = Round::new(binary, story, &dir);
     run_commands(&mut round);
     round.reset();
     std::fs::write(dir.join("transcript"), format!("{}\n\n{}", story.events.join("\n"), round.transcript))

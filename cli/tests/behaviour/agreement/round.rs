@@ -7,6 +7,8 @@ use super::files::{Dir, remove};
 use super::said::Said;
 use super::seeds::Violations;
 use super::truth::{ORIGINS, Origin, Role};
+use super::unusual::Unusual;
+use super::wording;
 use kraftlog_tests::fixtures::PART_DIR;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,9 @@ pub(super) struct Story {
     pub(super) node: Subject,
     pub(super) copy: Subject,
     pub(super) events: Vec<String>,
+    /// The events that are no damage. The origins of node and copy have their results.
+    pub(super) unusual: Vec<Unusual>,
+    pub(super) is_damaged: bool,
     /// How the commands that take a directory name the node.
     pub(super) node_path: String,
     pub(super) repairs_by_config: bool,
@@ -33,41 +38,99 @@ pub(super) struct Story {
 }
 
 impl Story {
-    pub(super) fn without_events(origin: &'static Origin) -> Story {
+    pub(super) fn without_events(origin: &Origin) -> Story {
         let (node, copy, events) = (Subject::new(origin), Subject::new(origin), vec![origin.name.clone()]);
-        Story { node, copy, events, node_path: NODE.to_owned(), repairs_by_config: true, insists: false }
+        Story {
+            node,
+            copy,
+            events,
+            unusual: Vec::new(),
+            is_damaged: false,
+            node_path: NODE.to_owned(),
+            repairs_by_config: true,
+            insists: false,
+        }
     }
 
     pub(super) fn of(seed: u64) -> Story {
         let dice = &mut Dice(seed);
-        let origin = dice.weighted(&Vec::from_iter(ORIGINS.iter().map(|origin| (origin.weight, origin))));
-        let mut story = Story::without_events(origin);
-        if dice.one_in(2) {
-            story.copy = Subject::new(dice.pick(&origin.relatives()).unwrap());
+        let mut story = Story::without_events(pick_origin(dice));
+
+        story.pick_copy(dice);
+        story.damage(dice);
+        story.pick_circumstances(dice);
+        story
+    }
+
+    /// One or two events that are no damage, and then damage in half of the stories. Consecutive seeds begin with different events.
+    pub(super) fn with_unusual(seed: u64) -> Story {
+        // Another origin than `of` has for this seed.
+        let dice = &mut Dice(!seed);
+        let first = Unusual::ALL[seed as usize % Unusual::ALL.len()];
+        let second = dice.pick(Unusual::ALL).filter(|second| *second != first && dice.one_in(3));
+
+        let (mut origin, text) = (0..).find_map(|_| first.apply(pick_origin(dice), dice)).unwrap();
+        let mut happened = vec![(first, text)];
+        if let Some(second) = second
+            && let Some((changed, text)) = second.apply(&origin, dice)
+        {
+            origin = changed;
+            happened.push((second, text));
         }
-        story.events.push(format!("the copy is {}", story.copy.origin.name));
+
+        let mut story = Story::without_events(&origin);
+        for (event, text) in happened {
+            story.unusual.push(event);
+            story.events.push(text);
+        }
+
+        story.pick_copy(dice);
+        if dice.one_in(2) {
+            story.damage(dice);
+        }
+        story.pick_circumstances(dice);
+        story
+    }
+
+    fn pick_copy(&mut self, dice: &mut Dice) {
+        if dice.one_in(2) {
+            self.copy = Subject::new(&dice.pick(&self.node.origin.relatives()).unwrap());
+        }
+        self.events.push(format!("the copy is {}", self.copy.origin.name));
+    }
+
+    fn damage(&mut self, dice: &mut Dice) {
+        self.is_damaged = true;
+
         for number in 0..dice.weighted(&[(3, 1), (2, 2), (1, 3)]) {
             let event = match dice.below(12) {
-                0 if number == 0 => story.node.format_again(dice),
-                0..3 if number > 0 => Some(format!("in the copy, {}", story.copy.suffer(dice))),
+                0 if number == 0 => self.node.format_again(dice),
+                0..3 if number > 0 => Some(format!("in the copy, {}", self.copy.suffer(dice))),
                 _ => None,
             };
-            let event = event.unwrap_or_else(|| story.node.suffer(dice));
-            story.events.push(event);
+            let event = event.unwrap_or_else(|| self.node.suffer(dice));
+            self.events.push(event);
         }
+    }
+
+    fn pick_circumstances(&mut self, dice: &mut Dice) {
         if !dice.one_in(20) {
-            story.node.trim_indexes();
-            story.copy.trim_indexes();
+            self.node.trim_indexes();
+            self.copy.trim_indexes();
         }
-        story.copy.dir.others.retain(|name, _| !name.contains('/'));
-        story.node_path = match dice.below(8) {
+        self.copy.dir.others.retain(|name, _| !name.contains('/'));
+
+        self.node_path = match dice.below(8) {
             0 => format!("{NODE}/{PART_DIR}"),
             1 => "link".to_owned(),
             _ => NODE.to_owned(),
         };
-        (story.repairs_by_config, story.insists) = (dice.one_in(2), dice.one_in(4));
-        story
+        (self.repairs_by_config, self.insists) = (dice.one_in(2), dice.one_in(4));
     }
+}
+
+fn pick_origin(dice: &mut Dice) -> &'static Origin {
+    dice.weighted(&Vec::from_iter(ORIGINS.iter().map(|origin| (origin.weight, origin))))
 }
 
 pub(super) struct Round<'a> {
@@ -84,10 +147,10 @@ pub(super) struct Round<'a> {
 impl<'a> Round<'a> {
     /// `root` is an empty directory without links in its path.
     pub(super) fn new(binary: &'a Path, story: &'a Story, root: &'a Path) -> Round<'a> {
-        let [own, other] = [&story.node, &story.copy].map(|one| Evidence::of(&one.dir, one.origin));
+        let [own, other] = [&story.node, &story.copy].map(|one| Evidence::of(&one.dir, &one.origin));
         let (violations, transcript) = Default::default();
         let round = Round { binary, story, root, own, other, violations, transcript };
-        let origin = story.node.origin;
+        let origin = &story.node.origin;
         round.configure(NODE_CONFIG, NODE, origin.is_static());
         round.configure(NEW_CONFIG, NEW, false);
         std::os::unix::fs::symlink(Path::new(NODE).join(PART_DIR), root.join("link")).unwrap();
@@ -105,7 +168,7 @@ impl<'a> Round<'a> {
 
     /// Nothing connects to these addresses.
     pub(super) fn configure(&self, file: &str, dir: &str, is_static: bool) {
-        let origin = self.story.node.origin;
+        let origin = &self.story.node.origin;
         let id = if dir == NEW { "1".to_owned() } else { origin.identity("node.id") };
         let (roles, listeners) = match origin.role {
             Role::Broker if dir == NODE => ("broker", "PLAINTEXT://127.0.0.1:9092"),
@@ -141,6 +204,11 @@ impl<'a> Round<'a> {
         let code = said.code;
         self.transcript += &format!("$ kraftlog {}\n{}{}exit {code}\n\n", said.command, said.out, said.err);
         self.forbid(!(0..=5).contains(&code), &said, "0: a command crashes");
+        if !self.story.is_damaged && !self.story.unusual.is_empty() {
+            for rule in wording::alarms(&said, &self.path("")) {
+                self.forbid(true, &said, rule);
+            }
+        }
         said
     }
 

@@ -26,7 +26,25 @@ impl Said {
         Said { command, code, json, out, err }
     }
 
+    /// The lines of its output; of a line with JSON, the strings among its values.
+    pub(super) fn texts(&self) -> Vec<String> {
+        let mut texts = Vec::new();
+        for line in self.out.lines().chain(self.err.lines()) {
+            add_strings(serde_json::from_str(line).unwrap_or_else(|_| line.into()), &mut texts);
+        }
+        texts
+    }
+
     pub(super) fn has(&self, text: &str) -> bool {
         self.out.contains(text) || self.err.contains(text)
+    }
+}
+
+fn add_strings(value: Value, texts: &mut Vec<String>) {
+    match value {
+        Value::String(text) => texts.push(text),
+        Value::Array(all) => all.into_iter().for_each(|value| add_strings(value, texts)),
+        Value::Object(all) => all.into_iter().for_each(|(_, value)| add_strings(value, texts)),
+        _ => {}
     }
 }

@@ -2,6 +2,7 @@
 
 use super::round::{COPY, NODE_CONFIG, Round};
 use super::said::Said;
+use super::wording;
 use kraftlog_tests::fixtures::PART_DIR;
 use serde_json::Value;
 
@@ -17,19 +18,41 @@ const LOG_DAMAGE: &[&str] = &[
     "BadRecord",
     "MissingSnapshot",
 ];
+/// The findings and notes about intact bytes that this build cannot interpret.
+const NOT_UNDERSTOOD: &[&str] = &[
+    "UnknownRecordType",
+    "UnknownField",
+    "UnsupportedMetadataVersion",
+    "UnsupportedFeature",
+    "OtherDistribution",
+];
 pub(super) const LOSES_NOTHING: &str = "loses nothing";
 
 /// What `verify` says about one directory.
 #[derive(Clone, Copy)]
 pub(super) struct Report<'a>(pub(super) &'a Value);
 
-impl Report<'_> {
+impl<'a> Report<'a> {
     pub(super) fn of(verify: &Said) -> Report<'_> {
         Report(&verify.json["directories"][0])
     }
 
     pub(super) fn is_sound(self) -> bool {
         self.0["verdict"] == "sound"
+    }
+
+    /// True if it is sound, or has only findings about records that are not understood.
+    pub(super) fn is_intact(self) -> bool {
+        self.0["verdict"].is_string() && self.damage().next().is_none()
+    }
+
+    /// The findings, without those about records that are not understood.
+    pub(super) fn damage(self) -> impl Iterator<Item = &'a Value> {
+        list(&self.0["findings"]).iter().filter(|finding| !is_not_understood(finding))
+    }
+
+    pub(super) fn names_unknown_record(self) -> bool {
+        list(&self.0["findings"]).iter().chain(list(&self.0["notes"])).any(is_not_understood)
     }
 
     pub(super) fn log_damage(self) -> Option<&'static str> {
@@ -55,8 +78,9 @@ impl Report<'_> {
 
     /// True if there are findings, and `repair` is said to remove each one without a loss.
     pub(super) fn promises_repair(self) -> bool {
-        let findings = list(&self.0["findings"]);
-        !findings.is_empty() && findings.iter().all(|one| one["nextStep"].to_string().contains(LOSES_NOTHING))
+        !self.is_intact()
+            && self.0["verdict"].is_string()
+            && self.damage().all(|one| one["nextStep"].to_string().contains(LOSES_NOTHING))
     }
 }
 
@@ -64,11 +88,24 @@ pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
+/// For a finding of `verify` or `check-start`. Three names say nothing about the cause.
+fn is_not_understood(finding: &Value) -> bool {
+    let has_any_cause =
+        ["LogContent", "SnapshotContent", "LogNotOpened"].iter().any(|name| finding["name"] == *name);
+    NOT_UNDERSTOOD.iter().any(|name| finding["name"] == *name)
+        || (has_any_cause && wording::is_about_unknown_record(&finding["text"].to_string()))
+}
+
+/// A problem or warning about a record that is not understood must not hide that a command misses damage.
+fn about_damage(findings: &Value) -> impl Iterator<Item = &Value> {
+    list(findings).iter().filter(|finding| !is_not_understood(finding))
+}
+
 /// True if `check-start` has a problem that names a file of the metadata log.
 pub(super) fn blames_log(check_start: &Said) -> bool {
     // `NoVoters` is about the bootstrap servers of the configuration, which has only this node.
     let mut problems =
-        list(&check_start.json["problems"]).iter().filter(|problem| problem["name"] != "NoVoters");
+        about_damage(&check_start.json["problems"]).filter(|problem| problem["name"] != "NoVoters");
     problems.any(|problem| problem["text"].to_string().contains(PART_DIR))
 }
 
@@ -76,7 +113,7 @@ pub(super) fn blames_log(check_start: &Said) -> bool {
 /// of voters. So these two warnings of `check-start` do not count.
 pub(super) fn has_warning(check_start: &Said) -> bool {
     let counts = |name: &Value| name != "PartitionsMissing" && name != "OtherVoterAddress";
-    list(&check_start.json["warnings"]).iter().any(|warning| counts(&warning["name"]))
+    about_damage(&check_start.json["warnings"]).any(|warning| counts(&warning["name"]))
 }
 
 /// The commands that only read.
@@ -85,9 +122,9 @@ pub(super) struct Statements {
     pub(super) deep: Said,
     pub(super) with_copy: Said,
     pub(super) check_start: Said,
-    info: Said,
-    shell: Said,
-    diff: Said,
+    pub(super) info: Said,
+    pub(super) shell: Said,
+    pub(super) diff: Said,
 }
 
 impl Statements {
@@ -117,17 +154,23 @@ impl Statements {
         self.check_comparison(round);
     }
 
-    fn verifies(&self) -> [&Said; 3] {
+    pub(super) fn verifies(&self) -> [&Said; 3] {
         [&self.plain, &self.deep, &self.with_copy]
     }
 
     /// The other commands, each with whether it fails, and whether it fails or warns.
     fn others(&self) -> [(&'static str, &Said, bool, bool); 4] {
+        let Statements { check_start, info, shell, diff, .. } = self;
+        let stops = check_start.code > 1 || about_damage(&check_start.json["problems"]).next().is_some();
+        let is_of_damage = |problem: &Value| !wording::is_about_unknown_record(&problem.to_string());
+        let info_fails =
+            info.code != 0 && (info.json.is_null() || list(&info.json["problems"]).iter().any(is_of_damage));
+
         [
-            ("check-start", &self.check_start, self.check_start.code != 0, has_warning(&self.check_start)),
-            ("info", &self.info, self.info.code != 0, self.info.err.contains("warning")),
-            ("shell", &self.shell, self.shell.code != 0, self.shell.err.contains("warning")),
-            ("diff", &self.diff, self.diff.code > 1, self.diff.err.contains("warning")),
+            ("check-start", check_start, check_start.code != 0 && stops, has_warning(check_start)),
+            ("info", info, info_fails, wording::warns(info)),
+            ("shell", shell, shell.code != 0, wording::warns(shell)),
+            ("diff", diff, diff.code > 1, wording::warns(diff)),
         ]
         .map(|(name, said, fails, warns)| (name, said, fails, fails || warns))
     }
@@ -138,7 +181,7 @@ impl Statements {
             let has_verdict = verify.json["verdict"].is_string();
             let is_other = has_verdict && (verify.code == 0) != (verify.json["verdict"] == "sound");
             round.forbid(is_other, verify, "1: the exit code of verify is not that of its verdict");
-            let is_denied = plain.log_damage().is_some() && Report::of(verify).is_sound();
+            let is_denied = plain.log_damage().is_some() && Report::of(verify).is_intact();
             round.forbid(
                 is_denied,
                 verify,
@@ -167,7 +210,7 @@ impl Statements {
 
     fn check_facts(&self, round: &mut Round<'_>) {
         let (plain, info) = (Report::of(&self.plain), &self.info.json["metadataLog"]);
-        if !plain.is_sound() || info.is_null() {
+        if !plain.is_intact() || info.is_null() {
             return;
         }
         for key in ["clusterId", "nodeId", "directoryId"] {
@@ -194,7 +237,7 @@ impl Statements {
 
     fn check_signs(&self, round: &mut Round<'_>) {
         for verify in self.verifies() {
-            let is_missed = round.own.has_changed_snapshot && Report::of(verify).is_sound();
+            let is_missed = round.own.has_changed_snapshot && Report::of(verify).is_intact();
             round.forbid(is_missed, verify, "2: verify says sound [a changed snapshot]");
         }
         let Some(sign) = round.own.sign else { return };
@@ -202,7 +245,7 @@ impl Statements {
         for verify in self.verifies() {
             let report = Report::of(verify);
             let is_explained = sign.may_be_truncation && report.may_be_short();
-            round.forbid(report.is_sound() && !is_explained, verify, format!("2: verify says sound [{by}]"));
+            round.forbid(report.is_intact() && !is_explained, verify, format!("2: verify says sound [{by}]"));
             if !sign.may_be_truncation && report.0.to_string().contains(LOSES_NOTHING) {
                 let rule = match report.promises_repair() {
                     true => format!("2: verify says \"{LOSES_NOTHING}\" [{by}]"),
@@ -224,7 +267,7 @@ impl Statements {
         );
         let (own, other) = (&round.own, &round.other);
         let (named, rest) = if newest == round.path(COPY) { (other, own) } else { (own, other) };
-        let is_related = round.story.node.origin.has_history_of(round.story.copy.origin);
+        let is_related = round.story.node.origin.has_history_of(&round.story.copy.origin);
         // A changed epoch that no file shows makes a log look like that of another leader.
         let is_worse = named.has < rest.reach && rest.sign.is_none() && named.hidden.is_empty();
         let has_wrong_epoch = named.changed.len() > named.hidden.len()
@@ -242,7 +285,7 @@ impl Statements {
 impl Round<'_> {
     /// True if both directories have records without damage, and those of the node are from after a new format.
     pub(super) fn has_two_histories(&self) -> bool {
-        !self.story.node.origin.has_history_of(self.story.copy.origin)
+        !self.story.node.origin.has_history_of(&self.story.copy.origin)
             && [&self.own, &self.other].iter().all(|one| one.reach > 0 && one.sign.is_none())
     }
 }

@@ -3,7 +3,6 @@
 use super::round::{COPY, NEW_CONFIG, NODE, NODE_CONFIG, Round};
 use super::said::Said;
 use super::truth::Role;
-use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// These are steps for other nodes, or for later.
@@ -57,10 +56,7 @@ impl Step {
 
     /// Those that stand on a line of their own with the path of the program, and those in backticks.
     pub(super) fn printed_by(round: &Round<'_>, said: &Said) -> Vec<Step> {
-        let mut texts = Vec::new();
-        for line in said.out.lines().chain(said.err.lines()) {
-            add_strings(serde_json::from_str(line).unwrap_or_else(|_| line.into()), &mut texts);
-        }
+        let texts = said.texts();
         let program = format!("{} ", shlex::try_quote(round.binary.to_str().unwrap()).unwrap());
         let commands = texts.iter().flat_map(|text| {
             let quoted = text.split('`').skip(1).step_by(2).filter_map(|part| part.strip_prefix("kraftlog "));
@@ -108,14 +104,5 @@ fn fill(round: &Round<'_>, option: &str, value: String) -> String {
         "--cluster-id" => round.story.copy.origin.identity("cluster.id"),
         "" => round.path(NODE),
         _ => round.path(COPY),
-    }
-}
-
-fn add_strings(value: Value, texts: &mut Vec<String>) {
-    match value {
-        Value::String(text) => texts.push(text),
-        Value::Array(all) => all.into_iter().for_each(|value| add_strings(value, texts)),
-        Value::Object(all) => all.into_iter().for_each(|(_, value)| add_strings(value, texts)),
-        _ => {}
     }
 }

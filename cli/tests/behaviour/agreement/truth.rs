@@ -60,14 +60,17 @@ pub(super) static ORIGINS: LazyLock<Vec<Origin>> =
     LazyLock::new(|| HISTORIES.iter().flat_map(|(folder, captures)| load(folder, captures)).collect());
 
 /// Everything that the nodes of one cluster wrote.
-#[derive(Default)]
 pub(super) struct History {
+    folder: &'static str,
+    captures: Captures,
     /// By base offset.
     pub(super) batches: BTreeMap<i64, Batch>,
-    dirs: Vec<Dir>,
+    /// One for each capture.
+    pub(super) dirs: Vec<Dir>,
 }
 
 /// A directory without damage. All its records count as committed.
+#[derive(Clone)]
 pub(super) struct Origin {
     pub(super) name: String,
     pub(super) weight: usize,
@@ -79,29 +82,36 @@ pub(super) struct Origin {
     pub(super) end: i64,
 }
 
-fn load(folder: &str, captures: Captures) -> Vec<Origin> {
-    let mut history = History::default();
-    for (_, name, _) in captures {
-        let dir = Dir::read(capture(&format!("{folder}/{name}")).unpack().dir());
-        for (_, batch) in dir.numbered("log").into_iter().flat_map(|(_, _, content)| split(content)) {
-            let known = history.batches.entry(batch.base()).or_insert_with(|| batch.clone());
-            assert!(*known == batch, "{folder}/{name} has another batch at offset {}", batch.base());
-        }
-        history.dirs.push(dir);
-    }
-    let history = Arc::new(history);
-    let origin = |(&(weight, name, role), dir): (&(usize, &str, Role), &Dir)| {
-        let segments = dir.numbered("log");
-        let start = segments.first().map_or(0, |segment| segment.0);
-        let batches = segments.iter().flat_map(|(_, _, content)| split(content));
-        let end = batches.last().map_or(start, |(_, batch)| batch.next());
-        let (name, dir, history) = (format!("{folder}/{name}"), dir.clone(), Arc::clone(&history));
-        Origin { name, weight, role, dir, history, start, end }
-    };
-    captures.iter().zip(&history.dirs).map(origin).collect()
+fn load(folder: &'static str, captures: Captures) -> Vec<Origin> {
+    let read = |(_, name, _): &(_, &str, _)| Dir::read(capture(&format!("{folder}/{name}")).unpack().dir());
+    History::of(folder, captures, captures.iter().map(read).collect()).origins()
 }
 
 impl History {
+    fn of(folder: &'static str, captures: Captures, dirs: Vec<Dir>) -> Arc<History> {
+        let mut batches = BTreeMap::new();
+        for (dir, (_, name, _)) in dirs.iter().zip(captures) {
+            for (_, batch) in dir.numbered("log").into_iter().flat_map(|(_, _, content)| split(content)) {
+                let known = batches.entry(batch.base()).or_insert_with(|| batch.clone());
+                assert!(*known == batch, "{folder}/{name} has another batch at offset {}", batch.base());
+            }
+        }
+        Arc::new(History { folder, captures, batches, dirs })
+    }
+
+    fn origins(self: &Arc<History>) -> Vec<Origin> {
+        let origin = |(&(weight, name, role), dir): (&(usize, &str, Role), &Dir)| {
+            let segments = dir.numbered("log");
+            let start = segments.first().map_or(0, |segment| segment.0);
+            let batches = segments.iter().flat_map(|(_, _, content)| split(content));
+            let end = batches.last().map_or(start, |(_, batch)| batch.next());
+
+            let name = format!("{}/{name}", self.folder);
+            Origin { name, weight, role, dir: dir.clone(), history: Arc::clone(self), start, end }
+        };
+        self.captures.iter().zip(&self.dirs).map(origin).collect()
+    }
+
     /// True if a node wrote this file of the metadata partition. An index may be trimmed.
     pub(super) fn wrote(&self, name: &str, content: &Content) -> bool {
         let mut known = self.dirs.iter().filter_map(|dir| dir.log.get(name));
@@ -134,17 +144,27 @@ impl Origin {
     }
 
     /// This origin, and the other ones of its history.
-    pub(super) fn relatives(&self) -> Vec<&'static Origin> {
-        ORIGINS.iter().filter(|other| self.has_history_of(other)).collect()
+    pub(super) fn relatives(&self) -> Vec<Origin> {
+        self.history.origins()
+    }
+
+    /// This origin in a new history, whose nodes wrote other files. `change` gets each directory, and whether it is that of this origin.
+    pub(super) fn rewritten(&self, mut change: impl FnMut(&mut Dir, bool)) -> Origin {
+        let dirs = self.relatives().into_iter().map(|mut one| {
+            change(&mut one.dir, one.name == self.name);
+            one.dir
+        });
+        let history = History::of(self.history.folder, self.history.captures, dirs.collect());
+        history.origins().into_iter().find(|one| one.name == self.name).unwrap()
     }
 
     pub(super) fn has_history_of(&self, other: &Origin) -> bool {
         Arc::ptr_eq(&self.history, &other.history)
     }
 
-    /// A value of `meta.properties`.
+    /// A value of `meta.properties`. `broker.id` counts as `node.id`.
     pub(super) fn identity(&self, key: &str) -> String {
-        let text = self.dir.others[META].text();
+        let text = self.dir.others[META].text().replace("broker.id=", "node.id=");
         text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('=')).unwrap().to_owned()
     }
 

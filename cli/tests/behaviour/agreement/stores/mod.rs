@@ -45,7 +45,7 @@ struct Round {
 
 #[test]
 fn commands_agree_about_damaged_backups_alone_and_beside_others() {
-    seeds::check(seeds::wanted(), play, |seed| Story::of(&mut Dice(seed)).events);
+    seeds::check(seeds::wanted(0..40), play, |seed| Story::of(&mut Dice(seed)).events);
 }
 
 fn play(seed: u64) -> Violations {
