@@ -243,6 +243,33 @@ fn damage_after_such_a_record_is_found_and_repaired() {
     }
 }
 
+/// `check-start` named only the record, and advised another release for a log with a gap.
+#[test]
+fn check_start_names_damage_beside_such_a_record() {
+    for (entry, _, words) in records() {
+        let place = node(apache(), &[], &[entry]);
+        let no_ops = |count| batches(&vec![Data(NO_OP.into()); count]);
+        place.write("d/__cluster_metadata-0/00000000000000000009.index", "");
+        place.write("d/__cluster_metadata-0/00000000000000000009.log", no_ops(10).split_off(no_ops(9).len()));
+
+        let ran = run(&place, "check-start -c own");
+        assert!(ran.code == 1 && ran.out.contains("00000000000000000009.log"), "{words}: {}", ran.out);
+    }
+}
+
+/// The restore took the transaction for open, and appended an abort at which a controller stops.
+#[test]
+fn a_record_of_a_newer_version_begins_or_ends_a_transaction() {
+    let [begin, newer_begin, newer_end] =
+        [(23, 0), (23, 9), (24, 9)].map(|(kind, version)| Data(vec![1, kind, version, 0]));
+
+    for (records, is_open) in [(vec![begin, newer_end], false), (vec![newer_begin], true)] {
+        let place = node(apache(), &[], &records);
+        assert_eq!(run(&place, "restore -c F --from d --yes").code, 0);
+        assert_eq!(run(&place, "dump n").out.contains("the controllers were lost"), is_open);
+    }
+}
+
 /// The refusal named no record, and `--at` before it was refused, too.
 ///
 /// Follows the row "does not understand all records".

@@ -4,6 +4,7 @@ use crate::bootstrap::{BootstrapError, KafkaLimit};
 use crate::node::{LogDirError, NodeConfig, StartError, StartWarning};
 use crate::offline::content::RecordFault;
 use crate::settings::{Location, ProviderError};
+use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::fault::SnapshotFault;
@@ -132,6 +133,19 @@ fn way_out(is_redundant: bool) -> &'static str {
 impl Cause {
     pub(super) fn setting(config: &NodeConfig, key: &'static str, rule: &'static str) -> Cause {
         Cause::Setting { key, rule, location: config.settings().location(key) }
+    }
+
+    /// True if it is about intact bytes of a newer Kafka or of another distribution.
+    pub(super) fn is_not_understood(&self) -> bool {
+        match self {
+            Cause::Log(error) => error.kind() == ErrorKind::Unsupported,
+            Cause::SnapshotContent { fault, .. } | Cause::LogContent { fault, .. } => {
+                fault.is_not_understood()
+            }
+            Cause::UnsupportedFeature { .. } => true,
+            Cause::Judged(finding) => finding.is_not_understood(),
+            _ => false,
+        }
     }
 
     /// Returns a short name, for programs.

@@ -95,10 +95,13 @@ pub(super) fn lost_end(report: &NodeReport) -> Option<Finding> {
 }
 
 /// Adds each doubt about the records that is more severe than the findings so far, so that `verify` never says the opposite.
+///
+/// A finding about what is not understood does not count: the operator answers it with another release, which needs sound files, too.
 pub(super) fn add_doubts(report: &NodeReport, findings: &mut Vec<Finding>) {
     for doubt in report.doubts() {
         let effect = if doubt.forbids_start() { Effect::Unsafe } else { Effect::Warning };
-        let is_said = |server| findings.iter().any(|finding| finding.effect(server) >= effect);
+        let said = findings.iter().filter(|finding| !finding.cause.is_not_understood());
+        let is_said = |server| said.clone().any(|finding| finding.effect(server) >= effect);
         let is_new = doubt.kind == Kind::SnapshotAhead;
         if is_new || !is_said(Server::Kafka) || !is_said(Server::Kraftlog) {
             findings.push(Finding::both(effect, Cause::Judged(Box::new(doubt.clone()))));

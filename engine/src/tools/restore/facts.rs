@@ -4,7 +4,9 @@ use crate::bootstrap::ReplayedState;
 use crate::values::ids::{Endpoint, NodeId, Offset, VoterSet};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::features::Feature;
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::metadata::{
+    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
+};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,8 +85,8 @@ impl Facts {
         self.newest_ms = self.newest_ms.max(place.map(|(_, batch)| batch.header().max_timestamp));
         // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
         let _ = self.state.apply_record(offset.unwrap_or_default(), &record);
-        let is_without_effect =
-            matches!(record, MetadataRecord::AbortTransaction(_) | MetadataRecord::NoOp(_));
+        let api_key = record.api_key();
+        let is_without_effect = matches!(api_key, AbortTransactionRecord::API_KEY | NoOpRecord::API_KEY);
         let own = |id: i32| self.node_id == Some(NodeId(id));
         match record {
             MetadataRecord::ProducerIds(ids) => {
@@ -119,10 +121,13 @@ impl Facts {
             MetadataRecord::UnregisterController(controller) => {
                 self.controllers.remove(&NodeId(controller.controller_id));
             }
-            MetadataRecord::BeginTransaction(_) => self.open_transaction = offset,
-            MetadataRecord::EndTransaction(_) | MetadataRecord::AbortTransaction(_) => {
-                self.open_transaction = None;
-            }
+            _ => {}
+        }
+
+        // Also in a version that is not known. Otherwise a restore would abort a transaction that has ended.
+        match api_key {
+            BeginTransactionRecord::API_KEY => self.open_transaction = offset,
+            EndTransactionRecord::API_KEY | AbortTransactionRecord::API_KEY => self.open_transaction = None,
             _ => {}
         }
         self.has_applied_record |= offset.is_some() && self.open_transaction.is_none() && !is_without_effect;
