@@ -70,9 +70,12 @@ pub enum BackupError {
     #[error("{} is an encrypted key; decrypt it into a pipe: age --decrypt FILE | kraftlog ... --identity /dev/stdin", path.display())]
     #[non_exhaustive]
     EncryptedIdentity { path: PathBuf },
-    #[error("{}{} cannot be used", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
+    #[error("{}, line {line} is not one complete key and nothing else", path.display())]
     #[non_exhaustive]
-    RecipientsFile { path: PathBuf, line: Option<usize>, source: Box<BackupError> },
+    RecipientsFile { path: PathBuf, line: usize, source: Box<BackupError> },
+    #[error("{} has no key; write one public key in each line, as `age-keygen -y FILE` prints it", path.display())]
+    #[non_exhaustive]
+    NoRecipient { path: PathBuf },
 }
 
 /// Why an archive cannot be unpacked. Names from the archive are escaped.

@@ -36,11 +36,11 @@ impl Recipient {
         };
 
         let keys =
-            key_lines(&text).map(|(line, number)| line.parse().map_err(|cause| refused(Some(number), cause)));
+            key_lines(&text).map(|(line, number)| line.parse().map_err(|cause| refused(number, cause)));
         let keys = keys.collect::<Result<Vec<_>, _>>()?;
         // Without a recipient, the backups would not be encrypted.
         if keys.is_empty() {
-            return Err(refused(None, BackupError::InvalidRecipient));
+            return Err(BackupError::NoRecipient { path: path.to_path_buf() });
         }
         Ok(keys)
     }

@@ -4,7 +4,7 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::machine::machine;
 use crate::base::output::{Output, report, say};
 use crate::base::progress::{with_bar, with_bar_at_hand};
-use crate::base::quoting::quote;
+use crate::base::quoting::{quote, quote_path};
 use crate::base::temporary_dir::TemporaryDir;
 use crate::options::backup_target::{TargetArgs, locations};
 use crate::options::config::read_config;
@@ -20,6 +20,7 @@ use serde::Serialize;
 use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 
@@ -90,6 +91,13 @@ pub(crate) fn run(args: &BackupArgs, out: &mut Output) -> Result<Exit, Failure> 
         Some(path) => read_config(path)?.metadata_dir().to_path_buf(),
         None => args.dir.clone().unwrap_or_default(),
     };
+    if name.metadata().is_ok_and(|about| about.file_type().is_fifo()) {
+        return Err(Failure::new(
+            Exit::IO,
+            "IoError",
+            format!("{} is a pipe; save its archive in a file, and name that", quote_path(&name)),
+        ));
+    }
     let opened = args.pick.open(&[name], Purpose::Change)?;
     let source = &opened.sources[0];
 

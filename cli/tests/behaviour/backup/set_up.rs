@@ -108,7 +108,7 @@ fn a_file_of_recipients_encrypts_or_is_refused() {
     let back_up = "$KL backup late --to store --recipients-file team";
 
     for (text, message) in [
-        ("# nobody\n".to_owned(), "team cannot be used"),
+        ("# nobody\n".to_owned(), "team has no key"),
         (format!("{RECIPIENT}\nssh-ed25519 AAAA\n"), "team, line 2"),
         (format!("{SECRET}\n"), "this is a secret key"),
     ] {

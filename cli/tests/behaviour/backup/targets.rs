@@ -25,6 +25,8 @@ fn each_target_gets_a_backup_although_another_one_fails() {
 
     run(&place, "backup late --to d --to late/e", 2, "in a log directory");
     run(&place, "backup late --to d --to -", 2, "the only target");
+    place.shell("mkfifo pipe").expect(0, "");
+    run(&place, "backup pipe --to d", 3, "is a pipe; save its archive");
     assert!(!place.path("d").exists());
 }
 
