@@ -46,7 +46,7 @@ pub struct RetentionStop {
 pub enum StopCause {
     /// They are old only if this time has really passed. They go when enough later backups have come.
     Jump(TimeJump),
-    /// The first one has a later time than the new backup or the writer, so its age is not known. Times are in milliseconds since 1970.
+    /// The first one has a time in the future, or is old by only one of the two clocks. Times are in milliseconds since 1970.
     #[non_exhaustive]
     Clocks {
         /// The time of the first one.
@@ -125,7 +125,11 @@ impl Rule<'_> {
     }
 
     fn is_overdue(&self, backup: &BackupName) -> bool {
-        self.age_by_clocks(backup) > seconds(self.retention.age).saturating_add(self.difference_max_s())
+        self.age_by_clocks(backup) > self.overdue_s()
+    }
+
+    fn overdue_s(&self) -> i64 {
+        seconds(self.retention.age).saturating_add(self.difference_max_s())
     }
 
     /// `backups` are those that stay.
@@ -133,7 +137,11 @@ impl Rule<'_> {
         let (oldest_s, newest_s, now_s) =
             (backups.first()?.time_s, backups.last()?.time_s, seconds(self.now));
 
-        (oldest_s - newest_s.min(now_s) > self.difference_max_s()).then(|| StopCause::Clocks {
+        let is_in_future = oldest_s - newest_s.min(now_s) > self.difference_max_s();
+        let waits_for_earlier_clock = (newest_s - now_s).abs() > self.difference_max_s()
+            && newest_s.max(now_s) - oldest_s > self.overdue_s();
+
+        (is_in_future || waits_for_earlier_clock).then(|| StopCause::Clocks {
             oldest_ms: oldest_s * 1000,
             newest_ms: newest_s * 1000,
             now_ms: now_s.saturating_mul(1000),

@@ -102,3 +102,18 @@ fn a_cluster_without_empty_records_and_with_a_burst_of_changes_each_day_loses_it
     }
     assert!(history.backups.len() <= 8 * 21);
 }
+
+#[test]
+fn one_clock_that_falls_behind_by_less_than_the_age_does_not_stop_the_removal_in_silence() {
+    for (of_records, of_writer) in [(-5 * DAY, 0), (0, -5 * DAY)] {
+        let mut history = History::default();
+        for _ in 0..12 * 24 {
+            history.add(HOUR, 2 * HOUR, 0);
+            history.keep(10 * DAY, 0);
+        }
+
+        (0..2 * 24).for_each(|_| history.add(HOUR, 2 * HOUR, of_records));
+        let old = history.keep(10 * DAY, of_writer);
+        assert!(old.count == 0 && matches!(old.stop, Some(StopCause::Clocks { .. })), "{:?}", old.stop);
+    }
+}

@@ -130,11 +130,18 @@ fn stop_warning(stop: &RetentionStop) -> String {
             "{}. Most of that time does not count for --keep, so the earlier backups go only as later ones come. Check the clocks",
             time_jump(jump)
         ),
-        StopCause::Clocks { oldest_ms, newest_ms, .. } => format!(
-            "the first one has the time {}, which is later than {}. Check the clocks of this machine and of the controllers",
-            utc(*oldest_ms),
-            if oldest_ms > newest_ms { "that of the newest record" } else { "the clock of this machine" }
-        ),
+        StopCause::Clocks { oldest_ms, newest_ms, now_ms, .. } => {
+            let wrong = if oldest_ms > newest_ms {
+                "the first one has a later time than the newest record"
+            } else if newest_ms > now_ms {
+                "the records have later times than the clock of this machine"
+            } else {
+                "the newest record is far behind the clock of this machine"
+            };
+            format!(
+                "{wrong}. Check the clocks of this machine and of the controllers, and whether the cluster runs"
+            )
+        }
         StopCause::AboveAgeMax => {
             "its first backup is more than a day older than a --keep with the unit m".to_owned()
         }
