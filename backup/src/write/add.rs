@@ -19,7 +19,6 @@ use kraftlog::io::IoErrorKind;
 use kraftlog::offline::Finding;
 use kraftlog::{ErrorKind, Offset};
 use std::ops::Range;
-use std::sync::Arc;
 
 /// A running node is not so far behind the others.
 const LAG_MAX_S: i64 = 60 * 60;
@@ -50,8 +49,6 @@ pub struct Backup {
     pub is_first: bool,
     /// True if it is new and not encrypted, although the store has encrypted backups.
     pub is_plain_beside_encrypted: bool,
-    /// Why manifests or lines of the store could not be read. The backup does not rely on them.
-    pub passed_over: Vec<Arc<BackupError>>,
 }
 
 /// One attempt at a backup.
@@ -80,6 +77,7 @@ impl Addition<'_> {
     ) -> Result<Backup, BackupError> {
         let Addition { origin, options, progress, .. } = *self;
         let Search { previous, passed_over, .. } = self.search(inventory)?;
+        inventory.passed_over = passed_over;
         if inventory.is_one_line {
             let why = "it has the files of one line; name a store, or another folder";
             return Err(BackupError::Location { name: self.store.location().to_string(), why });
@@ -91,7 +89,7 @@ impl Addition<'_> {
             if let Some(gap) = gap_to_fill(origin, line)? {
                 reach = reach.min(gap.start);
             } else if let Some(backup) = self.unchanged(line, previous)? {
-                return Ok(Backup { passed_over, ..backup });
+                return Ok(backup);
             }
         }
 
@@ -145,7 +143,6 @@ impl Addition<'_> {
             gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
-            passed_over,
             name,
         })
     }
@@ -207,7 +204,6 @@ impl Addition<'_> {
                     much_newer: None,
                     is_first: false,
                     is_plain_beside_encrypted: false,
-                    passed_over: Vec::new(),
                 })
             }),
         }

@@ -19,6 +19,8 @@ pub(super) struct Inventory {
     pub(super) is_one_line: bool,
     /// The further lines, whose folders cannot be listed.
     pub(super) unlisted: Vec<(String, Arc<BackupError>)>,
+    /// What the last search for a line could not read.
+    pub(super) passed_over: Vec<Arc<BackupError>>,
     /// Foreign files with the names of lines.
     taken_names: Vec<String>,
     /// True if the store was listed for the backup that is being written.

@@ -41,6 +41,8 @@ pub struct Written {
     pub stops: Vec<RetentionStop>,
     /// Why the old backups of its own line were not removed. The next backup tries again.
     pub removal_error: Option<BackupError>,
+    /// Why manifests or lines of the store could not be read. The backup does not rely on them.
+    pub passed_over: Vec<Arc<BackupError>>,
     /// The number of files in the store. Above [`Store::OBJECTS_MAX`], it cannot be listed.
     pub objects: usize,
 }
@@ -113,6 +115,7 @@ impl Writer {
             removed: std::mem::take(&mut state.removed),
             stops: stop.into_iter().chain(state.other_stops.iter().cloned()).collect(),
             removal_error,
+            passed_over: std::mem::take(&mut inventory.passed_over),
             objects: inventory.objects(),
         })
     }

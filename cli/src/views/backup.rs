@@ -95,7 +95,7 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
         )
     });
 
-    let passed_over = backup.passed_over.iter().map(|error| {
+    let passed_over = written.passed_over.iter().map(|error| {
         format!(
             "the new backup does not rely on a part of the store that cannot be read: {}",
             printable(&chain(error))
