@@ -222,11 +222,9 @@ fn long_listing(server: &Server) {
     assert!(back_up(&place, &server.address, "late", "long").starts_with(start));
     expect(run(&place, &server.address, "verify s3://bucket/long --identity key"), 1, "1252 backup(s)");
     expect(run(&place, &server.address, "diff s3://bucket/long late --identity key"), 0, "");
-    expect(
-        run(&place, &server.address, "backup late --to s3://bucket/long --no-encryption --keep 30d"),
-        0,
-        "removed 1250 old",
-    );
+    // The years since the old ones are a jump. The minutes between the two real ones count.
+    let keep = "backup late --to s3://bucket/long --no-encryption --keep 1min";
+    expect(run(&place, &server.address, keep), 0, "removed 1250 old");
     assert_eq!(sound_end(&place, server, "long"), 1134);
 }
 
