@@ -13,6 +13,8 @@ mod staged_s3;
 mod targets;
 
 use crate::support::{DYNAMIC, Place, Ran};
+use kraftlog_codecs::metadata::ConfigRecord;
+use kraftlog_tests::leader::OnlyVoter;
 use serde_json::Value;
 
 /// Made with `age-keygen` 1.1.1, only for tests. The encrypted store in `tests/fixtures/earlier-versions` needs it.
@@ -46,6 +48,23 @@ pub(crate) fn run(place: &Place, line: &str, code: i32, text: &str) -> Ran {
 pub(crate) fn back_up(place: &Place, line: &str) -> String {
     let ran = run(place, &format!("backup --output json {line}"), 0, "");
     serde_json::from_str::<Value>(&ran.out).unwrap()["file"].as_str().unwrap().to_owned()
+}
+
+/// Each has 30,000 bytes that gzip can hardly compress.
+fn add_large_records(leader: &OnlyVoter, count: usize) {
+    let mut random = fastrand::Rng::with_seed(1);
+
+    for name in (0..count).map(|number| format!("key-{number}")) {
+        let value = String::from_iter((0..30_000).map(|_| random.char('!'..='~')));
+        let config = ConfigRecord {
+            resource_type: 4,
+            resource_name: "1",
+            name: &name,
+            value: Some(&value),
+            ..Default::default()
+        };
+        leader.append_record(&config.into()).unwrap();
+    }
 }
 
 fn last_word(text: &str) -> &str {

@@ -1,10 +1,9 @@
 //! Stores in a real S3 server. Each command has static keys and an endpoint on 127.0.0.1.
 
 use super::proxy::{self, Fault};
-use super::{RECIPIENT, expect, place};
+use super::{RECIPIENT, add_large_records, expect, place};
 use crate::observe::quorum::{Observing, get, listen, quorum, until};
 use crate::support::{Place, Ran};
-use kraftlog_codecs::metadata::ConfigRecord;
 use serde_json::Value;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::channel;
@@ -167,23 +166,12 @@ fn lies_of_the_server(server: &Server) {
 
 /// The archive has more than one part. The writer is killed before each of its requests.
 fn kills_during_uploads(server: &Server) {
-    let (place, mut random) = (place(), fastrand::Rng::with_seed(1));
+    let place = place();
     let leader = quorum(&place, "leader");
     let line = "backup leader --to s3://bucket/kills --no-encryption";
     expect(run(&place, &server.address, line), 0, "backed up");
     let before = leader.log().end_offset().0;
-    for name in 0..400 {
-        let (name, value) =
-            (format!("key-{name}"), String::from_iter((0..30_000).map(|_| random.char('!'..='~'))));
-        let config = ConfigRecord {
-            resource_type: 4,
-            resource_name: "1",
-            name: &name,
-            value: Some(&value),
-            ..Default::default()
-        };
-        leader.append_record(&config.into()).unwrap();
-    }
+    add_large_records(&leader, 400);
     for request in 3.. {
         let ((reached, wait), (killed, held), mut count) = (channel(), channel::<()>(), 0);
         let proxy = proxy::start(&server.address, move |line| {

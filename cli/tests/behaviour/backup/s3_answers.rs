@@ -1,10 +1,9 @@
 //! Answers of S3 that the real server of the tests does not give, and the settings of a bucket.
 
-use super::place;
 use super::staged_s3::StagedS3;
+use super::{add_large_records, place};
 use crate::observe::quorum::quorum;
 use crate::support::{Place, Ran};
-use kraftlog_codecs::metadata::ConfigRecord;
 use std::process::Command;
 use std::time::Duration;
 
@@ -135,18 +134,8 @@ fn a_failure_to_get_credentials_is_not_blamed_on_the_bucket() {
 #[test]
 fn a_large_upload_may_take_longer_than_the_silence_of_a_server() {
     let (place, s3) = (Place::empty(), StagedS3::start());
-    let (leader, mut random) = (quorum(&place, "leader"), fastrand::Rng::with_seed(1));
-    for name in (0..60).map(|count| format!("key-{count}")) {
-        let value = String::from_iter((0..30_000).map(|_| random.char('!'..='~')));
-        let config = ConfigRecord {
-            resource_type: 4,
-            resource_name: "1",
-            name: &name,
-            value: Some(&value),
-            ..Default::default()
-        };
-        leader.append_record(&config.into()).unwrap();
-    }
+    let leader = quorum(&place, "leader");
+    add_large_records(&leader, 60);
     s3.state().large_delay = Duration::from_secs(3);
 
     let mut command = s3.command(&place, "backup leader --to s3://bucket/prod --no-encryption");
