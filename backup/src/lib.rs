@@ -1,3 +1,13 @@
+// The README links these names to source files. In rustdoc, the definitions here come first, and so they apply.
+//! [`Location`]: crate::Location
+//! [`Store`]: crate::Store
+//! [`BackupOptions`]: crate::BackupOptions
+//! [`Writer`]: crate::Writer
+//! [`Retention`]: crate::Retention
+//! [`ReadOptions`]: crate::ReadOptions
+//! [`Reader`]: crate::Reader
+//! [`Source`]: crate::Source
+//!
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,15 @@
-//! The program `kraftlog`: see `kraftlog --help`. It parses and prints, and the libraries decide.
+//! The program `kraftlog`, which inspects, backs up, and rescues the metadata of an Apache Kafka cluster.
 //!
-//! Each folder imports only from those after it: `commands`, `views`, `options`, `base`. To do in a program what a command does, use the
-//! crates `kraftlog`, `kraftlog-backup`, and `kraftlog-replica`.
+//! This crate has no types for other programs. `kraftlog --help` lists the commands. To do in a program what a command does, use a library:
+//!
+//! | crate | begin with |
+//! | --- | --- |
+//! | `kraftlog` | `node::Node` and `MetadataLog` to run a node; `offline::Directory` to read a directory |
+//! | `kraftlog-backup` | `Store` to write backups; `Reader` to read them |
+//! | `kraftlog-replica` | `Observer` to follow a running cluster |
+//!
+//! The program parses and prints, and the libraries decide. Each folder of its source imports only from those after it: `commands`, `views`,
+//! `options`, `base`.
 #![forbid(unsafe_code)]
 
 mod base;

@@ -1,5 +1,14 @@
 //! Encodes and decodes the files of Kafka's KRaft metadata directory, without I/O.
 //!
+//! | type | use |
+//! | --- | --- |
+//! | [`Batches`](batch::Batches) | Splits the bytes of a segment or a snapshot into batches. |
+//! | [`Batch`](batch::Batch), [`Record`](batch::Record) | One batch, and one of its records. |
+//! | [`MetadataRecord`](metadata::MetadataRecord) | Decodes and encodes the value of a record: a topic, a partition, a broker, and so on. |
+//! | [`ControlRecord`](control::ControlRecord) | A record of a control batch, such as a leader change or the voters. |
+//! | [`BatchBuilder`](batch::BatchBuilder) | Writes a new batch. |
+//! | [`MetaProperties`](meta_properties::MetaProperties), [`QuorumState`](quorum::QuorumState) | The files `meta.properties` and `quorum-state`. |
+//!
 //! Every function converts between bytes and values. There are no files, clocks, threads, or async
 //! functions. Bytes are untrusted: no input causes a panic, an endless loop, or an allocation larger than a
 //! constant times the input. Iterating over batches and decoding records allocates nothing.

@@ -1,5 +1,17 @@
 //! A log and snapshot storage engine for KRaft nodes, in the files of Apache Kafka 4.x.
 //!
+//! | type | use |
+//! | --- | --- |
+//! | [`NodeConfig`](node::NodeConfig) | The settings of a node, from its `server.properties`. |
+//! | [`FormatRequest`](format::FormatRequest) | Describes the format of a new node. |
+//! | [`Node`](node::Node) | Locks the log directories, checks their identity, and opens the log. |
+//! | [`MetadataLog`] | The open log: votes, appends, fetches, and snapshots. |
+//! | [`Ticket`] | The result of an append. Wait on it until the records are on stable storage. |
+//! | [`Loader`](loader::Loader) | Keeps the state of the cluster current, and writes snapshots (feature `loader`). |
+//! | [`ErrorKind`] | Says what a caller can do about an error. |
+//!
+//! The shortest program needs no `Node`. It opens a [`MetadataDir`] with a [`LogConfig`]:
+//!
 //! ```
 //! use kraftlog::io::BackendChoice;
 //! use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog};

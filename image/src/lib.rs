@@ -1,3 +1,14 @@
+// The README links these names to source files. In rustdoc, the definitions here come first, and so they apply.
+//! [`SnapshotLoader`]: crate::SnapshotLoader
+//! [`Replayer`]: crate::Replayer
+//! [`Image`]: crate::Image
+//! [`Topic`]: crate::Topic
+//! [`Partition`]: crate::Partition
+//! [`Broker`]: crate::Broker
+//! [`Difference`]: crate::Difference
+//! [`Journal`]: crate::Journal
+//! [`Event`]: crate::Event
+//!
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 

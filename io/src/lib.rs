@@ -1,4 +1,15 @@
-//! Durable files. This crate does not depend on Kafka.
+//! Writes files so that they survive a crash, with portable system calls or with io_uring.
+//!
+//! | type | use |
+//! | --- | --- |
+//! | [`BackendChoice`] | Chooses the back end: portable system calls, io_uring, or an automatic choice. |
+//! | [`ThreadRt`] | Starts the threads that do I/O with that back end. |
+//! | [`PortableDisk`] | A disk on the calling thread, for a program that needs no such threads. |
+//! | [`DirLock`] | Locks a directory, also against a JVM. |
+//! | [`Disk`], [`File`] | The operations on directories and files. |
+//! | [`IoError`] | A failed operation, with its path and cause. |
+//!
+//! This crate does not depend on Kafka.
 //!
 //! A **lane** is a future that owns a [`Disk`] and serves a queue. [`Rt`] starts it, and is its only clock
 //! and source of random numbers.
@@ -10,7 +21,6 @@
 //! - [`atomic`] replaces, creates, and removes files so that a crash cannot leave a part of a change.
 //! - [`DirLock`] prevents that a JVM and this process use a directory at the same time.
 //! - `sim` (feature `sim`) is a simulated machine that crashes on demand, for tests.
-//!
 //!
 //! ```
 //! use kraftlog_io::{BackendChoice, PortableDisk, ThreadRt, atomic, disk, rt};

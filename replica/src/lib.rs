@@ -1,3 +1,11 @@
+// The README links these names to source files. In rustdoc, the definitions here come first, and so they apply.
+//! [`ConnectionConfig`]: crate::ConnectionConfig
+//! [`ObserverConfig`]: crate::ObserverConfig
+//! [`Observer`]: crate::Observer
+//! [`Notice`]: crate::Notice
+//! [`Ended`]: crate::Ended
+//! [`ObserveError`]: crate::ObserveError
+//!
 #![doc = include_str!("../README.md")]
 #![deny(unsafe_code)]
 
