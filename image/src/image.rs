@@ -63,6 +63,11 @@ impl Image {
         self.incomplete
     }
 
+    /// True if it is complete and has a metadata.version. Only then can a snapshot of it take the place of its records.
+    pub fn is_understood(&self) -> bool {
+        self.incomplete.is_none() && self.state.metadata_version.is_some()
+    }
+
     /// The metadata.version. `None` before the bootstrap records.
     pub fn metadata_version(&self) -> Option<MetadataVersion> {
         self.state.metadata_version

@@ -77,8 +77,7 @@ impl Images {
 
     /// True if only the leader can make the snapshots of this log. A full disk, in contrast, is no reason to fetch one.
     pub(crate) fn is_not_understood(&self) -> bool {
-        let image = self.newest();
-        self.is_stale || image.incomplete().is_some() || image.metadata_version().is_none()
+        self.is_stale || !self.newest().is_understood()
     }
 
     /// Waits for the image of all committed records. Changes are reported after the first call with `begins_changes`.

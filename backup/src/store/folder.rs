@@ -126,16 +126,7 @@ impl Folder {
 }
 
 impl Objects for Folder {
-    fn list(&self) -> Result<Vec<String>, BackupError> {
-        let found = self.list_readable()?;
-
-        match found.unlisted.into_iter().next() {
-            Some((_, error)) => Err(error),
-            None => Ok(found.keys),
-        }
-    }
-
-    fn list_readable(&self) -> Result<Found, BackupError> {
+    fn list(&self) -> Result<Found, BackupError> {
         let (lines, others): (Vec<_>, Vec<_>) =
             self.entries(&self.path)?.into_iter().partition(|entry| is_line_name(&entry.name));
         let mut found = Found { keys: self.files(&self.path, others), ..Found::default() };

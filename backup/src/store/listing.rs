@@ -11,7 +11,7 @@ impl Store {
     /// # Errors
     /// The store itself cannot be listed.
     pub fn listing(&self) -> Result<Listing, BackupError> {
-        let found = super::transfer(|| self.objects.list_readable())?;
+        let found = super::transfer(|| self.objects.list())?;
 
         Ok(Listing {
             lines: Line::all(&found.keys),

@@ -84,7 +84,12 @@ impl Store {
     /// # Errors
     /// Those of the store.
     pub fn lines(&self) -> Result<Vec<Line>, BackupError> {
-        Ok(Line::all(&transfer(|| self.objects.list())?))
+        let Listing { lines, unlisted, .. } = self.listing()?;
+
+        match unlisted.into_iter().next() {
+            Some((_, error)) => Err(error),
+            None => Ok(lines),
+        }
     }
 
     /// Reads the manifest of a backup.

@@ -40,13 +40,8 @@ pub(super) struct Found {
 
 /// Each call makes one attempt, apart from the repetitions of single requests.
 pub(super) trait Objects: Send + Sync {
-    /// A place that does not exist yet has no objects.
-    fn list(&self) -> Result<Vec<String>, BackupError>;
-
-    /// As `list`, but a line that cannot be listed is no error. Only a folder has such lines.
-    fn list_readable(&self) -> Result<Found, BackupError> {
-        Ok(Found { keys: self.list()?, ..Found::default() })
-    }
+    /// A place that does not exist yet has no objects. A line that cannot be listed is no error; only a folder has such lines.
+    fn list(&self) -> Result<Found, BackupError>;
 
     /// Calls `begin` with the size first.
     fn get(&self, key: &str, begin: &dyn Fn(u64), sink: Sink<'_>) -> Result<(), BackupError>;

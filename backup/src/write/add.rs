@@ -63,6 +63,23 @@ pub(super) struct Addition<'a> {
 pub(super) type MakeRoom<'a> = &'a mut dyn FnMut(&mut Inventory, &str, &BackupName) -> bool;
 
 impl Backup {
+    /// One that the store had already, and about which there is nothing to report.
+    fn stored(line: &Line, name: &BackupName, manifest: Manifest) -> Backup {
+        Backup {
+            key: line.key(name),
+            name: name.clone(),
+            manifest,
+            is_new: false,
+            other_lines: Vec::new(),
+            gap: None,
+            findings: Vec::new(),
+            not_understood: Vec::new(),
+            much_newer: None,
+            is_first: false,
+            is_plain_beside_encrypted: false,
+        }
+    }
+
     /// The name of its line.
     pub(super) fn line(&self) -> &str {
         self.key.split_once('/').map_or("", |(line, _)| line)
@@ -130,8 +147,6 @@ impl Addition<'_> {
 
         let stored_end = previous.as_ref().and_then(|previous| previous.stored_end);
         Ok(Backup {
-            key: line.key(&name),
-            manifest,
             is_new: true,
             much_newer: previous
                 .as_ref()
@@ -143,7 +158,7 @@ impl Addition<'_> {
             gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
-            name,
+            ..Backup::stored(&line, &name, manifest)
         })
     }
 
@@ -191,21 +206,7 @@ impl Addition<'_> {
         self.store.sync(line)?;
         match self.store.compare_hash(line, manifest, self.progress) {
             Err(error) if error.kind() == ErrorKind::Corrupt || error.is_in_cold_storage() => Ok(None),
-            compared => compared.map(|()| {
-                Some(Backup {
-                    key: line.key(name),
-                    name: name.clone(),
-                    manifest: manifest.clone(),
-                    is_new: false,
-                    other_lines: Vec::new(),
-                    gap: None,
-                    findings: Vec::new(),
-                    not_understood: Vec::new(),
-                    much_newer: None,
-                    is_first: false,
-                    is_plain_beside_encrypted: false,
-                })
-            }),
+            compared => compared.map(|()| Some(Backup::stored(line, name, manifest.clone()))),
         }
     }
 }

@@ -58,6 +58,11 @@ impl Writer {
         &self.store
     }
 
+    /// What it keeps. `None` if it removes nothing.
+    pub fn retention(&self) -> Option<Retention> {
+        self.retention
+    }
+
     /// As [`Store::back_up`], and then applies the retention. If the store is full, it applies the retention first.
     ///
     /// `now` is the time since 1970.

@@ -96,7 +96,7 @@ impl Chain {
         snapshot: Option<SnapshotId>,
     ) -> Result<Chain, IoError> {
         let snapshot = snapshot.map(|id| (id, checkpoint_path(&report.part_dir, id)));
-        let runs = if report.is_replaced { Vec::new() } else { report.map.runs() };
+        let runs = report.kept_runs();
         // Then the name of a segment does not say which offsets it has, and a later one may continue the log.
         let overlaps = report.findings.iter().any(|finding| finding.kind == Kind::SegmentOverlap);
         let mut chain =

@@ -53,7 +53,7 @@ impl Directory {
     /// # Errors
     /// Those of the disk, also if a file has changed since it was read.
     pub async fn batch_at(&self, disk: &dyn Disk, offset: Offset) -> Result<Option<BatchHeader>, IoError> {
-        let mut runs = if self.report.is_replaced { Vec::new() } else { self.report.map.runs() };
+        let mut runs = self.report.kept_runs();
         let segment = runs.iter().map(|run| run.segment).filter(|base| *base <= offset).max();
         runs.retain(|run| Some(run.segment) == segment);
         let mut walk = Walk::new(disk, runs, &|_| {}).await?;
@@ -72,8 +72,7 @@ impl Directory {
         disk: &dyn Disk,
         mut visit: impl FnMut(Offset, i64),
     ) -> Result<(), IoError> {
-        let runs = if self.report.is_replaced { Vec::new() } else { self.report.map.runs() };
-        let mut walk = Walk::new(disk, runs, &|_| {}).await?;
+        let mut walk = Walk::new(disk, self.report.kept_runs(), &|_| {}).await?;
         while let Some(header) = walk.header() {
             visit(Offset(header.base_offset), header.max_timestamp);
             walk.advance().await?;

@@ -3,7 +3,7 @@
 use super::finding::Finding;
 use super::history::{History, Relation};
 use super::kind::{Kind, Remedy, Verdict};
-use super::log_map::LogMap;
+use super::log_map::{LogMap, Run};
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
@@ -98,6 +98,11 @@ impl NodeReport {
     /// Returns true if no leader can bring records that its log lacks.
     pub fn is_only_voter(&self) -> bool {
         self.is_voter() == Some(true) && self.voters.len() == 1
+    }
+
+    /// The sound batches that a node keeps at its start. It keeps none if its snapshot replaces the log.
+    pub(super) fn kept_runs(&self) -> Vec<Run> {
+        if self.is_replaced { Vec::new() } else { self.map.runs() }
     }
 
     /// Returns the findings and notes which say that records are damaged or missing, or may be. A program that uses the records shows them.

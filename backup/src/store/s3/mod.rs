@@ -10,7 +10,7 @@ mod variables;
 mod xml;
 
 use super::location::Location;
-use super::objects::{Existing, OBJECTS_MAX, Objects, Sink};
+use super::objects::{Existing, Found, OBJECTS_MAX, Objects, Sink};
 use super::options::StoreOptions;
 use crate::error::{BackupError, at};
 use answer::Secrets;
@@ -114,7 +114,7 @@ impl Bucket {
 }
 
 impl Objects for Bucket {
-    fn list(&self) -> Result<Vec<String>, BackupError> {
+    fn list(&self) -> Result<Found, BackupError> {
         self.run(async {
             let (mut objects, mut keys) = (self.client.list(Some(&self.prefix)), Vec::new());
             while let Some(object) = objects.try_next().await.map_err(self.failed("list", ""))? {
@@ -127,7 +127,7 @@ impl Objects for Bucket {
                 let key = object.location.as_ref().strip_prefix(self.prefix.as_ref()).unwrap_or_default();
                 keys.push(key.trim_start_matches('/').to_owned());
             }
-            Ok(keys)
+            Ok(Found { keys, ..Found::default() })
         })
     }
 

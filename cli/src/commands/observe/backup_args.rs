@@ -7,7 +7,7 @@ use crate::options::keep::Keep;
 use crate::options::point::duration;
 use crate::options::store::{HEADING, StoreArgs, failure};
 use clap::{Args, value_parser};
-use kraftlog_backup::{Location, Recipient, Retention, Schedule, Store, Writer};
+use kraftlog_backup::{Location, Recipient, Schedule, Store, Writer};
 use kraftlog_io::PortableDisk;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -36,7 +36,6 @@ pub(crate) struct BackupPlan {
     pub(super) recipients: Vec<Recipient>,
     /// True with `--no-encryption`.
     pub(super) is_plain: bool,
-    retention: Option<Retention>,
     pub(super) keep: Option<Keep>,
     pub(super) schedule: Schedule,
 }
@@ -45,7 +44,7 @@ impl BackupPlan {
     /// A disk refuses a folder that was replaced since it has opened it, as by the mount of a volume.
     pub(super) fn open_again(&mut self) {
         if let Location::Local(path) = self.writer.store().location() {
-            self.writer = Writer::new(Store::on_disk(PortableDisk::new(), path), self.retention);
+            self.writer = Writer::new(Store::on_disk(PortableDisk::new(), path), self.writer.retention());
         }
     }
 }
@@ -73,7 +72,6 @@ impl ObserveBackupArgs {
                 writer: Writer::new(self.store.open(to)?, self.target.retention()),
                 recipients: recipients.clone(),
                 is_plain: self.target.no_encryption,
-                retention: self.target.retention(),
                 keep: self.target.keep,
                 schedule: Schedule::new(self.backup_every, u64::from(self.backup_gib_per_day) << 30),
             });

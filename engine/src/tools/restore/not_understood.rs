@@ -15,7 +15,7 @@ pub(super) async fn refuse_incomplete_state(
     copy: &LogCopy,
     image: Option<&Image>,
 ) -> Result<(), RestoreError> {
-    if image.is_some_and(is_complete) {
+    if image.is_some_and(Image::is_understood) {
         return Ok(());
     }
 
@@ -36,10 +36,6 @@ pub(super) async fn refuse_incomplete_state(
     })
 }
 
-fn is_complete(image: &Image) -> bool {
-    image.incomplete().is_none() && image.metadata_version().is_some()
-}
-
 /// The last offset before the batch with this record, if the copy has a complete state there.
 async fn last_known_point(disk: &dyn Disk, copy: &LogCopy, record: Offset) -> Option<Offset> {
     let before = |offset: Offset| state_at(disk, &copy.path, Point::Offset(offset - 1), &|_| {});
@@ -48,5 +44,5 @@ async fn last_known_point(disk: &dyn Disk, copy: &LogCopy, record: Offset) -> Op
     if let Some(batch) = state.split_batch.clone() {
         state = before(batch.start).await.ok()?;
     }
-    is_complete(&state.image).then_some(state.end - 1)
+    state.image.is_understood().then_some(state.end - 1)
 }

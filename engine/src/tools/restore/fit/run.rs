@@ -101,8 +101,7 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
 
 fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
     let image = input.image;
-    let version =
-        image.metadata_version().filter(|_| image.incomplete().is_none()).ok_or(Doubt::UnknownState)?;
+    let version = image.metadata_version().filter(|_| image.is_understood()).ok_or(Doubt::UnknownState)?;
 
     let (surveyed, partitions_at_risk) = brokers::check(input)?;
     let (leader_epoch, next_producer_id) =
