@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
   Fetches one release of Apache Kafka for the round trips of this folder; `run` calls it.
-  Another release: -Dkafka.version=4.3.1. Where the jars go: -DoutputDirectory=DIR.
+  Another release: -Dkafka.version=4.3.2. Where the jars go: -DoutputDirectory=DIR.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>

@@ -5,8 +5,9 @@ root=$(cd "$here/../.." && pwd)
 version=${1:-4.4.0}
 case $version in
     4.4.0) line=4.4 ;;
-    4.3.1) line=4.3 ;;
-    4.2.1) line=4.2 ;;
+    4.3.2 | 4.3.1) line=4.3 ;;
+    4.2.2 | 4.2.1) line=4.2 ;;
+    4.1.2) line=4.1 ;;
     4.0.2) line=4.0 ;;
     3.9.1 | 3.7.2) line=${has_cases_for_3:+3} ;;
     *) line= ;;
