@@ -9,6 +9,9 @@ OBSERVER_CODE="replica cli/src/commands/observe cli/src/options/connection.rs"
 PRODUCT_CODE="codecs io image engine replica backup cli"
 MANIFESTS="Cargo.toml Cargo.lock .cargo"
 
+# `seeds FIRST END` prints this range, moved to the seeds of this run.
+seeds() { echo "$((FIRST_SEED + $1))..$((FIRST_SEED + $2))"; }
+
 parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
     parts_with_random_tests "$1"
     parts_with_kafka "$1"
@@ -21,38 +24,39 @@ parts_with_random_tests() {
     $part crash "$LOG_CODE tests/src/crash" "Power cuts in pairs of operations; injected mistakes; every changed bit" crashes
     $part crash-short "$LOG_CODE tests/src/crash" "Every case of tests/tests/crash.rs, with checks for overflows" \
         with KRAFTLOG_CRASHES=all test_crates kraftlog-tests --test crash
-    $part quorums "$LOG_CODE tests/src/crash" "5,000 histories of three logs" crash --quorums 5000
+    $part quorums "$LOG_CODE tests/src/crash" "5,000 histories of three logs" crash --quorums 5000 --seed $((FIRST_SEED + 1))
     $part mistakes-log "engine tests/src/crash tests/mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
     $part mistakes-quorum "engine tests/src/crash tests/mistakes" "The histories of three logs find each planted mistake" \
         tests/mistakes/run tests/mistakes/q*.patch
     $part model "io engine" "200 sequences of random operations agree with a plain list" \
-        with KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
     $part load-memory "io image engine" "Eight loads on 16 threads leave little more memory than on one" \
         test_crates kraftlog --test behaviour -- --ignored --nocapture loader_memory
     $part kills "io engine" "1,000 kills on each back end" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
     $part without-uring "io engine" "The tests of the engine with each obstacle to io_uring" \
-        with KRAFTLOG_SEEDS=200 tests/without-uring
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 tests/without-uring
     $part fit "$RESTORE_CODE tests/src/fit" "50,000 histories of the model of replication" \
-        with SEEDS=0..50000 optimized_test -p kraftlog-tests --lib fit::model
+        with "SEEDS=$(seeds 0 50000)" optimized_test -p kraftlog-tests --lib fit::model
     $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
-        with SEEDS=0..500 test_crates kraftlog-backup --test behaviour a_line_has
-    $part backup-years backup "Ten simulated years of a store" with SEEDS=0..10 test_crates kraftlog-backup --test behaviour year:: -- --nocapture
+        with "SEEDS=$(seeds 0 500)" test_crates kraftlog-backup --test behaviour a_line_has
+    $part backup-years backup "Ten simulated years of a store" \
+        with "SEEDS=$(seeds 0 10)" test_crates kraftlog-backup --test behaviour year:: -- --nocapture
     $part backup-cost "backup cli/src/commands/observe" "The requests of an observer in stores of 500 and 50,000 backups" \
         test_crates kraftlog-cli --test behaviour backup::cost -- --include-ignored --nocapture
     $part effects "image/src/effects replica/src/revert cli/src/commands/revert" "200 random reverts have no effect that their plans lack" \
-        with SEEDS=0..200 test_crates kraftlog-cli --test behaviour undo::effects
+        with "SEEDS=$(seeds 0 200)" test_crates kraftlog-cli --test behaviour undo::effects
     $part effects-old-faults cli/tests/behaviour/undo/effects "200 random reverts find the faults of release 0.1.1" old_effects_are_found
     $part s3 "backup cli/src/options cli/src/commands/backup.rs cli/src/commands/verify" "Backups in a real S3 server" backups_in_s3
     $part simulated-observers replica "1,000 histories of an observer, and its planted mistakes" simulated_observers
 
     for number in 1 2 3 4 5; do
         $part "agreement-$number" "$TOOLS_CODE" "All commands agree about damage, in 2,000 of 10,000 rounds" \
-            with "SEEDS=$((number * 2000 - 2000))..$((number * 2000))" optimized_test -p kraftlog-cli --test behaviour agreement::
+            with "SEEDS=$(seeds $((number * 2000 - 2000)) $((number * 2000)))" optimized_test -p kraftlog-cli --test behaviour agreement::
     done
     $part agreement-short "$TOOLS_CODE" "All commands agree about damage, in 200 rounds with checks for overflows" \
-        with SEEDS=0..200 test_crates kraftlog-cli --test behaviour agreement::
+        with "SEEDS=$(seeds 0 200)" test_crates kraftlog-cli --test behaviour agreement::
     $part agreement-old-faults cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
     $part agreement-old-stores cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
         old_faults_with_stores_are_found
@@ -65,25 +69,27 @@ parts_with_random_tests() {
 }
 
 parts_with_kafka() {
-    local part=$1 version seeds letters
+    local part=$1 version range letters
     $part live "$PRODUCT_CODE tests/interop" "The main cases of the parts with Kafka, with debug assertions" main_live_cases
 
-    for version in 4.4.0 4.3.1 4.2.1 4.0.2; do
-        $part "round-trips-$version" "$LOG_CODE image" "Kafka and kraftlog use each other's files" tests/interop/run "$version"
+    for version in 4.4.0 4.3.2 4.2.2 4.1.2 4.0.2; do
+        $part "round-trips-$version" "$LOG_CODE image" "Kafka and kraftlog use each other's files" \
+            with "JUDGE_SEEDS=$(seeds 1 51)" tests/interop/run "$version"
     done
 
-    for version in 4.4.0 4.3.1 4.0.2 3.9.1 3.7.2; do
+    for version in 4.4.0 4.3.2 4.0.2 3.9.1 3.7.2; do
         $part "restore-$version" "$RESTORE_CODE" "Every case of a restored quorum but the migrated one" \
             with 'INTEROP_ONLY=[!m]*' tests/interop/restore "$version"
     done
     $part migrated "$RESTORE_CODE engine/src/node backup tests/interop" "A cluster that Kafka has migrated from ZooKeeper is backed up, lost, and restored" \
         with INTEROP_ONLY=migrated tests/interop/restore 3.9.1
-    for seeds in 1..7 8..14 15..20; do
-        $part "drill-seeds-${seeds/../-}" "$RESTORE_CODE" "Seeded restores with surveys lose no record" with "DRILL_SEEDS=$seeds" drill 'seed/*' 4.4.0
+    for range in 1-7 8-14 15-20; do
+        $part "drill-seeds-$range" "$RESTORE_CODE" "Seeded restores with surveys lose no record" \
+            with "DRILL_SEEDS=$(seeds "${range%-*}" "${range#*-}")" drill 'seed/*' 4.4.0
     done
-    for seeds in 1..6 7..12; do
-        $part "drill-slips-${seeds/../-}" "$RESTORE_CODE tests/interop" "After a slip, a command refuses, or its advice leads back" \
-            with "DRILL_SEEDS=$seeds" drill 'slip/*' 4.4.0
+    for range in 1-6 7-12; do
+        $part "drill-slips-$range" "$RESTORE_CODE tests/interop" "After a slip, a command refuses, or its advice leads back" \
+            with "DRILL_SEEDS=$(seeds "${range%-*}" "${range#*-}")" drill 'slip/*' 4.4.0
     done
     $part drill-many-topics "replica/src/revert engine/src/tools/restore/settings_script" "Measures the end of the suspension of 5,000 topics" \
         drill many-topics 4.4.0
@@ -92,7 +98,8 @@ parts_with_kafka() {
             drill "[$letters]*" 4.4.0
     done
     for version in 4.0.2 3.9.1 3.7.2; do
-        $part "drill-$version" "$RESTORE_CODE" "Three seeded drills with Kafka $version" with DRILL_SEEDS=1..3 drill 'seed/*' "$version"
+        $part "drill-$version" "$RESTORE_CODE" "Three seeded drills with Kafka $version" \
+            with "DRILL_SEEDS=$(seeds 1 3)" drill 'seed/*' "$version"
     done
 
     for version in 4.4.0 3.9.1; do
@@ -100,7 +107,7 @@ parts_with_kafka() {
             "History and revert on real clusters" tests/interop/undo "$version"
     done
 
-    for version in 4.4.0 4.3.1 4.0.2 3.9.1; do
+    for version in 4.4.0 4.3.2 4.0.2 3.9.1; do
         $part "observe-$version" "$OBSERVER_CODE" "Every case of an observer but those of a newer Kafka" \
             with 'INTEROP_ONLY=[!n]*' tests/interop/observe "$version"
     done
@@ -115,16 +122,18 @@ parts_with_kafka() {
     $part authorizer-verdicts "image/src/effects tests/authorizer" "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
     $part start-verdicts "$TOOLS_CODE engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
     $part repair "$TOOLS_CODE" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
-    $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" tests/start/rescued
+    $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" with "SEEDS=$(seeds 0 90)" tests/start/rescued
 }
 
 parts_under_kafkas_raft() {
     local part=$1 code="$LOG_CODE tests/kafka-node tests/interop/lib" run=tests/kafka-node/run
     $part raft-portable "$code" "150 seeds of Kafka's Raft simulation, with files in memory" \
-        with SEEDS=1..150 LOGS_IN=/dev/shm $run simulation/portable
-    $part raft-uring "$code" "The next 150 seeds, on io_uring" with SEEDS=151..300 LOGS_IN=/dev/shm $run simulation/uring
-    $part raft-disk "$code" "Ten more seeds on the disk, on each back end" with SEEDS=301..310 $run 'simulation/*'
-    $part raft-power-cuts "$code" "100 seeds with a power cut at each restart; it finds a missing sync" with SEEDS=1..100 $run 'power-cuts/*'
+        with "SEEDS=$(seeds 1 150)" LOGS_IN=/dev/shm $run simulation/portable
+    $part raft-uring "$code" "The next 150 seeds, on io_uring" with "SEEDS=$(seeds 151 300)" LOGS_IN=/dev/shm $run simulation/uring
+    $part raft-disk "$code" "Ten more seeds on the disk, on each back end" \
+        with "SEEDS=$(seeds 301 310)" $run 'simulation/*'
+    $part raft-power-cuts "$code" "100 seeds with a power cut at each restart; it finds a missing sync" \
+        with "SEEDS=$(seeds 1 100)" $run 'power-cuts/*'
     $part raft-latency tests/kafka-node "Measures the commit latency of Kafka's Raft client on both logs" $run 'latency/*'
     $part raft-live "$code" "Kafka's controllers run on the engine through 50 kills" $run live
 }
@@ -161,8 +170,7 @@ crash() { # ARGUMENT...
 }
 
 crashes() {
-    # The same histories each time, so that only a change of the code can change the result.
-    crash --seconds 60 --seed 1
+    crash --seconds 60 --seed $((FIRST_SEED + 1))
     crash --mistakes
     KRAFTLOG_BITS=all optimized_test -p kraftlog-tests --lib bit_tests
 }
@@ -173,7 +181,7 @@ backups_in_s3() {
 }
 
 simulated_observers() {
-    SEEDS=0..1000 test_crates kraftlog-replica --lib histories
+    SEEDS=$(seeds 0 1000) test_crates kraftlog-replica --lib histories
     replica/mistakes
 }
 

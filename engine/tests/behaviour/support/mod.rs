@@ -97,12 +97,15 @@ pub(crate) fn seed() -> u64 {
     std::env::var("KRAFTLOG_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(20_261_201)
 }
 
-/// The seeds that a test of random operations tries: `count`, or `KRAFTLOG_SEEDS`; only one if there is a `KRAFTLOG_SEED`.
+/// The seeds that a test of random operations tries: `count`, or `KRAFTLOG_SEEDS` from `KRAFTLOG_FIRST_SEED` on; only one if there is a
+/// `KRAFTLOG_SEED`.
 pub(crate) fn seeds(count: u64) -> Range<u64> {
     let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
+    let first = number("KRAFTLOG_FIRST_SEED").unwrap_or(0);
+
     match number("KRAFTLOG_SEED") {
         Some(seed) => seed..seed + 1,
-        None => 0..number("KRAFTLOG_SEEDS").unwrap_or(count),
+        None => first..first + number("KRAFTLOG_SEEDS").unwrap_or(count),
     }
 }
 
