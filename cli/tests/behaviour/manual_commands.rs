@@ -189,10 +189,14 @@ fn the_commands_of_the_pages_run_or_need_a_cluster_and_have_known_options() {
 }
 
 #[test]
-fn the_readme_saves_a_deleted_topic_with_the_command_of_the_manual() {
+fn the_readme_leads_to_the_command_that_saves_a_deleted_topic() {
     let read = |page| std::fs::read_to_string(format!("{}/../{page}", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let command = examples(&read("docs/undo.md")).remove(0).remove(0);
-    assert!(command.contains("-delete") && read("README.md").contains(&format!("`{command}`")), "{command}");
+    assert!(read("README.md").contains("(docs/undo.md#the-first-minute)"));
+
+    let page = read("docs/undo.md");
+    let section = page.split("\n## ").find(|section| section.starts_with("The first minute\n")).unwrap();
+    let command = examples(section).remove(0).remove(0);
+    assert!(command.contains("-delete"), "{command}");
 }
 
 /// An operator saw: "I stopped the broker within the minute. Later it cut the topic, and my saved files were empty, too."
