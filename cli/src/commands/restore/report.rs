@@ -344,7 +344,7 @@ impl<'a> Report<'a> {
         let old = self.about.old_controllers();
         let chosen = self.plan.chosen();
 
-        if !old.is_empty() {
+        if !old.is_empty() && !self.args.takes_back() {
             let all = old.len() + 1;
             warnings.push(format!(
                 "If {} of the {all} controllers can still be started, start them instead: then nothing is lost.",

@@ -99,6 +99,19 @@ fn our_marker_has_the_bytes_of_kafkas() {
     assert!(commits > 0);
 }
 
+/// An operator wanted a topic back, and the plan said to start the old controllers instead.
+#[test]
+fn a_restore_that_takes_something_back_does_not_advise_to_start_the_old_controllers() {
+    let cluster =
+        Stopped::new("controller.quorum.voters=1@127.0.0.1:22001,2@127.0.0.1:22002,3@127.0.0.1:22003\n");
+    let advises_start =
+        |options| cluster.plan(&format!("{SURVEYS} {options}")).contains("start them instead");
+
+    assert!(advises_start(""));
+    assert!(!advises_start("--undelete payments"));
+    assert!(!advises_start("--at 1s"));
+}
+
 #[test]
 fn the_open_transaction_is_committed_as_its_coordinator_decided_and_the_undo_removes_the_marker() {
     let cluster = Stopped::new("");
