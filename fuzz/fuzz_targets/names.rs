@@ -1,4 +1,4 @@
-//! File names of the partition directory: every text is parsed, and known names are created again.
+//! File names of the partition directory: every text is parsed without a panic.
 #![no_main]
 
 use kraftlog_codecs::names::{Name, PartitionDir};
