@@ -9,4 +9,5 @@ mod fixtures_codecs;
 mod format_doc;
 mod hostile_codecs;
 mod layers;
+mod links;
 mod not_run;

@@ -1,0 +1,63 @@
+//! Each link in a Markdown file leads to a file of this repository, and to a heading that this file has.
+
+use std::path::{Path, PathBuf};
+
+#[test]
+fn links_lead_to_files_and_headings_that_exist() {
+    let mut pages = Vec::new();
+    find_pages(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut pages);
+
+    let (mut count, mut broken) = (0, Vec::new());
+    for page in &pages {
+        for link in links(page) {
+            count += 1;
+            if !leads_somewhere(page, &link) {
+                broken.push(format!("{}: {link}", page.display()));
+            }
+        }
+    }
+
+    assert!(broken.is_empty(), "{broken:#?}");
+    assert!(count > 300, "only {count} links were found");
+}
+
+fn find_pages(dir: &Path, pages: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(dir).expect("the folder can be listed") {
+        let entry = entry.expect("the folder can be listed");
+        let name = entry.file_name().to_string_lossy().into_owned();
+
+        if name.ends_with(".md") {
+            pages.push(entry.path());
+        } else if entry.path().is_dir() && name != "target" && !name.starts_with('.') {
+            find_pages(&entry.path(), pages);
+        }
+    }
+}
+
+/// The lines outside of code blocks.
+fn prose(page: &Path) -> Vec<String> {
+    let text = std::fs::read_to_string(page).expect("the page is text");
+    text.split("```").step_by(2).flat_map(str::lines).map(str::to_owned).collect()
+}
+
+/// The targets of the links that stay in the repository.
+fn links(page: &Path) -> Vec<String> {
+    let lines = prose(page);
+    let after_brackets = lines.iter().flat_map(|line| line.split("](").skip(1));
+    let targets = after_brackets.filter_map(|rest| Some(rest.split_once(')')?.0));
+    targets.filter(|target| !target.contains("://")).map(str::to_owned).collect()
+}
+
+fn leads_somewhere(page: &Path, link: &str) -> bool {
+    let (file, wanted) = link.split_once('#').unwrap_or((link, ""));
+    let target = if file.is_empty() { page.to_path_buf() } else { page.with_file_name(file) };
+
+    let has_heading = || prose(&target).iter().any(|line| line.starts_with('#') && anchor(line) == wanted);
+    target.exists() && (wanted.is_empty() || has_heading())
+}
+
+/// The name that GitHub gives to a heading.
+fn anchor(heading: &str) -> String {
+    let words = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    words.chars().filter(|letter| letter.is_alphanumeric() || matches!(letter, '-' | '_')).collect()
+}
