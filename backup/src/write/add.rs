@@ -63,8 +63,8 @@ pub(super) struct Addition<'a> {
 pub(super) type MakeRoom<'a> = &'a mut dyn FnMut(&mut Inventory, &str, &BackupName) -> bool;
 
 impl Backup {
-    /// One that the store had already, and about which there is nothing to report.
-    fn stored(line: &Line, name: &BackupName, manifest: Manifest) -> Backup {
+    /// One about which there is nothing to report, not even that it is new.
+    fn without_remarks(line: &Line, name: &BackupName, manifest: Manifest) -> Backup {
         Backup {
             key: line.key(name),
             name: name.clone(),
@@ -158,7 +158,7 @@ impl Addition<'_> {
             gap: stored_end.map(|end| end..name.start).filter(|gap| !gap.is_empty()),
             findings: archive.findings().to_vec(),
             not_understood: archive.not_understood().to_vec(),
-            ..Backup::stored(&line, &name, manifest)
+            ..Backup::without_remarks(&line, &name, manifest)
         })
     }
 
@@ -206,7 +206,7 @@ impl Addition<'_> {
         self.store.sync(line)?;
         match self.store.compare_hash(line, manifest, self.progress) {
             Err(error) if error.kind() == ErrorKind::Corrupt || error.is_in_cold_storage() => Ok(None),
-            compared => compared.map(|()| Some(Backup::stored(line, name, manifest.clone()))),
+            compared => compared.map(|()| Some(Backup::without_remarks(line, name, manifest.clone()))),
         }
     }
 }
