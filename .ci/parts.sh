@@ -104,7 +104,7 @@ parts_with_kafka() {
 
     for version in 4.4.0 3.9.1; do
         $part "undo-$version" "image replica cli/src/views/sentences cli/src/options cli/src/commands/history.rs cli/src/commands/revert" \
-            "History and revert on real clusters" tests/interop/undo "$version"
+            "History and revert on real clusters" with UNDO_SEED=$((FIRST_SEED + 1)) tests/interop/undo "$version"
     done
 
     for version in 4.4.0 4.3.2 4.0.2 3.9.1; do
@@ -196,12 +196,12 @@ old_faults_are_found() {
 }
 
 old_effects_are_found() {
-    is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores undo::effects 'outside the plan' access records
+    is_found_in "$RELEASED_0_1_1" old-stores undo::effects 'outside the plan' access records
 }
 
 # In that release, the commands had three readers of a store.
 old_faults_with_stores_are_found() {
-    is_found_in 461a6c0fb31108e4afb556780c60ce47251a8f8e old-stores agreement::stores \
+    is_found_in "$RELEASED_0_1_1" old-stores agreement::stores \
         '5: verify passes several names, but not each of them' \
         '5: history reads a backup of a newer format'
 }
@@ -239,7 +239,7 @@ fuzz_with_sanitizer() {
 drill() { # CASES VERSION
     # Without the S3 server, the case `store` says "not run".
     try_weed || true
-    INTEROP_ONLY=$1 tests/interop/drill "$2"
+    DRILL_SEEDS=${DRILL_SEEDS:-$((FIRST_SEED + 1))} INTEROP_ONLY=$1 tests/interop/drill "$2"
 }
 
 main_live_cases() {
@@ -248,7 +248,7 @@ main_live_cases() {
     # The case `store` is a seeded drill with another source.
     if try_weed; then drill store 4.4.0; else drill 'seed/*' 4.4.0; fi
     INTEROP_ONLY=quorum tests/interop/observe 4.4.0
-    INTEROP_ONLY=changes tests/interop/undo 4.4.0
+    UNDO_SEED=$((FIRST_SEED + 1)) INTEROP_ONLY=changes tests/interop/undo 4.4.0
 }
 
 start_verdicts() {

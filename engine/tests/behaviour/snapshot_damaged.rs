@@ -190,8 +190,7 @@ fn every_reader_refuses_a_kraft_version_that_only_a_newer_build_knows() {
 /// Up to three random bytes are changed, or a random piece is repeated, many times.
 #[test]
 fn random_changes_are_errors_or_harmless_and_both_readers_agree() {
-    let seed =
-        std::env::var("KRAFTLOG_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(20_261_201u64);
+    let seed = crate::support::seed();
     println!("KRAFTLOG_SEED={seed}");
     let mut state = seed;
     let mut random = move |below: usize| {

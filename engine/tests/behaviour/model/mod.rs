@@ -86,7 +86,7 @@ fn try_seed(seed: u64, place: impl Fn() -> Place) -> BTreeSet<String> {
 fn seeds(share: u64) -> Range<u64> {
     let all = support::seeds(40);
     // A single seed stays one.
-    if all.start > 0 { all } else { 0..(all.end * share).div_ceil(200) }
+    all.start..all.start + ((all.end - all.start) * share).div_ceil(200)
 }
 
 fn try_simulated(seed: u64) -> BTreeSet<String> {

@@ -92,20 +92,25 @@ pub(crate) fn run_on_sim(test: fn(&Place)) {
     }
 }
 
-/// The seed of everything that chance decides in a test, from `KRAFTLOG_SEED`.
-pub(crate) fn seed() -> u64 {
-    std::env::var("KRAFTLOG_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(20_261_201)
+fn number_in(variable: &str) -> Option<u64> {
+    std::env::var(variable).ok()?.parse().ok()
 }
 
-/// The seeds that a test of random operations tries: `count`, or `KRAFTLOG_SEEDS` from `KRAFTLOG_FIRST_SEED` on; only one if there is a
-/// `KRAFTLOG_SEED`.
-pub(crate) fn seeds(count: u64) -> Range<u64> {
-    let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
-    let first = number("KRAFTLOG_FIRST_SEED").unwrap_or(0);
+/// `KRAFTLOG_FIRST_SEED` is added to each seed that `KRAFTLOG_SEED` does not name.
+fn first_seed() -> u64 {
+    number_in("KRAFTLOG_FIRST_SEED").unwrap_or(0)
+}
 
-    match number("KRAFTLOG_SEED") {
+/// The seed of everything that chance decides in a test, from `KRAFTLOG_SEED`.
+pub(crate) fn seed() -> u64 {
+    number_in("KRAFTLOG_SEED").unwrap_or(first_seed() + 20_261_201)
+}
+
+/// The seeds that a test of random operations tries: `count`, or `KRAFTLOG_SEEDS`; only one if there is a `KRAFTLOG_SEED`.
+pub(crate) fn seeds(count: u64) -> Range<u64> {
+    match number_in("KRAFTLOG_SEED") {
         Some(seed) => seed..seed + 1,
-        None => first..first + number("KRAFTLOG_SEEDS").unwrap_or(count),
+        None => first_seed()..first_seed() + number_in("KRAFTLOG_SEEDS").unwrap_or(count),
     }
 }
 
