@@ -10,10 +10,11 @@
 use super::support::{Place, Ran};
 use std::process::{Command, Stdio};
 
-const PAGES: [&str; 11] = [
+const PAGES: [&str; 13] = [
     "README.md",
     "docs/install.md",
     "docs/backup.md",
+    "docs/backup-reference.md",
     "docs/check-start.md",
     "docs/cli.md",
     "docs/configuration.md",
@@ -22,6 +23,7 @@ const PAGES: [&str; 11] = [
     "docs/restore.md",
     "docs/restore-reference.md",
     "docs/undo.md",
+    "docs/upgrading.md",
 ];
 
 /// The absolute paths of the pages. They get the temporary directory as their root.

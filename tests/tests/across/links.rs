@@ -44,8 +44,10 @@ fn prose(page: &Path) -> Vec<String> {
 fn links(page: &Path) -> Vec<String> {
     let lines = prose(page);
     let after_brackets = lines.iter().flat_map(|line| line.split("](").skip(1));
-    let targets = after_brackets.filter_map(|rest| Some(rest.split_once(')')?.0));
-    targets.filter(|target| !target.contains("://")).map(str::to_owned).collect()
+    let inline = after_brackets.filter_map(|rest| Some(rest.split_once(')')?.0));
+    let defined = lines.iter().filter_map(|line| Some(line.strip_prefix('[')?.split_once("]: ")?.1));
+
+    inline.chain(defined).filter(|target| !target.contains("://")).map(str::to_owned).collect()
 }
 
 fn leads_somewhere(page: &Path, link: &str) -> bool {
