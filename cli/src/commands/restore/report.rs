@@ -21,7 +21,7 @@ use crate::views::lists::{counted, list};
 use crate::views::sentences::values::Name;
 use kraftlog::PlanId;
 use kraftlog::offline::Kind;
-use kraftlog::restore::{Fit, FitReport, RestorePlan};
+use kraftlog::restore::{Fit, FitReport, RestorePlan, SETTINGS_SCRIPT};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -360,6 +360,11 @@ impl<'a> Report<'a> {
         }
         warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
         warnings.extend(self.effects());
+        warnings.extend(self.plan.later_changes_unknown_from().map(|offset| {
+            format!(
+                "The record at offset {offset} cannot be replayed, so this plan knows no change after it. Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+            )
+        }));
 
         let brokers = self.brokers_not_compared();
         if !brokers.is_empty() && self.plan.fit().is_none() {

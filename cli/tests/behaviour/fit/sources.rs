@@ -56,6 +56,24 @@ fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
     assert!(succeeded(cluster.run(&format!("--from backup {at} --yes"))).starts_with("Nothing to restore"));
 }
 
+/// An operator ended the suspension with a retention from before the fatal record, and the plan had not warned of that.
+#[test]
+fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
+    let mut cluster = Cluster::new();
+    let good = cluster.topic("audit", 1, &[&[11]]);
+    cluster.config("audit", "retention.ms", "86400000");
+    cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+    let plan = |cluster: &Cluster| flat(&succeeded(cluster.run(&format!("--from backup --at {good}"))));
+    assert!(!plan(&cluster).contains("cannot be replayed"));
+
+    let fatal = cluster.record(0, RemoveTopicRecord { topic_id: topic_id(9), ..Default::default() });
+    cluster.config("audit", "retention.ms", "2592000000");
+    let plan = plan(&cluster);
+    assert!(plan.contains(&format!("The record at offset {fatal} cannot be replayed")), "{plan}");
+    assert!(plan.contains("correct it in kraftlog.settings.sh"), "{plan}");
+}
+
 #[test]
 fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
     let mut cluster = Cluster::new();

@@ -42,7 +42,9 @@ pub(super) struct Fitting {
     pub(super) image: Option<Image>,
     /// The last state that a copy has of the same cluster, if it is a later one.
     pub(super) later: Option<Image>,
-    /// True if that is only the result of a fit that no controller has run on.
+    /// The record before which that state ends, because it cannot be replayed.
+    pub(super) later_unknown_from: Option<Offset>,
+    /// True if that state is only the result of a fit that no controller has run on.
     pub(super) is_later_unused: bool,
     /// True if no files end with that state.
     is_made: bool,
@@ -98,7 +100,9 @@ impl Fitting {
 
     /// Takes the last state of a copy that goes on after the restored state.
     pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
-        self.later = later::last_state(disk, copy).await?;
+        let last = later::last_state(disk, copy).await?;
+        self.later = last.image;
+        self.later_unknown_from = last.unreplayable;
         self.is_later_unused = false;
         Ok(())
     }

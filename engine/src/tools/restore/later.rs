@@ -12,19 +12,27 @@ use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-/// The state at the end of a copy, or before its first record that no controller could replay.
-pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<Option<Image>, IoError> {
+/// How far a copy can be replayed.
+pub(super) struct LastState {
+    /// The state at its end, or before `unreplayable`.
+    pub(super) image: Option<Image>,
+    /// Its first record that no controller could replay.
+    pub(super) unreplayable: Option<Offset>,
+}
+
+pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<LastState, IoError> {
+    let mut unreplayable = None;
     let state = match state_at(disk, &copy.path, Point::End, &|_| {}).await {
         Err(StateError::Replay { source, .. }) if source.offset > 0 => {
+            unreplayable = Some(Offset(source.offset));
             state_at(disk, &copy.path, Point::Offset(Offset(source.offset - 1)), &|_| {}).await
         }
         other => other,
     };
 
     match state {
-        Ok(state) => Ok(Some(state.image)),
         Err(StateError::Io(error)) => Err(error),
-        Err(_) => Ok(None),
+        state => Ok(LastState { image: state.ok().map(|state| state.image), unreplayable }),
     }
 }
 

@@ -105,6 +105,12 @@ impl RestorePlan {
         self.fitting.later.as_ref().filter(|_| !self.fitting.is_later_unused)
     }
 
+    /// The record at which [`later_image`](Self::later_image) stops, because it cannot be replayed. The plan knows no change from there
+    /// on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
+    pub fn later_changes_unknown_from(&self) -> Option<crate::Offset> {
+        self.fitting.later_unknown_from
+    }
+
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
     pub fn id(&self) -> PlanId {
         let of_copy = || {
