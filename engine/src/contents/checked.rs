@@ -79,7 +79,7 @@ pub(crate) enum Reading {
     Nothing,
     /// As open does: only what a newer build wrote is refused.
     AsOpen,
-    /// A leader writes only records that it can read itself.
+    /// A leader writes only records whose type and version it knows.
     AsLeader,
 }
 

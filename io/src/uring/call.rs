@@ -96,6 +96,6 @@ pub(crate) type Answer = Option<io::Result<Value>>;
 /// The error of a change that was in a ring when the ring stopped. It means the same as a failed sync.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "the kernel takes no more work from io_uring, so the result is unknown; check free memory and seccomp filters, or set KRAFTLOG_IO=portable"
+    "the kernel takes no more work from io_uring, so the result is unknown; check free memory and seccomp filters, or set KRAFTLOG_IO=portable; restart the process before you open the log again"
 )]
 pub(crate) struct OutcomeUnknown;

@@ -10,7 +10,8 @@
 //! 6. `leader-epoch-checkpoint`; `kraftlog.state` without the intent; then the older snapshots are removed.
 //!
 //! A crash before the name is durable leaves the old log. After it, open finds the snapshot and the intent, and completes the
-//! replacement. A failure up to the rename changes nothing, and a later one fences the log.
+//! replacement. A failure up to the rename changes nothing, and a later one fences the log, except for a small file that is not
+//! written.
 //!
 //! From the call until the answer, no append is accepted, and appends that wait fail.
 
