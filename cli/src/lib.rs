@@ -47,7 +47,7 @@ pub fn run() -> ExitCode {
         };
 
     let mut out = Output::new(cli.output);
-    let result = cli.command.run(Cli::command, &mut out).and_then(|exit| out.flush().map(|()| exit));
+    let result = cli.command.run(Cli::command, &mut out).and_then(|exit| exit.after(out.flush()));
 
     // A mistake in a file that the user has typed may be the reason.
     let suspects = || [arguments.suspects(), cli.command.suspects()].concat();

@@ -91,9 +91,10 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
     bar.finish_and_clear();
     let check = check.map_err(|error| Failure::of(Exit::FINDINGS, "IoError", &error))?;
     let report = Report { check, server: args.server };
-    report.print(config.node_id(), out)?;
-    out.object(&report.view(config.node_id()))?;
-    Ok(if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS })
+
+    let exit = if report.problems().next().is_none() { Exit::SOUND } else { Exit::FINDINGS };
+    let printed = report.print(config.node_id(), out);
+    exit.after(printed.and_then(|()| out.object(&report.view(config.node_id()))))
 }
 
 impl Report {

@@ -563,3 +563,20 @@ fn the_name_of_a_producer_snapshot_proves_an_end_also_as_a_dangling_link() {
     let place = node(&DYNAMIC.replace("node.id=1", "node.id=2"), "quorum-4.4.0/c2-stopped", commands);
     refused(&place, &["repair"], &["LostRecords", "1179.snapshot"]);
 }
+
+/// A script read only the first line of `check-start`, and got exit status 0 for a node that would not start.
+#[test]
+fn a_closed_pipe_does_not_turn_a_problem_into_success() {
+    let place = Place::new(crate::support::DYNAMIC);
+    assert_eq!(place.format(&["-s"]).code, 0);
+    let status = |args: &[&str]| {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        place.command(args).stdout(writer).output().unwrap().status.code()
+    };
+    let statuses = || ["check-start", "info", "verify"].map(|command| status(&[command, "-c", "F"]));
+    assert_eq!(statuses(), [Some(0); 3]);
+
+    place.write("d1/meta.properties", "version=1\n");
+    assert_eq!(statuses(), [Some(1); 3]);
+}

@@ -102,12 +102,17 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     };
 
     print_notes(&view, &ensemble, &log);
-    print_text(&view, &log, survey.as_ref(), out)?;
+    let printed = print_text(&view, &log, survey.as_ref(), out);
     if let Some(backend) = view.backend.as_ref().filter(|_| config.is_some()) {
         say(format_args!("note: back end of the metadata log: {}", backend.text));
     }
-    out.object_as_it_is(&ReportView { info: sorted(&view)?, survey: survey.as_ref() })?;
-    Ok(conclude(&view.problems, &log, survey.as_ref()))
+    let report = ReportView { info: sorted(&view)?, survey: survey.as_ref() };
+
+    match printed.and_then(|()| out.object_as_it_is(&report)) {
+        Ok(()) => Ok(conclude(&view.problems, &log, survey.as_ref())),
+        failed if view.problems.is_empty() => Exit::SOUND.after(failed),
+        failed => Exit::FINDINGS.after(failed),
+    }
 }
 
 /// A survey is made for a node that has lost its metadata log, so that loss alone does not fail it. The output is usually in a file,
