@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use std::error::Error;
 use std::path::Path;
 
-/// This many scripts meet every difference.
+/// This many scripts meet every difference but the rare ones.
 const SCRIPTS_WITH_ALL: u64 = 50;
 
 /// Runs the scripts, one after the other. The directories of those that fail are kept.
@@ -59,6 +59,9 @@ fn run(
     let mut script = Script::begin(seed, dir, kafka, differences)?;
     for number in 1..=operations {
         script.step().map_err(|error| format!("operation {number}: {error}"))?;
+        if script.is_over() {
+            return Ok(());
+        }
     }
     script.end().map_err(|error| format!("after the last operation: {error}").into())
 }

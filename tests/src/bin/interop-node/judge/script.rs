@@ -1,9 +1,9 @@
 //! One script: both logs, step by step.
 
 use super::differences::{
-    APPEND_AFTER_GAP, CUT_INSIDE_BATCH, DIVERGING_SNAPSHOT, Differences, EMPTY_SEGMENT,
+    APPEND_AFTER_GAP, CUT_INSIDE_BATCH, DIVERGING_SNAPSHOT, Differences, EMPTY_LOG_REPLACED, EMPTY_SEGMENT,
     HIGH_WATERMARK_AFTER_RESTART, HIGH_WATERMARK_AFTER_SNAPSHOT, LOWER_HIGH_WATERMARK, OLD_SEGMENT,
-    OLDER_SNAPSHOT, READ_ACROSS_SEGMENTS, START_AFTER_RESTART,
+    OLDER_SNAPSHOT, READ_ACROSS_SEGMENTS, SNAPSHOT_AT_START, SNAPSHOT_OF_LATER_EPOCH, START_AFTER_RESTART,
 };
 use super::files;
 use super::generate::Generator;
@@ -11,7 +11,7 @@ use super::kafka::{Answer, Kafka};
 use super::operation::Operation;
 use super::ours::Ours;
 use kraftlog::codecs::properties::Properties;
-use kraftlog::{Epoch, Offset};
+use kraftlog::{Epoch, MetadataLog};
 use serde_json::{Value, json};
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -31,6 +31,7 @@ pub(crate) struct Script<'s> {
     our_dir: PathBuf,
     generator: Generator,
     differences: &'s mut Differences,
+    is_over: bool,
 }
 
 impl<'s> Script<'s> {
@@ -46,17 +47,25 @@ impl<'s> Script<'s> {
         let generator = Generator::new(seed);
         kafka.must(&open_request(&kafka_dir, generator.now_ms()))?;
         let ours = Ours::open(&our_dir, &Properties::from_iter(CONFIG), generator.now_ms())?;
-        Ok(Script { kafka, kafka_dir, ours, our_dir, generator, differences })
+        Ok(Script { kafka, kafka_dir, ours, our_dir, generator, differences, is_over: false })
+    }
+
+    /// True if both logs are closed, with the same state but in segments that cannot be made equal.
+    pub(crate) fn is_over(&self) -> bool {
+        self.is_over
     }
 
     pub(crate) fn step(&mut self) -> Result<(), Box<dyn Error>> {
         if self.generator.restarts() {
             self.restart()?;
         }
+        if self.is_over {
+            return Ok(());
+        }
+
         let operation = self.generator.next(&self.ours.log, self.kafka)?;
         let now_ms = self.generator.now_ms();
         let before = self.ours.state();
-        let newest_snapshot = self.ours.log.snapshots().iter().map(|(id, _)| id.end_offset).max();
         let mut ours = self.ours.run(&operation, now_ms)?;
         let mut request = operation.request(ours.done.is_err());
         request["now"] = json!(now_ms);
@@ -69,7 +78,7 @@ impl<'s> Script<'s> {
             ours.done = kafka.done.clone();
         }
         if !is_same(&kafka, &ours) {
-            let Some((topic, align)) = difference(&operation, &before, newest_snapshot, &kafka, &ours) else {
+            let Some((topic, align)) = difference(&operation, &before, &self.ours.log, &kafka, &ours) else {
                 return Err(
                     format!("{request}\n  before: {before}\n  Kafka: {kafka:?}\n  ours:  {ours:?}").into()
                 );
@@ -106,6 +115,12 @@ impl<'s> Script<'s> {
         self.ours.close()?;
         let ends = self.ours.log.ends();
         let (kafka, ours) = (files::segments(&self.kafka_dir)?, files::segments(&self.our_dir)?);
+        let is_empty = ends.start == ends.end;
+        if is_empty && kafka.keys().eq([&ends.end.0]) && !ours.contains_key(&ends.end.0) {
+            self.is_over = true;
+            return self.differences.saw(EMPTY_LOG_REPLACED);
+        }
+
         for (base, len) in kafka.into_iter().filter(|(base, _)| !ours.contains_key(base)) {
             if base == ends.end.0 && len == 0 {
                 self.differences.saw(EMPTY_SEGMENT)?;
@@ -123,6 +138,10 @@ impl<'s> Script<'s> {
         let now_ms = self.generator.now_ms();
         let committed = self.ours.log.high_watermark();
         self.end()?;
+        if self.is_over {
+            return Ok(());
+        }
+
         self.generator.restarted();
         let mut kafka = self.kafka.must(&open_request(&self.kafka_dir, now_ms))?;
         self.ours.open_again()?;
@@ -171,7 +190,7 @@ fn is_same(kafka: &Answer, ours: &Answer) -> bool {
 fn difference(
     operation: &Operation,
     before: &Value,
-    newest_snapshot: Option<Offset>,
+    log: &MetadataLog,
     kafka: &Answer,
     ours: &Answer,
 ) -> Option<(&'static str, Option<Value>)> {
@@ -180,6 +199,9 @@ fn difference(
     let before = |name: &str| before[name].as_i64().unwrap_or_default();
     let truncate = |end: &Value| Some(json!({"op": "truncate", "offset": end}));
     let high_watermark = Some(high_watermark_request(&ours.state["highWatermark"]));
+    let newest_snapshot = log.snapshots().iter().map(|(id, _)| id.end_offset).max();
+    let end_before = |epoch: Epoch| log.end_offset_for_epoch(Epoch(epoch.0 - 1)).end_offset;
+
     match operation {
         Operation::Append { base, .. } | Operation::Follow { base, .. }
             if only_kafka && base.0 > before("end") =>
@@ -204,6 +226,12 @@ fn difference(
         }
         Operation::Snapshot { id, .. } if only_kafka && Some(id.end_offset) < newest_snapshot => {
             Some((OLDER_SNAPSHOT, None))
+        }
+        Operation::Snapshot { id, .. } if only_kafka && id.end_offset.0 == before("start") => {
+            Some((SNAPSHOT_AT_START, None))
+        }
+        Operation::Snapshot { id, .. } if only_kafka && end_before(id.epoch) >= id.end_offset => {
+            Some((SNAPSHOT_OF_LATER_EPOCH, None))
         }
         Operation::Receive { id, .. }
             if only_kafka && id.epoch < Epoch(i32::try_from(before("epoch")).ok()?) =>
