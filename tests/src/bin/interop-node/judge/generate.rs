@@ -168,7 +168,12 @@ impl Generator {
         let ends = log.ends();
         let committed = self.batches.partition_point(|batch| batch.end.end_offset <= ends.high_watermark);
         let (id, timestamp) = match self.random.u8(0..10) {
-            0 => (SnapshotId { end_offset: self.offset(Offset(1), ends.end + 1), epoch: self.epoch() }, 0),
+            0 => {
+                let id = SnapshotId { end_offset: self.offset(Offset(1), ends.end + 1), epoch: self.epoch() };
+                // By chance, it can be the end of a batch.
+                let batch = self.batches.iter().find(|batch| batch.end == id);
+                (id, batch.map_or(0, |batch| batch.timestamp))
+            }
             _ if committed == 0 => return Ok(Operation::Flush),
             chosen => {
                 let chosen = if chosen < 3 { self.random.usize(..committed) } else { committed - 1 };

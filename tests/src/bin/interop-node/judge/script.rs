@@ -113,14 +113,13 @@ impl<'s> Script<'s> {
         }
         self.kafka.must(&json!({"op": "close"}))?;
         self.ours.close()?;
-        let ends = self.ours.log.ends();
-        let (kafka, ours) = (files::segments(&self.kafka_dir)?, files::segments(&self.our_dir)?);
-        let is_empty = ends.start == ends.end;
-        if is_empty && kafka.keys().eq([&ends.end.0]) && !ours.contains_key(&ends.end.0) {
+        if self.has_kafka_replaced_empty_log()? {
             self.is_over = true;
             return self.differences.saw(EMPTY_LOG_REPLACED);
         }
 
+        let ends = self.ours.log.ends();
+        let (kafka, ours) = (files::segments(&self.kafka_dir)?, files::segments(&self.our_dir)?);
         for (base, len) in kafka.into_iter().filter(|(base, _)| !ours.contains_key(base)) {
             if base == ends.end.0 && len == 0 {
                 self.differences.saw(EMPTY_SEGMENT)?;
@@ -132,6 +131,13 @@ impl<'s> Script<'s> {
             files::remove_segment(&self.kafka_dir, base)?;
         }
         files::compare(&self.kafka_dir, &self.our_dir)
+    }
+
+    fn has_kafka_replaced_empty_log(&self) -> Result<bool, Box<dyn Error>> {
+        let ends = self.ours.log.ends();
+        let (kafka, ours) = (files::segments(&self.kafka_dir)?, files::segments(&self.our_dir)?);
+
+        Ok(ends.start == ends.end && kafka.keys().eq([&ends.end.0]) && !ours.contains_key(&ends.end.0))
     }
 
     fn restart(&mut self) -> Result<(), Box<dyn Error>> {
@@ -161,6 +167,9 @@ impl<'s> Script<'s> {
         }
         if kafka.state != ours {
             return Err(format!("after a restart\n  Kafka: {}\n  ours:  {ours}", kafka.state).into());
+        }
+        if self.has_kafka_replaced_empty_log()? {
+            self.end()?;
         }
         Ok(())
     }
