@@ -564,7 +564,7 @@ fn the_name_of_a_producer_snapshot_proves_an_end_also_as_a_dangling_link() {
     refused(&place, &["repair"], &["LostRecords", "1179.snapshot"]);
 }
 
-/// A script read only the first line of `check-start`, and got exit status 0 for a node that would not start.
+/// With a closed pipe, `check-start` exited with 0 for a node that would not start.
 #[test]
 fn a_closed_pipe_does_not_turn_a_problem_into_success() {
     let place = Place::new(crate::support::DYNAMIC);

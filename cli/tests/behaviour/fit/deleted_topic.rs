@@ -99,7 +99,7 @@ fn our_marker_has_the_bytes_of_kafkas() {
     assert!(commits > 0);
 }
 
-/// An operator wanted a topic back, and the plan said to start the old controllers instead.
+/// The plan said "start them instead: then nothing is lost", but a start brings no topic back.
 #[test]
 fn a_restore_that_takes_something_back_does_not_advise_to_start_the_old_controllers() {
     let cluster =

@@ -56,7 +56,7 @@ fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
     assert!(succeeded(cluster.run(&format!("--from backup {at} --yes"))).starts_with("Nothing to restore"));
 }
 
-/// An operator ended the suspension with a retention from before the fatal record, and the plan had not warned of that.
+/// The settings script has the retention from before the fatal record, so the end of the suspension could delete records.
 #[test]
 fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
     let mut cluster = Cluster::new();
