@@ -191,7 +191,9 @@ impl Generator {
             0 if last_epoch.0 > 1 => SnapshotId { end_offset: ahead, epoch: Epoch(last_epoch.0 - 1) },
             1 if !self.batches.is_empty() => self.batches[self.random.usize(..self.batches.len())].end,
             _ => {
-                SnapshotId { end_offset: ahead, epoch: Epoch(self.random.i32(last_epoch.0..=leader_epoch.0)) }
+                // No leader has epoch 0.
+                let epoch = Epoch(self.random.i32(last_epoch.0..=leader_epoch.0).max(1));
+                SnapshotId { end_offset: ahead, epoch }
             }
         };
         let records: Vec<String> = self.records()?.iter().map(|record| hex(record)).collect();

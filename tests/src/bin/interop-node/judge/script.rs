@@ -233,7 +233,9 @@ fn difference(
         Operation::Read { .. } if both && is_longer(&ours.done, &kafka.done) => {
             Some((READ_ACROSS_SEGMENTS, None))
         }
-        Operation::Snapshot { id, .. } if only_kafka && Some(id.end_offset) < newest_snapshot => {
+        Operation::Snapshot { id, .. } | Operation::Receive { id, .. }
+            if only_kafka && Some(id.end_offset) < newest_snapshot =>
+        {
             Some((OLDER_SNAPSHOT, None))
         }
         Operation::Snapshot { id, .. } if only_kafka && id.end_offset.0 == before("start") => {
