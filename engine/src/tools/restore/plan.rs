@@ -107,7 +107,7 @@ impl RestorePlan {
 
     /// The record at which [`later_image`](Self::later_image) stops, because it cannot be replayed. The plan knows no change from there
     /// on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
-    pub fn later_changes_unknown_from(&self) -> Option<crate::Offset> {
+    pub fn later_changes_unknown_from(&self) -> Option<crate::values::ids::Offset> {
         self.fitting.later_unknown_from
     }
 
