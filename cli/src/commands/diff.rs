@@ -42,6 +42,9 @@ pub(crate) fn run(args: &DiffArgs, out: &mut Output) -> Result<Exit, Failure> {
     let before = load(&first, args.from, args.threads)?.image;
     let after = load(&sources.open(b, args.to)?, args.to, args.threads)?.image;
 
-    let differs = print_changes(&before, &after, args.secrets.get(), |_| {}, out)?;
-    Ok(if differs { Exit::FINDINGS } else { Exit::SOUND })
+    match print_changes(&before, &after, args.secrets.get(), |_| {}, out) {
+        Ok(false) => Ok(Exit::SOUND),
+        // Only a difference is printed, so there is one also if the printing has failed.
+        printed => Exit::FINDINGS.after(printed.map(drop)),
+    }
 }

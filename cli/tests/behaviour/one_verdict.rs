@@ -569,12 +569,8 @@ fn the_name_of_a_producer_snapshot_proves_an_end_also_as_a_dangling_link() {
 fn a_closed_pipe_does_not_turn_a_problem_into_success() {
     let place = Place::new(crate::support::DYNAMIC);
     assert_eq!(place.format(&["-s"]).code, 0);
-    let status = |args: &[&str]| {
-        let (reader, writer) = std::io::pipe().unwrap();
-        drop(reader);
-        place.command(args).stdout(writer).output().unwrap().status.code()
-    };
-    let statuses = || ["check-start", "info", "verify"].map(|command| status(&[command, "-c", "F"]));
+    let status = |command| place.status_with_closed_pipe(&[command, "-c", "F"]);
+    let statuses = || ["check-start", "info", "verify"].map(status);
     assert_eq!(statuses(), [Some(0); 3]);
 
     place.write("d1/meta.properties", "version=1\n");

@@ -133,6 +133,13 @@ impl Place {
         self.command(args).output().unwrap().into()
     }
 
+    /// The exit code of a command whose output nobody reads.
+    pub(crate) fn status_with_closed_pipe(&self, args: &[&str]) -> Option<i32> {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        self.command(args).stdout(writer).output().unwrap().status.code()
+    }
+
     /// Runs a line that was printed for the user's shell.
     pub(crate) fn shell(&self, line: &str) -> Ran {
         Command::new("sh").args(["-c", line]).current_dir(self.root.path()).output().unwrap().into()

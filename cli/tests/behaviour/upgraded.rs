@@ -119,3 +119,28 @@ fn shell_and_diff_show_the_state_of_a_migration() {
         "~ /image/features/zkMigrationState: PRE_MIGRATION -> MIGRATION\n"
     );
 }
+
+#[test]
+fn restore_refuses_an_unfinished_migration_also_if_only_a_snapshot_shows_it() {
+    for (state, code) in [(1, 5), (2, 5), (3, 0)] {
+        let (place, _) = node(21, &[migration(state)], &[migration(state)]);
+        std::fs::remove_file(place.path(LOG)).unwrap();
+        place.write("d1/__cluster_metadata-0/00000000000000000002.log", "");
+        std::fs::rename(place.path("d1"), place.path("copy")).unwrap();
+
+        let ran = place.run(&["restore", "-c", "F", "--from", "copy"]);
+        assert_eq!(ran.code, code, "{}{}", ran.out, ran.err);
+        assert_eq!(ran.err.contains("ZooKeeper"), code == 5, "{}", ran.err);
+    }
+}
+
+/// The output is larger than the buffer of the command, so that it notices the closed pipe before its last difference.
+#[test]
+fn a_closed_pipe_does_not_hide_a_difference() {
+    let many = Vec::from_iter((0..5000).map(|number| config(4, &format!("plugin.setting.{number}"), "5")));
+    let (place, snapshot) = node(21, &[], &many);
+    place.write("log/0.log", place.read(LOG));
+
+    assert_eq!(place.status_with_closed_pipe(&["diff", "log", &snapshot]), Some(1));
+    assert_eq!(place.status_with_closed_pipe(&["diff", &snapshot, &snapshot]), Some(0));
+}

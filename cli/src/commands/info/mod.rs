@@ -108,35 +108,35 @@ pub(crate) fn run(args: &InfoArgs, out: &mut Output) -> Result<Exit, Failure> {
     }
     let report = ReportView { info: sorted(&view)?, survey: survey.as_ref() };
 
-    match printed.and_then(|()| out.object_as_it_is(&report)) {
-        Ok(()) => Ok(conclude(&view.problems, &log, survey.as_ref())),
-        failed if view.problems.is_empty() => Exit::SOUND.after(failed),
-        failed => Exit::FINDINGS.after(failed),
+    let (exit, note) = conclude(&view.problems, &log, survey.as_ref());
+    exit.after(printed.and_then(|()| out.object_as_it_is(&report)))?;
+    if let Some(note) = note {
+        say(format_args!("note: {note}"));
     }
+    Ok(exit)
 }
 
 /// A survey is made for a node that has lost its metadata log, so that loss alone does not fail it. The output is usually in a file,
 /// so a note tells whether it can be used.
-fn conclude(problems: &[String], log: &LogSection, survey: Option<&Survey>) -> Exit {
-    let Some(first) = problems.first() else { return Exit::SOUND };
+fn conclude(problems: &[String], log: &LogSection, survey: Option<&Survey>) -> (Exit, Option<String>) {
+    let Some(first) = problems.first() else { return (Exit::SOUND, None) };
     if survey.is_none_or(|survey| survey.running || !survey.problems.is_empty()) {
-        return Exit::FINDINGS;
+        return (Exit::FINDINGS, None);
     }
 
     if log.is_only_lost && problems == log.problems {
-        say(
-            "note: the survey is complete. This node has lost its metadata log, which a survey does not need",
-        );
-        return Exit::SOUND;
+        let note =
+            "the survey is complete. This node has lost its metadata log, which a survey does not need";
+        return (Exit::SOUND, Some(note.to_owned()));
     }
 
-    say(format_args!(
-        "note: the survey is complete. The exit status is 1 for {} beside it: {}{}",
+    let note = format!(
+        "the survey is complete. The exit status is 1 for {} beside it: {}{}",
         count(problems.len(), "problem"),
         printable(first),
         if problems.len() > 1 { " (the report has the others)" } else { "" }
-    ));
-    Exit::FINDINGS
+    );
+    (Exit::FINDINGS, Some(note))
 }
 
 impl Target {

@@ -142,9 +142,9 @@ async fn check_log(
     (job.progress)(Progress::Begin(Task::Read, bytes));
     let (mut log, read) = read_files(job, found, report).await?;
     let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
-    let cannot_continue = newer_quorum.or(log.records.migration_refusal());
     let snapshots = read.inspected;
     log.records.add_snapshots(read.records);
+    let cannot_continue = newer_quorum.or(log.records.migration_refusal());
     report.map.snapshots = read.sound;
     report.add_all(read.findings);
     let voter_set = voters::find(part_dir, found, config, &snapshots, &log.records, report);

@@ -114,7 +114,7 @@ impl Records {
         self.newer_quorum.clone()
     }
 
-    /// Why recovery refuses a log with these records.
+    /// Why a restore refuses these records.
     pub(super) fn migration_refusal(&self) -> Option<OpenError> {
         refuse_migration(self.migration.as_ref().map(|state| (state.offset, state.value))).err()
     }

@@ -14,7 +14,7 @@ use super::{choice, install};
 use crate::node::{Ensemble, ProcessRole, misplaced_log};
 use crate::offline::judge::no_log::has_partitions;
 use crate::offline::progress::OnProgress;
-use crate::offline::{Finding, Kind, Place, Remedy, Target};
+use crate::offline::{Finding, Place, Remedy, Target};
 use crate::values::ids::{Endpoint, Epoch, NodeId, Voter};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::uuid::Uuid;
@@ -58,10 +58,7 @@ impl Decision {
         cluster_id: String,
         mut replayed: Replayed,
     ) -> Decision {
-        let migration =
-            chosen.report.findings.iter().filter(|finding| finding.kind == Kind::MigrationUnfinished);
-        let doubts = migration.cloned().chain(replayed.doubt.take()).collect();
-
+        let doubts = Vec::from_iter(replayed.doubt.take());
         Decision { chosen, quorum, cluster_id, replayed, missing: None, doubts }
     }
 
