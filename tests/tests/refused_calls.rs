@@ -189,7 +189,9 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
             assert!(write.as_mut().poll(context).is_pending());
             let mut reads: Vec<_> = (0..100).map(|_| file.read_at(0, 3, BytesMut::from("the "))).collect();
             assert!(reads.iter_mut().all(|read| read.as_mut().poll(context).is_pending()));
-            assert_eq!(write.await.unwrap_err().op, Op::Sync);
+            let unknown = write.await.unwrap_err();
+            assert_eq!(unknown.op, Op::Sync);
+            assert!(unknown.cause.to_string().contains("restart the process"), "{unknown:?}");
             for read in reads {
                 assert_eq!(read.await.unwrap(), "the old");
             }

@@ -11,6 +11,7 @@ use kraftlog_image::{ConfigResource, Image};
 use kraftlog_io::{PortableDisk, rt};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 
 pub(super) const STRAY: &str = ".0123456789abcdef0123456789abcdef-stray";
 pub(super) const DELETE: &str = ".0123456789abcdef0123456789abcdef-delete";
@@ -315,4 +316,11 @@ pub(super) fn commands(report: &Value, title: &str) -> Vec<String> {
     let step = step.unwrap_or_else(|| panic!("no step {title}: {report:#}"));
 
     step["commands"].as_array().unwrap().iter().map(|command| command.as_str().unwrap().to_owned()).collect()
+}
+
+/// Runs a printed line, with this body in the place of one of Kafka's scripts.
+pub(super) fn with_script(cluster: &Cluster, name: &str, body: &str, line: &str) -> Ran {
+    let path = cluster.place.write(&format!("bin/{name}"), format!("#!/bin/sh\n{body}\n"));
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    cluster.place.shell(&format!("PATH=$PWD/bin:$PATH; {line}"))
 }

@@ -4,7 +4,6 @@ use super::cluster::*;
 use crate::restore::lost_controller;
 use crate::restore_plans::step;
 use serde_json::Value;
-use std::os::unix::fs::PermissionsExt;
 
 fn history() -> Cluster {
     let mut cluster = Cluster::new();
@@ -19,13 +18,6 @@ fn history() -> Cluster {
 
 fn command(step: &Value, number: usize) -> &str {
     step["commands"][number].as_str().unwrap()
-}
-
-/// Runs a printed line, with this body in the place of one of Kafka's scripts.
-fn with_script(cluster: &Cluster, name: &str, body: &str, line: &str) -> crate::support::Ran {
-    let path = cluster.place.write(&format!("bin/{name}"), format!("#!/bin/sh\n{body}\n"));
-    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
-    cluster.place.shell(&format!("PATH=$PWD/bin:$PATH; {line}"))
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::cluster::*;
 use crate::support::ID;
-use kraftlog_codecs::metadata::RemoveTopicRecord;
+use kraftlog_codecs::metadata::{NoOpRecord, RemoveTopicRecord};
 use serde_json::{Value, json};
 use twox_hash::XxHash64;
 
@@ -60,8 +60,9 @@ fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
 #[test]
 fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
     let mut cluster = Cluster::new();
-    let good = cluster.topic("audit", 1, &[&[11]]);
+    cluster.topic("audit", 1, &[&[11]]);
     cluster.config("audit", "retention.ms", "86400000");
+    let good = cluster.record(0, NoOpRecord::default());
     cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
     cluster.survey_all();
     let plan = |cluster: &Cluster| flat(&succeeded(cluster.run(&format!("--from backup --at {good}"))));
@@ -72,6 +73,14 @@ fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
     let plan = plan(&cluster);
     assert!(plan.contains(&format!("The record at offset {fatal} cannot be replayed")), "{plan}");
     assert!(plan.contains("correct it in kraftlog.settings.sh"), "{plan}");
+
+    cluster.rescue(&format!("--at {good}"));
+    let path = "d1/__cluster_metadata-0/kraftlog.settings.sh";
+    let script = String::from_utf8(cluster.place.read(path)).unwrap();
+    cluster.place.write(path, script.replace("retention.ms=86400000", "retention.ms=2592000000"));
+    let end = format!("KRAFTLOG=/missing sh {path} --bootstrap-server broker-11.example:9092");
+    let calls = succeeded(with_script(&cluster, "kafka-configs.sh", r#"shift 3; echo "$*""#, &end));
+    assert!(calls.starts_with("--topic audit --add-config retention.ms=2592000000 "), "{calls}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::event::RestoreEvent;
 use super::fit::{Fit, FitChoices, fit};
 use super::fit_input;
 use super::json_file::{self, VERSION};
-use super::later;
+use super::later::{self, LastState};
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
 use super::result::{self, Replayed};
@@ -41,9 +41,7 @@ pub(super) struct Fitting {
     /// The state that is restored, if its records could be replayed.
     pub(super) image: Option<Image>,
     /// The last state that a copy has of the same cluster, if it is a later one.
-    pub(super) later: Option<Image>,
-    /// The record before which that state ends, because it cannot be replayed.
-    pub(super) later_unknown_from: Option<Offset>,
+    pub(super) later: LastState,
     /// True if that state is only the result of a fit that no controller has run on.
     pub(super) is_later_unused: bool,
     /// True if no files end with that state.
@@ -100,9 +98,7 @@ impl Fitting {
 
     /// Takes the last state of a copy that goes on after the restored state.
     pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
-        let last = later::last_state(disk, copy).await?;
-        self.later = last.image;
-        self.later_unknown_from = last.unreplayable;
+        self.later = later::last_state(disk, copy).await?;
         self.is_later_unused = false;
         Ok(())
     }
@@ -228,10 +224,10 @@ impl Fitting {
         let image = self.image.clone().unwrap_or_default();
         let mut input = fit_input::read(disk, request, &image, whole).await?;
         input.random = wanted.random;
-        input.later = self.later.as_ref();
+        input.later = self.later.image.as_ref();
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
-        let later_end = self.later.as_ref().map(|later| later.provenance().end_offset);
+        let later_end = self.later.image.as_ref().map(|later| later.provenance().end_offset);
         let summary = FitSummary {
             version: VERSION,
             epoch: epoch.0,

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 /// How far a copy can be replayed.
+#[derive(Debug, Clone, Default)]
 pub(super) struct LastState {
     /// The state at its end, or before `unreplayable`.
     pub(super) image: Option<Image>,

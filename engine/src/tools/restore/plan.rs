@@ -102,13 +102,13 @@ impl RestorePlan {
 
     /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
     pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.later.as_ref().filter(|_| !self.fitting.is_later_unused)
+        self.fitting.later.image.as_ref().filter(|_| !self.fitting.is_later_unused)
     }
 
     /// The record at which [`later_image`](Self::later_image) stops, because it cannot be replayed. The plan knows no change from there
     /// on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<crate::values::ids::Offset> {
-        self.fitting.later_unknown_from
+        self.fitting.later.unreplayable
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
