@@ -25,8 +25,10 @@ fetch_kafka() { # sets classpath; fetches the jars once for each release and pom
             *) cp "$here/compat/Compat-4.4.java" "$tmp/src/Compat.java" ;;
         esac
         if [ -f "$here/compat/$line.sed" ]; then
+            local renames=(-f "$here/compat/$line.sed")
+            [ "$line" != 4.1 ] || renames+=(-f "$here/compat/4.2.sed")
             for f in "$tmp"/src/*.java; do
-                sed -f "$here/compat/$line.sed" "$f" >"$f.new" && mv "$f.new" "$f"
+                sed "${renames[@]}" "$f" >"$f.new" && mv "$f.new" "$f"
             done
         fi
         local sources=("$tmp"/src/*.java)

@@ -32,7 +32,16 @@ pub(crate) fn remove_segment(dir: &Path, base: i64) -> Result<(), Box<dyn Error>
 /// Both partition directories must have the same segments, snapshots, and small files of Kafka, with the same bytes. Index files
 /// are not compared: Kafka writes other entries after a restart.
 pub(crate) fn compare(kafka: &Path, ours: &Path) -> Result<(), Box<dyn Error>> {
-    let (kafka, ours) = (read(&kafka.join(PARTITION))?, read(&ours.join(PARTITION))?);
+    compare_by_ending(kafka, ours, &[".log", ".checkpoint", "leader-epoch-checkpoint", "partition.metadata"])
+}
+
+/// Both partition directories must have the same snapshots, with the same bytes.
+pub(crate) fn compare_snapshots(kafka: &Path, ours: &Path) -> Result<(), Box<dyn Error>> {
+    compare_by_ending(kafka, ours, &[".checkpoint"])
+}
+
+fn compare_by_ending(kafka: &Path, ours: &Path, endings: &[&str]) -> Result<(), Box<dyn Error>> {
+    let (kafka, ours) = (read(&kafka.join(PARTITION), endings)?, read(&ours.join(PARTITION), endings)?);
     if !kafka.keys().eq(ours.keys()) {
         return Err(format!("files of Kafka {:?}, ours {:?}", kafka.keys(), ours.keys()).into());
     }
@@ -49,12 +58,11 @@ pub(crate) fn compare(kafka: &Path, ours: &Path) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn read(dir: &Path) -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
+fn read(dir: &Path, endings: &[&str]) -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
     let mut files = BTreeMap::new();
     for entry in std::fs::read_dir(dir)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        let is_compared = [".log", ".checkpoint", "leader-epoch-checkpoint", "partition.metadata"];
-        if is_compared.iter().any(|end| name.ends_with(end)) {
+        if endings.iter().any(|end| name.ends_with(end)) {
             let bytes = std::fs::read(dir.join(&name))?;
             files.insert(name, bytes);
         }

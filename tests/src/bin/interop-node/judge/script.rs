@@ -114,6 +114,7 @@ impl<'s> Script<'s> {
         self.kafka.must(&json!({"op": "close"}))?;
         self.ours.close()?;
         if self.has_kafka_replaced_empty_log()? {
+            files::compare_snapshots(&self.kafka_dir, &self.our_dir)?;
             self.is_over = true;
             return self.differences.saw(EMPTY_LOG_REPLACED);
         }
