@@ -141,6 +141,7 @@ parts_under_kafkas_raft() {
 parts_with_builds() {
     local part=$1 platform
     $part instructions "$LOG_CODE image benches" "Decode, encode, and append stay within their instructions" instructions
+    $part api "codecs io image engine replica backup $MANIFESTS" "The libraries keep the public API of the released commit" .ci/semver
     $part features "$PRODUCT_CODE $MANIFESTS" "Each crate compiles without features, and with each one alone" features
 
     for platform in macos freebsd musl-x86_64; do

@@ -31,6 +31,8 @@ jobs:
       - if: ${{ !inputs.part }}
         run: .ci/run
         timeout-minutes: 60
+      - if: ${{ !inputs.part }}
+        run: .ci/long api
       - if: ${{ inputs.part }}
         run: .ci/long "$PART"
         env:
