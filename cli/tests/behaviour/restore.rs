@@ -84,9 +84,20 @@ fn the_last_line_of_the_plan_is_the_command_that_restores() {
     assert_eq!(log["voters"][0]["id"], 1);
     assert_eq!(log["voters"][0]["addresses"][0], "ctrl-1.example:9093");
     assert!(is_restored_epoch(&log["lastEpoch"]));
-    assert_eq!(log["nextProducerId"], 1_000_000_000_000_i64);
+    assert!((1_000_000_000_000..1_500_000_000_000).contains(&log["nextProducerId"].as_i64().unwrap()));
     assert!(!topics(&place, "broker").is_empty());
     assert_eq!(topics(&place, "d1"), topics(&place, "broker"));
+}
+
+/// The brokers remember the producers of the first restore, and would drop the first records of a new producer with such an id.
+#[test]
+fn two_restores_of_one_copy_give_out_other_producer_ids() {
+    let [first, second] = [lost_controller(), lost_controller()].map(|place| {
+        restore(&place, &["--from", "broker", "--yes"]);
+        log_of(&place, "d1")["nextProducerId"].as_i64().unwrap()
+    });
+
+    assert_ne!(first, second);
 }
 
 #[test]

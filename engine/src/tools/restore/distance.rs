@@ -7,21 +7,29 @@ use crate::offline::history::EPOCH_DISTANCE;
 const EPOCH_SPREAD: u64 = 100_000;
 /// The restored cluster needs epochs for its own elections.
 const EPOCH_MAX: i32 = i32::MAX - EPOCH_DISTANCE;
-/// The distance of the next producer id from the known one. If a producer id is given out twice, brokers take new records for
+/// The least distance of the next producer id from the known one. If a producer id is given out twice, brokers take new records for
 /// duplicates and drop them.
-pub(super) const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
+const PRODUCER_ID_DISTANCE: i64 = 1_000_000_000_000;
+/// Up to this much is added, at random. An earlier restore of the same copy may have given out ids that this one does not know.
+const PRODUCER_ID_SPREAD: i64 = PRODUCER_ID_DISTANCE / 2;
 /// A restore with surveys continues just above a multiple of this. So every other range of ids is from a restore without them.
 #[cfg(feature = "image")]
 const FITTED_PRODUCER_IDS: i64 = 100 * PRODUCER_ID_DISTANCE;
 
-/// The next producer id after a restore with surveys, or `None` if none is left. An earlier restore of this copy may have given out ids
-/// that no partition has seen, so a part is random.
+/// The next producer id after a restore without surveys.
+pub(super) fn producer_id_above(known: i64, random: u64) -> i64 {
+    known.saturating_add(PRODUCER_ID_DISTANCE + producer_id_spread(random))
+}
+
+/// The next producer id after a restore with surveys, or `None` if none is left.
 #[cfg(feature = "image")]
 pub(super) fn fitted_producer_id(known: i64, random: u64) -> Option<i64> {
     let multiple = known.checked_add(PRODUCER_ID_DISTANCE)? / FITTED_PRODUCER_IDS + 1;
-    multiple
-        .checked_mul(FITTED_PRODUCER_IDS)?
-        .checked_add((random >> 1).cast_signed() % (PRODUCER_ID_DISTANCE / 2))
+    multiple.checked_mul(FITTED_PRODUCER_IDS)?.checked_add(producer_id_spread(random))
+}
+
+fn producer_id_spread(random: u64) -> i64 {
+    (random >> 1).cast_signed() % PRODUCER_ID_SPREAD
 }
 
 /// True if a controller that was restored without surveys has given out this producer id.

@@ -1,7 +1,7 @@
 //! The steps that the ways of a restore share: the checks of the node, and its new identity, epoch, and producer ids.
 
 use super::copy::LogCopy;
-use super::distance::{PRODUCER_ID_DISTANCE, epoch_above};
+use super::distance::{epoch_above, producer_id_above};
 use super::error::RestoreError;
 use super::fitting::Fitting;
 use super::missing::Missing;
@@ -145,10 +145,11 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
         let elsewhere = request.elsewhere.iter().map(|other| other.known_epoch);
         let known_epoch =
             copies().map(LogCopy::known_epoch).chain(elsewhere).fold(request.voted_epoch, Epoch::max);
-        let epoch = epoch_above(known_epoch.0, (self.random)()).ok_or(RestoreError::NoEpochLeft)?;
+        let random = (self.random)();
+        let epoch = epoch_above(known_epoch.0, random).ok_or(RestoreError::NoEpochLeft)?;
 
         let known_id = copies().map(|copy| copy.next_producer_id).max().unwrap_or(0);
-        Ok(Numbers { epoch: Epoch(epoch), next_producer_id: known_id.saturating_add(PRODUCER_ID_DISTANCE) })
+        Ok(Numbers { epoch: Epoch(epoch), next_producer_id: producer_id_above(known_id, random) })
     }
 
     /// A new id, unless partitions are assigned to the old one, or a survey names it.
