@@ -84,6 +84,25 @@ fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
 }
 
 #[test]
+fn a_plan_says_that_it_does_not_know_the_changes_after_damage() {
+    let mut cluster = Cluster::new();
+    let good = cluster.topic("audit", 1, &[&[11]]);
+    let segment = "backup/__cluster_metadata-0/00000000000000000000.log";
+    let next_batch = cluster.place.read(segment).len();
+    cluster.config("audit", "retention.ms", "2592000000");
+    cluster.record(0, NoOpRecord::default());
+    cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+
+    let mut bytes = cluster.place.read(segment);
+    bytes[next_batch + 70] ^= 1;
+    cluster.place.write(segment, bytes);
+
+    let plan = flat(&succeeded(cluster.run(&format!("--older-copy backup --at {good}"))));
+    assert!(plan.contains(&format!("The record at offset {} cannot be replayed", good + 1)), "{plan}");
+}
+
+#[test]
 fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
     let mut cluster = Cluster::new();
     cluster.topic("empty", 2, &[&[11]]);

@@ -17,12 +17,12 @@ use std::ops::ControlFlow;
 pub(super) struct LastState {
     /// The state at its end, or before `unreplayable`.
     pub(super) image: Option<Image>,
-    /// Its first record that no controller could replay.
+    /// Its first record that cannot be replayed, or is damaged or lost.
     pub(super) unreplayable: Option<Offset>,
 }
 
 pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<LastState, IoError> {
-    let mut unreplayable = None;
+    let mut unreplayable = copy.loss().map(|_| copy.end);
     let state = match state_at(disk, &copy.path, Point::End, &|_| {}).await {
         Err(StateError::Replay { source, .. }) if source.offset > 0 => {
             unreplayable = Some(Offset(source.offset));

@@ -105,8 +105,8 @@ impl RestorePlan {
         self.fitting.later.image.as_ref().filter(|_| !self.fitting.is_later_unused)
     }
 
-    /// The record at which [`later_image`](Self::later_image) stops, because it cannot be replayed. The plan knows no change from there
-    /// on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
+    /// The record at which [`later_image`](Self::later_image) stops, because it is damaged, lost, or cannot be replayed. The plan knows no
+    /// change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<crate::values::ids::Offset> {
         self.fitting.later.unreplayable
     }

@@ -130,7 +130,7 @@ impl Situation<'_> {
                 &how,
                 "The script has one line for each topic, with the settings of the copy. If one was changed later, correct the line: an old retention removes records for good.",
                 if undeleted.is_empty() { "" } else { &rescued },
-                "Topics whose settings are not known keep all records until you add them.",
+                "A setting that is not known stays suspended until you add it to the line of its topic.",
             ],
             vec![command],
         )

@@ -21,7 +21,7 @@ const INTRODUCTION: &str = "#!/bin/sh
 ";
 
 const UNKNOWN_SETTINGS: &str = "
-# The settings of these topics are not known. They keep all records until you add what they had,
+# The settings of these topics are not known. A setting that a line does not name keeps its suspended value. Add what the topic had,
 # for example: --add-config retention.ms=604800000,cleanup.policy=compact
 ";
 
