@@ -2,8 +2,8 @@
 //!
 //! This file parses `MECHANISM=[key=value,...]` and derives the keys that Kafka stores (RFC 5802,
 //! `ScramFormatter`). Passwords are in buffers that are overwritten when they are dropped and that cannot be
-//! printed. No error contains a part of a password. The text after a `password` component may be its second
-//! half, so errors give only the number of a component there.
+//! printed. No error contains the value of a password. An unknown key after it may be its second half, and one
+//! that is no plain word may be a mistyped password, so errors give only the number of such a component.
 //!
 //! Differences from Kafka: blanks around keys are ignored, `\"` and `\\` are escapes inside double quotes, a
 //! repeated key is refused, and messages never repeat text that may be secret.
@@ -306,7 +306,11 @@ impl Values {
                 "saltedpassword" => ("saltedpassword", &mut values.salted_password),
                 "salt" => ("salt", &mut values.salt),
                 "iterations" => ("iterations", &mut values.iterations),
-                _ if secret_seen => {
+                // A key such as `password:abc` is a password that lacks its equals sign.
+                _ if secret_seen
+                    || key.contains("password")
+                    || !key.bytes().all(|byte| byte.is_ascii_alphabetic()) =>
+                {
                     return Err((number, ScramProblem::UnknownKey { key: "(not shown)".to_owned() }));
                 }
                 _ => {
@@ -529,6 +533,8 @@ mod tests {
             ),
             ("SCRAM-SHA-256=[foo=1,name=a,password=s3cret]", "Unknown SCRAM configurations: foo"),
             ("SCRAM-SHA-256=[name=a,password=a,s3cret=b]", "Unknown SCRAM configurations: (not shown)"),
+            ("SCRAM-SHA-256=[name=a,pasword:s3cret=b]", "Unknown SCRAM configurations: (not shown)"),
+            ("SCRAM-SHA-256=[name=a,passwordsecret=b]", "Unknown SCRAM configurations: (not shown)"),
             ("SCRAM-SHA-256=[name=a,password=\"s3cret]", "No closing quote found in SCRAM component"),
         ] {
             let error = parse(argument).err().unwrap_or_else(|| panic!("{argument} was accepted"));
