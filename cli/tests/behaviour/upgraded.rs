@@ -134,6 +134,20 @@ fn restore_refuses_an_unfinished_migration_also_if_only_a_snapshot_shows_it() {
     }
 }
 
+/// The record that has finished the migration is gone, and a snapshot of Kafka 4 does not have that state.
+#[test]
+fn a_migration_in_an_older_snapshot_does_not_prevent_a_restore() {
+    let (place, _) = node(21, &[migration(1), migration(3)], &[]);
+    let (earlier, snapshot) = node(21, &[migration(1)], &[migration(1)]);
+    place.write(&snapshot, earlier.read(&snapshot));
+    std::fs::remove_file(place.path(LOG)).unwrap();
+    place.write("d1/__cluster_metadata-0/00000000000000000003.log", "");
+    std::fs::rename(place.path("d1"), place.path("copy")).unwrap();
+
+    let ran = place.run(&["restore", "-c", "F", "--from", "copy"]);
+    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+}
+
 /// The output is larger than the buffer of the command, so that it notices the closed pipe before its last difference.
 #[test]
 fn a_closed_pipe_does_not_hide_a_difference() {

@@ -109,6 +109,11 @@ impl Records {
         other.registered_dirs.into_iter().for_each(|dirs| dirs.replace_older(&mut self.registered_dirs));
     }
 
+    /// Only the newest sound snapshot counts, also if it has no such state: Kafka 4 leaves out that of a finished migration.
+    pub(super) fn forget_migration_before(&mut self, snapshot_end: Offset) {
+        self.migration.take_if(|state| state.offset < snapshot_end - 1);
+    }
+
     /// Why this build cannot continue the quorum of these records.
     pub(super) fn newer_quorum(&self) -> Option<OpenError> {
         self.newer_quorum.clone()

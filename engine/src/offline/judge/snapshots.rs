@@ -51,6 +51,7 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
         findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
         if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
             all.sound.push(id);
+            records.forget_migration_before(id.end_offset);
         }
         all.findings.extend(findings);
         all.inspected.push(Inspected { id, len, content });
