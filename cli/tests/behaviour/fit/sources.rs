@@ -87,19 +87,21 @@ fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
 fn a_plan_says_that_it_does_not_know_the_changes_after_damage() {
     let mut cluster = Cluster::new();
     let good = cluster.topic("audit", 1, &[&[11]]);
+    cluster.config("audit", "retention.ms", "-1");
     let segment = "backup/__cluster_metadata-0/00000000000000000000.log";
-    let next_batch = cluster.place.read(segment).len();
-    cluster.config("audit", "retention.ms", "2592000000");
+    let position = cluster.place.read(segment).len();
+    let damaged = cluster.record(0, NoOpRecord::default());
     cluster.record(0, NoOpRecord::default());
     cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
     cluster.survey_all();
 
     let mut bytes = cluster.place.read(segment);
-    bytes[next_batch + 70] ^= 1;
+    bytes[position + 62] ^= 1;
     cluster.place.write(segment, bytes);
 
     let plan = flat(&succeeded(cluster.run(&format!("--older-copy backup --at {good}"))));
-    assert!(plan.contains(&format!("The record at offset {} cannot be replayed", good + 1)), "{plan}");
+    assert!(plan.contains(&format!("The record at offset {damaged} cannot be replayed")), "{plan}");
+    assert!(plan.contains("gives 1 topic (audit) no shorter retention"), "{plan}");
 }
 
 #[test]

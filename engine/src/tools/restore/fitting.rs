@@ -99,8 +99,8 @@ impl Fitting {
     /// Takes the last state of a copy that goes on after the restored state.
     pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
         self.later = later::last_state(disk, copy).await?;
-        if self.later.image.is_none() {
-            self.later.unreplayable = self.image.as_ref().map(|image| Offset(image.provenance().end_offset));
+        if let (None, Some(restored)) = (&self.later.image, &self.image) {
+            self.later.unknown_from = Some(Offset(restored.provenance().end_offset));
         }
         self.is_later_unused = false;
         Ok(())

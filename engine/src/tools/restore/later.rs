@@ -15,25 +15,27 @@ use std::ops::ControlFlow;
 /// How far a copy can be replayed.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LastState {
-    /// The state at its end, or before `unreplayable`.
+    /// The state at its end, or before `unknown_from`.
     pub(super) image: Option<Image>,
     /// Its first record that cannot be replayed, or is damaged or lost.
-    pub(super) unreplayable: Option<Offset>,
+    pub(super) unknown_from: Option<Offset>,
 }
 
 pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<LastState, IoError> {
-    let mut unreplayable = copy.loss().map(|_| copy.end);
-    let state = match state_at(disk, &copy.path, Point::End, &|_| {}).await {
-        Err(StateError::Replay { source, .. }) if source.offset > 0 => {
-            unreplayable = Some(Offset(source.offset));
-            state_at(disk, &copy.path, Point::Offset(Offset(source.offset - 1)), &|_| {}).await
-        }
-        other => other,
+    let mut state = state_at(disk, &copy.path, Point::End, &|_| {}).await;
+    let stopped_at = match &state {
+        Err(StateError::Replay { source, .. }) => Some(Offset(source.offset)),
+        Err(StateError::Missing { offsets, .. }) => Some(offsets.start),
+        _ => None,
     };
+    if let Some(offset) = stopped_at.filter(|offset| *offset > Offset::ZERO) {
+        state = state_at(disk, &copy.path, Point::Offset(offset - 1), &|_| {}).await;
+    }
 
+    let unknown_from = stopped_at.or(copy.loss().map(|_| copy.end));
     match state {
         Err(StateError::Io(error)) => Err(error),
-        state => Ok(LastState { image: state.ok().map(|state| state.image), unreplayable }),
+        state => Ok(LastState { image: state.ok().map(|state| state.image), unknown_from }),
     }
 }
 

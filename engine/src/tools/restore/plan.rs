@@ -108,7 +108,7 @@ impl RestorePlan {
     /// The record at which [`later_image`](Self::later_image) stops, because it is damaged, lost, or cannot be replayed. The plan knows no
     /// change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<crate::values::ids::Offset> {
-        self.fitting.later.unreplayable
+        self.fitting.later.unknown_from
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
