@@ -289,6 +289,20 @@ fn a_log_that_no_controller_can_replay_is_not_restored() {
     assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
 }
 
+/// A repair would otherwise copy the wrong epoch into a new `leader-epoch-checkpoint`.
+#[test]
+fn the_vote_shows_a_wrong_epoch_if_the_other_files_are_damaged_or_outdated() {
+    for epochs in ["junk", "0\n2\n1 0\n2 1012\n"] {
+        let place = node(DYNAMIC, "demo-d5ff223/closed", "true");
+        place.write(&format!("{M}/kraftlog.state"), "junk");
+        place.write(&format!("{M}/leader-epoch-checkpoint"), epochs);
+        assert!(!place.run(&["verify", "d1"]).out.contains("WrongEpoch"));
+
+        change_epoch(&place, "00000000000000000000.log", i64::MAX, 1);
+        all_say(&place, "WrongEpoch");
+    }
+}
+
 #[test]
 fn a_wrong_epoch_is_blamed_on_its_batch_and_makes_no_log_the_newest() {
     // The second byte of the epoch of the last batch, which has no witness but the vote.

@@ -2,7 +2,8 @@
 //!
 //! If the two disagree, a repair must not copy a damaged epoch into the file. There is a third witness: Kafka begins each epoch with
 //! a leader change. The batch is suspect if it breaks this rule, or if no other batch confirms its epoch. Otherwise the file is wrong.
-//! In a directory of kraftlog, the witnesses are `kraftlog.state` and the vote.
+//! A batch that neither the file nor another batch confirms is also suspect if the vote has a lower epoch. In a directory of kraftlog, the
+//! witnesses are `kraftlog.state` and the vote.
 
 use crate::contents::epochs::epoch_at;
 use crate::offline::finding::{Finding, Fix};
@@ -88,7 +89,9 @@ impl<'a> EpochCheck<'a> {
             self.blame(batch, before.filter(|_| recorded.is_none()));
         }
         let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
-        self.is_unconfirmed = differs == Some(true) && (file_has_start || continues.is_none());
+        let is_above_vote = differs != Some(false) && !may_be_restore && self.limit_of_vote(&batch).is_some();
+        self.is_unconfirmed =
+            is_above_vote || (differs == Some(true) && (file_has_start || continues.is_none()));
     }
 
     /// What the files of a kraftlog node expect instead of the epoch of a batch that its state file does not have yet. The vote is written
@@ -103,11 +106,14 @@ impl<'a> EpochCheck<'a> {
                     entry.start_offset
                 )
             }),
-            None => {
-                let vote = self.found.quorum.as_ref().filter(|vote| vote.leader_epoch < epoch)?;
-                Some(format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
-            }
+            None => self.limit_of_vote(batch),
         }
+    }
+
+    /// What the vote expects, if the batch has a higher epoch. Each node stores an epoch before it writes a batch of it.
+    fn limit_of_vote(&self, batch: &Seen) -> Option<String> {
+        let vote = self.found.quorum.as_ref().filter(|vote| vote.leader_epoch < batch.header.leader_epoch)?;
+        Some(format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
     }
 
     /// No batch follows directly.
@@ -122,11 +128,12 @@ impl<'a> EpochCheck<'a> {
     }
 
     fn blame(&mut self, batch: Seen, or_before: Option<Seen>) {
-        let expected = match self.recorded(&batch) {
+        let expected = match (self.recorded(&batch), self.limit_of_vote(&batch)) {
             _ if self.found.current_state().is_some() => self.contradiction(&batch).unwrap_or_default(),
-            Some(epoch) => format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT),
-            None if batch.has_leader_change => "a new leader epoch, because the leader changes".to_owned(),
-            None => "the leader epoch of the batch before, because the leader does not change".to_owned(),
+            (Some(epoch), _) => format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT),
+            (None, Some(limit)) => limit,
+            _ if batch.has_leader_change => "a new leader epoch, because the leader changes".to_owned(),
+            _ => "the leader epoch of the batch before, because the leader does not change".to_owned(),
         };
         let path = self.part_dir.join(names::segment_name(batch.segment.0));
         let finding =
