@@ -248,6 +248,12 @@ impl Cluster {
         builder.append_control(&ControlRecord::LeaderChange(Default::default())).unwrap();
         builder.finish();
         self.place.write(&segment, bytes);
+
+        let path = format!("{part}/quorum-state");
+        let mut vote: Value = serde_json::from_slice(&self.place.read(&path)).unwrap();
+        vote["leaderEpoch"] = (at.epoch + 1).into();
+        self.place.write(&path, vote.to_string());
+
         for name in ["kraftlog.state", "leader-epoch-checkpoint"] {
             std::fs::remove_file(self.place.path(part).join(name)).unwrap();
         }
