@@ -1,6 +1,6 @@
 //! Texts and exit statuses of the commands of kafka-storage. They were copied from runs of version 4.4.0.
 
-use super::support::{DIR_A, DIR_B, DYNAMIC, ID, OTHER_ID, Place, STATIC, TWO_DIRS};
+use super::support::{DIR_A, DIR_B, DYNAMIC, ID, OTHER_ID, Place, STATIC, TWO_DIRS, closed_pipe};
 
 const DYNAMIC_BROKER: &str = "process.roles=broker\nnode.id=5\nlisteners=PLAINTEXT://h:9092\n\
     controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=h:9093\nlog.dirs=d1\n";
@@ -366,10 +366,11 @@ fn a_closed_pipe_and_many_users_do_not_stop_the_format() {
     let place = Place::new(DYNAMIC);
     let user = |user| format!("-S\nSCRAM-SHA-256=[name=user-{user},salt=c2FsdA==,saltedpassword=cHc=]\n");
     place.write("users", (0..200).map(user).collect::<String>());
-    let (reader, writer) = std::io::pipe().unwrap();
-    drop(reader);
-    let ran =
-        place.command(&["format", "-c", "F", "-t", ID, "-s", "@users"]).stdout(writer).output().unwrap();
+    let ran = place
+        .command(&["format", "-c", "F", "-t", ID, "-s", "@users"])
+        .stdout(closed_pipe())
+        .output()
+        .unwrap();
     assert_eq!(ran.status.code(), Some(0), "{}", String::from_utf8_lossy(&ran.stderr));
     assert_eq!(place.meta("d1", "cluster.id").as_deref(), Some(ID));
 }

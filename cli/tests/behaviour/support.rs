@@ -25,6 +25,12 @@ pub(crate) const TWO_DIRS: &str = "process.roles=broker,controller\nnode.id=1\n\
     listeners=PLAINTEXT://ctrl-1.example:9092,CONTROLLER://ctrl-1.example:9093\n\
     controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@ctrl-1.example:9093\nlog.dirs=d1,d2\n";
 
+/// An output that nobody reads.
+pub(crate) fn closed_pipe() -> std::io::PipeWriter {
+    let (_reader, writer) = std::io::pipe().unwrap();
+    writer
+}
+
 /// The result of a run of the binary.
 pub(crate) struct Ran {
     pub(crate) code: i32,
@@ -135,9 +141,7 @@ impl Place {
 
     /// The exit code of a command whose output nobody reads.
     pub(crate) fn status_with_closed_pipe(&self, args: &[&str]) -> Option<i32> {
-        let (reader, writer) = std::io::pipe().unwrap();
-        drop(reader);
-        self.command(args).stdout(writer).output().unwrap().status.code()
+        self.command(args).stdout(closed_pipe()).output().unwrap().status.code()
     }
 
     /// Runs a line that was printed for the user's shell.

@@ -7,7 +7,7 @@ mod suspension;
 use super::records::*;
 use super::{HOSTILE, HOSTILE_SHOWN, run};
 use crate::observe::quorum::{listen, quorum, quorum_with};
-use crate::support::{ID, OTHER_ID, Place, Ran};
+use crate::support::{ID, OTHER_ID, Place, Ran, closed_pipe};
 use kraftlog_image::{ConfigResource, Difference, Image};
 use kraftlog_tests::leader::{ALTER_CONFIGS, CREATE_ACLS, CREATE_TOPICS, DELETE_ACLS, OnlyVoter, Trouble};
 use std::collections::BTreeSet;
@@ -450,12 +450,10 @@ fn a_source_without_the_state_a_silent_cluster_and_a_closed_output_change_nothin
         3,
         "nothing was changed",
     );
-    let (reader, writer) = std::io::pipe().unwrap();
-    drop(reader);
     let at = (cluster.earlier.provenance().end_offset - 1).to_string();
     let closed = place
         .command(&["revert", "leader", "-c", "F", "--at", &at, "--all", "--yes"])
-        .stdout(writer)
+        .stdout(closed_pipe())
         .output();
     Ran::from(closed.unwrap()).expect(1, "the output was closed");
     assert_eq!(cluster.facts(), before);
