@@ -114,6 +114,23 @@ impl Cluster {
         self.records.len() as i64 - 1
     }
 
+    /// Writes a snapshot at the end of the backup. It has all records of the log.
+    pub(super) fn snapshot(&self) {
+        let end = self.records.len() as i64;
+        let control = |offset, record| {
+            let mut bytes = Vec::new();
+            let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 1, TIME_MS));
+            builder.append_control(&record).unwrap();
+            builder.finish();
+            bytes
+        };
+
+        let mut bytes = control(0, ControlRecord::SnapshotHeader(Default::default()));
+        bytes.extend((1..).zip(&self.records).flat_map(|(offset, value)| batch(offset, 1, value)));
+        bytes.extend(control(end + 1, ControlRecord::SnapshotFooter(Default::default())));
+        self.place.write(&format!("backup/__cluster_metadata-0/{end:020}-0000000001.checkpoint"), bytes);
+    }
+
     /// A topic of the backup, with the replicas of each partition. They are in the first log directory.
     pub(super) fn topic(&mut self, name: &str, id: u8, partitions: &[&[i32]]) -> i64 {
         let mut offset = self.record(0, TopicRecord { name, topic_id: topic_id(id), ..Default::default() });

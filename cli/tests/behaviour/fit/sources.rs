@@ -105,6 +105,23 @@ fn a_plan_says_that_it_does_not_know_the_changes_after_damage() {
 }
 
 #[test]
+fn a_plan_knows_no_change_after_its_point_if_the_newest_copy_gives_no_later_state() {
+    let mut cluster = Cluster::new();
+    let good = cluster.topic("audit", 1, &[&[11]]);
+    cluster.replica("11a/audit-0", 1, &[run(0, 10)]);
+    cluster.survey_all();
+    succeeded(cluster.place.shell("cp -r backup older"));
+
+    cluster.config("audit", "retention.ms", "-1");
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(9), ..Default::default() });
+    cluster.snapshot();
+    cluster.place.write("backup/__cluster_metadata-0/00000000000000000000.log", "");
+
+    let plan = flat(&succeeded(cluster.run(&format!("--older-copy older --from backup --at {good}"))));
+    assert!(plan.contains(&format!("The record at offset {} cannot be replayed", good + 1)), "{plan}");
+}
+
+#[test]
 fn a_time_before_a_deletion_brings_back_the_topic_from_its_saved_directories() {
     let mut cluster = Cluster::new();
     cluster.topic("empty", 2, &[&[11]]);

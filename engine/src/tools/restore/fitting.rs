@@ -98,10 +98,8 @@ impl Fitting {
 
     /// Takes the last state of a copy that goes on after the restored state.
     pub(super) async fn look_ahead(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<(), RestoreError> {
-        self.later = later::last_state(disk, copy).await?;
-        if let (None, Some(restored)) = (&self.later.image, &self.image) {
-            self.later.unknown_from = Some(Offset(restored.provenance().end_offset));
-        }
+        let restored_end = self.image.as_ref().map(|restored| Offset(restored.provenance().end_offset));
+        self.later = later::last_state(disk, copy, restored_end).await?;
         self.is_later_unused = false;
         Ok(())
     }

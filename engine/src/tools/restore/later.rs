@@ -21,7 +21,12 @@ pub(super) struct LastState {
     pub(super) unknown_from: Option<Offset>,
 }
 
-pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<LastState, IoError> {
+/// `restored_end` is the end of the state that is restored. If the copy gives no state, nothing is known from there on.
+pub(super) async fn last_state(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+    restored_end: Option<Offset>,
+) -> Result<LastState, IoError> {
     let mut state = state_at(disk, &copy.path, Point::End, &|_| {}).await;
     let stopped_at = match &state {
         Err(StateError::Replay { source, .. }) => Some(Offset(source.offset)),
@@ -34,8 +39,9 @@ pub(super) async fn last_state(disk: &dyn Disk, copy: &LogCopy) -> Result<LastSt
 
     let unknown_from = stopped_at.or(copy.loss().map(|_| copy.end));
     match state {
+        Ok(state) => Ok(LastState { image: Some(state.image), unknown_from }),
         Err(StateError::Io(error)) => Err(error),
-        state => Ok(LastState { image: state.ok().map(|state| state.image), unknown_from }),
+        Err(_) => Ok(LastState { image: None, unknown_from: restored_end.or(unknown_from) }),
     }
 }
 
