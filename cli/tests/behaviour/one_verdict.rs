@@ -303,6 +303,32 @@ fn the_vote_shows_a_wrong_epoch_if_the_other_files_are_damaged_or_outdated() {
     }
 }
 
+/// A restore raises the epoch as far, but it also writes the vote.
+#[test]
+fn the_vote_shows_a_wrong_epoch_that_looks_like_a_restore() {
+    let place = node(DYNAMIC, "single-node-4.4.0/three-runs", "echo junk >$M/leader-epoch-checkpoint");
+    change_epoch(&place, "00000000000000000142.log", i64::MAX, 0);
+    change_epoch(&place, "00000000000000000142.log", i64::MAX, 1);
+    all_say(&place, "WrongEpoch");
+}
+
+/// A copy of a running node can have the small files from before an election, and the first batch after it.
+#[test]
+fn a_vote_from_before_the_last_leader_change_is_no_witness() {
+    let outdated = r#"rm -r d1/[lot]*-[01] d1/*-checkpoint $M/*0070.*index $M/*01[4-9]?[-.]*
+        printf '0\n2\n1 0\n2 67\n' >$M/leader-epoch-checkpoint
+        sed -i 's/"leaderEpoch":3/"leaderEpoch":2/' $M/quorum-state"#;
+    let place = node(DYNAMIC, "single-node-4.4.0/three-runs", outdated);
+    let segment = format!("{M}/00000000000000000070.log");
+    let batches = place.run(&["dump", &segment, "--output", "json"]).lines("batch");
+    let second = batches.iter().filter(|batch| batch["epoch"] == 3).nth(1).unwrap();
+    place.write(&segment, &place.read(&segment)[..second["position"].as_u64().unwrap() as usize]);
+
+    assert_eq!(names(&unchanged_json(&place, &["verify", "d1"]).1, "findings"), ["EpochCacheInvalid"]);
+    assert_eq!(place.run(&["repair", "d1", "--yes"]).code, 0);
+    assert_eq!(log_of(&place, "d1")["endOffset"], second["baseOffset"]);
+}
+
 #[test]
 fn a_wrong_epoch_is_blamed_on_its_batch_and_makes_no_log_the_newest() {
     // The second byte of the epoch of the last batch, which has no witness but the vote.

@@ -89,7 +89,9 @@ impl<'a> EpochCheck<'a> {
             self.blame(batch, before.filter(|_| recorded.is_none()));
         }
         let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
-        let is_above_vote = differs != Some(false) && !may_be_restore && self.limit_of_vote(&batch).is_some();
+        let is_above_vote = differs != Some(false)
+            && self.limit_of_vote(&batch).is_some()
+            && !self.is_vote_outdated(&batch, before);
         self.is_unconfirmed =
             is_above_vote || (differs == Some(true) && (file_has_start || continues.is_none()));
     }
@@ -116,6 +118,13 @@ impl<'a> EpochCheck<'a> {
         Some(format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
     }
 
+    /// True if the vote is from before the leader change in this batch, as in a copy of a running node. Then it says nothing of its epoch.
+    fn is_vote_outdated(&self, batch: &Seen, before: Option<Seen>) -> bool {
+        let both = self.found.quorum.as_ref().zip(before);
+        batch.has_leader_change
+            && both.is_some_and(|(vote, before)| vote.leader_epoch <= before.header.leader_epoch)
+    }
+
     /// No batch follows directly.
     pub(super) fn end(&mut self) {
         if let (Some(last), true) = (self.last.take(), std::mem::take(&mut self.is_unconfirmed)) {
@@ -127,14 +136,23 @@ impl<'a> EpochCheck<'a> {
         epoch_at(self.found.epochs.as_deref().ok()?, Offset(batch.header.base_offset))
     }
 
+    /// What the best witness expects instead of the epoch of a suspect.
+    fn expected(&self, batch: &Seen) -> String {
+        if self.found.current_state().is_some() {
+            self.contradiction(batch).unwrap_or_default()
+        } else if let Some(epoch) = self.recorded(batch) {
+            format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT)
+        } else if let Some(limit) = self.limit_of_vote(batch) {
+            limit
+        } else if batch.has_leader_change {
+            "a new leader epoch, because the leader changes".to_owned()
+        } else {
+            "the leader epoch of the batch before, because the leader does not change".to_owned()
+        }
+    }
+
     fn blame(&mut self, batch: Seen, or_before: Option<Seen>) {
-        let expected = match (self.recorded(&batch), self.limit_of_vote(&batch)) {
-            _ if self.found.current_state().is_some() => self.contradiction(&batch).unwrap_or_default(),
-            (Some(epoch), _) => format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT),
-            (None, Some(limit)) => limit,
-            _ if batch.has_leader_change => "a new leader epoch, because the leader changes".to_owned(),
-            _ => "the leader epoch of the batch before, because the leader does not change".to_owned(),
-        };
+        let expected = self.expected(&batch);
         let path = self.part_dir.join(names::segment_name(batch.segment.0));
         let finding =
             Finding::new(Kind::WrongEpoch, path, expected, format!("epoch {}", batch.header.leader_epoch));
