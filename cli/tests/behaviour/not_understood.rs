@@ -349,7 +349,7 @@ fn a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered(
         assert!(run(&place, "backup d --to store").code <= 1, "{words}");
         assert!(place.tree().keys().any(|name| name.ends_with(".tar.gz")), "{words}");
 
-        calm(&place, "restore -c own --from d").expect(5, words).expect(5, "this copy is intact");
+        calm(&place, "restore -c own --from d").expect(5, words).expect(5, "that is no damage");
     }
 }
 

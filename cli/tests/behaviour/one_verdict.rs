@@ -289,6 +289,22 @@ fn a_log_that_no_controller_can_replay_is_not_restored() {
     assert_eq!(place.run(&["verify", "d", "--deep"]).code, 0);
 }
 
+#[test]
+fn a_file_of_a_newer_build_hides_no_lost_records() {
+    let commands = "rm $M/*0889.* $M/*1037.*; sed -i 1s/0/8/ $M/leader-epoch-checkpoint";
+    let place = node(&DYNAMIC.replace("node.id=1", "node.id=9"), "quorum-4.4.0/b9-broker-stopped", commands);
+
+    let (code, report) = unchanged_json(&place, &["info", "d1"]);
+    let problems = report["problems"].to_string();
+    assert!(
+        code == 1 && problems.contains("unknown version 8") && problems.contains("LostRecords"),
+        "{report:#}"
+    );
+
+    let refusal = refused(&place, &["restore", "--from", "d1"], &["keep this copy"]);
+    assert!(!refusal.err.contains("intact"), "{}", refusal.err);
+}
+
 /// A repair would otherwise copy the wrong epoch into a new `leader-epoch-checkpoint`.
 #[test]
 fn the_vote_shows_a_wrong_epoch_if_the_other_files_are_damaged_or_outdated() {

@@ -67,6 +67,8 @@ impl LogSection {
                 | CopyError::Identity { .. }
                 | CopyError::Unsound(_),
             ) => {}
+            // The files may have damage, too.
+            Err(error) if error.is_limit_of_build() => self.add_unreadable(&error),
             Err(error) => return self.add_unreadable(&error),
         }
 
