@@ -193,17 +193,36 @@ fn a_survey_that_was_changed_or_has_another_version_is_refused() {
     }
 }
 
+/// The first batch of a replica, from the producer 4711. As a marker, it has the coordinator epoch 77.
+fn batch_of_producer(attributes: Attributes) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, 0));
+    builder.append(None, &[0, 0, 0, 0, 0, 77]).unwrap();
+    let mut header = BatchHeader { producer_id: 4711, producer_epoch: 0, attributes, ..builder.finish() };
+    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    header.crc = crc32c(&bytes[CRC_FROM..]);
+    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    bytes
+}
+
+#[test]
+fn an_open_transaction_without_an_offset_for_its_marker_is_a_problem_of_the_survey() {
+    let cluster = Cluster::new();
+    cluster.replica("11a/orders-0", 1, &[run(0, 0)]);
+    cluster.place.write(SEGMENT, batch_of_producer(Attributes(0x10)));
+    cluster.place.write(&format!("11a/orders-0/{:020}.log", i64::MAX), "");
+    cluster.info(11).expect(1, "move the directory out of log.dirs");
+
+    succeeded(cluster.place.shell("mv 11a/orders-0 saved"));
+    cluster.survey_all();
+    succeeded(cluster.run("--from backup"));
+}
+
 #[test]
 fn after_a_crash_the_producer_and_the_coordinator_of_a_marker_count() {
     let cluster = Cluster::new();
     cluster.replica("11a/orders-0", 1, &[run(0, 0)]);
-    let mut bytes = Vec::new();
-    let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(0, 0, 0));
-    builder.append(None, &[0, 0, 0, 0, 0, 77]).unwrap();
-    let mut header = BatchHeader { producer_id: 4711, attributes: Attributes(0x30), ..builder.finish() };
-    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
-    header.crc = crc32c(&bytes[CRC_FROM..]);
-    bytes[..HEADER_BYTES].copy_from_slice(&header.encode());
+    let bytes = batch_of_producer(Attributes(0x30));
     cluster.place.write(SEGMENT, &bytes);
     assert_eq!(
         json!([first(&cluster)["producerIdMax"], first(&cluster)["coordinatorEpochMax"]]),

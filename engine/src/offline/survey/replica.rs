@@ -56,6 +56,10 @@ pub(super) enum Unreadable {
     OldFormat(String),
     #[error("the offsets in the segment {0} are not in order; move the directory out of log.dirs")]
     Disorder(String),
+    #[error(
+        "it ends at offset {0}, which leaves no offsets for the markers of its open transactions; move the directory out of log.dirs"
+    )]
+    NoRoomForMarkers(i64),
 }
 
 /// The segments that Kafka checks.
@@ -115,6 +119,9 @@ pub(super) async fn read(
     // Kafka writes the file before the first record. It sets a replica without the file aside.
     if is_live && topic_id.known().is_none() && replica.records() > 0 {
         return Err(Unreadable::NoTopicId);
+    }
+    if replica.transactions.as_ref().is_some_and(|all| !all.has_room_for_markers(replica.end)) {
+        return Err(Unreadable::NoRoomForMarkers(replica.end));
     }
     Ok(replica)
 }

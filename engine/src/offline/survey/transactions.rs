@@ -72,11 +72,14 @@ pub enum TransactionOutcome {
 impl ReplicaTransactions {
     /// `end` is that of the replica.
     pub(super) fn is_valid(&self, end: i64) -> bool {
-        let has_room = i64::try_from(self.open.len()).is_ok_and(|count| end.checked_add(count + 1).is_some());
-
-        has_room
+        self.has_room_for_markers(end)
             && self.open.iter().all(|one| one.is_possible(end))
             && self.open.is_sorted_by_key(|one| one.first_offset)
+    }
+
+    /// True if the offsets after `end` suffice to end each open transaction.
+    pub(super) fn has_room_for_markers(&self, end: i64) -> bool {
+        i64::try_from(self.open.len()).is_ok_and(|count| end.checked_add(count + 1).is_some())
     }
 }
 
