@@ -290,6 +290,12 @@ fn a_log_that_no_controller_can_replay_is_not_restored() {
 }
 
 #[test]
+fn an_empty_segment_after_the_newest_snapshot_shows_lost_records() {
+    let commands = "rm $M/*00000.*; touch $M/00000000000000000047.log";
+    all_say(&node(STATIC, "lived-3.9.1/n1-stopped", commands), "MissingSnapshot");
+}
+
+#[test]
 fn a_file_of_a_newer_build_hides_no_lost_records() {
     let commands = "rm $M/*0889.* $M/*1037.*; sed -i 1s/0/8/ $M/leader-epoch-checkpoint";
     let place = node(&DYNAMIC.replace("node.id=1", "node.id=9"), "quorum-4.4.0/b9-broker-stopped", commands);

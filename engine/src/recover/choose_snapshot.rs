@@ -112,6 +112,12 @@ pub(crate) fn choose(
 /// reason for a replacement only the end offsets count, because a snapshot of a newer epoch that ends inside
 /// the log does no harm.
 fn is_ahead(id: SnapshotId, log: LogExtent, truncation: Truncation) -> bool {
+    // A log without a batch has no epoch to compare, and its first segment shows that there were later records.
+    let is_before_empty_log = log.last_epoch == Epoch::ZERO && id.end_offset < log.first_base;
+    if is_before_empty_log && truncation.intent != Some(id) {
+        return false;
+    }
+
     id.end_offset > log.end || (id.epoch > log.last_epoch && allows(truncation, id))
 }
 

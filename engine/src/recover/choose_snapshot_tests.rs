@@ -129,6 +129,19 @@ fn a_replacement_of_the_log_that_had_begun_is_completed() {
 }
 
 #[test]
+fn a_snapshot_before_the_first_segment_replaces_the_log_only_with_an_intent_or_a_diverged_batch() {
+    let kafka = Truncation { intent: None, kafka_was_here: true };
+    let begun = Truncation { intent: Some(id(4, 3)), kafka_was_here: false };
+    let replacement = |log, truncation| {
+        choose(log, &[complete(4, 3)], &[], truncation).ok().and_then(|plan| plan.truncate_fully_to)
+    };
+
+    assert_eq!(replacement(log(7, 7, 0), kafka), None);
+    assert_eq!(replacement(log(7, 7, 0), begun), Some(id(4, 3)));
+    assert_eq!(replacement(log(7, 9, 2), kafka), Some(id(4, 3)));
+}
+
+#[test]
 fn a_snapshot_of_a_newer_epoch_inside_the_log_replaces_it_only_for_a_reason() {
     // Many snapshots of rising epochs at one offset do no harm.
     let chosen = plan(log(0, 7, 2), &[complete(4, 2), complete(4, 501)]).unwrap();

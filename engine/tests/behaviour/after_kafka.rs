@@ -3,6 +3,7 @@
 use crate::support::follower::{file, follow, id};
 use crate::support::sim_node::{disks_during, machine, open, part, try_open, used_bytes};
 use crate::support::{append_from_leader, batch, case};
+use kraftlog::snapshot::SnapshotRefusal;
 use kraftlog::{Evidence, LogConfig, Offset, OpenError};
 use kraftlog_codecs::names::{checkpoint_name, offset_index_name, segment_name};
 use kraftlog_io::Op;
@@ -76,6 +77,18 @@ fn the_first_snapshot_of_a_new_kafka_replaces_its_empty_log() {
     put(&machine, &segment_name(0), &[]);
     put(&machine, &checkpoint_name(100, 1), &file(id(100, 1), 1));
     assert_opens(&machine, 100);
+}
+
+/// Kafka stops with "Inconsistent snapshot state". The records between the snapshot and the segment are lost.
+#[test]
+fn a_snapshot_before_an_empty_log_does_not_replace_it() {
+    let machine = replaced(100, 40, &[]);
+    put(&machine, "00000000000000000100.snapshot", &[0; 10]);
+    let before = machine.disk().files();
+
+    let error = machine.block_on(try_open(&machine, LogConfig::default())).unwrap_err();
+    assert!(matches!(error, OpenError::Snapshot(SnapshotRefusal::MissingSnapshot { .. })), "{error}");
+    assert!(machine.disk().files() == before);
 }
 
 /// The length is that in the fixture `quorum-4.4.0/c4-observer-after-snapshot-fetch`.
