@@ -296,6 +296,13 @@ fn an_empty_segment_after_the_newest_snapshot_shows_lost_records() {
 }
 
 #[test]
+fn info_gives_one_advice_for_a_file_of_a_newer_build() {
+    let place = node(STATIC, "lived-3.9.1/n1-stopped", "sed -i 1s/0/8/ $M/leader-epoch-checkpoint");
+    let ran = place.run(&["info", "d1"]);
+    assert!(ran.out.contains("use a newer build") && ran.err.is_empty(), "{}{}", ran.out, ran.err);
+}
+
+#[test]
 fn a_file_of_a_newer_build_hides_no_lost_records() {
     let commands = "rm $M/*0889.* $M/*1037.*; sed -i 1s/0/8/ $M/leader-epoch-checkpoint";
     let place = node(&DYNAMIC.replace("node.id=1", "node.id=9"), "quorum-4.4.0/b9-broker-stopped", commands);

@@ -68,12 +68,19 @@ impl LogSection {
                 | CopyError::Unsound(_),
             ) => {}
             // The files may have damage, too.
-            Err(error) if error.is_limit_of_build() => self.add_unreadable(&error),
+            Err(error) if error.is_limit_of_build() => {
+                self.add_unreadable(&error);
+                return self.add_doubts(disk, directory).await;
+            }
             Err(error) => return self.add_unreadable(&error),
         }
 
-        let report = &directory.report;
-        let mut doubts: Vec<_> = report.doubts().collect();
+        self.add_doubts(disk, directory).await;
+        self.warnings.extend(first_of_each_kind(directory.report.not_understood()).into_iter().map(sentence));
+    }
+
+    async fn add_doubts(&mut self, disk: &dyn Disk, directory: &Directory) {
+        let mut doubts: Vec<_> = directory.report.doubts().collect();
         // What a damaged snapshot does to a start depends on which one it is.
         if doubts.iter().any(|doubt| doubt.kind == Kind::SnapshotInvalid && !doubt.forbids_start()) {
             for finding in damaged_snapshots(disk, &directory.place.part_dir).await.unwrap_or_default() {
@@ -94,7 +101,6 @@ impl LogSection {
             && problems.iter().all(|problem| problem.kind == Kind::LostRecords);
         self.problems.extend(first_ones(problems.into_iter().map(sentence)));
         self.warnings.extend(first_ones(warnings.into_iter().map(sentence)));
-        self.warnings.extend(first_of_each_kind(report.not_understood()).into_iter().map(sentence));
     }
 
     /// `ReportFile` recognizes the beginning of this sentence, and of the next one.

@@ -98,7 +98,7 @@ fn advice(error: &RestoreError) -> Option<&'static str> {
         RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
         RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
         RestoreError::UnusableCopy { cause, .. } if cause.is_limit_of_build() => Some(
-            "that is no damage, so keep this copy; this build can verify it and back it up, but restores no part of it",
+            "that is no damage, so keep this copy; this build restores no part of it, but `kraftlog verify` checks the rest",
         ),
         RestoreError::Incomplete { .. } => Some("copy its log directory again, completely"),
         RestoreError::OtherHistory { other: None, .. }
