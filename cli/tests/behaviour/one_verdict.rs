@@ -626,6 +626,22 @@ fn damage_after_the_newest_snapshot_does_not_cost_the_records_before_it() {
     }
 }
 
+/// The follower was killed after it had fetched the snapshot. Its older snapshot ends at offset 1010, and its log at 1039.
+#[test]
+fn a_damaged_snapshot_beyond_the_log_does_not_cost_the_records_of_the_log() {
+    let place = node(&DYNAMIC.replace("node.id=1", "node.id=3"), "quorum-4.4.0/c3-killed", "true");
+    place.unpack("quorum-4.4.0/c3-stopped", "later");
+    let name = "00000000000000001183-0000000012.checkpoint";
+    let mut snapshot = place.read(&format!("later/__cluster_metadata-0/{name}"));
+    // No checksum covers the first offset, so header and footer stay valid.
+    snapshot[6] ^= 2;
+    place.write(&format!("{M}/{name}"), snapshot);
+
+    refused(&place, &["repair"], &["SnapshotInvalid", "LostRecords"]);
+    restore(&place, &["--older-copy", "d1", "--yes"]);
+    assert_eq!(log_of(&place, "d1")["endOffset"], 1039 + 3);
+}
+
 #[test]
 fn the_name_of_a_producer_snapshot_proves_an_end_also_as_a_dangling_link() {
     let commands = "ln -sf nowhere $M/00000000000000001179.snapshot; truncate -s 6617 $M/*1084.log";

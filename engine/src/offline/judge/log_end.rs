@@ -54,9 +54,11 @@ pub(super) async fn check(
             || signs.reached() > Some(extent.end)
             || report.is_only_voter()
             || found.segments.is_empty();
-        signs
-            .proofs
-            .extend(replacement.take_if(|id| is_own && id.end_offset > extent.end).map(Sign::of_snapshot));
+        // A damaged one cannot replace the log either. Its records are lost, and those of the log still count.
+        let shows_loss = |id: &mut SnapshotId| {
+            id.end_offset > extent.end && (is_own || !report.map.snapshots.contains(id))
+        };
+        signs.proofs.extend(replacement.take_if(shows_loss).map(Sign::of_snapshot));
     }
     let end = replacement.map_or(extent.end, |id| id.end_offset.max(extent.end));
     report.reached = signs.reached().filter(|reached| *reached > end);
