@@ -1,5 +1,7 @@
 //! Runs the binary in a temporary directory and compares directory trees.
 
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::control::ControlRecord;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -198,6 +200,15 @@ pub(crate) fn case_bytes(name: &str) -> Vec<u8> {
         .filter(char::is_ascii_hexdigit)
         .collect();
     (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect()
+}
+
+/// A batch with one control record.
+pub(crate) fn control_batch(offset: i64, epoch: i32, time_ms: i64, record: ControlRecord<'_>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, epoch, time_ms));
+    batch.append_control(&record).unwrap();
+    batch.finish();
+    bytes
 }
 
 /// A running command in a [`Place`], which is killed when the value is dropped.

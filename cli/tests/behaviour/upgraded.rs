@@ -1,6 +1,6 @@
 //! After an upgrade, the snapshots of Kafka lack some state that the log has.
 
-use super::support::{DIR_A, ID, Place, STATIC};
+use super::support::{DIR_A, ID, Place, STATIC, control_batch};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, SnapshotFooter, SnapshotHeader};
 use kraftlog_codecs::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, ZkMigrationStateRecord};
@@ -32,13 +32,6 @@ fn node(feature_level: i16, log: &[Vec<u8>], snapshot: &[Vec<u8>]) -> (Place, St
         batch.finish();
         bytes
     };
-    let control = |base, record| {
-        let mut bytes = Vec::new();
-        let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::control(base, 1, 0));
-        batch.append_control(&record).unwrap();
-        batch.finish();
-        bytes
-    };
     let place = Place::new(STATIC);
     place.write(
         "d1/meta.properties",
@@ -46,8 +39,9 @@ fn node(feature_level: i16, log: &[Vec<u8>], snapshot: &[Vec<u8>]) -> (Place, St
     );
     place.write(LOG, data(0, log));
     let path = format!("d1/__cluster_metadata-0/{:020}-0000000001.checkpoint", log.len() + 1);
-    let header = control(0, ControlRecord::SnapshotHeader(SnapshotHeader::default()));
-    let footer = control(snapshot.len() as i64 + 2, ControlRecord::SnapshotFooter(SnapshotFooter::default()));
+    let header = control_batch(0, 1, 0, ControlRecord::SnapshotHeader(SnapshotHeader::default()));
+    let end = snapshot.len() as i64 + 2;
+    let footer = control_batch(end, 1, 0, ControlRecord::SnapshotFooter(SnapshotFooter::default()));
     place.write(&path, [header, data(1, snapshot), footer].concat());
     (place, path)
 }

@@ -1,10 +1,9 @@
 //! Faults that operators have met, with the small log of `tests/cases`: four batches of 91, 102, 91, and 94 bytes, in two epochs.
 
-use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_bytes};
+use super::support::{DIR_A, DIR_B, ID, OTHER_ID, Place, STATIC, TWO_DIRS, case_bytes, control_batch};
 use super::verify::{names, unchanged_json};
 use kraftlog::io::{BackendChoice, rt};
 use kraftlog::{LogConfig, MetadataDir, MetadataLog};
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::{ControlRecord, Endpoint, Voter, Voters};
 use serde_json::Value;
 
@@ -79,13 +78,12 @@ fn voters(offset: i64, addresses: &[(i32, &str)]) -> Vec<u8> {
         }],
         ..Voter::default()
     });
-    let mut bytes = Vec::new();
-    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 2, 0));
-    batch
-        .append_control(&ControlRecord::Voters(Voters { voters: voters.collect(), ..Voters::default() }))
-        .unwrap();
-    batch.finish();
-    bytes
+    control_batch(
+        offset,
+        2,
+        0,
+        ControlRecord::Voters(Voters { voters: voters.collect(), ..Voters::default() }),
+    )
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Controller 1 with the directory `d1`, and brokers 11 to 13 with two log directories each: `11a`, `11b`, and so on.
 
-use crate::support::{DYNAMIC, ID, Place, Ran};
+use crate::support::{DYNAMIC, ID, Place, Ran, control_batch};
 use kraftlog::offline::{Point, state_at};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
@@ -117,17 +117,9 @@ impl Cluster {
     /// Writes a snapshot at the end of the backup. It has all records of the log.
     pub(super) fn snapshot(&self) {
         let end = self.records.len() as i64;
-        let control = |offset, record| {
-            let mut bytes = Vec::new();
-            let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 1, TIME_MS));
-            builder.append_control(&record).unwrap();
-            builder.finish();
-            bytes
-        };
-
-        let mut bytes = control(0, ControlRecord::SnapshotHeader(Default::default()));
+        let mut bytes = control_batch(0, 1, TIME_MS, ControlRecord::SnapshotHeader(Default::default()));
         bytes.extend((1..).zip(&self.records).flat_map(|(offset, value)| batch(offset, 1, value)));
-        bytes.extend(control(end + 1, ControlRecord::SnapshotFooter(Default::default())));
+        bytes.extend(control_batch(end + 1, 1, TIME_MS, ControlRecord::SnapshotFooter(Default::default())));
         self.place.write(&format!("backup/__cluster_metadata-0/{end:020}-0000000001.checkpoint"), bytes);
     }
 
@@ -259,12 +251,9 @@ impl Cluster {
             .into_keys()
             .rfind(|path| path.starts_with(&format!("{part}/0")) && path.ends_with(".log"))
             .unwrap();
-        let mut bytes = self.place.read(&segment);
-        let mut builder =
-            BatchBuilder::new(&mut bytes, BatchOptions::control(at.end_offset, at.epoch + 1, TIME_MS));
-        builder.append_control(&ControlRecord::LeaderChange(Default::default())).unwrap();
-        builder.finish();
-        self.place.write(&segment, bytes);
+        let change = ControlRecord::LeaderChange(Default::default());
+        let elected = control_batch(at.end_offset, at.epoch + 1, TIME_MS, change);
+        self.place.write(&segment, [self.place.read(&segment), elected].concat());
 
         let path = format!("{part}/quorum-state");
         let mut vote: Value = serde_json::from_slice(&self.place.read(&path)).unwrap();

@@ -39,7 +39,7 @@ pub(crate) fn quorum_behind(place: &Place, advertised: &str) -> (OnlyVoter, Stri
 /// Starts the stored quorum in `dir` on a new port. The file `F` is its configuration.
 #[cfg(feature = "backup")]
 pub(crate) fn resume(place: &Place, dir: &str) -> OnlyVoter {
-    use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+    use crate::support::control_batch;
     use kraftlog_codecs::control::ControlRecord;
 
     // The fixtures get older, and that must cause neither a deletion nor a snapshot.
@@ -53,12 +53,7 @@ pub(crate) fn resume(place: &Place, dir: &str) -> OnlyVoter {
     voters.voters[0].endpoints[0].port = listener.local_addr().unwrap().port();
 
     let end = first.image().unwrap().provenance();
-    let mut batch = Vec::new();
-    let mut builder = BatchBuilder::new(&mut batch, BatchOptions::control(0, end.epoch, end.timestamp_ms));
-    builder.append_control(&ControlRecord::Voters(voters)).unwrap();
-    builder.finish();
-
-    first.append(batch).unwrap();
+    first.append(control_batch(0, end.epoch, end.timestamp_ms, ControlRecord::Voters(voters))).unwrap();
     first.log().clone().close_blocking().unwrap();
     drop(first);
 
