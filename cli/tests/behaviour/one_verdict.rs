@@ -2,9 +2,9 @@
 
 use super::check_start_table::prepared;
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, topics};
-use super::support::{DYNAMIC, Place, Ran, STATIC};
+use super::support::{DYNAMIC, Place, Ran, STATIC, control_batch};
 use super::verify::{names, unchanged_json};
-use kraftlog_codecs::batch::{BatchBuilder, BatchHeader, BatchOptions, CRC_FROM};
+use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::DirLock;
@@ -359,6 +359,24 @@ fn a_vote_from_before_the_last_leader_change_is_no_witness() {
 }
 
 #[test]
+fn a_vote_from_before_the_last_leader_change_is_no_witness_on_a_node_of_kraftlog() {
+    let place = node(DYNAMIC, "demo-d5ff223/killed-once", "true");
+    let segment = format!("{M}/00000000000000000000.log");
+    let last = place.run(&["dump", &segment, "--output", "json"]).lines("batch").pop().unwrap();
+    let number = |key: &str| last[key].as_i64().unwrap();
+    let (end, epoch) = (number("lastOffset") + 1, number("epoch") as i32 + 1);
+
+    let mut bytes = place.read(&segment);
+    bytes.truncate((number("position") + number("size")) as usize);
+    bytes.extend(control_batch(end, epoch, 0, ControlRecord::LeaderChange(Default::default())));
+    place.write(&segment, bytes);
+
+    let (code, report) = unchanged_json(&place, &["verify", "d1"]);
+    assert_eq!(code, 0, "{report:#}");
+    assert_eq!(log_of(&place, "d1")["endOffset"], end + 1);
+}
+
+#[test]
 fn a_wrong_epoch_is_blamed_on_its_batch_and_makes_no_log_the_newest() {
     // The second byte of the epoch of the last batch, which has no witness but the vote.
     let place = node(DYNAMIC, "demo-d5ff223/killed-once", "true");
@@ -497,12 +515,8 @@ fn a_log_that_ends_before_its_bootstrap_does_is_not_restored() {
 #[test]
 fn a_kraft_version_of_a_newer_release_is_not_restored() {
     let newer = |offset| {
-        let mut bytes = Vec::new();
-        let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 1, 0));
         let version = KRaftVersion { kraft_version: 2, ..KRaftVersion::default() };
-        batch.append_control(&ControlRecord::KRaftVersion(version)).unwrap();
-        batch.finish();
-        bytes
+        control_batch(offset, 1, 0, ControlRecord::KRaftVersion(version))
     };
     for (name, in_snapshot) in
         [("00000000000000000760.log", false), ("00000000000000001103-0000000001.checkpoint", true)]

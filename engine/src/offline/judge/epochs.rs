@@ -66,7 +66,7 @@ impl<'a> EpochCheck<'a> {
                 // Below its durable end, recovery has compared the batch with this file, which has a checksum.
                 Some(state) => {
                     self.is_unconfirmed = batch.header.base_offset >= state.durable_end.0
-                        && self.contradiction(&batch).is_some()
+                        && self.contradiction(&batch, before).is_some()
                 }
                 None => self.compare_with_file(batch, before),
             }
@@ -89,16 +89,14 @@ impl<'a> EpochCheck<'a> {
             self.blame(batch, before.filter(|_| recorded.is_none()));
         }
         let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
-        let is_above_vote = differs != Some(false)
-            && self.limit_of_vote(&batch).is_some()
-            && !self.is_vote_outdated(&batch, before);
+        let is_above_vote = differs != Some(false) && self.limit_of_vote(&batch, before).is_some();
         self.is_unconfirmed =
             is_above_vote || (differs == Some(true) && (file_has_start || continues.is_none()));
     }
 
     /// What the files of a kraftlog node expect instead of the epoch of a batch that its state file does not have yet. The vote is written
     /// before the first batch of an epoch, and the epoch checkpoint some time after it.
-    fn contradiction(&self, batch: &Seen) -> Option<String> {
+    fn contradiction(&self, batch: &Seen, before: Option<Seen>) -> Option<String> {
         let (base, epoch) = (batch.header.base_offset, batch.header.leader_epoch);
         match self.found.epochs.iter().flatten().find(|entry| entry.epoch == epoch) {
             Some(entry) => (entry.start_offset > base).then(|| {
@@ -108,21 +106,19 @@ impl<'a> EpochCheck<'a> {
                     entry.start_offset
                 )
             }),
-            None => self.limit_of_vote(batch),
+            None => self.limit_of_vote(batch, before),
         }
     }
 
     /// What the vote expects, if the batch has a higher epoch. Each node stores an epoch before it writes a batch of it.
-    fn limit_of_vote(&self, batch: &Seen) -> Option<String> {
+    ///
+    /// A copy of a running node can have a vote from before the leader change in this batch. That vote says nothing of its epoch.
+    fn limit_of_vote(&self, batch: &Seen, before: Option<Seen>) -> Option<String> {
         let vote = self.found.quorum.as_ref().filter(|vote| vote.leader_epoch < batch.header.leader_epoch)?;
-        Some(format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
-    }
-
-    /// True if the vote is from before the leader change in this batch, as in a copy of a running node. Then it says nothing of its epoch.
-    fn is_vote_outdated(&self, batch: &Seen, before: Option<Seen>) -> bool {
-        let both = self.found.quorum.as_ref().zip(before);
-        batch.has_leader_change
-            && both.is_some_and(|(vote, before)| vote.leader_epoch <= before.header.leader_epoch)
+        let is_outdated = batch.has_leader_change
+            && before.is_some_and(|before| vote.leader_epoch <= before.header.leader_epoch);
+        (!is_outdated)
+            .then(|| format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
     }
 
     /// No batch follows directly.
@@ -139,10 +135,10 @@ impl<'a> EpochCheck<'a> {
     /// What the best witness expects instead of the epoch of a suspect.
     fn expected(&self, batch: &Seen) -> String {
         if self.found.current_state().is_some() {
-            self.contradiction(batch).unwrap_or_default()
+            self.contradiction(batch, None).unwrap_or_default()
         } else if let Some(epoch) = self.recorded(batch) {
             format!("leader epoch {epoch}, as in {}", names::LEADER_EPOCH_CHECKPOINT)
-        } else if let Some(limit) = self.limit_of_vote(batch) {
+        } else if let Some(limit) = self.limit_of_vote(batch, None) {
             limit
         } else if batch.has_leader_change {
             "a new leader epoch, because the leader changes".to_owned()
