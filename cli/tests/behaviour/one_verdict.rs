@@ -374,6 +374,17 @@ fn a_vote_from_before_the_last_leader_change_is_no_witness_on_a_node_of_kraftlog
     let (code, report) = unchanged_json(&place, &["verify", "d1"]);
     assert_eq!(code, 0, "{report:#}");
     assert_eq!(log_of(&place, "d1")["endOffset"], end + 1);
+
+    // If the epoch checkpoint knows the election, it confirms only its own epoch.
+    does(
+        &place,
+        &format!(
+            "sed -i 2s/2/3/ {M}/leader-epoch-checkpoint; echo {epoch} {end} >>{M}/leader-epoch-checkpoint"
+        ),
+    );
+    assert_eq!(place.run(&["verify", "d1"]).code, 0);
+    change_epoch(&place, "00000000000000000000.log", i64::MAX, 1);
+    all_say(&place, "WrongEpoch");
 }
 
 #[test]

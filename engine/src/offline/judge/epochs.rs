@@ -77,7 +77,7 @@ impl<'a> EpochCheck<'a> {
     fn compare_with_file(&mut self, batch: Seen, before: Option<Seen>) {
         let epoch = batch.header.leader_epoch;
         let continues = before.map(|before| before.header.leader_epoch == epoch);
-        let (base, recorded) = (batch.header.base_offset, self.recorded(&batch));
+        let recorded = self.recorded(&batch);
         let differs = recorded.map(|recorded| recorded.0 != epoch);
         // A node that uses this crate need not write leader changes, and a restore writes none. One changed bit is no restore.
         let may_be_restore = before.map(|before| before.header.leader_epoch).is_some_and(|last| {
@@ -88,10 +88,9 @@ impl<'a> EpochCheck<'a> {
         {
             self.blame(batch, before.filter(|_| recorded.is_none()));
         }
-        let file_has_start = self.found.epochs.iter().flatten().any(|entry| entry.start_offset == base);
         let is_above_vote = differs != Some(false) && self.limit_of_vote(&batch, before).is_some();
         self.is_unconfirmed =
-            is_above_vote || (differs == Some(true) && (file_has_start || continues.is_none()));
+            is_above_vote || (differs == Some(true) && (self.file_has_start(&batch) || continues.is_none()));
     }
 
     /// What the files of a kraftlog node expect instead of the epoch of a batch that its state file does not have yet. The vote is written
@@ -106,8 +105,14 @@ impl<'a> EpochCheck<'a> {
                     entry.start_offset
                 )
             }),
-            None => self.limit_of_vote(batch, before),
+            // An outdated vote excuses no batch at which the file begins another epoch.
+            None => self.limit_of_vote(batch, before.filter(|_| !self.file_has_start(batch))),
         }
+    }
+
+    /// True if the epoch checkpoint begins an epoch at this batch.
+    fn file_has_start(&self, batch: &Seen) -> bool {
+        self.found.epochs.iter().flatten().any(|entry| entry.start_offset == batch.header.base_offset)
     }
 
     /// What the vote expects, if the batch has a higher epoch. Each node stores an epoch before it writes a batch of it.
