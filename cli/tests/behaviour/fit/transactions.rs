@@ -1,6 +1,7 @@
 //! Generated histories of one producer, in which the true outcome of the open transaction is known.
 
 use super::cluster::*;
+use kraftlog::offline::Survey;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
@@ -202,6 +203,18 @@ fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
         *results.entry(result).or_default() += 1;
     }
     assert!(results.len() == 3 && results.values().all(|count| *count >= 5), "{results:?}");
+}
+
+#[test]
+fn a_replica_of_a_coordinator_needs_no_offsets_for_markers() {
+    let mut story = Story::new(1);
+    story.begin("pay", true);
+    let cluster = story.cluster(12, 0);
+    cluster.place.write(&format!("12a/__transaction_state-0/{:020}.log", i64::MAX), "");
+
+    let survey = Survey::from_report(cluster.info(12).out.as_bytes()).unwrap().unwrap();
+    let replica = survey.replicas().next().unwrap();
+    assert_eq!((replica.end, replica.transactions.as_ref().unwrap().coordinated.len()), (i64::MAX, 1));
 }
 
 /// Follows the row "has an open transaction".

@@ -79,7 +79,8 @@ impl ReplicaTransactions {
 
     /// True if the offsets after `end` suffice to end each open transaction.
     pub(super) fn has_room_for_markers(&self, end: i64) -> bool {
-        i64::try_from(self.open.len()).is_ok_and(|count| end.checked_add(count + 1).is_some())
+        self.open.is_empty()
+            || i64::try_from(self.open.len()).is_ok_and(|count| end.checked_add(count + 1).is_some())
     }
 }
 
