@@ -158,6 +158,46 @@ fn what_kafka_will_keep_is_not_guessed_and_the_advice_leads_to_a_survey() {
 }
 
 #[test]
+fn a_control_character_is_a_problem_of_the_survey_and_the_advice_leads_to_a_restore() {
+    for (mistake, advice, remedy) in [
+        (
+            r"sed -i 's/^cluster.id=.*/&\\r/' 11a/meta.properties 11b/meta.properties",
+            "11a/meta.properties: cluster.id has a control character",
+            r"sed -i.kept 's/\\r$//' 11a/meta.properties 11b/meta.properties",
+        ),
+        (
+            r#"mv 11a "$(printf '11\ta')" && sed -i 's/=11a/=11\\ta/' 11.properties"#,
+            "11?a: its path has a control character",
+            r#"sed -i 's/=11\\ta/=11a/' 11.properties && mv "$(printf '11\ta')" 11a"#,
+        ),
+    ] {
+        let cluster = Cluster::new();
+        cluster.replica("11a/orders-0", 1, &[run(0, 3)]);
+        succeeded(cluster.place.shell(mistake));
+        cluster.info(11).expect(1, advice);
+        cluster.survey_all();
+        assert!(cluster.refusal("").contains(advice), "{advice}");
+        cluster.run("--rebuild --release-version 4.0").expect(5, advice);
+
+        succeeded(cluster.place.shell(remedy));
+        cluster.rescue("");
+    }
+}
+
+#[test]
+fn a_control_character_in_the_name_of_the_configuration_does_not_hide_its_problem() {
+    let cluster = Cluster::new();
+    cluster.configure(11, "offsets.topic.num.partitions=0");
+    cluster.survey_all();
+    cluster.place.write("a\tb", cluster.place.read("11.properties"));
+    let report = cluster.place.run(&["info", "-c", "a\tb", "--partitions", "--output", "json"]).out;
+    cluster.place.write("11.json", report);
+
+    let refusal = cluster.refusal("");
+    assert!(refusal.contains("a?b") && refusal.contains("is not a positive number"), "{refusal}");
+}
+
+#[test]
 fn the_report_of_a_running_broker_or_one_without_partitions_is_no_survey() {
     let cluster = Cluster::new();
     cluster.place.write(

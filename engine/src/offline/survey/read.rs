@@ -19,6 +19,9 @@ use std::path::Path;
 /// What the progress counts for the small files and the end of a replica.
 const REPLICA_BYTES: u64 = 4096;
 
+const PATH_WITH_CONTROL: &str = "its path has a control character, which a survey cannot hold; correct log.dirs, and rename the directory if it really has this path";
+const CLUSTER_ID_WITH_CONTROL: &str = "cluster.id has a control character, which a survey cannot hold; if the other nodes have this id without that character, keep a copy of the file, and remove the character; a cluster whose nodes all have it cannot be restored with surveys";
+
 /// A replica that was listed, but not read yet.
 struct Listed {
     directory: usize,
@@ -56,7 +59,7 @@ impl Survey {
             node_id: config.node_id().0,
             running: is_running(config),
             settings,
-            problems,
+            problems: problems.iter().map(|problem| printable(problem)).collect(),
             lists_transactions: true,
             ..Survey::default()
         };
@@ -92,17 +95,25 @@ impl Survey {
         if let Some(DirState::Error(error @ LogDirError::JoinInterrupted { .. })) =
             ensemble.dir(config.metadata_dir()).map(|dir| &dir.state)
         {
-            self.problems.push(error.to_string().replace(char::is_control, "?"));
+            self.problems.push(printable(&error.to_string()));
             return Vec::new();
         }
         let mut listed = Vec::new();
         for path in config.log_dirs() {
+            if path.to_string_lossy().contains(char::is_control) {
+                self.add_problem(path, PATH_WITH_CONTROL);
+                continue;
+            }
             let props = ensemble.dir(path).and_then(|dir| dir.props());
             let Some((props, cluster_id)) = props.and_then(|props| Some((props, props.cluster_id.clone()?)))
             else {
                 self.add_problem(path, "it has no meta.properties with a cluster id; mount its disk, or take the directory out of log.dirs if the disk is lost");
                 continue;
             };
+            if cluster_id.contains(char::is_control) {
+                self.add_problem(&path.join(names::META_PROPERTIES), CLUSTER_ID_WITH_CONTROL);
+                continue;
+            }
             self.cluster_id = cluster_id;
             if let Err(error) =
                 self.list_dir(disk, path, props.directory_id.unwrap_or(Uuid::ZERO), &mut listed).await
@@ -164,8 +175,13 @@ impl Survey {
     }
 
     pub(super) fn add_problem(&mut self, path: &Path, why: impl std::fmt::Display) {
-        self.problems.push(format!("{}: {why}", path.display()).replace(char::is_control, "?"));
+        self.problems.push(printable(&format!("{}: {why}", path.display())));
     }
+}
+
+/// [`Survey::check`] refuses a survey that has a control character in any text.
+fn printable(problem: &str) -> String {
+    problem.replace(char::is_control, "?")
 }
 
 fn is_running(config: &NodeConfig) -> bool {

@@ -60,6 +60,12 @@ pub(super) fn rebuilt(
 ) -> Result<(LogCopy, Image), RestoreError> {
     let config = &request.config;
     let first = request.surveys.first().ok_or(RestoreError::Fit(Doubt::NoSurveys.into()))?;
+    // The problems of a survey say why it has no cluster id.
+    if let Some(problem) = first.problems.first().filter(|_| first.cluster_id.is_empty()) {
+        let doubt = Doubt::Incomplete { broker: first.node_id, problem: problem.clone() };
+        return Err(RestoreError::Fit(doubt.into()));
+    }
+
     let mut format = FormatRequest::new(config.clone(), &first.cluster_id);
     format.release_version = Some(rebuild.release_version.clone());
     (format.features, format.scram) = (rebuild.features.clone(), rebuild.scram.clone());
