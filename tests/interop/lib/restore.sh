@@ -133,8 +133,7 @@ killed_broker() { # the broker is killed while it writes metadata, and its last 
     kill_node broker
     kill_node writer
     lose_controller || return 1
-    last=$(ls "$cluster/$broker"/__cluster_metadata-0/*.log | tail -1)
-    truncate -s -5 "$last"
+    tear_last_write "$cluster/$broker" || return 1
     restore_node 1 --from "$cluster/$broker" || return 1
 
     # The torn write may be the last topic that the client saw.
@@ -143,6 +142,22 @@ killed_broker() { # the broker is killed while it writes metadata, and its last 
     for ((i = 0; i < last; i++)); do operations+=(topic "many-$i" 1); done
     change_cluster killed-broker "${operations[@]}" && no_faults_in broker restored || return 1
     said="the $last topics that the broker knew before kill -9 are there, epoch $epoch"
+}
+
+# Kafka writes an index entry or a snapshot only after the whole batch. With either, the cut would be a loss, which `restore` refuses.
+tear_last_write() { # LOG_DIRECTORY
+    local log=$1/__cluster_metadata-0 segments end index bytes
+    segments=("$log"/*.log)
+    end=$("$kraftlog" info "$1" --output json 2>/dev/null | grep -oE '"endOffset":[0-9]+' | cut -d: -f2 | sort -n | tail -1)
+    [ -n "$end" ] || { why="info does not show the end of the log" where=$1; return 1; }
+    rm -f "$log/$(printf %020d "$end")"-*.checkpoint
+
+    # The indexes keep their preallocated length, and lose their entries.
+    for index in "${segments[-1]%.log}".{index,timeindex}; do
+        bytes=$(stat -c %s "$index")
+        truncate -s 0 "$index" && truncate -s "$bytes" "$index"
+    done
+    truncate -s -5 "${segments[-1]}"
 }
 
 start_above_zero() { # the copy has no segment below its newest snapshot, as after Kafka's own cleaning
