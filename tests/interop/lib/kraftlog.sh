@@ -44,6 +44,10 @@ release_directory() { # returns the exit status of interop-node
     return "$code"
 }
 
+log_end_of() { # DIR: prints the end of its metadata log, or nothing if `info` does not show it
+    "$kraftlog" info "$1" --output json 2>/dev/null | grep -oE '"endOffset":[0-9]+' | cut -d: -f2 | sort -n | tail -1
+}
+
 same_dump() { # DIR: compares our dump of every log and checkpoint in DIR/__cluster_metadata-0 with Kafka's, line by line; sets lines
     local part=$1/__cluster_metadata-0 files
     files=("$part"/*.log "$part"/*.checkpoint)

@@ -119,7 +119,7 @@ end_quorum() { # the broker ends first, so that its log is not longer than the l
 
 has_all_of_broker() {
     local end
-    end=$("$kraftlog" info "$cluster/$broker" --output json 2>/dev/null | grep -oE '"endOffset":[0-9]+' | cut -d: -f2 | sort -n | tail -1)
+    end=$(log_end_of "$cluster/$broker")
     [ "$(backed_up_ranges | sed -n '$s/.* //p')" -gt "${end:?}" ]
 }
 

@@ -148,7 +148,7 @@ killed_broker() { # the broker is killed while it writes metadata, and its last 
 tear_last_write() { # LOG_DIRECTORY
     local log=$1/__cluster_metadata-0 segments end index bytes
     segments=("$log"/*.log)
-    end=$("$kraftlog" info "$1" --output json 2>/dev/null | grep -oE '"endOffset":[0-9]+' | cut -d: -f2 | sort -n | tail -1)
+    end=$(log_end_of "$1")
     [ -n "$end" ] || { why="info does not show the end of the log" where=$1; return 1; }
     rm -f "$log/$(printf %020d "$end")"-*.checkpoint
 
