@@ -78,7 +78,7 @@ parts_with_kafka() {
     done
 
     for version in 4.4.0 4.3.2 4.0.2 3.9.1 3.7.2; do
-        $part "restore-$version" "$RESTORE_CODE" "Every case of a restored quorum but the migrated one" \
+        $part "restore-$version" "$RESTORE_CODE tests/interop" "Every case of a restored quorum but the migrated one" \
             with 'INTEROP_ONLY=[!m]*' tests/interop/restore "$version"
     done
     $part migrated "$RESTORE_CODE engine/src/node backup tests/interop" "A cluster that Kafka has migrated from ZooKeeper is backed up, lost, and restored" \
