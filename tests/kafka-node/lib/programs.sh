@@ -17,13 +17,14 @@ on_backend() { # BACKEND FUNCTION [ARGUMENT]...
 }
 
 program() { # tests|tools CLASS [ARGUMENT]...: sets output to the file of its output, said to its last line, and where to its errors
-    local name=$work/${case_name//\//-} logs code=0
+    local name=$work/${case_name//\//-} class=$2 logs code=0
+    [[ $class == *.* ]] || class=kraftlog.$class
     output=$name.out where=$name.err
     logs=$(mktemp -d "${LOGS_IN:-$work}/kraftlog-XXXXXX") || { why="cannot make a folder for the logs"; return 1; }
 
     timeout --foreground 3600 java "${jvm[@]}" -Xms1g -Xmx1g "-Djava.library.path=$bridge" "-Djava.io.tmpdir=$logs" \
         "-Dlog4j2.configurationFile=$work/tool.log4j.properties" -cp "$classes/$1:$classes/adapter:$classpath:$test_jars/*" \
-        "kraftlog.$2" "${@:3}" >"$output" 2>"$where" || code=$?
+        "$class" "${@:3}" >"$output" 2>"$where" || code=$?
     rm -rf "$logs"
 
     said=$(tail -1 "$output")
@@ -52,6 +53,8 @@ panic_is_exception() {
 unit_tests() { program tests Suite "$adapter/expected-failures.txt" && has_no "$panicked" "$where"; }
 
 lost_election() { program tests Simulation lost-election && engine_was_quiet "$where"; }
+
+late_commit() { program tests org.apache.kafka.raft.LateCommitCheck && engine_was_quiet "$where"; }
 
 simulation() { # real|power-cuts
     local bridge seeds=${SEEDS:-1..3} jvm=("${jvm[@]}" -XX:TieredStopAtLevel=4)

@@ -21,16 +21,20 @@ import org.slf4j.LoggerFactory;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
 
-/** Kafka's log on the engine. It keeps no offsets of its own, and passes each refusal on. */
+/** Kafka's log on the engine. The engine answers each question about offsets, and each refusal is passed on. */
 public class EngineLog implements RaftLog {
     private static final Logger LOG = LoggerFactory.getLogger(EngineLog.class);
 
     protected final Storage storage;
     private final TopicPartition partition;
     private final Uuid topicId;
+    /** By the end of the batch. Only the comparison of snapshots uses them. */
+    private final Map<OffsetAndEpoch, Long> timesOfOwnBatches = new ConcurrentHashMap<>();
 
     public EngineLog(Storage storage, TopicPartition partition, Uuid topicId) {
         this.storage = storage;
@@ -61,6 +65,8 @@ public class EngineLog implements RaftLog {
         if (appended.firstOffset() != expected) {
             throw new IllegalStateException("Kafka gave the batch offset " + expected + ", but the engine " + appended.firstOffset());
         }
+
+        records.batches().forEach(batch -> timesOfOwnBatches.put(new OffsetAndEpoch(batch.nextOffset(), epoch), batch.maxTimestamp()));
         return appended;
     }
 
@@ -209,6 +215,11 @@ public class EngineLog implements RaftLog {
         if (!ofKafka.equals(ofEngine)) {
             throw new IllegalStateException("snapshot " + id + " has the control records " + ofEngine + ", but Kafka gave " + ofKafka);
         }
+    }
+
+    /** The time that Kafka gave the batch before `end`, if this log has appended that batch as leader. */
+    final Optional<Long> timeOfOwnBatch(OffsetAndEpoch end) {
+        return Optional.ofNullable(timesOfOwnBatches.get(end));
     }
 
     final long handle() {

@@ -46,7 +46,7 @@ public final class TestStorages implements AfterTestExecutionCallback {
         opener = options -> new SimulatedDisk(seeds.nextLong(), neverSynced, options);
     }
 
-    static void releaseAll() {
+    public static void releaseAll() {
         STORAGES.forEach(Storage::release);
         STORAGES.clear();
 
