@@ -18,7 +18,7 @@ use kraftlog_tests::fixtures;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const FIXTURES: [&str; 8] = [
+const FIXTURES: [&str; 11] = [
     "5798dd5-closed",
     "5798dd5-killed",
     "20c419b-closed",
@@ -27,6 +27,9 @@ const FIXTURES: [&str; 8] = [
     "d5ff223-killed",
     "d5ff223-damaged",
     "461a6c0-killed",
+    "44077b0-closed",
+    "44077b0-killed",
+    "44077b0-damaged",
 ];
 
 /// Epoch and value of records, by offset.
@@ -60,7 +63,12 @@ fn directories_of_earlier_versions_open_and_continue_on_io_uring() {
 
 #[test]
 fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage() {
-    for (name, scanned) in [("d5ff223-closed", Scanned::Tail), ("d5ff223-damaged", Scanned::All)] {
+    for (name, scanned) in [
+        ("d5ff223-closed", Scanned::Tail),
+        ("d5ff223-damaged", Scanned::All),
+        ("44077b0-closed", Scanned::Tail),
+        ("44077b0-damaged", Scanned::All),
+    ] {
         let dir = fixtures::capture(&format!("earlier-versions/{name}")).unpack();
         let mut config = LogConfig::default();
         config.role = Role::Observer;

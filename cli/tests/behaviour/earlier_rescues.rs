@@ -1,20 +1,60 @@
-//! The backups of 0.1.1 are read whole, and a restore, a revert, or an observer that it began can be continued.
+//! The backups of each release are read whole, and a restore, a revert, or an observer that it began can be continued.
 //!
 //! `tests/fixtures/earlier-versions/ORIGIN.md` describes the files.
 
 use super::backup::{RECIPIENT, SECRET, back_up, run};
 use super::earlier_versions::{files, unpacked};
 use super::observe::quorum::resume;
-use super::support::Place;
+use super::support::{Place, STATIC, binary, control_batch};
+use kraftlog::offline::{Point, state_at};
+use kraftlog::restore::GUARD_BROKER;
+use kraftlog_backup::Manifest;
+use kraftlog_codecs::batch::Batches;
+use kraftlog_codecs::control::ControlRecord;
+use kraftlog_image::ConfigResource;
+use kraftlog_io::{PortableDisk, rt};
 use kraftlog_tests::fixtures::PART_DIR;
 use serde_json::Value;
 use std::path::Path;
 
 const BROKERS: [i32; 3] = [11, 12, 13];
+/// In the batch of a marker, the last byte of the key: 0 aborts, and 1 commits.
+const MARKER_TYPE_AT: usize = 69;
 
-#[test]
-fn each_backup_has_all_records_of_its_directory() {
-    let place = stores();
+/// Makes a module for each beginning of the names of fixtures, with one test for each function.
+macro_rules! on_fixtures {
+    ($($module:ident = $prefix:literal),*; $tests:tt) => {
+        $(on_fixtures!(@one $module, $prefix, $tests);)*
+    };
+    (@one $module:ident, $prefix:literal, [$($test:ident),* $(,)?]) => {
+        mod $module {
+            $(#[test]
+            fn $test() {
+                super::$test($prefix);
+            })*
+        }
+    };
+}
+
+on_fixtures!(of_0_1_1 = "461a6c0", of_0_1_2 = "44077b0"; [
+    each_backup_has_all_records_of_its_directory,
+    a_new_backup_continues_the_line_of_each_store,
+    a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks,
+    the_sums_of_compared_surveys_are_those_of_today,
+    brokers_join_a_restored_log_with_the_same_result,
+    a_restored_log_is_whole_and_knows_its_surveys,
+    a_join_is_recognized_and_undone_byte_for_byte,
+    the_copy_of_a_revert_undoes_it,
+    an_observer_continues_after_what_it_has_printed_and_backed_up,
+]);
+
+on_fixtures!(with_markers = "44077b0-markers", with_copies = "44077b0-copies"; [
+    brokers_join_a_restored_log_with_the_same_result,
+    a_join_is_recognized_and_undone_byte_for_byte,
+]);
+
+fn each_backup_has_all_records_of_its_directory(prefix: &str) {
+    let place = stores(prefix);
 
     // Each backup with its directory and its first offset.
     let mut pairs = vec![("one.tar.gz".to_owned(), ("three-runs", 0))];
@@ -38,9 +78,8 @@ fn each_backup_has_all_records_of_its_directory() {
     }
 }
 
-#[test]
-fn a_new_backup_continues_the_line_of_each_store() {
-    let place = stores();
+fn a_new_backup_continues_the_line_of_each_store(prefix: &str) {
+    let place = stores(prefix);
 
     for (store, options) in
         [("plain", "--no-encryption".to_owned()), ("encrypted", format!("--recipient {RECIPIENT}"))]
@@ -60,10 +99,9 @@ fn a_new_backup_continues_the_line_of_each_store() {
     }
 }
 
-#[test]
-fn a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks() {
-    let place = unpacked("461a6c0-surveys");
-    let released = unpacked("461a6c0-restored");
+fn a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-surveys"));
+    let released = unpacked(&format!("{prefix}-restored"));
 
     run(
         &place,
@@ -84,9 +122,8 @@ fn a_restore_takes_the_surveys_and_gives_the_brokers_the_same_tasks() {
 }
 
 /// The brokers of one cluster may have different releases.
-#[test]
-fn the_sums_of_compared_surveys_are_those_of_today() {
-    let place = unpacked("461a6c0-surveys");
+fn the_sums_of_compared_surveys_are_those_of_today(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-surveys"));
     let survey = "info -c 11.properties --partitions --output json --compare-with 11.json 12.json 13.json";
     place.write("new-11.json", run(&place, survey, 0, "sums").out);
 
@@ -102,27 +139,25 @@ fn the_sums_of_compared_surveys_are_those_of_today() {
     run(&place, &restore, 0, r#""isCompared":true"#);
 }
 
-#[test]
-fn brokers_join_a_restored_log_with_the_same_result() {
-    let place = unpacked("461a6c0-surveys");
-    place.unpack("earlier-versions/461a6c0-restored", "restored");
+fn brokers_join_a_restored_log_with_the_same_result(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-surveys"));
+    place.unpack(&format!("earlier-versions/{prefix}-restored"), "restored");
 
     for id in BROKERS {
         run(&place, &format!("restore -c {id}.properties --join --from restored/d1 --yes"), 0, "");
     }
 
     // A later release may write more into its journal.
-    let joined = unpacked("461a6c0-joined");
+    let joined = unpacked(&format!("{prefix}-joined"));
     for place in [&place, &joined] {
         place.shell("rm 1?a/kraftlog.join").expect(0, "");
     }
     assert_same_brokers(&place, &joined);
 }
 
-#[test]
-fn a_restored_log_is_whole_and_knows_its_surveys() {
-    let place = unpacked("461a6c0-surveys");
-    place.unpack("earlier-versions/461a6c0-restored", "restored");
+fn a_restored_log_is_whole_and_knows_its_surveys(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-surveys"));
+    place.unpack(&format!("earlier-versions/{prefix}-restored"), "restored");
     std::fs::rename(place.path("restored/d1"), place.path("d1")).unwrap();
 
     run(&place, "verify d1 --deep", 0, "Verdict: sound");
@@ -138,10 +173,9 @@ fn a_restored_log_is_whole_and_knows_its_surveys() {
     }
 }
 
-#[test]
-fn a_join_is_recognized_and_undone_byte_for_byte() {
-    let place = unpacked("461a6c0-joined");
-    place.unpack("earlier-versions/461a6c0-restored", "restored");
+fn a_join_is_recognized_and_undone_byte_for_byte(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-joined"));
+    place.unpack(&format!("earlier-versions/{prefix}-restored"), "restored");
 
     for id in BROKERS {
         run(
@@ -153,12 +187,11 @@ fn a_join_is_recognized_and_undone_byte_for_byte() {
         run(&place, &format!("restore -c {id}.properties --join --undo --yes"), 0, "");
     }
 
-    assert_same_brokers(&place, &unpacked("461a6c0-surveys"));
+    assert_same_brokers(&place, &unpacked(&format!("{prefix}-surveys")));
 }
 
-#[test]
-fn the_copy_of_a_revert_undoes_it() {
-    let place = unpacked("461a6c0-revert");
+fn the_copy_of_a_revert_undoes_it(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-revert"));
     let copy = place.tree().into_keys().find(|name| name.starts_with("kraftlog.before-revert-")).unwrap();
     let _leader = resume(&place, "leader");
 
@@ -173,9 +206,8 @@ fn the_copy_of_a_revert_undoes_it() {
     assert!(left.lines().all(|line| line.starts_with("+ /image/topics/") && line.contains("t2")), "{left}");
 }
 
-#[test]
-fn an_observer_continues_after_what_it_has_printed_and_backed_up() {
-    let place = unpacked("461a6c0-revert");
+fn an_observer_continues_after_what_it_has_printed_and_backed_up(prefix: &str) {
+    let place = unpacked(&format!("{prefix}-revert"));
     let _leader = resume(&place, "leader");
     let observe = "observe -c F --dir copy --once --print-changes --sentences";
 
@@ -190,9 +222,82 @@ fn an_observer_continues_after_what_it_has_printed_and_backed_up() {
     run(&place, "diff store leader", 0, "");
 }
 
+#[test]
+fn a_join_ends_the_transactions_and_passes_the_guard() {
+    let place = unpacked("44077b0-markers-surveys");
+    place.unpack("earlier-versions/44077b0-markers-restored", "restored");
+
+    let image =
+        rt::block_on(state_at(&*PortableDisk::new(), &place.path("restored/d1"), Point::End, &|_| {}));
+    let barred = image.unwrap().image.brokers().get(&GUARD_BROKER).unwrap().log_dirs.clone();
+    let is_barred = || barred.contains(&place.meta("11a", "directory.id").unwrap().parse().unwrap());
+    assert!(is_barred());
+
+    run(&place, "restore -c 11.properties --join --from restored/d1 --yes", 0, "");
+    assert!(!is_barred());
+
+    // The producer, and whether its marker commits.
+    let added = place.read("11a/pay-0/00000000000000000002.log");
+    let markers = Batches::new(&added).map(|(_, batch)| {
+        let batch = batch.unwrap();
+        (batch.header().producer_id, batch.bytes()[MARKER_TYPE_AT] == 1)
+    });
+    assert_eq!(Vec::from_iter(markers), [(7, true), (8, false)]);
+}
+
+#[test]
+fn a_settings_script_ends_its_suspension_with_this_program() {
+    let place = unpacked("44077b0-markers-restored");
+    let leader = resume(&place, "d1");
+    let retention = || {
+        let configs = leader.image().unwrap().configs().get(&ConfigResource::topic("pay")).cloned();
+        configs.unwrap().get("retention.ms").unwrap().as_str().to_owned()
+    };
+    assert_eq!(retention(), "-1");
+
+    let script = format!("KRAFTLOG='{}' sh d1/{PART_DIR}/kraftlog.settings.sh -c F", binary().display());
+    place.shell(&script).expect(0, "done and read back, 0 not done");
+
+    assert_eq!(retention(), "2592000000");
+    place.shell(&script).expect(0, "Nothing to do");
+}
+
+#[test]
+fn a_store_with_records_that_are_not_understood_is_restored_and_continued() {
+    let place = unpacked("44077b0-not-understood");
+    place.write("F", STATIC);
+
+    run(&place, "verify store --deep", 1, "type 516").expect(1, "Verdict: newer");
+
+    // Only an intact backup counts for the retention.
+    for archive in backups(&place, "store") {
+        let manifest: Manifest = serde_json::from_slice(&place.read(&format!("{archive}.json"))).unwrap();
+        assert!(manifest.is_intact() && manifest.has_unknown_parts, "{manifest:?}");
+    }
+
+    // The newest backup has the snapshot, and the last three batches.
+    run(&place, "restore -c F --from store --yes", 0, "Restored");
+    let snapshot = format!("{PART_DIR}/00000000000000000004-0000000001.checkpoint");
+    assert!(place.read(&format!("d1/{snapshot}")) == place.read(&format!("node/{snapshot}")));
+
+    let segment = format!("node/{PART_DIR}/00000000000000000000.log");
+    let mut log = place.read(&segment);
+    let restored = files(&place, "d1").into_iter().filter(|(name, ..)| name.ends_with(".log"));
+    let restored = Vec::from_iter(restored.flat_map(|(_, _, bytes)| bytes.unwrap()));
+    let after_snapshot = Batches::new(&log).skip(4).flat_map(|(_, batch)| batch.unwrap().bytes().to_vec());
+    assert!(restored.starts_with(&Vec::from_iter(after_snapshot)));
+
+    log.extend(control_batch(7, 2, 1_700_000_001_000, ControlRecord::LeaderChange(Default::default())));
+    place.write(&segment, log);
+    run(&place, "backup node --to store", 1, "type 516");
+
+    let [first, _, new] = backups(&place, "store").try_into().unwrap();
+    assert_eq!(Path::new(&first).parent(), Path::new(&new).parent());
+}
+
 /// The stores, their key, and the directories of which they have backups.
-fn stores() -> Place {
-    let place = unpacked("461a6c0-stores");
+fn stores(prefix: &str) -> Place {
+    let place = unpacked(&format!("{prefix}-stores"));
     place.write("key", SECRET);
 
     for dir in ["two-runs", "three-runs"] {

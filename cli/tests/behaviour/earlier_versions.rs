@@ -7,6 +7,9 @@ use kraftlog::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_tests::fixtures;
 
+/// The releases that have written the fixtures of this file.
+const COMMITS: [&str; 2] = ["d5ff223", "44077b0"];
+
 pub(crate) fn unpacked(name: &str) -> Place {
     let place = Place::empty();
     fixtures::capture(&format!("earlier-versions/{name}")).unpack_into(place.root.path()).unwrap();
@@ -30,8 +33,11 @@ pub(crate) fn files(place: &Place, dir: &str) -> Vec<(String, u32, Option<Vec<u8
 #[test]
 fn an_observers_copy_and_its_earlier_state_are_whole_and_can_be_restored() {
     let earlier = "copy/kraftlog.earlier/00000000000000000014-0000000001";
-    for (dir, end, count) in [("copy", 16, 4), (earlier, 14, 2)] {
-        let place = unpacked("d5ff223-observer");
+    let states = [("copy", 16, 4), (earlier, 14, 2)];
+    for (commit, (dir, end, count)) in
+        COMMITS.into_iter().flat_map(|commit| states.map(|state| (commit, state)))
+    {
+        let place = unpacked(&format!("{commit}-observer"));
         let (code, report) = unchanged_json(&place, &["verify", dir, "--deep"]);
         assert_eq!((code, &report["directories"][0]["log"]["endOffset"]), (0, &end.into()), "{report:#}");
         assert!(succeeds(&place, &["info", dir]).contains("role: observer"), "{dir}");
@@ -57,38 +63,43 @@ fn an_observers_copy_and_its_earlier_state_are_whole_and_can_be_restored() {
 
 #[test]
 fn a_repair_is_undone_byte_for_byte() {
-    let place = unpacked("d5ff223-repairs");
-    succeeds(&place, &["verify", "inside", "--deep"]);
-    succeeds(&place, &["repair", "inside", "--undo", "--yes"]);
-    assert!(files(&place, "inside") == files(&place, "damaged"), "the undo has left other bytes");
+    for commit in COMMITS {
+        let place = unpacked(&format!("{commit}-repairs"));
+        succeeds(&place, &["verify", "inside", "--deep"]);
+        succeeds(&place, &["repair", "inside", "--undo", "--yes"]);
+        assert!(files(&place, "inside") == files(&place, "damaged"), "the undo has left other bytes");
+    }
 }
 
 #[test]
 fn a_repair_with_its_old_bytes_on_another_disk_is_undone_byte_for_byte() {
-    let place = unpacked("d5ff223-repairs");
-    // The folder gets the name that it would have if the repair had run here.
-    let folder = |home: &[u8]| place.path(&format!("kept/kraftlog.repair-{:08x}-1", crc32c(home)));
-    let home = place.path("outside").canonicalize().unwrap();
-    std::fs::rename(folder(b"/tmp/kraftlog-fixtures/outside"), folder(home.as_os_str().as_encoded_bytes()))
-        .unwrap();
-    succeeds(&place, &["repair", "outside", "--keep-in", "kept", "--undo", "--yes"]);
-    assert!(files(&place, "outside") == files(&place, "damaged"), "the undo has left other bytes");
-    assert_eq!(files(&place, "kept"), []);
+    for commit in COMMITS {
+        let place = unpacked(&format!("{commit}-repairs"));
+        // The folder gets the name that it would have if the repair had run here.
+        let home = place.path("outside").canonicalize().unwrap();
+        let [old, new] = [b"/tmp/kraftlog-fixtures/outside", home.as_os_str().as_encoded_bytes()]
+            .map(|path| format!("kept/kraftlog.repair-{:08x}-", crc32c(path)));
+        let folder = place.tree().into_keys().find(|name| name.starts_with(&old)).unwrap();
+        std::fs::rename(place.path(&folder), place.path(&folder.replace(&old, &new))).unwrap();
+
+        succeeds(&place, &["repair", "outside", "--keep-in", "kept", "--undo", "--yes"]);
+        assert!(files(&place, "outside") == files(&place, "damaged"), "the undo has left other bytes");
+        assert_eq!(files(&place, "kept"), []);
+    }
 }
 
 #[test]
 fn restore_compares_a_report_of_info_with_the_copies() {
-    let place = unpacked("d5ff223-info.json");
-    place.write("F", DYNAMIC);
-    place.unpack("single-node-4.4.0/three-runs", "same");
-    place.unpack("single-node-4.4.0/two-runs", "older");
-    let restore = |copy| ["restore", "-c", "F", "--from", copy, "--from", "d5ff223-info.json"];
-    succeeds(&place, &restore("same"));
-    let ran = place.run(&restore("older"));
-    let text = ran.out + &ran.err;
-    assert!(
-        ran.code == 5 && text.contains("d5ff223-info.json") && text.contains("195"),
-        "{}: {text}",
-        ran.code
-    );
+    for commit in COMMITS {
+        let report = format!("{commit}-info.json");
+        let place = unpacked(&report);
+        place.write("F", DYNAMIC);
+        place.unpack("single-node-4.4.0/three-runs", "same");
+        place.unpack("single-node-4.4.0/two-runs", "older");
+        let restore = |copy| ["restore", "-c", "F", "--from", copy, "--from", &report];
+        succeeds(&place, &restore("same"));
+        let ran = place.run(&restore("older"));
+        let text = ran.out + &ran.err;
+        assert!(ran.code == 5 && text.contains(&report) && text.contains("195"), "{}: {text}", ran.code);
+    }
 }

@@ -1,4 +1,4 @@
-//! Scripts that were written for 0.1.1 keep working: each command prints what it printed then, and has the same exit status.
+//! Scripts that were written for a release keep working: each command prints what it printed then, and has the same exit status.
 //!
 //! `transcripts/NAME.txt` has commands and their output; `transcript.rs` describes its lines. `NAME.json.txt` has the output of
 //! the same commands with `--output json`. `options.txt` has the options of each command.
