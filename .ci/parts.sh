@@ -2,17 +2,12 @@
 # The parts of `.ci/long`. Each one runs in a shell of its own, and ends at its first failure. Split a part that needs more than 30
 # minutes on two cores, with its builds.
 
-LOG_CODE="codecs io engine"
-TOOLS_CODE="engine/src/offline engine/src/tools backup/src/read backup/src/source cli"
-RESTORE_CODE="engine/src/offline engine/src/tools/restore cli/src/commands/restore"
-OBSERVER_CODE="replica cli/src/commands/observe cli/src/options/connection.rs"
-PRODUCT_CODE="codecs io image engine replica backup cli"
-MANIFESTS="Cargo.toml Cargo.lock .cargo"
+source .ci/guards.sh
 
 # `seeds FIRST END` prints this range, moved to the seeds of this run.
 seeds() { echo "$((FIRST_SEED + $1))..$((FIRST_SEED + $2))"; }
 
-parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
+parts() { # CALL: runs `CALL NAME GUARDS DESCRIPTION COMMAND...` for each part
     parts_with_random_tests "$1"
     parts_with_kafka "$1"
     parts_under_kafkas_raft "$1"
@@ -21,112 +16,147 @@ parts() { # CALL: runs `CALL NAME FOLDERS DESCRIPTION COMMAND...` for each part
 
 parts_with_random_tests() {
     local part=$1 number
-    $part crash "$LOG_CODE tests/src/crash" "Power cuts in pairs of operations; injected mistakes; every changed bit" crashes
-    $part crash-short "$LOG_CODE tests/src/crash" "Every case of tests/tests/crash.rs, with checks for overflows" \
+    $part crash "$LOADER_CODE $EXPLORATION" "Power cuts in pairs of operations; injected mistakes" crashes
+    $part repair-crashes "$TOOLS_CODE $EXPLORATION tests/src/crash/repair $FIXTURES" "Power cuts in repairs and their undo; every changed bit" \
+        crashes_in_repairs
+    $part crash-short "$LOG_CODE $EXPLORATION tests/tests/crash.rs" "Every case of tests/tests/crash.rs, with checks for overflows" \
         with KRAFTLOG_CRASHES=all test_crates kraftlog-tests --test crash
-    $part quorums "$LOG_CODE tests/src/crash" "5,000 histories of three logs" crash --quorums 5000 --seed $((FIRST_SEED + 1))
-    $part mistakes-log "engine tests/src/crash tests/mistakes" "The crash exploration finds each planted mistake" \
+    $part quorums "$LOG_CODE $EXPLORATION" "5,000 histories of three logs" crash --quorums 5000 --seed $((FIRST_SEED + 1))
+    $part mistakes-log "$LOG_CODE $EXPLORATION tests/mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
-    $part mistakes-quorum "engine tests/src/crash tests/mistakes" "The histories of three logs find each planted mistake" \
+    $part mistakes-quorum "$LOG_CODE $EXPLORATION tests/mistakes" "The histories of three logs find each planted mistake" \
         tests/mistakes/run tests/mistakes/q*.patch
-    $part model "io engine" "200 sequences of random operations agree with a plain list" \
+    $part model "$LOG_CODE $(below $ENGINE_TESTS model support)" "200 sequences of random operations agree with a plain list" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
-    $part load-memory "io image engine" "Eight loads on 16 threads leave little more memory than on one" \
+    $part load-memory "$LOADER_CODE engine/src/offline $(below $ENGINE_TESTS loader_memory.rs support)" \
+        "Eight loads on 16 threads leave little more memory than on one" \
         test_crates kraftlog --test behaviour -- --ignored --nocapture loader_memory
-    $part kills "io engine" "1,000 kills on each back end" \
+    $part kills "$LOG_CODE tests/Cargo.toml $(below tests/tests process_death.rs support)" "1,000 kills on each back end" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
-    $part without-uring "io engine" "The tests of the engine with each obstacle to io_uring" \
+    $part without-uring "$TOOLS_CODE engine $FIXTURES $(below tests cases not-run without-uring src/without_uring.rs src/bin/without-uring)" \
+        "The tests of the engine with each obstacle to io_uring" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 tests/without-uring
-    $part fit "$RESTORE_CODE tests/src/fit" "50,000 histories of the model of replication" \
+    $part fit "$TOOLS_CODE $(below tests Cargo.toml src/fit src/image)" "50,000 histories of the model of replication" \
         with "SEEDS=$(seeds 0 50000)" optimized_test -p kraftlog-tests --lib fit::model
-    $part backups "backup engine/src/offline" "Backups of 500 generated histories" \
+    $part backups "$BACKUP_CODE $FIXTURES $(below backup/tests/behaviour histories.rs support.rs)" "Backups of 500 generated histories" \
         with "SEEDS=$(seeds 0 500)" test_crates kraftlog-backup --test behaviour a_line_has
-    $part backup-years backup "Ten simulated years of a store" \
+    $part backup-years "$BACKUP_CODE $(below backup/tests/behaviour year support.rs)" "Ten simulated years of a store" \
         with "SEEDS=$(seeds 0 10)" test_crates kraftlog-backup --test behaviour year:: -- --nocapture
-    $part backup-cost "backup cli/src/commands/observe" "The requests of an observer in stores of 500 and 50,000 backups" \
+    $part backup-cost "$OBSERVER_CODE $(commands backup) $TEST_LEADER $(below $CLI_TESTS/backup cost.rs mod.rs staged_s3.rs)" \
+        "The requests of an observer in stores of 500 and 50,000 backups" \
         test_crates kraftlog-cli --test behaviour backup::cost -- --include-ignored --nocapture
-    $part effects "image/src/effects replica/src/revert cli/src/commands/revert" "200 random reverts have no effect that their plans lack" \
+    $part effects "$REVERT_CODE $EFFECTS_TESTS" "200 random reverts have no effect that their plans lack" \
         with "SEEDS=$(seeds 0 200)" test_crates kraftlog-cli --test behaviour undo::effects
-    $part effects-old-faults cli/tests/behaviour/undo/effects "200 random reverts find the faults of release 0.1.1" old_effects_are_found
-    $part s3 "backup cli/src/options cli/src/commands/backup.rs cli/src/commands/verify" "Backups in a real S3 server" backups_in_s3
-    $part simulated-observers replica "1,000 histories of an observer, and its planted mistakes" simulated_observers
+    $part effects-old-faults "$EFFECTS_TESTS" "200 random reverts find the faults of release 0.1.1" old_effects_are_found
+    $part s3 "$COMMANDS_CODE $OBSERVER_CODE $TEST_LEADER $FIXTURES tests/s3-server $(below $CLI_TESTS/backup s3.rs mod.rs proxy.rs)" \
+        "Backups in a real S3 server" backups_in_s3
+    $part simulated-observers "$REPLICA_CODE replica/mistakes" "1,000 histories of an observer, and its planted mistakes" simulated_observers
 
     for number in 1 2 3 4 5; do
-        $part "agreement-$number" "$TOOLS_CODE" "All commands agree about damage, in 2,000 of 10,000 rounds" \
+        $part "agreement-$number" "$COMMANDS_CODE $AGREEMENT_TESTS" "All commands agree about damage, in 2,000 of 10,000 rounds" \
             with "SEEDS=$(seeds $((number * 2000 - 2000)) $((number * 2000)))" optimized_test -p kraftlog-cli --test behaviour agreement::
     done
-    $part agreement-short "$TOOLS_CODE" "All commands agree about damage, in 200 rounds with checks for overflows" \
+    $part agreement-short "$COMMANDS_CODE $AGREEMENT_TESTS" "All commands agree about damage, in 200 rounds with checks for overflows" \
         with "SEEDS=$(seeds 0 200)" test_crates kraftlog-cli --test behaviour agreement::
-    $part agreement-old-faults cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
-    $part agreement-old-stores cli/tests/behaviour/agreement "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
+    $part agreement-old-faults "$AGREEMENT_TESTS" "200 rounds of the agreement find the faults of release 0.1.0" old_faults_are_found
+    $part agreement-old-stores "$AGREEMENT_TESTS" "200 rounds of the agreement find the faults of release 0.1.1 with stores" \
         old_faults_with_stores_are_found
 
+    # The fuzz targets include single files of other crates.
+    local fuzzed
+    fuzzed="$BACKUP_CODE $(below replica/src security wire) $(below cli/src base views commands/dump)"
     for number in 1 2; do
-        $part "fuzz-$number" "$PRODUCT_CODE fuzz" "Half of the fuzz targets, for two minutes each" fuzz_half "$number"
+        $part "fuzz-$number" "$fuzzed fuzz $EXPLORATION tests/tests/across/differential_batch.rs" \
+            "Half of the fuzz targets, for two minutes each" fuzz_half "$number"
     done
-    $part asan-tests "io codecs/src/crc codecs/src/crc.rs replica/src/security" "The tests of unsafe code under AddressSanitizer" .ci/sanitize
-    $part asan-fuzz "codecs io replica/src/security fuzz" "All fuzz targets under AddressSanitizer" fuzz_with_sanitizer
+
+    # Only unsafe code can have the faults that the sanitizer finds. So these parts guard that code and its direct callers.
+    $part asan-tests "$LOG_CODE io/tests $(below replica Cargo.toml src/security src/net) tests/clients .ci/sanitize" \
+        "The tests of unsafe code under AddressSanitizer" .ci/sanitize
+    $part asan-fuzz "$LOG_CODE replica/src/security fuzz" "All fuzz targets under AddressSanitizer" fuzz_with_sanitizer
 }
 
 parts_with_kafka() {
-    local part=$1 version range letters
-    $part live "$PRODUCT_CODE tests/interop" "The main cases of the parts with Kafka, with debug assertions" main_live_cases
+    local part=$1 version range letters page trips restores drills undoes observers
+    trips="$LOADER_CODE $FORMAT_CODE $(commands dump) $(script_with_kafka tests/interop/run) $INTEROP_NODE"
+    trips+=" engine/examples/leader.rs tests/src/image tests/fixtures/image-4.4.0"
+    restores="$COMMANDS_CODE $(script_with_kafka tests/interop/restore)"
+    drills="$COMMANDS_CODE $REVERT_CODE $(script_with_kafka tests/interop/drill) tests/interop/ledger tests/s3-server"
+    undoes="$COMMANDS_CODE $REVERT_CODE $(script_with_kafka tests/interop/undo) tests/interop/ledger $INTEROP_NODE"
+    observers="$COMMANDS_CODE $OBSERVER_CODE $(script_with_kafka tests/interop/observe) $INTEROP_NODE"
+
+    $part live "$trips $drills $undoes $observers" "The main cases of the parts with Kafka, with debug assertions" main_live_cases
 
     for version in 4.4.0 4.3.2 4.2.2 4.1.2 4.0.2; do
-        $part "round-trips-$version" "$LOG_CODE image" "Kafka and kraftlog use each other's files" \
+        # The case log/judge reads the allowed differences from the manual.
+        case $version in 4.4.* | 4.3.*) page=docs/differences.md ;; *) page= ;; esac
+        $part "round-trips-$version" "$trips $page" "Kafka and kraftlog use each other's files" \
             with "JUDGE_SEEDS=$(seeds 1 51)" tests/interop/run "$version"
     done
+    # With this part, the round trips need not guard the tools.
+    $part tool-trips "$TOOLS_CODE $FORMAT_CODE $(commands check_start dump info) $(script_with_kafka tests/interop/run) $INTEROP_NODE tests/src/fit" \
+        "The cases of the round trips that use a fit, check-start, or info" with 'INTEROP_ONLY=fit/* join/* diverge/*' tests/interop/run 4.4.0
 
     for version in 4.4.0 4.3.2 4.0.2 3.9.1 3.7.2; do
-        $part "restore-$version" "$RESTORE_CODE tests/interop" "Every case of a restored quorum but the migrated one" \
+        $part "restore-$version" "$restores" "Every case of a restored quorum but the migrated one" \
             with 'INTEROP_ONLY=[!m]*' tests/interop/restore "$version"
     done
-    $part migrated "$RESTORE_CODE engine/src/node backup tests/interop" "A cluster that Kafka has migrated from ZooKeeper is backed up, lost, and restored" \
+    $part migrated "$restores" "A cluster that Kafka has migrated from ZooKeeper is backed up, lost, and restored" \
         with INTEROP_ONLY=migrated tests/interop/restore 3.9.1
     for range in 1-7 8-14 15-20; do
-        $part "drill-seeds-$range" "$RESTORE_CODE" "Seeded restores with surveys lose no record" \
+        $part "drill-seeds-$range" "$drills" "Seeded restores with surveys lose no record" \
             with "DRILL_SEEDS=$(seeds "${range%-*}" "${range#*-}")" drill 'seed/*' 4.4.0
     done
     for range in 1-6 7-12; do
-        $part "drill-slips-$range" "$RESTORE_CODE tests/interop" "After a slip, a command refuses, or its advice leads back" \
+        $part "drill-slips-$range" "$drills" "After a slip, a command refuses, or its advice leads back" \
             with "DRILL_SEEDS=$(seeds "${range%-*}" "${range#*-}")" drill 'slip/*' 4.4.0
     done
-    $part drill-many-topics "replica/src/revert engine/src/tools/restore/settings_script" "Measures the end of the suspension of 5,000 topics" \
+    $part drill-many-topics "$drills" "Measures the end of the suspension of 5,000 topics" \
         drill many-topics 4.4.0
     for letters in a-m n-r s-z; do
-        $part "drill-cases-$letters" "$RESTORE_CODE backup docs/undo.md tests/interop" "The drills whose names begin with $letters" \
+        $part "drill-cases-$letters" "$drills" "The drills whose names begin with $letters" \
             drill "[$letters]*" 4.4.0
     done
     for version in 4.0.2 3.9.1 3.7.2; do
-        $part "drill-$version" "$RESTORE_CODE" "Three seeded drills with Kafka $version" \
+        $part "drill-$version" "$drills" "Three seeded drills with Kafka $version" \
             with "DRILL_SEEDS=$(seeds 1 3)" drill 'seed/*' "$version"
     done
 
     for version in 4.4.0 3.9.1; do
-        $part "undo-$version" "image replica cli/src/views/sentences cli/src/options cli/src/commands/history.rs cli/src/commands/revert" \
-            "History and revert on real clusters" with UNDO_SEED=$((FIRST_SEED + 1)) tests/interop/undo "$version"
+        $part "undo-$version" "$undoes" "History and revert on real clusters" \
+            with UNDO_SEED=$((FIRST_SEED + 1)) tests/interop/undo "$version"
     done
 
     for version in 4.4.0 4.3.2 4.0.2 3.9.1; do
-        $part "observe-$version" "$OBSERVER_CODE" "Every case of an observer but those of a newer Kafka" \
+        $part "observe-$version" "$observers" "Every case of an observer but those of a newer Kafka" \
             with 'INTEROP_ONLY=[!n]*' tests/interop/observe "$version"
     done
-    $part newer-kafka "$OBSERVER_CODE $TOOLS_CODE image backup tests/interop" "Backups continue behind a proxy that adds unknown records and tags" \
+    $part newer-kafka "$observers" "Backups continue behind a proxy that adds unknown records and tags" \
         with 'INTEROP_ONLY=newer/*' tests/interop/observe 4.4.0
-    $part observe-ten-minutes "$OBSERVER_CODE" "Observers follow a quorum for ten minutes" \
+    $part observe-ten-minutes "$observers" "Observers follow a quorum for ten minutes" \
         with OBSERVE_SECONDS=600 INTEROP_ONLY=quorum tests/interop/observe 4.4.0
-    $part soak "$OBSERVER_CODE engine" "An observer runs for an hour beside a busy quorum" \
+    $part soak "$observers" "An observer runs for an hour beside a busy quorum" \
         with OBSERVE_SECONDS=3600 INTEROP_ONLY=long-run tests/interop/observe 4.4.0
 
-    $part client-verdicts "replica/src/security tests/clients" "Renews Kafka's verdicts on client files" tests/clients/renew
-    $part authorizer-verdicts "image/src/effects tests/authorizer" "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
-    $part start-verdicts "$TOOLS_CODE engine/src/node tests/start" "Renews Kafka's verdicts on starts and repairs" start_verdicts
-    $part repair "$TOOLS_CODE" "Follows the advice of a refused repair" tests/interop/repair 4.4.0
-    $part rescued "$TOOLS_CODE" "Kafka starts on 30 results of repair and restore" with "SEEDS=$(seeds 0 90)" tests/start/rescued
+    $part client-verdicts "$OBSERVER_CODE tests/clients $(script_with_kafka tests/clients/renew)" \
+        "Renews Kafka's verdicts on client files" tests/clients/renew
+    $part authorizer-verdicts "image/src/effects tests/authorizer $(script_with_kafka tests/authorizer/renew)" \
+        "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
+
+    local starts
+    starts="$FIXTURES tests/start tests/interop/pom.xml docs/repair.md"
+    starts+=" $(below $CLI_TESTS check_start.rs check_start_table.rs damage_table.rs verify.rs support.rs)"
+    $part start-verdicts "$COMMANDS_CODE $starts" "Renews Kafka's verdicts on starts and repairs" start_verdicts
+    $part repair "$COMMANDS_CODE $OBSERVER_CODE $(script_with_kafka tests/interop/repair)" "Follows the advice of a refused repair" \
+        tests/interop/repair 4.4.0
+    $part rescued "$COMMANDS_CODE $AGREEMENT_TESTS $(below tests start/rescued start/Rescued.java interop/pom.xml)" \
+        "Kafka starts on 30 results of repair and restore" with "SEEDS=$(seeds 0 90)" tests/start/rescued
 }
 
 parts_under_kafkas_raft() {
-    local part=$1 code="$LOG_CODE tests/kafka-node tests/interop/lib" run=tests/kafka-node/run
+    local part=$1 run=tests/kafka-node/run code
+    code="$LOG_CODE tests/kafka-node !tests/kafka-node/expected-failures.txt $(script_with_kafka $run)"
+
     $part raft-portable "$code" "150 seeds of Kafka's Raft simulation, with files in memory" \
         with "SEEDS=$(seeds 1 150)" LOGS_IN=/dev/shm $run simulation/portable
     $part raft-uring "$code" "The next 150 seeds, on io_uring" with "SEEDS=$(seeds 151 300)" LOGS_IN=/dev/shm $run simulation/uring
@@ -134,27 +164,42 @@ parts_under_kafkas_raft() {
         with "SEEDS=$(seeds 301 310)" $run 'simulation/*'
     $part raft-power-cuts "$code" "100 seeds with a power cut at each restart; it finds a missing sync" \
         with "SEEDS=$(seeds 1 100)" $run 'power-cuts/*'
-    $part raft-latency tests/kafka-node "Measures the commit latency of Kafka's Raft client on both logs" $run 'latency/*'
-    $part raft-live "$code" "Kafka's controllers run on the engine through 50 kills" $run live
+    $part raft-latency "$code" "Measures the commit latency of Kafka's Raft client on both logs" $run 'latency/*'
+    # It only reads its result with `verify` and `shell`. The drills and the observers check these commands with Kafka.
+    $part raft-live "$code $FORMAT_CODE" "Kafka's controllers run on the engine through 50 kills" $run live
 }
 
 parts_with_builds() {
-    local part=$1 platform
-    $part instructions "$LOG_CODE image benches" "Decode, encode, and append stay within their instructions" instructions
-    $part api "codecs io image engine replica backup $MANIFESTS" "The libraries keep the public API of the released commit" .ci/semver
-    $part features "$PRODUCT_CODE $MANIFESTS" "Each crate compiles without features, and with each one alone" features
+    local part=$1 platform guards all_targets
+    local products="$MANIFESTS codecs io image engine replica backup cli" checks=".ci/platform .ci/preprocess-only"
+    all_targets="$products benches !benches/compare $(below tests Cargo.toml src tests not-run kafka-node/Cargo.toml kafka-node/bridge)"
+
+    $part instructions "$LOADER_CODE benches !benches/compare" "Decode, encode, and append stay within their instructions" instructions
+    $part api "$MANIFESTS $(crates codecs io image engine replica backup) $(below .ci semver preprocess-only lib.sh)" \
+        "The libraries keep the public API of the released commit" .ci/semver
+    $part features "$PRODUCT_CODE" "Each crate compiles without features, and with each one alone" features
 
     for platform in macos freebsd musl-x86_64; do
-        $part "platform-$platform" "$PRODUCT_CODE tests benches" "It compiles for $platform, with tests and benches" .ci/platform "$platform" --tests
+        $part "platform-$platform" "$all_targets $checks" "It compiles for $platform, with tests and benches" .ci/platform "$platform" --tests
     done
     for platform in musl-aarch64 windows oldest-rust aarch64 static; do
-        $part "platform-$platform" "$PRODUCT_CODE $MANIFESTS" "The row $platform of docs/platforms.md" .ci/platform "$platform"
+        case $platform in
+        oldest-rust) guards=$all_targets ;;
+        aarch64) guards="$all_targets tests/fixtures" ;;
+        static) guards="$PRODUCT_CODE $(script_with_kafka tests/interop/observe) $INTEROP_NODE" ;;
+        *) guards=$PRODUCT_CODE ;;
+        esac
+        $part "platform-$platform" "$guards $checks" "The row $platform of docs/platforms.md" .ci/platform "$platform"
     done
 
-    $part packages "$PRODUCT_CODE $MANIFESTS" "Installs the last commit from its packages and from git" .ci/packages
-    $part alerts deploy "The alert rules, in promtool" with INTEROP_ONLY=alerts tests/interop/release 4.4.0
-    $part release-x86_64 "release deploy" "Makes and uses the archive, the Debian package, and the image" release x86_64 archive package container
-    $part release-aarch64 release "Makes the release for ARM, and uses the archive under qemu" release aarch64 aarch64
+    $part packages "$products README.md .ci/packages" "Installs the last commit from its packages and from git" .ci/packages
+    $part alerts "deploy/alerts.yml $(below tests/interop release lib/release.sh alerts-test.yml alerts-two-observers-test.yml)" \
+        "The alert rules, in promtool" with INTEROP_ONLY=alerts tests/interop/release 4.4.0
+
+    local releases
+    releases="$PRODUCT_CODE LICENSE release deploy $(script_with_kafka tests/interop/release)"
+    $part release-x86_64 "$releases" "Makes and uses the archive, the Debian package, and the image" release x86_64 archive package container
+    $part release-aarch64 "$releases" "Makes the release for ARM, and uses the archive under qemu" release aarch64 aarch64
 }
 
 with() { # NAME=VALUE... COMMAND...: as `env`, but also for functions
@@ -173,6 +218,10 @@ crash() { # ARGUMENT...
 crashes() {
     crash --seconds 60 --seed $((FIRST_SEED + 1))
     crash --mistakes
+}
+
+crashes_in_repairs() {
+    crash --repair
     KRAFTLOG_BITS=all optimized_test -p kraftlog-tests --lib bit_tests
 }
 

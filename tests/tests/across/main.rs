@@ -7,6 +7,8 @@ mod differential_batch;
 mod differential_batches;
 mod fixtures_codecs;
 mod format_doc;
+#[cfg(target_os = "linux")]
+mod guards;
 mod hostile_codecs;
 mod layers;
 mod links;

@@ -10,7 +10,7 @@
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
 //! crash --loader                                        a node with a loader
-//! crash --repair                                        repairs and their undo
+//! crash --repair                                        repairs and their undo, which no other form explores
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
 //! crash --seed N --quorum N                             one history of three logs
@@ -159,10 +159,6 @@ fn explore(args: &Args, tally: &mut Tally) -> Option<Violation> {
     if violation.is_none() && !args.quick {
         violation = loader::explore(tally);
         say("a node with a loader", tally);
-    }
-    if violation.is_none() {
-        violation = repair::explore(tally);
-        say("repairs and their undo", tally);
     }
     if violation.is_none() && args.exhaustive {
         let (tried, found) =

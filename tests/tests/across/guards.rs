@@ -1,0 +1,107 @@
+//! `.ci/long --guards` names the parts that run a file, and `.ci/long --list` has only paths that exist.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// A path, parts that must guard it, and parts that must not.
+const EXPECTATIONS: &[(&str, &str, &str)] = &[
+    (
+        "engine/src/lane/log_lane/commit.rs",
+        "crash quorums kills model raft-live round-trips-4.4.0 soak",
+        "alerts",
+    ),
+    ("engine/src/recover/damage.rs", "crash agreement-1 repair repair-crashes restore-4.4.0", "alerts"),
+    (
+        "engine/src/offline/judge/torn.rs",
+        "repair-crashes agreement-1 backups",
+        "crash raft-live round-trips-4.4.0",
+    ),
+    (
+        "engine/src/tools/restore/error.rs",
+        "fit tool-trips drill-seeds-1-7",
+        "crash quorums kills raft-disk round-trips-4.0.2",
+    ),
+    ("engine/src/tools", "repair-crashes", "crash"),
+    ("./engine/", "crash repair-crashes", "alerts"),
+    ("engine/tests/behaviour/model/node.rs", "model without-uring", "crash raft-live"),
+    ("image/src/draft.rs", "crash fit drill-seeds-1-7", "quorums raft-disk"),
+    ("replica/src/revert/plan.rs", "effects undo-4.4.0 drill-many-topics", "soak simulated-observers"),
+    ("cli/src/commands/verify/check.rs", "agreement-1 s3", "effects round-trips-4.4.0"),
+    ("cli/src/commands/manual.rs", "release-x86_64", "agreement-1 soak"),
+    ("Cargo.lock", "crash kills observe-4.4.0 api", "alerts"),
+    ("tests/src/crash/repair/mod.rs", "repair-crashes", "crash quorums"),
+    ("tests/src/bin/interop-node/judge/generate.rs", "round-trips-4.4.0", "crash"),
+    ("tests/interop/lib/observe-quorum.sh", "observe-4.4.0", "restore-4.4.0 raft-live"),
+    ("tests/interop/lib/cases.sh", "observe-4.4.0 raft-live client-verdicts", "crash"),
+    ("tests/interop/lib/boot.sh", "round-trips-4.4.0 raft-live", "soak"),
+    ("docs/differences.md", "round-trips-4.4.0", "soak"),
+];
+
+#[test]
+fn a_change_names_the_parts_that_run_its_code() {
+    let all = parts(&["--list"]);
+
+    for (path, guarding, others) in EXPECTATIONS {
+        assert!(root().join(path).exists(), "{path} does not exist");
+        let found = parts(&["--guards", path]);
+
+        for (names, is_expected) in [(guarding, true), (others, false)] {
+            for name in names.split(' ') {
+                assert!(all.contains(name), "no part has the name {name}");
+                assert_eq!(found.contains(name), is_expected, "does {name} guard {path}?");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_folder_does_not_guard_its_pages() {
+    assert_eq!(
+        parts(&["--guards", "engine/README.md", "tests/kafka-node/README.md", "docs/undo.md"]),
+        [].into()
+    );
+}
+
+#[test]
+fn each_guard_names_a_path_that_exists() {
+    let guards = all_guards();
+    let missing =
+        Vec::from_iter(guards.iter().filter(|guard| !root().join(guard.trim_start_matches('!')).exists()));
+
+    assert!(guards.contains("Cargo.lock"), "{guards:?}");
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
+#[test]
+fn each_file_of_the_cases_with_kafka_is_a_guard() {
+    let guards = all_guards();
+
+    for entry in std::fs::read_dir(root().join("tests/interop/lib")).expect("the folder can be listed") {
+        let path = format!("tests/interop/lib/{}", entry.expect("an entry").file_name().display());
+        assert!(guards.contains(&path), "no part guards {path}");
+    }
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+fn long(args: &[&str]) -> String {
+    let ran = Command::new(root().join(".ci/long")).args(args).output().expect("bash starts");
+
+    assert!(ran.status.success() && ran.stderr.is_empty(), "{args:?}: {ran:?}");
+    String::from_utf8(ran.stdout).expect("the output is text")
+}
+
+/// The names of the listed parts.
+fn parts(args: &[&str]) -> BTreeSet<String> {
+    long(args).lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
+fn all_guards() -> BTreeSet<String> {
+    let list = long(&["--list"]);
+    let of_parts = list.lines().map(|line| line.split_once(". Guards: ").expect("each part has guards").1);
+
+    of_parts.flat_map(str::split_whitespace).map(str::to_owned).collect()
+}
