@@ -161,6 +161,19 @@ pub trait File: Send + Sync {
     /// Length in bytes.
     fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>>;
 
+    /// True if [`path`](File::path) still leads to this file. False if the file or a directory above it was removed, replaced, or moved.
+    ///
+    /// The default says true. A file that wraps another one must pass the call on, or the log does not notice such a change.
+    fn is_at_path<'a>(&'a self) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async { Ok(true) })
+    }
+
+    /// The limit of this process for the length of a file, as `ulimit -f` sets it; `u64::MAX` without one, which is the default. A call
+    /// that makes a file longer than this ends the process, unless it ignores `SIGXFSZ`.
+    fn len_max(&self) -> u64 {
+        u64::MAX
+    }
+
     /// Reads up to `len` bytes at `position`, appends them to `buf`, and returns `buf`. Returns fewer bytes
     /// only at the end of the file. Space for `len` bytes is allocated at once, so limit a `len` that comes
     /// from a file.

@@ -10,8 +10,9 @@ use super::find::{Bootstrap, BootstrapSource, Found, feature_level};
 use super::replayed::ReplayedState;
 use super::stream::Stream;
 use super::summary::{ELIGIBLE_LEADER_REPLICAS, Summary};
-use super::writes::{BootstrapTooLarge, Packer, abort_record, value};
+use super::writes::{BootstrapTooLarge, Limits, Packer, abort_record, value};
 use crate::lane::shared::order::Order;
+use crate::log::append::AsLeader;
 use crate::log::handle::MetadataLog;
 use crate::log::ticket::Ticket;
 use crate::sync::blocking::block_on;
@@ -122,7 +123,7 @@ pub fn activate(
     }
 
     let Plan { packer, added, message } =
-        plan(replayed, bootstrap.source(), bootstrap.summary(), min_insync_replicas)?;
+        plan(replayed, bootstrap.source(), bootstrap.summary(), min_insync_replicas, Limits::KAFKA)?;
     let writes = packer.pack_all(bootstrap.records().iter().chain(&added));
     Ok(Activation { writes, message, bootstraps: true })
 }
@@ -140,6 +141,7 @@ fn plan(
     source: &BootstrapSource,
     summary: &Summary,
     min_insync_replicas: i32,
+    limits: Limits,
 ) -> Result<Plan, ActivationError> {
     let version = summary.metadata_version;
     if !version.is_supported() {
@@ -170,7 +172,7 @@ fn plan(
         sizes.add(record);
     }
 
-    let mut packer = Packer::new(sizes, version, Some(summary.version_at))?;
+    let mut packer = Packer::new(sizes, version, Some(summary.version_record), limits)?;
     if open.is_some() {
         packer.abort_first();
     }
@@ -253,7 +255,7 @@ pub struct Activated {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ActivateError {
-    /// The log has records that are not in `replayed`, or another call has queued some. Nothing was appended, unless that call came
+    /// The log has metadata records that are not in `replayed`, or another call has queued some. Nothing was appended, unless that call came
     /// between two batches of a bootstrap. Then the next leader aborts the earlier batches and writes all again.
     #[error(
         "the records at offset {offset} were not replayed; replay the log up to its end before the activation"
@@ -299,9 +301,11 @@ impl MetadataLog {
     /// cluster, these are the bootstrap records, which this call finds in the metadata directory.
     ///
     /// Call it when the leader change record is committed and `replayed` has all records before it. On
-    /// return, the writes are durable, but not yet committed. Append nothing else until then, not even a change of the voters.
+    /// return, the writes are durable, but not yet committed. Append no metadata records until then. Control batches, such as a
+    /// change of the voters, may come in between.
     ///
-    /// The file is read twice: first to check every record, then to append. Only a few batches are in memory at a time.
+    /// The file is read twice: first to check every record, then to append. Only a few batches are in memory at a time. They keep the
+    /// limits of the [`LogConfig`](crate::LogConfig).
     ///
     /// If the metadata.version of the bootstrap records needs the cluster id in the log, the leader writes
     /// [`LogConfig::cluster_id`](crate::LogConfig::cluster_id). A leader that does not know its cluster uses the id in the
@@ -310,7 +314,7 @@ impl MetadataLog {
     /// belong to a cluster that does not exist. So it learns the id from the committed record, like all other nodes.
     ///
     /// # Errors
-    /// [`ActivateError`]. The leader must resign.
+    /// [`ActivateError`]. The leader must resign. A log that does not lead `epoch` is refused, also if there is nothing to append.
     ///
     /// # Cancel safety
     /// Batches that are queued already become durable, and the others are never queued. The next leader
@@ -321,14 +325,17 @@ impl MetadataLog {
         replayed: &ReplayedState,
         min_insync_replicas: i32,
     ) -> Result<Activated, ActivateError> {
+        let leader = self.as_leader(epoch);
+        self.check_may_append(leader, |_| Ok::<_, AppendError>(()))?;
+
         // A log that has a metadata.version does not need the files, which may be damaged.
         if replayed.metadata_version().is_some() {
             let end = self.check_replayed(replayed.end()).await?;
             let Activation { writes, message, .. } = abort_open_transaction(replayed)?;
 
             let end_offset = match writes.as_slice() {
-                [] => self.end_offset(),
-                [abort] => self.append_records_if(epoch, abort, follows(end)).await?.durable().await?.end(),
+                [] => self.check_may_append(leader, follows(end)).map(|()| self.end_offset())?,
+                [abort] => self.append_records_if(leader, abort, follows(end)).await?.durable().await?.end(),
                 _ => unreachable!("an abort is one batch, not {}", writes.len()),
             };
             return Ok(Activated { message, end_offset, bootstrapped: false });
@@ -338,20 +345,22 @@ impl MetadataLog {
         let (replayed, end) = self.replay_before_bootstrap().await?;
         let mut found = Found::in_dir(&**self.rt(), self.path()).await?;
         self.add_cluster_id(&mut found, &replayed).map_err(ActivationError::from)?;
+        self.check_known(&found.summary)?;
 
+        let limits = Limits::of(&self.shared().config);
         let Plan { packer, added, message } =
-            plan(&replayed, &found.source, &found.summary, min_insync_replicas)?;
+            plan(&replayed, &found.source, &found.summary, min_insync_replicas, limits)?;
         found.added.extend(added);
         let batches = Stream::start(&**self.rt(), self.path(), found.file, found.added, packer)?;
 
-        let end_offset = self.append_bootstrap(epoch, end, batches).await?;
+        let end_offset = self.append_bootstrap(leader, end, batches).await?;
         Ok(Activated { message, end_offset, bootstrapped: true })
     }
 
     /// Appends the batches from the offset `end` on. Returns their end when all are durable.
     async fn append_bootstrap(
         &self,
-        epoch: Epoch,
+        leader: AsLeader,
         mut end: Offset,
         mut batches: Stream,
     ) -> Result<Offset, ActivateError> {
@@ -363,7 +372,7 @@ impl MetadataLog {
                 Ok(None) => break Ok(end),
                 Err(error) => break Err(error.into()),
             };
-            let ticket = match self.append_records_if(epoch, batch.iter(), follows(end)).await {
+            let ticket = match self.append_records_if(leader, batch.iter(), follows(end)).await {
                 Ok(ticket) => ticket,
                 Err(error) => break Err(error),
             };
@@ -387,7 +396,12 @@ impl MetadataLog {
     /// Refuses a log with metadata records at or after `offset`: if the loader has not seen them, it may miss an open
     /// transaction, to which the next appends would belong. Returns the end of what was checked.
     async fn check_replayed(&self, mut offset: Offset) -> Result<Offset, ActivateError> {
-        offset = offset.max(self.start_offset());
+        // A snapshot has replaced records that the state lacks. They may have ended its transaction.
+        let start = self.start_offset();
+        if offset < start {
+            return Err(ActivateError::NotReplayed { offset: start });
+        }
+
         while offset < self.end_offset() {
             let fetched = self.read(offset, Isolation::Uncommitted, READ_BYTES_MAX).await?;
             for (_, batch) in Batches::new(&fetched.bytes) {
@@ -402,6 +416,15 @@ impl MetadataLog {
             offset = fetched.next;
         }
         Ok(offset)
+    }
+
+    /// Refuses a record before the first append, and not at its own. An unsupported metadata.version is the better explanation.
+    fn check_known(&self, summary: &Summary) -> Result<(), AppendError> {
+        let is_checked = self.shared().config.check_records && summary.metadata_version.is_supported();
+        match summary.not_known {
+            Some((index, cause)) if is_checked => Err(AppendError::BadRecord { index, cause }),
+            _ => Ok(()),
+        }
     }
 
     /// Adds the cluster id to the bootstrap records, if they need it.
@@ -469,10 +492,10 @@ impl MetadataLog {
     }
 }
 
-/// Allows an append only at the offset `end`. Another call may have queued its records meanwhile, for example one that was dropped. A
+/// Allows an append only after the metadata records below `end`. Another call may have queued its records meanwhile, for example one that was dropped. A
 /// second Begin or Abort record would make the log unreadable.
 fn follows(end: Offset) -> impl FnOnce(&Order) -> Result<(), ActivateError> {
-    move |order| if order.next == end { Ok(()) } else { Err(ActivateError::NotReplayed { offset: end }) }
+    move |order| order.check_ends_at(end).map_err(|_| ActivateError::NotReplayed { offset: end })
 }
 
 #[cfg(test)]

@@ -147,7 +147,10 @@ impl ReplayedState {
                     None => self.apply_batch(base, records)?,
                 }
             }
-            Replayed::SnapshotEnd { id } => self.check(id.end_offset)?,
+            Replayed::SnapshotEnd { id } => {
+                self.check(id.end_offset)?;
+                self.end = id.end_offset;
+            }
             Replayed::CaughtUp(SnapshotId { end_offset, .. }) => self.end = *end_offset,
             Replayed::Bootstrap(_) => {}
         }

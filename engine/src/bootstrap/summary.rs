@@ -4,7 +4,7 @@ use super::cluster_id::{ClusterIdError, cluster_id_record, same_cluster};
 use super::error::FileFault;
 use super::writes::Sizes;
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::metadata::{MetadataRecord, NotKnown, examine};
 
 pub(super) const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.version";
 
@@ -12,11 +12,13 @@ pub(super) const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.vers
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Summary {
     pub(super) metadata_version: MetadataVersion,
-    /// The index of the record that sets it.
-    pub(super) version_at: usize,
+    /// The index and the length of the record that sets it.
+    pub(super) version_record: (usize, usize),
     pub(super) cluster_id: Option<String>,
     pub(super) has_eligible_leaders: bool,
     pub(super) sizes: Sizes,
+    /// The first record that a leader's append would refuse, with its index. A newer build may have written it.
+    pub(super) not_known: Option<(usize, NotKnown)>,
 }
 
 impl Summary {
@@ -39,11 +41,12 @@ impl Summary {
 /// Collects a [`Summary`].
 #[derive(Default)]
 pub(super) struct Tally {
-    /// The metadata.version, and the index of its record.
-    version: Option<(MetadataVersion, usize)>,
+    /// The metadata.version, and the index and the length of its record.
+    version: Option<(MetadataVersion, (usize, usize))>,
     cluster_id: Option<String>,
     has_eligible_leaders: bool,
     sizes: Sizes,
+    not_known: Option<(usize, NotKnown)>,
     /// The first fault. It is reported at the end, because damage of the file is the more important finding.
     fault: Option<FileFault>,
 }
@@ -53,6 +56,9 @@ impl Tally {
         if self.fault.is_none() {
             self.fault = self.check(record).err();
         }
+        if self.not_known.is_none() {
+            self.not_known = examine(record).err().map(|cause| (self.sizes.records(), cause));
+        }
         self.sizes.add(record);
     }
 
@@ -61,16 +67,16 @@ impl Tally {
     }
 
     pub(super) fn finish(self) -> Result<Summary, FileFault> {
-        let Tally { version, cluster_id, has_eligible_leaders, sizes, fault } = self;
+        let Tally { version, cluster_id, has_eligible_leaders, sizes, not_known, fault } = self;
         if let Some(fault) = fault {
             return Err(fault);
         }
 
-        let (metadata_version, version_at) = version.ok_or(FileFault::NoMetadataVersion)?;
+        let (metadata_version, version_record) = version.ok_or(FileFault::NoMetadataVersion)?;
         if cluster_id.is_some() && !metadata_version.has_cluster_id_record() {
             return Err(FileFault::ClusterIdNotSupported { version: metadata_version });
         }
-        Ok(Summary { metadata_version, version_at, cluster_id, has_eligible_leaders, sizes })
+        Ok(Summary { metadata_version, version_record, cluster_id, has_eligible_leaders, sizes, not_known })
     }
 
     fn check(&mut self, value: &[u8]) -> Result<(), FileFault> {
@@ -81,7 +87,7 @@ impl Tally {
         match framed.record {
             // If a feature has several records, the last one counts, as in Kafka.
             MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
-                self.version = Some((MetadataVersion(feature.feature_level), number));
+                self.version = Some((MetadataVersion(feature.feature_level), (number, value.len())));
             }
             MetadataRecord::FeatureLevel(feature) if feature.name == ELIGIBLE_LEADER_REPLICAS => {
                 self.has_eligible_leaders = feature.feature_level > 0;

@@ -7,6 +7,7 @@
 //!
 //! No batch is empty. A Kafka controller splits the records in another way: see `kafka_split.rs`.
 
+use crate::values::config::LogConfig;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, HEADER_BYTES, data_record_bytes};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{
@@ -17,7 +18,7 @@ use std::ops::Range;
 
 /// The maximum number of records in one batch. A Kafka controller has the same limit.
 pub const WRITE_RECORDS_MAX: usize = 10_000;
-/// A batch with fewer bytes certainly has space for an Abort record.
+/// An Abort record joins only a batch with fewer bytes.
 const SMALL_BATCH_BYTES: usize = 1 << 20;
 
 /// Kafka's name of the transaction.
@@ -50,6 +51,55 @@ pub enum BootstrapTooLarge {
         /// The size of a batch with only this record.
         bytes: usize,
     },
+    /// Records that must be in one batch exceed the limits of this log, which are lower than Kafka's.
+    #[error(
+        "the bootstrap needs a batch of {records} record(s) and {bytes} bytes, but this log allows {records_max} and {bytes_max}; raise \
+         `batch_records_max`, `batch_bytes_max`, or `segment_bytes_max` of its `LogConfig`"
+    )]
+    Limits {
+        /// The number of records.
+        records: usize,
+        /// The size of their batch.
+        bytes: usize,
+        /// The most records in a batch of this log.
+        records_max: usize,
+        /// The size of the largest batch of this log.
+        bytes_max: usize,
+    },
+}
+
+/// What one batch of a bootstrap may have.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    records_max: usize,
+    bytes_max: usize,
+}
+
+impl Limits {
+    pub(super) const KAFKA: Limits = Limits { records_max: WRITE_RECORDS_MAX, bytes_max: BATCH_BYTES_MAX };
+
+    /// Those of the log, where they are lower than Kafka's.
+    pub(super) fn of(config: &LogConfig) -> Limits {
+        let records_max = usize::try_from(config.batch_records_max).unwrap_or(0);
+        let segment_bytes_max = usize::try_from(config.segment_bytes_max).unwrap_or(usize::MAX);
+        Limits {
+            records_max: records_max.min(WRITE_RECORDS_MAX),
+            bytes_max: config.batch_bytes_max.min(segment_bytes_max).min(BATCH_BYTES_MAX),
+        }
+    }
+
+    /// Returns true if one batch can have this number of records with this total size.
+    fn allow(self, records: usize, bytes: usize) -> bool {
+        records <= self.records_max && HEADER_BYTES + bytes <= self.bytes_max
+    }
+
+    fn check(self, records: usize, bytes: usize) -> Result<(), BootstrapTooLarge> {
+        if self.allow(records, bytes) {
+            return Ok(());
+        }
+        let Limits { records_max, bytes_max } = self;
+        Err(BootstrapTooLarge::Limits { records, bytes: HEADER_BYTES + bytes, records_max, bytes_max })
+    }
 }
 
 /// Returns the batches to append, in order. Each is a list of encoded records that is not empty, with at most
@@ -70,7 +120,8 @@ pub fn bootstrap_writes(
 
     // If there are several, the last one counts, as in Kafka.
     let version_at = records.iter().rposition(|record| sets_version(record));
-    Ok(Packer::new(sizes, version, version_at)?.pack_all(records))
+    let version_record = version_at.map(|at| (at, records[at].len()));
+    Ok(Packer::new(sizes, version, version_record, Limits::KAFKA)?.pack_all(records))
 }
 
 /// Returns the records between a Begin and an End record.
@@ -123,11 +174,6 @@ fn record_bytes(index: usize, record: &[u8]) -> usize {
     data_record_bytes(i32::try_from(index).unwrap_or(i32::MAX), record.len())
 }
 
-/// Returns true if one batch can have this number of records with this total size.
-fn fits(records: usize, bytes: usize) -> bool {
-    records <= WRITE_RECORDS_MAX && HEADER_BYTES + bytes <= BATCH_BYTES_MAX
-}
-
 /// The sizes of all records, which a [`Packer`] needs before it gets the first one.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Sizes {
@@ -136,6 +182,8 @@ pub(super) struct Sizes {
     bytes: usize,
     /// Their size after a Begin record, where each one has a higher offset.
     bytes_after_begin: usize,
+    /// The size of the largest one at the begin of a batch.
+    largest_bytes: usize,
     /// The first record that fits into no batch.
     too_large: Option<BootstrapTooLarge>,
 }
@@ -147,6 +195,7 @@ impl Sizes {
             self.too_large = Some(BootstrapTooLarge::Record { record: self.records, bytes });
         }
 
+        self.largest_bytes = self.largest_bytes.max(bytes - HEADER_BYTES);
         self.bytes += record_bytes(self.records, record);
         self.bytes_after_begin += record_bytes(self.records + 1, record);
         self.records += 1;
@@ -185,8 +234,8 @@ impl RecordList {
 }
 
 /// Fills one batch after the other. It must get exactly the records whose sizes it was given.
-#[derive(Default)]
 pub(super) struct Packer {
+    limits: Limits,
     full: VecDeque<RecordList>,
     open: RecordList,
     /// The size of the records in the open batch.
@@ -201,26 +250,49 @@ pub(super) struct Packer {
 }
 
 impl Packer {
-    /// `version_at` is the index of the record that sets `version`.
+    /// `version_record` has the index and the length of the record that sets `version`.
     pub(super) fn new(
         sizes: Sizes,
         version: MetadataVersion,
-        version_at: Option<usize>,
+        version_record: Option<(usize, usize)>,
+        limits: Limits,
     ) -> Result<Packer, BootstrapTooLarge> {
-        let Sizes { records, bytes, bytes_after_begin, too_large } = sizes;
+        let Sizes { records, bytes, bytes_after_begin, largest_bytes, too_large } = sizes;
         if let Some(error) = too_large {
             return Err(error);
         }
 
-        let mut packer = Packer { records_expected: records, ..Packer::default() };
-        if version.has_transactions() {
-            let bytes = record_bytes(0, &begin()) + bytes_after_begin + record_bytes(records + 1, &end());
-            packer.moved = if fits(records + 2, bytes) { None } else { version_at };
-            packer.put(&[begin()]);
-            packer.last.push(end());
-        } else if !fits(records, bytes) {
-            return Err(BootstrapTooLarge::Atomic { records, bytes: HEADER_BYTES + bytes, version });
+        let mut packer = Packer {
+            limits,
+            full: VecDeque::new(),
+            open: RecordList::default(),
+            open_bytes: 0,
+            records_added: 0,
+            records_expected: records,
+            moved: None,
+            last: Vec::new(),
+            must_abort: false,
+        };
+        if !version.has_transactions() {
+            if !Limits::KAFKA.allow(records, bytes) {
+                return Err(BootstrapTooLarge::Atomic { records, bytes: HEADER_BYTES + bytes, version });
+            }
+            limits.check(records, bytes)?;
+            return Ok(packer);
         }
+
+        // Each record may begin a batch. The Abort record is the largest one that is not among them.
+        limits.check(1, largest_bytes.max(record_bytes(0, &abort_record())))?;
+        let bytes = record_bytes(0, &begin()) + bytes_after_begin + record_bytes(records + 1, &end());
+        if !limits.allow(records + 2, bytes)
+            && let Some((index, len)) = version_record
+        {
+            limits.check(2, data_record_bytes(0, len) + record_bytes(1, &end()))?;
+            packer.moved = Some(index);
+        }
+
+        packer.put(&[begin()]);
+        packer.last.push(end());
         Ok(packer)
     }
 
@@ -265,7 +337,7 @@ impl Packer {
     /// Adds records that must be in the same batch.
     fn put(&mut self, together: &[impl AsRef<[u8]>]) {
         self.open_bytes += records_bytes(self.open.len(), together);
-        if !fits(self.open.len() + together.len(), self.open_bytes) {
+        if !self.limits.allow(self.open.len() + together.len(), self.open_bytes) {
             // The next batch probably has the same size.
             let bytes = self.open.bytes();
             self.close_batch();
@@ -282,12 +354,17 @@ impl Packer {
         let mut batch = std::mem::take(&mut self.open);
 
         if std::mem::take(&mut self.must_abort) {
-            // Kafka puts this record into the batch of the Begin record. So does this code, if the batch certainly has space for it.
-            if batch.len() < WRITE_RECORDS_MAX && batch.bytes() < SMALL_BATCH_BYTES {
-                batch.insert(0, &abort_record());
+            // Kafka puts this record into the batch of the Begin record. So does this code, if the batch is small and has space for it.
+            let abort = abort_record();
+            let moved: usize =
+                (1..).zip(batch.iter()).map(|(index, record)| record_bytes(index, record)).sum();
+            if batch.bytes() < SMALL_BATCH_BYTES
+                && self.limits.allow(batch.len() + 1, record_bytes(0, &abort) + moved)
+            {
+                batch.insert(0, &abort);
             } else {
                 let mut alone = RecordList::default();
-                alone.insert(0, &abort_record());
+                alone.insert(0, &abort);
                 self.full.push_back(alone);
             }
         }

@@ -90,6 +90,10 @@ impl<T: View> Observed<T> {
         self.wake_all();
     }
 
+    pub(crate) fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire)
+    }
+
     /// Wakes all tasks that wait, so that they look at the value again. To be called after the change.
     pub(crate) fn wake_all(&self) {
         // Either this sees the entry of a waiting task, or the task sees the change: a task adds its entry first and
@@ -131,7 +135,7 @@ impl<T: View> Observed<T> {
             if let Some(answer) = ready(self.view()) {
                 return Poll::Ready(Some(answer));
             }
-            if self.closed.load(Ordering::Acquire) {
+            if self.is_closed() {
                 return Poll::Ready(None);
             }
             Poll::Pending

@@ -3,7 +3,7 @@
 //! In one epoch a node votes for one candidate and follows one leader, also after a restart. So the file never forgets the
 //! leader of its epoch, and forgets the vote only when it has the leader.
 
-use crate::values::ids::{Epoch, NodeId};
+use crate::values::ids::{Epoch, Leader, NodeId};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -29,13 +29,16 @@ pub(crate) struct RecordedVote {
     /// The newest epoch that this node has led, also before this open. It may have sent records of it, which a truncation
     /// has removed here.
     led_before: Option<Epoch>,
+    /// A leader that is not this node, or was stored before this open. A log without a node id knows no more than that.
+    other_leader: Option<Leader>,
 }
 
 impl RecordedVote {
     /// The content that open found.
     pub(crate) fn new(state: Option<QuorumState>, node: Option<NodeId>) -> RecordedVote {
-        let mut vote = RecordedVote { state, node, led_before: None };
+        let mut vote = RecordedVote { state, node, led_before: None, other_leader: None };
         vote.led_before = vote.leads();
+        vote.other_leader = vote.leader().filter(|leader| Some(leader.node) != node);
         vote
     }
 
@@ -54,9 +57,22 @@ impl RecordedVote {
 
     /// The epoch that this node leads, as recorded.
     fn leads(&self) -> Option<Epoch> {
+        self.leader().filter(|leader| Some(leader.node) == self.node).map(|leader| leader.epoch)
+    }
+
+    fn leader(&self) -> Option<Leader> {
         let state = self.state.as_ref()?;
-        let is_leader = self.node.is_some_and(|node| state.leader_id == Some(node.0));
-        is_leader.then_some(Epoch(state.leader_epoch))
+        Some(Leader { node: NodeId(state.leader_id?), epoch: Epoch(state.leader_epoch) })
+    }
+
+    /// The leader of `epoch`, if it cannot be this log.
+    pub(crate) fn other_leader_of(&self, epoch: Epoch) -> Option<NodeId> {
+        self.other_leader.filter(|leader| leader.epoch == epoch).map(|leader| leader.node)
+    }
+
+    /// The recorded leader is another node.
+    pub(crate) fn follows(&mut self) {
+        self.other_leader = self.leader();
     }
 
     /// This node, if it is known and its leadership of `epoch` is not recorded.
@@ -128,6 +144,31 @@ impl RecordedVote {
             }
         }
         state
+    }
+
+    /// As in Kafka, a node is in the epoch of its log if `quorum-state` has an older one, for example in a copy that was made during an
+    /// election. A request for a vote gets its answer from [`decide`](RecordedVote::decide).
+    pub(crate) fn check_epoch(
+        &self,
+        epoch: Epoch,
+        change: &VoteChange,
+        of_log: Epoch,
+    ) -> Result<(), QuorumWriteError> {
+        let stored = self.state.as_ref().filter(|state| state.leader_epoch >= epoch.0);
+        let is_undecided =
+            stored.is_none_or(|state| state.leader_epoch == epoch.0 && state.leader_id.is_none());
+
+        match change {
+            VoteChange::Request { .. } => Ok(()),
+            _ if (Epoch::ZERO..of_log).contains(&epoch) => {
+                let stored = stored.map_or(of_log.0, |state| state.leader_epoch.max(of_log.0));
+                Err(QuorumWriteError::EpochGoesDown { given: epoch.0, stored })
+            }
+            VoteChange::Follow(leader) if is_undecided && self.led_before == Some(epoch) => {
+                Err(QuorumWriteError::OwnEpoch { epoch, given: *leader })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// A leader has counted its own vote, so it must not have given that to another node.

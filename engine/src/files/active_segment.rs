@@ -11,13 +11,14 @@
 use crate::contents::log::Contents;
 use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
+use crate::files::foreign_change::{ForeignChange, LastBytes};
 use crate::files::steps::{FILE_MODE, SECTOR_BYTES};
-use crate::values::config::{Preallocation, SEGMENT_BYTES_MAX};
+use crate::values::config::{LogConfig, Preallocation};
 use crate::values::ids::Offset;
 use bytes::Bytes;
 use kraftlog_codecs::names;
 use kraftlog_io::{Allocate, Disk, File, IoError, IoErrorKind, Op, OpenHow};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 /// Index entries that may wait to be written to the index file.
@@ -35,14 +36,15 @@ const ZEROING_GROUP_PART: u64 = 256;
 /// It writes at least 16 KiB of zeros after its data, and does not write more than one step.
 const FEWEST_PART: u64 = 1024;
 const _: () = assert!(FEWEST_PART >= 4 * STEP_PART, "`zeros_under_load` can be a quarter of a step");
-/// No space is prepared after this position: Kafka cannot open a longer segment.
-const PREPARED_END_MAX: u64 = SEGMENT_BYTES_MAX / SECTOR_BYTES * SECTOR_BYTES;
 
 /// The files of the active segment.
 pub(crate) struct ActiveSegment {
     pub(crate) file: Arc<dyn File>,
     /// Length of the file after the last operation of this process.
     len: u64,
+    /// The limit of this process for the length of a file, when it was last asked.
+    len_max: u64,
+    last_bytes: LastBytes,
     /// Space is reserved up to this position.
     reserved: u64,
     /// Zeros were written up to this position, which is below the end of the data after a group without zeros. The back
@@ -83,8 +85,10 @@ impl ActiveSegment {
         let index_file = open_or_create(disk, &part_dir.join(names::offset_index_name(base))).await?;
         let time_index_file = open_or_create(disk, &part_dir.join(names::time_index_name(base))).await?;
         Ok(ActiveSegment {
+            len_max: file.len_max(),
             file,
             len: segment.bytes,
+            last_bytes: LastBytes::default(),
             reserved: segment.bytes,
             zeroed: segment.bytes,
             last_large_end: segment.bytes,
@@ -110,8 +114,10 @@ impl ActiveSegment {
         let index_file = disk.open(&part_dir.join(names::offset_index_name(base.0)), how).await?;
         let time_index_file = disk.open(&part_dir.join(names::time_index_name(base.0)), how).await?;
         Ok(ActiveSegment {
+            len_max: file.len_max(),
             file,
             len: 0,
+            last_bytes: LastBytes::default(),
             reserved: 0,
             zeroed: 0,
             last_large_end: 0,
@@ -135,42 +141,24 @@ impl ActiveSegment {
         Ok(spare)
     }
 
-    /// Fails with [`Op::Write`] if another process has written to the segment. A combined Kafka node (broker and controller) asks for the
-    /// directory's lock only after it has opened the log and appended to it.
-    ///
-    /// Without zeros after the data, it may also have left the file as it is and begun the next segment, at `end`.
-    pub(crate) async fn find_other_writer(
-        &self,
-        disk: &dyn Disk,
-        next: impl FnOnce() -> PathBuf,
-        written: u64,
-    ) -> Result<(), IoError> {
-        let found = self.file.len().await?;
-        if found == self.len {
-            if written == 0 || self.len > written {
-                return Ok(());
-            }
-            let next = next();
-            if disk.stat(&next).await?.is_none_or(|segment| segment.len == 0) {
-                return Ok(());
-            }
-            let cause = std::io::Error::other(
-                "another process has begun this segment; stop it, then open the log again",
-            );
-            return Err(IoError::new(Op::Write, &next, cause));
+    /// What another process has done to the segment, which has `written` bytes of data.
+    pub(crate) async fn find_change(&mut self, written: u64) -> Result<Option<ForeignChange>, IoError> {
+        if !self.file.is_at_path().await? {
+            return Ok(Some(ForeignChange::Name));
         }
-        let cause = std::io::Error::other(format!(
-            "another process has written to this file: it has {found} bytes, this process left it with {}; stop the \
-             other process, then open the log again",
-            self.len
-        ));
-        Err(IoError::new(Op::Write, self.file.path(), cause))
+
+        let found = self.file.len().await?;
+        if found != self.len {
+            return Ok(Some(ForeignChange::Length { found, left: self.len }));
+        }
+
+        let lost = self.last_bytes.find_lost(&*self.file, written).await;
+        Ok(lost.map(|position| ForeignChange::Content { position }))
     }
 
-    /// True if the file has the length that this process gave it. [`find_other_writer`](ActiveSegment::find_other_writer) also
-    /// finds a process that has begun the next segment, and returns the reason.
-    pub(crate) async fn has_same_len(&self) -> bool {
-        self.file.len().await.is_ok_and(|found| found == self.len)
+    /// True if the file has records and no zeros after them. Another process can then begin the next segment without a change of this one.
+    pub(crate) fn seems_complete(&self, written: u64) -> bool {
+        written > 0 && self.len <= written
     }
 
     /// True if a group from `written` to `end` has its zeros, and there are more after it. Then it does not change the length of the
@@ -181,19 +169,34 @@ impl ActiveSegment {
 
     /// Reserves space for `bytes` after the `written` ones, if so configured. If the disk cannot do it, or has no space
     /// for the reserve, the write finds its own space.
+    ///
+    /// # Errors
+    /// Also if no file may be as long as the data. That write would end the process with `SIGXFSZ`.
     pub(crate) async fn reserve(
         &mut self,
         written: u64,
         bytes: u64,
-        how: Preallocation,
+        config: &LogConfig,
     ) -> Result<(), IoError> {
         let needed = written + bytes;
-        if self.is_prepared(written, needed, how) {
+        if self.is_prepared(written, needed, config.preallocation) {
             return Ok(());
         }
-        let (allocate, step) = match how {
+
+        self.len_max = self.file.len_max();
+        if needed > self.len_max {
+            return Err(too_long(self.file.path(), self.len_max));
+        }
+        let end_max = self.prepared_end_max(config);
+        if needed > end_max {
+            return Ok(());
+        }
+
+        let (allocate, step) = match config.preallocation {
             Preallocation::Zeroed(most) => {
-                if self.finds_zeros(written, bytes, most).await? {
+                if let Some(end) = self.zeros_for_group(written, bytes, most)
+                    && self.write_zeros(written, end, config).await?
+                {
                     return Ok(());
                 }
                 (Allocate::Extend, most / RESERVE_PART)
@@ -205,9 +208,7 @@ impl ActiveSegment {
         if self.no_preallocation || step == 0 || needed <= self.reserved {
             return Ok(());
         }
-        // Open takes a file that does not end with a sector for a torn write.
-        let target = needed.next_multiple_of(step).next_multiple_of(SECTOR_BYTES);
-        let target = target.min(PREPARED_END_MAX).max(needed);
+        let target = needed.next_multiple_of(step).next_multiple_of(SECTOR_BYTES).min(end_max);
         let from = self.reserved.max(written);
         match self.file.allocate(allocate, from, target - from).await {
             Ok(()) => {
@@ -228,30 +229,31 @@ impl ActiveSegment {
         Ok(())
     }
 
-    /// True if a group is written to zeros. If none are left, a small group writes some, which become durable with it.
-    async fn finds_zeros(&mut self, written: u64, bytes: u64, most: u64) -> Result<bool, IoError> {
+    /// No space is prepared after this position. It is the end of a sector, because open takes a file that ends elsewhere for a torn write.
+    fn prepared_end_max(&self, config: &LogConfig) -> u64 {
+        config.segment_bytes_max.min(self.len_max) / SECTOR_BYTES * SECTOR_BYTES
+    }
+
+    /// Where the zeros end that a group writes itself, if none are left. They become durable with it. `None` for a group that is too large.
+    fn zeros_for_group(&mut self, written: u64, bytes: u64, most: u64) -> Option<u64> {
         let end = written + bytes;
         if bytes > most / GROUP_PART {
             self.last_large_end = end;
         }
-        if end <= self.zeroed {
-            return Ok(true);
-        }
-        if bytes > most / ZEROING_GROUP_PART {
-            return Ok(false);
+        if end <= self.zeroed || bytes > most / ZEROING_GROUP_PART {
+            return None;
         }
 
-        let more = self.bytes_since_large(written).clamp(most / FEWEST_PART, zeros_under_load(bytes, most));
-        self.write_zeros(written, end + more).await
+        Some(end + self.bytes_since_large(written).clamp(most / FEWEST_PART, zeros_under_load(bytes, most)))
     }
 
     /// The zeros to write while nothing is appended; `None` if there are enough.
     ///
     /// As many are kept ahead as this process has appended, up to the configured limit: a log with few appends writes few
     /// of them. When half of them are used, they are filled up.
-    pub(crate) fn missing_zeros(&self, written: u64, how: Preallocation) -> Option<MissingZeros> {
-        let Preallocation::Zeroed(most) = how else { return None };
-        let left = PREPARED_END_MAX.saturating_sub(written);
+    pub(crate) fn missing_zeros(&self, written: u64, config: &LogConfig) -> Option<MissingZeros> {
+        let Preallocation::Zeroed(most) = config.preallocation else { return None };
+        let left = self.prepared_end_max(config).saturating_sub(written);
         let wanted = self.bytes_since_large(written).min(most).min(left);
         let ahead = self.zeroed.saturating_sub(written);
         let is_missing = !self.no_zeros && wanted > most / FEWEST_PART && ahead < wanted / 2;
@@ -261,9 +263,16 @@ impl ActiveSegment {
     /// Writes zeros after the `written` bytes of data, up to the end of the sector in which `end` is: open takes a file that
     /// ends elsewhere for a torn write. They are not durable on return. False if this is not possible, and then it is not
     /// tried again.
-    pub(crate) async fn write_zeros(&mut self, written: u64, end: u64) -> Result<bool, IoError> {
-        let (from, end) =
-            (self.zeroed.max(written), end.next_multiple_of(SECTOR_BYTES).min(PREPARED_END_MAX));
+    pub(crate) async fn write_zeros(
+        &mut self,
+        written: u64,
+        end: u64,
+        config: &LogConfig,
+    ) -> Result<bool, IoError> {
+        // The limit of a process can change while it runs.
+        self.len_max = self.file.len_max();
+        let from = self.zeroed.max(written);
+        let end = end.next_multiple_of(SECTOR_BYTES).min(self.prepared_end_max(config));
         if self.no_zeros || end <= from {
             return Ok(!self.no_zeros);
         }
@@ -284,8 +293,16 @@ impl ActiveSegment {
         written.saturating_sub(self.last_large_end)
     }
 
+    /// A group with these batches was written, and ends at `end`.
+    pub(crate) fn wrote_group(&mut self, bufs: &[Bytes], end: u64) {
+        self.wrote(end);
+        if let Some(last) = bufs.last() {
+            self.last_bytes.wrote(last, end);
+        }
+    }
+
     /// The file has bytes up to `written` after a write.
-    pub(crate) fn wrote(&mut self, written: u64) {
+    fn wrote(&mut self, written: u64) {
         self.len = self.len.max(written);
         self.reserved = self.reserved.max(written);
     }
@@ -370,6 +387,13 @@ fn zeros_under_load(group_bytes: u64, most: u64) -> u64 {
     } else {
         (group_bytes * GROUPS_IF_SHORT).clamp(step / 4, step)
     }
+}
+
+fn too_long(segment: &Path, len_max: u64) -> IoError {
+    let text = format!(
+        "this process may write only files of up to {len_max} bytes; raise that limit (`ulimit -f`), or make the segments smaller"
+    );
+    IoError::new(Op::Write, segment, std::io::Error::new(std::io::ErrorKind::FileTooLarge, text))
 }
 
 async fn open_or_create(disk: &dyn Disk, path: &Path) -> Result<Arc<dyn File>, IoError> {

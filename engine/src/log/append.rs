@@ -6,6 +6,7 @@
 
 use crate::contents::checked::{BatchSummary, Reading, Summaries};
 use crate::files::steps::now_ms;
+use crate::lane::shared::failure::{Known, Outcome};
 use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::BorrowedLane;
@@ -58,6 +59,13 @@ impl Permit {
     }
 }
 
+/// A leader's call: its epoch, and the failures that were received when it began.
+#[derive(Clone, Copy)]
+pub(crate) struct AsLeader {
+    epoch: Epoch,
+    known: Known,
+}
+
 /// Who commits an append whose caller waits for it.
 pub(super) enum Queued<'a> {
     /// The log lane.
@@ -74,11 +82,13 @@ impl MetadataLog {
     ///
     /// # Errors
     /// [`AppendError::WrongEpoch`] if this log does not lead `epoch`; [`AppendError::QueueFull`] if too much is queued
-    /// (see [`reserve`](MetadataLog::reserve)). The log is unchanged after any error.
+    /// (see [`reserve`](MetadataLog::reserve)); [`AppendError::EarlierFailed`] if an append has failed, and no caller had received that
+    /// failure when this call began. The log is unchanged after any error.
     pub fn append_as_leader(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
+        let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, batch, |_| Ok(()))
     }
 
     /// Builds one batch of encoded metadata records, with the time of the runtime's clock, and appends it as
@@ -92,9 +102,10 @@ impl MetadataLog {
         epoch: Epoch,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
+        let leader = self.as_leader(epoch);
         let batch = self.build(epoch, records)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, batch, |_| Ok(()))
     }
 
     /// As [`append_records`](MetadataLog::append_records), but waits for space in the queue instead of failing with
@@ -110,7 +121,50 @@ impl MetadataLog {
         epoch: Epoch,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Ticket, AppendError> {
-        self.append_records_if(epoch, records, |_| Ok(())).await
+        self.append_records_if(self.as_leader(epoch), records, |_| Ok(())).await
+    }
+
+    /// As [`append_records_when_possible`](MetadataLog::append_records_when_possible), but only if the metadata records of the log still
+    /// end at `end`, with all that is queued. Use it for records that were computed from the state at that offset, or that continue a
+    /// transaction, if other tasks can append too.
+    ///
+    /// `end` is the end of the caller's last append, or of what it has replayed. Control batches that this leader has queued since then,
+    /// such as a change of the voters, may come in between.
+    ///
+    /// Only offsets are compared. If another task has received the failure of your last append, its own records may end at the same
+    /// offset. So if tasks try again independently, wait for your last ticket first.
+    ///
+    /// ```
+    /// # use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog};
+    /// # let temporary = tempfile::tempdir()?;
+    /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
+    /// # let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
+    /// # let (epoch, records) = (Epoch(1), [[1u8, 20, 0, 0]]);
+    /// # log.initialize_leader_epoch_blocking(epoch)?;
+    /// # kraftlog::io::rt::block_on(async {
+    /// let end = log.end_offset();
+    /// log.append_records_after(epoch, end, records).await?.durable().await?;
+    ///
+    /// let late = log.append_records_after(epoch, end, records).await;
+    /// assert!(matches!(late, Err(AppendError::OtherEnd { .. })));
+    /// # Ok::<(), AppendError>(())
+    /// # })?;
+    /// # log.close_blocking()?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// [`AppendError::OtherEnd`], and those of [`append_records`](MetadataLog::append_records).
+    ///
+    /// # Cancel safety
+    /// Dropping the future before it returns appends nothing.
+    pub async fn append_records_after<R: AsRef<[u8]>>(
+        &self,
+        epoch: Epoch,
+        end: Offset,
+        records: impl IntoIterator<Item = R>,
+    ) -> Result<Ticket, AppendError> {
+        self.append_records_if(self.as_leader(epoch), records, |order| order.check_ends_at(end)).await
     }
 
     /// As [`append_records`](MetadataLog::append_records), and blocks this thread until the batch is durable. If the queue is
@@ -128,8 +182,9 @@ impl MetadataLog {
         epoch: Epoch,
         records: impl IntoIterator<Item = R>,
     ) -> Result<Appended, AppendError> {
+        let leader = self.as_leader(epoch);
         let batch = self.build(epoch, records)?;
-        block_on(&*self.shared().rt, self.append_until_durable(epoch, batch))
+        block_on(&*self.shared().rt, self.append_until_durable(leader, batch))
     }
 
     /// As [`append_records_and_wait`](MetadataLog::append_records_and_wait), with one complete batch.
@@ -140,21 +195,46 @@ impl MetadataLog {
     /// # Panics
     /// Inside an async context, if the runtime can detect it.
     pub fn append_and_wait(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Appended, AppendError> {
+        let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;
-        block_on(&*self.shared().rt, self.append_until_durable(epoch, batch))
+        block_on(&*self.shared().rt, self.append_until_durable(leader, batch))
     }
 
     /// As [`append_records_when_possible`](MetadataLog::append_records_when_possible), if `allow` accepts the place of the batch
     /// in the order of all appends.
     pub(crate) async fn append_records_if<R: AsRef<[u8]>, E: From<AppendError>>(
         &self,
-        epoch: Epoch,
+        leader: AsLeader,
         records: impl IntoIterator<Item = R>,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        let batch = self.build(epoch, records)?;
+        let batch = self.build(leader.epoch, records)?;
         let permit = self.reserve(batch.bytes.len()).await;
-        self.queue_as_leader(permit.share, epoch, batch, allow)
+        self.queue_as_leader(permit.share, leader, batch, allow)
+    }
+
+    /// To be called first, before the call waits for anything.
+    pub(crate) fn as_leader(&self, epoch: Epoch) -> AsLeader {
+        AsLeader { epoch, known: self.shared().failures_received.now() }
+    }
+
+    /// Makes the checks of [`append_records_if`](MetadataLog::append_records_if), and appends nothing.
+    pub(crate) fn check_may_append<E: From<AppendError>>(
+        &self,
+        leader: AsLeader,
+        allow: impl FnOnce(&Order) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.check_writable()?;
+        self.shared().log_queue.with(|order, _| {
+            order.check_leads(leader.epoch, leader.known)?;
+            allow(order)
+        })
+    }
+
+    /// For a call that may end without an append, and must still tell that the log has stopped.
+    pub(crate) fn check_writable(&self) -> Result<(), AppendError> {
+        self.shared().check_open()?;
+        self.shared().fenced().map_or(Ok(()), |fenced| Err(fenced.clone().into()))
     }
 
     /// One batch of encoded records.
@@ -166,7 +246,8 @@ impl MetadataLog {
         LeaderBatch::build(&self.shared().config, epoch, self.now_ms(), records)
     }
 
-    /// Waits for `bytes` of space in the queue, for one append. Callers are served in the order of their calls.
+    /// Waits for `bytes` of space in the queue, for one append. Callers are served in the order of their calls. The wait ends
+    /// with the close of the log, and the permit then has no bytes.
     ///
     /// # Cancel safety
     /// Dropping the future takes no space.
@@ -188,6 +269,7 @@ impl MetadataLog {
     /// # Errors
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn try_append(&self, permit: Permit, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
+        let leader = self.as_leader(epoch);
         let batch = self.check_leader_batch(batch)?;
         let bytes = batch.bytes.len();
 
@@ -198,14 +280,14 @@ impl MetadataLog {
             drop(share);
             share = self.take_share(bytes)?;
         }
-        self.queue_as_leader(share, epoch, batch, |_| Ok(()))
+        self.queue_as_leader(share, leader, batch, |_| Ok(()))
     }
 
     /// Appends the first batch of an epoch.
     pub(crate) fn append_first(&self, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, LeaderChangeError> {
         let batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
-        self.queue_as_leader(share, epoch, batch, |order| match order.leading {
+        self.queue_as_leader(share, self.as_leader(epoch), batch, |order| match order.leading {
             Some(leading) if leading.start != order.next => {
                 Err(LeaderChangeError::NotFirst { epoch, start: leading.start, end: order.next })
             }
@@ -216,11 +298,11 @@ impl MetadataLog {
     fn queue_as_leader<E: From<AppendError>>(
         &self,
         share: Share,
-        epoch: Epoch,
+        leader: AsLeader,
         batch: LeaderBatch,
         allow: impl FnOnce(&Order) -> Result<(), E>,
     ) -> Result<Ticket, E> {
-        self.queue(share, None, |order| place_as_leader(order, epoch, batch, allow))
+        self.queue(share, None, |order| place_as_leader(order, leader, batch, allow))
     }
 
     /// Queues one batch at the offset that the caller assigned, for callers that number records themselves and decide
@@ -228,12 +310,20 @@ impl MetadataLog {
     ///
     /// # Errors
     /// [`AppendError::Gap`] or [`AppendError::Overlap`] if `base` is not the log end (after all that is queued),
-    /// [`AppendError::EpochGoesDown`] if `epoch` is below the newest one.
+    /// [`AppendError::EpochGoesDown`] if `epoch` is below the newest one. [`AppendError::EarlierFailed`] as for
+    /// [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn append_at(&self, base: Offset, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
+        let known = self.shared().failures_received.now();
         let batch = self.check_leader_batch(batch)?;
         let share = self.take_share(batch.bytes.len())?;
         self.queue(share, None, |order| {
-            check_place(order, base, epoch)?;
+            check_place(order.next, order.last_epoch, base, epoch)?;
+            // A caller that has truncated the log knows what became of its appends.
+            if let Some(failure) = &order.failure
+                && !matches!(**failure.error(), AppendError::Truncated)
+            {
+                failure.check(epoch, known)?;
+            }
             place(batch, base, epoch)
         })
     }
@@ -264,6 +354,7 @@ impl MetadataLog {
         bytes: Bytes,
         high_watermark: Option<Offset>,
     ) -> Result<FollowerAppend, AppendError> {
+        self.check_writable()?;
         if bytes.is_empty() {
             return Err(AppendError::Empty);
         }
@@ -282,18 +373,18 @@ impl MetadataLog {
             {
                 return Err(AppendError::IsLeader { epoch: leading.epoch });
             }
-            if !order.follows(epoch, has_node_id) {
+            if !order.has_recorded(epoch, has_node_id) {
                 return Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) });
             }
-            self.shared().contents.with(|contents| {
+            let last_epoch = self.shared().contents.with(|contents| {
                 // An epoch that was begun and has no batch ends with the next leader.
-                let empty =
-                    contents.epochs().entries().last().filter(|last| last.start_offset == order.next.0);
-                if order.leading.is_none() && empty.is_some_and(|last| last.epoch == order.last_epoch.0) {
-                    order.last_epoch = contents.last_written_epoch();
-                }
+                let empty = contents.empty_epoch().filter(|_| contents.ends().end == order.next);
+                let has_ended = order.leading.is_none() && empty == Some(order.last_epoch);
+                if has_ended { contents.last_written_epoch() } else { order.last_epoch }
             });
-            check_place(order, batches.first().base(), batches.first().epoch())?;
+            check_place(order.next, last_epoch, batches.first().base(), batches.first().epoch())?;
+
+            order.last_epoch = last_epoch;
             // A node that follows a newer leader leads no older epoch.
             order.end_leadership();
             Ok((bytes, batches))
@@ -337,7 +428,7 @@ impl MetadataLog {
         }
     }
 
-    fn ticket(&self, appended: Appended, receiver: Receiver<Result<Appended, AppendError>>) -> Ticket {
+    fn ticket(&self, appended: Appended, receiver: Receiver<Outcome>) -> Ticket {
         let shared = self.shared();
         Ticket { appended, answer: receiver, rt: Arc::clone(&shared.rt), log: shared.contents.identity() }
     }
@@ -365,6 +456,9 @@ impl MetadataLog {
                 epoch: batches.last().epoch(),
             };
             order.next = batches.last().next();
+            if batches.iter().any(|batch| !batch.header.is_control()) {
+                order.data_end = order.next;
+            }
             order.last_epoch = order.last_epoch.max(appended.epoch);
             // After a batch of a newer epoch, no batch of the old one may follow, or no open would accept the log.
             order.leading = order.leading.filter(|leading| leading.epoch >= order.last_epoch);
@@ -401,19 +495,16 @@ impl<E: From<AppendError>> From<crate::values::error::QueueClosed> for Refused<E
     }
 }
 
-/// Gives a batch of the leader of `epoch` the next offset, if `allow` accepts it.
+/// Gives a batch of the leader the next offset, if `allow` accepts it.
 pub(super) fn place_as_leader<E: From<AppendError>>(
     order: &Order,
-    epoch: Epoch,
+    leader: AsLeader,
     batch: LeaderBatch,
     allow: impl FnOnce(&Order) -> Result<(), E>,
 ) -> Result<(Vec<u8>, Summaries), E> {
-    let led = order.leading.map(|leading| leading.epoch);
-    if led != Some(epoch) {
-        return Err(AppendError::WrongEpoch { given: epoch, led }.into());
-    }
+    order.check_leads(leader.epoch, leader.known)?;
     allow(order)?;
-    Ok(place(batch, order.next, epoch)?)
+    Ok(place(batch, order.next, leader.epoch)?)
 }
 
 /// Gives one batch its offset and epoch.
@@ -429,18 +520,14 @@ fn place(batch: LeaderBatch, base: Offset, epoch: Epoch) -> Result<(Vec<u8>, Sum
     Ok((bytes, batches))
 }
 
-fn check_place(order: &Order, base: Offset, epoch: Epoch) -> Result<(), AppendError> {
-    check_next(order.next, base)?;
-    if epoch < order.last_epoch {
-        return Err(AppendError::EpochGoesDown { given: epoch, last: order.last_epoch, offset: base });
-    }
-    Ok(())
-}
-
-fn check_next(end: Offset, given: Offset) -> Result<(), AppendError> {
-    match given.cmp(&end) {
-        std::cmp::Ordering::Greater => Err(AppendError::Gap { given, end }),
-        std::cmp::Ordering::Less => Err(AppendError::Overlap { given, end }),
+/// Whether a batch of `epoch` at the offset `base` continues a log that ends at `end` in the epoch `last`.
+fn check_place(end: Offset, last: Epoch, base: Offset, epoch: Epoch) -> Result<(), AppendError> {
+    match base.cmp(&end) {
+        std::cmp::Ordering::Greater => Err(AppendError::Gap { given: base, end }),
+        std::cmp::Ordering::Less => Err(AppendError::Overlap { given: base, end }),
+        std::cmp::Ordering::Equal if epoch < last => {
+            Err(AppendError::EpochGoesDown { given: epoch, last, offset: base })
+        }
         std::cmp::Ordering::Equal => Ok(()),
     }
 }
@@ -476,11 +563,7 @@ fn check_follower_batches(
         match &mut found {
             None => found = Some(Summaries::new(summary)),
             Some(found) => {
-                check_next(found.last().next(), summary.base())?;
-                let (given, last, offset) = (summary.epoch(), found.last().epoch(), summary.base());
-                if given < last {
-                    return Err(AppendError::EpochGoesDown { given, last, offset });
-                }
+                check_place(found.last().next(), found.last().epoch(), summary.base(), summary.epoch())?;
                 found.push(summary);
             }
         }

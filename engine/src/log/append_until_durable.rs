@@ -4,10 +4,10 @@
 //! append, these two wake-ups take longer than everything else except the disk. So if the lane sleeps, the client borrows it and
 //! commits the append on its own thread, with the same steps. If the lane is busy, the append waits in the queue as usual.
 
-use crate::log::append::{Queued, place_as_leader};
+use crate::lane::shared::failure::Failed;
+use crate::log::append::{AsLeader, Queued, place_as_leader};
 use crate::log::handle::MetadataLog;
 use crate::log::leader_batch::LeaderBatch;
-use crate::values::ids::Epoch;
 use crate::values::outcome::append::{AppendError, Appended};
 
 impl MetadataLog {
@@ -21,28 +21,28 @@ impl MetadataLog {
     #[cfg(feature = "sim")]
     pub async fn append_and_wait_as_task(
         &self,
-        epoch: Epoch,
+        epoch: crate::values::ids::Epoch,
         batch: Vec<u8>,
     ) -> Result<Appended, AppendError> {
-        self.append_until_durable(epoch, self.check_leader_batch(batch)?).await
+        self.append_until_durable(self.as_leader(epoch), self.check_leader_batch(batch)?).await
     }
 
     /// Not for a future that may be dropped: the log lane would end with it.
     pub(super) async fn append_until_durable(
         &self,
-        epoch: Epoch,
+        leader: AsLeader,
         batch: LeaderBatch,
     ) -> Result<Appended, AppendError> {
         let share = self.shared().budget.take(batch.bytes.len()).await;
         let queued = self.queue_or_borrow(share, |order| {
-            place_as_leader(order, epoch, batch, |_| Ok::<_, AppendError>(()))
+            place_as_leader(order, leader, batch, |_| Ok::<_, AppendError>(()))
         })?;
         match queued {
             Queued::Ticket(ticket) => ticket.durable().await,
             Queued::Borrowed(mut lane) => {
                 let (answer, has_more) = lane.get().serve_borrower().await;
                 lane.give_back(has_more);
-                answer
+                answer.map_err(Failed::deliver)
             }
         }
     }

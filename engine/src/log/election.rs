@@ -43,6 +43,7 @@ impl MetadataLog {
         candidate: Vote,
         position: EpochEnd,
     ) -> Result<VoteOutcome, QuorumWriteError> {
+        self.shared().check_open()?;
         if candidate.id < 0
             || position.end_offset < Offset::ZERO
             || !(Epoch::ZERO..epoch).contains(&position.epoch)

@@ -8,7 +8,9 @@ use crate::sync::blocking::block_on;
 use crate::sync::oneshot::oneshot;
 use crate::values::error::QueueClosed;
 use crate::values::ids::{Epoch, NodeId, Voter};
+use crate::values::outcome::append::AppendError;
 use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
+use crate::values::outcome::vote::QuorumWriteError;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 
 impl MetadataLog {
@@ -33,11 +35,14 @@ impl MetadataLog {
         leader: &Voter,
         granting: &[NodeId],
     ) -> Result<Ticket, LeadError> {
+        self.shared().check_open().map_err(QuorumWriteError::from)?;
         let given = NodeId(leader.id);
-        if let Some(own) = self.shared().config.node_id.filter(|own| *own != given) {
+        if let Some(own) = self.own_id_if_not(given) {
             return Err(LeadError::OtherNode { given, own });
         }
-        // Also checked before anything is recorded: a node that may not lead must stay able to vote.
+
+        // Also checked before anything is recorded: a node that may not lead must stay able to vote, and to follow the real leader.
+        self.check_epoch_is_free(epoch)?;
         self.shared()
             .contents
             .with(|contents| contents.control().epoch_start(leader).map(drop))
@@ -45,6 +50,21 @@ impl MetadataLog {
         self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
         self.initialize_leader_epoch(epoch).await?;
         Ok(self.append_leader_change(epoch, leader, granting)?)
+    }
+
+    fn own_id_if_not(&self, given: NodeId) -> Option<NodeId> {
+        self.shared().config.node_id.filter(|own| *own != given)
+    }
+
+    /// An epoch of the log has had its leader, also if `quorum-state` does not name it. If it does, the vote decides.
+    fn check_epoch_is_free(&self, epoch: Epoch) -> Result<(), EpochError> {
+        self.shared().log_queue.with(|order, _| {
+            let has_leader = order.recorded_epoch == Some(epoch) && order.recorded_leader.is_some();
+            if epoch > order.last_epoch || has_leader || order.has_passed(epoch) {
+                return Ok(());
+            }
+            Err(EpochError::NotAbove { given: epoch, last: order.last_epoch })
+        })
     }
 
     /// As [`become_leader`](MetadataLog::become_leader), blocking this thread.
@@ -75,8 +95,8 @@ impl MetadataLog {
     /// epoch is durable in `leader-epoch-checkpoint`.
     ///
     /// # Errors
-    /// [`EpochError::NotAbove`] and [`EpochError::LedBefore`] refuse the epoch for ever. With
-    /// [`LogConfig::node_id`](crate::LogConfig::node_id), the leadership must be in `quorum-state` before
+    /// [`EpochError::NotAbove`], [`EpochError::LedBefore`], and [`EpochError::HasLeader`] refuse the epoch for ever. If the log has a
+    /// [node id](crate::LogConfig::node_id), the leadership must be in `quorum-state` before
     /// ([`EpochError::NotRecorded`]).
     ///
     /// # Cancel safety
@@ -119,6 +139,12 @@ impl MetadataLog {
         leader: &Voter,
         granting: &[NodeId],
     ) -> Result<Ticket, LeaderChangeError> {
+        self.shared().check_open().map_err(AppendError::from)?;
+        let given = NodeId(leader.id);
+        if let Some(own) = self.own_id_if_not(given) {
+            return Err(LeaderChangeError::OtherNode { given, own });
+        }
+
         let start = self.shared().contents.with(|contents| contents.control().epoch_start(leader))?;
         let granting: Vec<i32> = granting.iter().map(|node| node.0).collect();
         let mut batch = Vec::new();

@@ -100,6 +100,7 @@ impl MetadataLog {
     pub async fn answer_fetch(&self, asked: EpochEnd, bytes_max: usize) -> Result<FetchAnswer, ReadError> {
         let contents = &self.shared().contents;
         loop {
+            self.shared().check_open()?;
             let generation = contents.with(|contents| contents.ends().generation);
             match contents.with(|contents| validate_fetch(contents, asked))? {
                 Validity::Valid => {}
@@ -148,7 +149,8 @@ impl MetadataLog {
     ///
     /// # Errors
     /// [`FetchError`]; the log is unchanged, except that records that diverge from the snapshot may be truncated. An answer
-    /// of a leader that this node does not follow any more is refused.
+    /// of a leader that this node does not follow any more is refused, also one without records. So is each answer to a log that is
+    /// closed or fenced.
     ///
     /// # Cancel safety
     /// The log may be truncated anyway.
@@ -158,6 +160,7 @@ impl MetadataLog {
         asked: EpochEnd,
         answer: FetchAnswer,
     ) -> Result<FetchOutcome, FetchError> {
+        self.check_writable()?;
         let position = asked;
         let asked = Some(Asked { leader: leader.epoch, position });
         match answer {
@@ -168,6 +171,8 @@ impl MetadataLog {
                 {
                     return Ok(FetchOutcome::Queued(ticket));
                 }
+                self.check_is_no_leader()?;
+                self.check_follows(leader)?;
                 self.shared().contents.change(|contents| {
                     if contents.position() == position {
                         contents.quorum_committed(high_watermark, position.end_offset);
@@ -220,13 +225,19 @@ impl MetadataLog {
         block_on(&*self.shared().rt, self.apply_fetch(leader, asked, answer))
     }
 
+    /// A leader counts its high watermark itself.
+    fn check_is_no_leader(&self) -> Result<(), AppendError> {
+        let leading = self.shared().log_queue.with(|order, _| order.leading);
+        leading.map_or(Ok(()), |leading| Err(AppendError::IsLeader { epoch: leading.epoch }))
+    }
+
     /// Refuses an answer of an earlier leader: it must not truncate what the new one has sent.
     fn check_follows(&self, leader: Leader) -> Result<(), AppendError> {
         let (shared, epoch) = (self.shared(), leader.epoch);
         let has_node_id = shared.config.node_id.is_some();
         shared.log_queue.with(|order, _| match order.follows(epoch, has_node_id) {
             true => Ok(()),
-            false => Err(AppendError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
+            false => Err(AppendError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
         })
     }
 }

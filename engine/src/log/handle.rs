@@ -22,11 +22,13 @@ use std::sync::Arc;
 /// # Which append?
 ///
 /// Each call appends after all earlier ones. A [`Ticket`](crate::Ticket) has the offsets at once, and tells when the batch is durable.
+/// If an append fails, the log refuses those of the leader until a caller has received that failure, from a ticket or from such a refusal.
 ///
 /// | method | use it when | it takes | if the queue is full |
 /// | --- | --- | --- | --- |
 /// | [`append_records`](Self::append_records) | you lead; **begin with this one** | encoded records | it fails |
 /// | [`append_records_when_possible`](Self::append_records_when_possible) | you lead, and tasks may write faster than the disk | encoded records | the task waits |
+/// | [`append_records_after`](Self::append_records_after) | you lead, and no other task's records may come before yours | encoded records, and the end that you expect | the task waits |
 /// | [`append_records_and_wait`](Self::append_records_and_wait) | you lead, on a thread that may block until they are durable | encoded records | the thread waits |
 /// | [`append_as_leader`](Self::append_as_leader) | you lead, and build your own batches | one batch | it fails |
 /// | [`try_append`](Self::try_append) | you lead, and have called [`reserve`](Self::reserve), to append under a lock of your own | one batch | it uses the permit |
@@ -149,6 +151,7 @@ impl MetadataLog {
     /// # Cancel safety
     /// Dropping the future changes nothing.
     pub async fn committed(&self, offset: Offset) -> Result<(), WaitError> {
+        self.shared().check_open()?;
         self.wait(|ends| ends.high_watermark >= offset).await
     }
 

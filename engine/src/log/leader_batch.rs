@@ -22,7 +22,7 @@ impl LeaderBatch {
         let batch = parse(config, &bytes)?;
         batch.check_crc().map_err(bad_batch)?;
         let summary = check_records(config, &batch)?;
-        Ok(LeaderBatch { bytes, summary })
+        Ok(LeaderBatch::new(bytes, summary))
     }
 
     /// Builds a batch of encoded records, and checks everything except the CRC that it has just computed.
@@ -40,8 +40,11 @@ impl LeaderBatch {
         let options =
             BatchOptions { bytes_max: config.batch_bytes_max, ..BatchOptions::data(0, epoch.0, timestamp) };
         let mut builder = BatchBuilder::new(&mut bytes, options);
-        for (index, record) in records.enumerate() {
-            builder.append(None, record.as_ref()).map_err(|error| not_built(config, index, &error))?;
+        let mut records = records.enumerate();
+        while let Some((index, record)) = records.next() {
+            if let Err(error) = builder.append(None, record.as_ref()) {
+                return Err(not_built(config, index, &error, records));
+            }
         }
 
         let count = builder.finish().records_count;
@@ -49,13 +52,16 @@ impl LeaderBatch {
             return Err(too_large(config, bytes.len(), count));
         }
 
+        let summary = check_records(config, &parse(config, &bytes)?)?;
+        Ok(LeaderBatch::new(bytes, summary))
+    }
+
+    fn new(mut bytes: Vec<u8>, summary: BatchSummary) -> LeaderBatch {
         // The limits of the queue and of the cache count only the length.
         if bytes.capacity() / 2 > bytes.len() {
             bytes.shrink_to_fit();
         }
-
-        let summary = check_records(config, &parse(config, &bytes)?)?;
-        Ok(LeaderBatch { bytes, summary })
+        LeaderBatch { bytes, summary }
     }
 }
 
@@ -99,11 +105,26 @@ fn bad_batch(cause: DecodeError) -> AppendError {
     AppendError::BadBatch { position: 0, cause }
 }
 
-/// The builder has refused the record with this index.
-fn not_built(config: &LogConfig, index: usize, error: &BuildError) -> AppendError {
+/// The builder has refused the record with this index. `rest` has those after it.
+#[cold]
+fn not_built<R: AsRef<[u8]>>(
+    config: &LogConfig,
+    index: usize,
+    error: &BuildError,
+    rest: impl Iterator<Item = (usize, R)>,
+) -> AppendError {
+    /// An iterator need not end.
+    const COUNTED_MAX: usize = 1 << 20;
+
     match error {
         BuildError::Full(full) => {
-            too_large(config, full.batch_bytes + full.record_bytes, i32::try_from(index).unwrap_or(i32::MAX))
+            let number = |index| i32::try_from(index).unwrap_or(i32::MAX);
+            let (mut bytes, mut last) = (full.batch_bytes + full.record_bytes, index);
+            for (index, record) in rest.take(COUNTED_MAX) {
+                bytes = bytes.saturating_add(data_record_bytes(number(index), record.as_ref().len()));
+                last = index;
+            }
+            too_large(config, bytes, number(last + 1))
         }
         BuildError::Encode(_) => {
             AppendError::BadRecord { index, cause: NotKnown::NotARecord(DecodeError::BadValue) }
@@ -117,5 +138,53 @@ fn too_large(config: &LogConfig, bytes: usize, records: i32) -> AppendError {
         bytes_max: config.batch_bytes_max,
         records,
         records_max: config.batch_records_max,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NO_OP: [u8; 4] = [1, 20, 0, 0];
+
+    fn refusal(records: impl IntoIterator<Item = impl AsRef<[u8]>>) -> AppendError {
+        let config = LogConfig { batch_bytes_max: 1000, check_records: false, ..LogConfig::default() };
+        LeaderBatch::build(&config, Epoch(1), 0, records).err().expect("they do not fit")
+    }
+
+    /// Kafka's leader builds each batch in a buffer of the largest size.
+    #[test]
+    fn a_batch_does_not_keep_the_unused_part_of_its_buffer() {
+        let config = LogConfig::default();
+        let mut bytes = LeaderBatch::build(&config, Epoch(1), 0, [NO_OP]).unwrap().bytes;
+        bytes.reserve(1 << 20);
+
+        let kept = LeaderBatch::check(&config, bytes).unwrap().bytes;
+        assert!(kept.capacity() <= 2 * kept.len(), "{} bytes keep {}", kept.len(), kept.capacity());
+    }
+
+    #[test]
+    fn a_batch_that_is_too_large_is_refused_with_its_true_size() {
+        let records = vec![[7; 300]; 10];
+        let config = LogConfig { check_records: false, ..LogConfig::default() };
+        let size = LeaderBatch::build(&config, Epoch(1), 0, &records).unwrap().bytes.len();
+
+        let refused = refusal(&records);
+        assert!(
+            matches!(refused, AppendError::BatchTooLarge { records: 10, bytes, .. } if bytes == size),
+            "{refused}"
+        );
+        assert!(refused.to_string().ends_with("append fewer records at once"), "{refused}");
+        assert!(matches!(refusal(std::iter::repeat(NO_OP)), AppendError::BatchTooLarge { .. }));
+    }
+
+    #[test]
+    fn one_record_that_is_too_large_needs_a_higher_limit() {
+        let refused = refusal([[7; 2000]]);
+        assert!(refused.to_string().ends_with("raise `LogConfig::batch_bytes_max`"), "{refused}");
+
+        let AppendError::BatchTooLarge { records: 1, bytes, .. } = refused else { panic!("{refused}") };
+        let config = LogConfig { batch_bytes_max: bytes, check_records: false, ..LogConfig::default() };
+        assert!(LeaderBatch::build(&config, Epoch(1), 0, [[7; 2000]]).is_ok());
     }
 }

@@ -34,6 +34,7 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<Fetched, ReadError> {
         let shared = self.shared();
+        shared.check_open()?;
         let bytes_max = bytes_max.min(ANSWER_BYTES_MAX);
 
         let (wanted, recent) = shared.contents.with(|contents| {

@@ -25,6 +25,7 @@ impl MetadataLog {
     /// The log may be replaced anyway.
     pub async fn truncate_to_latest_snapshot(&self) -> Result<bool, TruncateError> {
         let shared = self.shared();
+        shared.check_open()?;
         if let Some(leading) = shared.log_queue.with(|order, _| order.leading) {
             return Err(TruncateError::IsLeader { epoch: leading.epoch });
         }

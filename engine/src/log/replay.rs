@@ -99,7 +99,8 @@ impl ReplayBatch {
         &self.header
     }
 
-    /// The complete batch, as it is stored.
+    /// The complete batch, as it is stored. It shares the buffer of the read that has found it, and keeps all of that buffer. Copy what you
+    /// keep for long.
     pub fn bytes(&self) -> &Bytes {
         &self.bytes
     }
@@ -234,6 +235,7 @@ impl Replay {
     /// If the future is dropped, nothing is lost.
     pub async fn next(&mut self) -> Result<Replayed, ReplayError> {
         loop {
+            self.log.shared().check_open().map_err(|_| ReplayError::Closed)?;
             let step = match &mut self.state {
                 State::Begin => self.begin().await?,
                 State::Snapshot(_) => Some(self.snapshot_step().await?),

@@ -1,6 +1,7 @@
 //! What an append returns at once, and the waits until it can be read and is durable.
 
 use crate::contents::observed::{Identity, Watch};
+use crate::lane::shared::failure::{Failed, Outcome};
 use crate::sync::blocking::block_on;
 use crate::sync::oneshot::Receiver;
 use crate::values::outcome::append::{AppendError, Appended};
@@ -13,11 +14,12 @@ use std::task::Poll;
 
 /// The offsets of an append, and the wait until they are durable.
 ///
-/// Dropping a ticket changes nothing: the batch still becomes durable, or fails.
+/// Dropping a ticket changes nothing: the batch still becomes durable, or fails. If it fails and no caller receives that, the log refuses the
+/// next append of the leader with [`AppendError::EarlierFailed`], because its records may need those that are missing.
 #[must_use = "nothing is durable before the ticket says so"]
 pub struct Ticket {
     pub(crate) appended: Appended,
-    pub(crate) answer: Receiver<Result<Appended, AppendError>>,
+    pub(crate) answer: Receiver<Outcome>,
     pub(crate) rt: Arc<dyn Rt>,
     pub(crate) log: Identity,
 }
@@ -32,12 +34,12 @@ impl Ticket {
     ///
     /// # Errors
     /// [`AppendError::NoSpace`] and other I/O errors before a sync: this batch and all that were queued after it are not
-    /// in the log, and the log can still be used. [`AppendError::Fenced`]: the outcome is unknown.
+    /// in the log, and the leader can append again from now on. [`AppendError::Fenced`]: the outcome is unknown.
     ///
     /// # Cancel safety
     /// Dropping the future loses nothing; call it again. The batch may become durable anyway.
     pub async fn durable(&self) -> Result<Appended, AppendError> {
-        self.answer.get().await.unwrap_or(Err(AppendError::Closed))
+        self.answer.get().await.ok_or(AppendError::Closed)?.map_err(Failed::deliver)
     }
 
     /// As [`durable`](Ticket::durable), blocking this thread. To append one batch and wait for it,

@@ -31,7 +31,8 @@ impl MetadataLog {
     /// moment. So an empty broker writes version 0, and version 1 only with its next write. Both are valid at any kraft.version.
     ///
     /// # Errors
-    /// [`QuorumWriteError`]; the old state is still valid.
+    /// [`QuorumWriteError`]; the old state is still valid. The epoch must not be below that of `quorum-state`, or below the last one of
+    /// the log. The leader -1 of Kafka's answers is no leader, and is refused.
     ///
     /// # Cancel safety
     /// The state may be written anyway.
@@ -59,6 +60,12 @@ impl MetadataLog {
         epoch: Epoch,
         change: VoteChange,
     ) -> Result<VoteOutcome, QuorumWriteError> {
+        if let VoteChange::Follow(node) | VoteChange::Lead(node) = change
+            && node.0 < 0
+        {
+            return Err(QuorumWriteError::NegativeId { node });
+        }
+
         let (answer, written) = oneshot();
         self.shared().log_queue.push_with(|order| {
             let led = order.leading.filter(|leading| leading.epoch < epoch);
@@ -120,7 +127,12 @@ impl QuorumStateFile {
     /// # Cancel safety
     /// The state may be written anyway.
     pub async fn write(&self, state: &QuorumState) -> Result<(), QuorumWriteError> {
-        self.log.change_vote(Epoch(state.leader_epoch), VoteChange::State(state.clone())).await.map(drop)
+        // In the file, the id -1 means that there is none. The log must read it in the same way before its next open.
+        let leader_id = state.leader_id.filter(|id| *id != -1);
+        let voted = state.voted.filter(|vote| vote.id != -1);
+
+        let change = VoteChange::State(QuorumState { leader_id, voted, ..state.clone() });
+        self.log.change_vote(Epoch(state.leader_epoch), change).await.map(drop)
     }
 
     /// As [`write`](QuorumStateFile::write), blocking this thread.

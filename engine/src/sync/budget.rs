@@ -1,7 +1,7 @@
 //! Limits the bytes that wait for the disk. Callers take a share before they queue; the lane gives it back.
 //!
 //! Waiting callers are served in the order of their calls. A request above the limit is granted when nothing else is taken,
-//! so that it does not wait for ever.
+//! so that it does not wait for ever. After the close, each request gets an empty share at once: a closed queue refuses its append.
 
 use crate::sync::Mutex;
 use std::collections::VecDeque;
@@ -19,6 +19,7 @@ pub(crate) struct Budget {
 #[derive(Debug, Default)]
 struct State {
     used: usize,
+    is_closed: bool,
     next_id: u64,
     waiting: VecDeque<Waiting>,
 }
@@ -51,6 +52,16 @@ impl Budget {
         self.state.lock().used
     }
 
+    /// Ends all waits, whatever shares are left.
+    pub(crate) fn close(&self) {
+        let waiting = {
+            let mut state = self.state.lock();
+            state.is_closed = true;
+            std::mem::take(&mut state.waiting)
+        };
+        waiting.into_iter().for_each(|waiting| waiting.waker.wake());
+    }
+
     fn fits(&self, state: &State, bytes: usize) -> bool {
         state.used == 0 || state.used.checked_add(bytes).is_some_and(|used| used <= self.limit)
     }
@@ -58,6 +69,9 @@ impl Budget {
     /// Takes `bytes` if they are free and no other caller waits.
     pub(crate) fn try_take(self: &Arc<Budget>, bytes: usize) -> Option<Share> {
         let mut state = self.state.lock();
+        if state.is_closed {
+            return Some(Share { budget: Arc::clone(self), bytes: 0 });
+        }
         if !state.waiting.is_empty() || !self.fits(&state, bytes) {
             return None;
         }
@@ -80,8 +94,11 @@ impl Budget {
             state.next_id
         };
         let line = Line { budget: self, id };
-        poll_fn(|context| {
+        let bytes = poll_fn(|context| {
             let mut state = self.state.lock();
+            if state.is_closed {
+                return Poll::Ready(0);
+            }
             let first = match state.waiting.front() {
                 None => true,
                 Some(front) => front.id == id,
@@ -89,7 +106,7 @@ impl Budget {
             if first && self.fits(&state, bytes) {
                 state.waiting.retain(|waiting| waiting.id != id);
                 state.used += bytes;
-                return Poll::Ready(());
+                return Poll::Ready(bytes);
             }
             match state.waiting.iter_mut().find(|waiting| waiting.id == id) {
                 Some(waiting) => waiting.waker.clone_from(context.waker()),

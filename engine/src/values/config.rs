@@ -54,6 +54,9 @@ pub struct LogConfig {
     /// Id of this node. With it, the log checks every leadership against `quorum-state`: this node must be recorded as
     /// leader before it begins an epoch, must be recorded as follower before it appends as one, and cannot lead an epoch
     /// again that it led before a restart.
+    ///
+    /// If the directory has a `meta.properties`, its `node.id` is the default, and open refuses another id. With that default, a node
+    /// that the log knows as the only voter may still begin an epoch without a recorded election.
     pub node_id: Option<NodeId>,
     /// Cluster id of this node. With it, a `quorum-state` of version 0 that names another one is refused. If the
     /// metadata.version needs the id in the log, the first leader writes this one.

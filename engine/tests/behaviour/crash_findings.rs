@@ -211,7 +211,7 @@ fn bytes_of_a_failed_write_do_not_return_before_a_new_segment() {
 fn the_next_open_repeats_a_truncation_whose_sync_failed() {
     let machine = machine(SimDisk::new(FileSystem::Weak, 1));
     let mut config = config();
-    config.segment_bytes_max = 1000;
+    config.segment_bytes_max = 1024;
     config.preallocation = Preallocation::Extend(4096);
     let (log, _) = try_open(&machine, config.clone()).unwrap();
     machine.block_on(async {

@@ -20,8 +20,8 @@ fn with_segment_of_kafka(segment_bytes_max: u64) -> (Machine, MetadataLog, Vec<u
         let mut config = LogConfig::default();
         config.segment_bytes_max = segment_bytes_max;
         let (log, _) = try_open(&machine, config).await.unwrap();
-        machine.disk().write(&part("00000000000000000001.log"), &of_kafka).unwrap();
         log.initialize_leader_epoch(Epoch(3)).await.unwrap();
+        machine.disk().write(&part("00000000000000000001.log"), &of_kafka).unwrap();
         log
     });
     (machine, log, of_kafka)

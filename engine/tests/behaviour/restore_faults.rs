@@ -2,7 +2,7 @@
 
 use crate::restore::{config, machine, put, restore};
 use crate::support::batch;
-use crate::support::sim_node::{DIR, both, in_lane, part, try_open_in};
+use crate::support::sim_node::{DIR, both, in_lane, part, state, try_open_in};
 use kraftlog::restore::{
     LogCopy, RestoreError, RestorePlan, RestoreRequest, finish_interrupted, is_interrupted,
 };
@@ -194,6 +194,7 @@ fn a_copy_to_which_a_leader_appends_is_refused_with_any_preallocation() {
             config.preallocation = preallocation;
             let (live, _) = try_open_in(&machine, "/copy", config).await.unwrap();
             let epoch = Epoch(live.last_epoch().0 + 1);
+            live.quorum_state().write(&state(epoch.0, Some(9), None)).await.unwrap();
             live.initialize_leader_epoch(epoch).await.unwrap();
             let append =
                 async || live.append_as_leader(epoch, batch(0, epoch.0, 1)).unwrap().durable().await.unwrap();

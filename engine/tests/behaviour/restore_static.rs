@@ -78,8 +78,7 @@ fn lead(machine: &Machine, dir: &str) {
     machine.block_on(async {
         let (log, _) = try_open_in(machine, dir, LogConfig::default()).await.unwrap();
         let epoch = Epoch(log.last_epoch().0 + 1);
-        log.initialize_leader_epoch(epoch).await.unwrap();
-        log.append_as_leader(epoch, batch(0, epoch.0, 1)).unwrap().durable().await.unwrap();
+        log.append_at(log.end_offset(), epoch, batch(0, epoch.0, 1)).unwrap().durable().await.unwrap();
         log.close().await.unwrap();
     });
 }

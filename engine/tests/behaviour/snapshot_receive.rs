@@ -381,9 +381,20 @@ on_every_backend! {
 /// A follower with a log of epoch 2 up to offset 11, in several segments, with an older snapshot. All parts of the next
 /// one were received.
 fn behind() -> (Machine, MetadataLog, SnapshotReceiver) {
+    behind_with(small_segments())
+}
+
+/// The active segment has prepared space, which the log can use or give back.
+fn behind_with_reserve() -> (Machine, MetadataLog, SnapshotReceiver) {
+    let mut config = small_segments();
+    config.segment_bytes_max = 1 << 20;
+    behind_with(config)
+}
+
+fn behind_with(config: LogConfig) -> (Machine, MetadataLog, SnapshotReceiver) {
     let machine = machine(Latency::None);
     let (log, receiver) = machine.block_on(async {
-        let log = try_open(&machine, small_segments()).await.unwrap().0;
+        let log = try_open(&machine, config).await.unwrap().0;
         follow(&log, 2, 0..11).await;
         receive(&log, id(4, 2), &file(id(4, 2), 3)).await.unwrap();
         let receiver = begin(&log, id(20, 3), &file(id(20, 3), 50)).await.unwrap();
@@ -546,7 +557,7 @@ fn a_failure_at_any_step_leaves_the_old_log_or_the_new_one() {
 
 #[test]
 fn on_a_full_disk_a_complete_snapshot_still_replaces_the_log() {
-    let (machine, log, receiver) = behind();
+    let (machine, log, receiver) = behind_with_reserve();
     machine.disk().set_capacity(Some(used_bytes(machine.disk())));
     machine.block_on(async {
         receiver.finish().await.unwrap();
@@ -556,7 +567,7 @@ fn on_a_full_disk_a_complete_snapshot_still_replaces_the_log() {
 
 #[test]
 fn a_full_disk_costs_the_snapshot_and_nothing_else() {
-    let (machine, log, receiver) = behind();
+    let (machine, log, receiver) = behind_with_reserve();
     let used = used_bytes(machine.disk());
     drop(receiver);
     machine.run_until_idle();

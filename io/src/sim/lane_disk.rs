@@ -315,6 +315,12 @@ impl File for SimFile {
         })
     }
 
+    /// It is no step, and so never fails.
+    fn is_at_path<'a>(&'a self) -> BoxFuture<'a, Result<bool>> {
+        let Handle { disk, path, inode, .. } = &self.handle;
+        Box::pin(async move { Ok(disk.with(|state| state.image.look_up(path)) == Ok(*inode)) })
+    }
+
     fn read_at<'a>(&'a self, position: u64, len: usize, buf: BytesMut) -> BoxFuture<'a, Result<BytesMut>> {
         Box::pin(async move {
             let read = self.handle.read(position, len, buf);

@@ -7,6 +7,7 @@ use crate::disk::{Allocate, AppendSyncError, BoxFuture, File};
 use crate::error::{Op, Result};
 use bytes::{Bytes, BytesMut};
 use rustix::io::Errno;
+use rustix::process::{Resource, getrlimit};
 use std::ops::Range;
 use std::path::Path;
 
@@ -28,6 +29,14 @@ impl File for SystemFile {
 
     fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move { plain::len(self.handle.fd(), self.path()) })
+    }
+
+    fn is_at_path<'a>(&'a self) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move { plain::is_at_path(self.handle.fd(), self.path()) })
+    }
+
+    fn len_max(&self) -> u64 {
+        getrlimit(Resource::Fsize).current.unwrap_or(u64::MAX)
     }
 
     fn read_at<'a>(

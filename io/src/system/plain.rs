@@ -56,10 +56,24 @@ pub(super) fn describe(name: String, meta: &fs::Metadata) -> Entry {
     Entry { name, kind, len }
 }
 
-/// True if `dir` is the directory that was opened as `handle`.
-pub(super) fn is_at(handle: BorrowedFd<'_>, dir: &Path) -> rustix::io::Result<bool> {
-    let (open, named) = (rustix::fs::fstat(handle)?, rustix::fs::stat(dir)?);
+/// True if `path` leads to the file or directory that was opened as `handle`.
+pub(super) fn is_at(handle: BorrowedFd<'_>, path: &Path) -> rustix::io::Result<bool> {
+    if let Some(answer) = platform::is_at_without_times(handle, path) {
+        return answer;
+    }
+    let (open, named) = (rustix::fs::fstat(handle)?, rustix::fs::stat(path)?);
     Ok((open.st_dev, open.st_ino) == (named.st_dev, named.st_ino))
+}
+
+/// As [`is_at`], but false if nothing is there.
+pub(super) fn is_at_path(fd: BorrowedFd<'_>, path: &Path) -> Result<bool> {
+    let answer = match is_at(fd, path) {
+        Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP | Errno::STALE) => Ok(false),
+        // A process that has given up its rights can still write to its open files. It only sees whether they have any name.
+        Err(Errno::ACCESS) => rustix::fs::fstat(fd).map(|open| open.st_nlink > 0),
+        answer => answer,
+    };
+    answer.map_err(|e| IoError::new(Op::Stat, path, e))
 }
 
 /// The length of the file.
@@ -147,8 +161,19 @@ fn to_mode(mode: u32) -> Mode {
 mod platform {
     use super::*;
     use rustix::fd::AsRawFd;
-    use rustix::fs::FallocateFlags;
+    use rustix::fs::{AtFlags, CWD, FallocateFlags, Statx, StatxFlags, statx};
     use rustix::io::ReadWriteFlags;
+
+    /// Does not ask for the times of the file; see [`len`]. `None` if the kernel or a filter does not have this call.
+    pub(super) fn is_at_without_times(
+        handle: BorrowedFd<'_>,
+        path: &Path,
+    ) -> Option<rustix::io::Result<bool>> {
+        let identity = |found: Statx| (found.stx_dev_major, found.stx_dev_minor, found.stx_ino);
+        let open = statx(handle, c"", AtFlags::EMPTY_PATH, StatxFlags::INO).ok()?;
+        let named = statx(CWD, path, AtFlags::empty(), StatxFlags::INO);
+        Some(named.map(|named| identity(named) == identity(open)))
+    }
 
     pub(super) fn write_synced(
         fd: BorrowedFd<'_>,
@@ -205,6 +230,10 @@ mod platform {
 #[cfg(not(target_os = "linux"))]
 mod platform {
     use super::*;
+
+    pub(super) fn is_at_without_times(_: BorrowedFd<'_>, _: &Path) -> Option<rustix::io::Result<bool>> {
+        None
+    }
 
     pub(super) fn write_synced(_: BorrowedFd<'_>, _: &[IoSlice<'_>], _: u64) -> io::Result<usize> {
         Err(Errno::OPNOTSUPP.into())

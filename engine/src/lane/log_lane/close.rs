@@ -33,8 +33,7 @@ impl LogLane {
 
     async fn trim(&mut self, written: u64) -> Result<(), IoError> {
         self.fence_if_other_writer().await?;
-        let trimmed = self.active.trim_and_sync(written).await;
-        trimmed.inspect_err(|cause| self.fence_if_unknown(cause))
+        self.complete_segment(written).await
     }
 
     async fn write_small_files(&mut self) -> Result<(), IoError> {

@@ -7,25 +7,23 @@
 //! delay the next one for a moment.
 //!
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
-//!   continues.
+//!   continues when a caller has received the failure (`lane/shared/failure.rs`).
 //! - A sync that fails fences the directory: this log never writes again.
 
 use crate::lane::log_lane::roll::must_roll;
 use crate::lane::patience::Expected;
+use crate::lane::shared::failure::{Failed, Failure};
 use crate::lane::shared::ops::{AppendOp, LogOp};
+use crate::lane::shared::order::Order;
 use crate::lane::shared::state::LogLane;
 use crate::metrics::Metrics;
 use crate::values::ids::Epoch;
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
-use kraftlog_codecs::names;
-use kraftlog_io::{AppendSyncError, IoError, IoErrorKind, Op};
+use kraftlog_io::{AppendSyncError, IoError, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// One client that waits for each append sends several in this time, and the check needs a system call.
-const OTHER_WRITER_CHECK_EVERY: Duration = Duration::from_millis(1);
 
 /// A larger group can be read before its sync. So the disk already writes while the contents of the log change and the memory of
 /// older batches is freed.
@@ -54,7 +52,7 @@ impl LogLane {
     pub(crate) async fn commit_group(&mut self) {
         let mut group = self.next_group();
         let mut begun = self.shared.rt.monotonic();
-        if !self.is_prepared(group) || !self.check_other_writer(begun).await {
+        if !self.is_prepared(group) || !self.seems_unchanged(group.position, begun).await {
             // This future is on the heap, so that its code and data are not between those of a normal append. The last sync has
             // removed them from the cache of the CPU, and each line that must be loaded again costs time.
             let Some(prepared) = Box::pin(self.prepare(group, begun)).await else { return };
@@ -112,22 +110,6 @@ impl LogLane {
             && self.shared.fenced().is_none()
     }
 
-    /// Looks for other processes, if the last look is too old. False if there may be one, or after an error: then
-    /// [`prepare`](LogLane::prepare) looks again and reports it.
-    ///
-    /// Only for a prepared group. The file has zeros after its data, and another process removes them when it opens the log. So the
-    /// length is enough, and one look in [`OTHER_WRITER_CHECK_EVERY`] too: that process appends only later.
-    async fn check_other_writer(&mut self, now: Duration) -> bool {
-        if self.other_writer_checked_at.is_some_and(|at| now.saturating_sub(at) < OTHER_WRITER_CHECK_EVERY) {
-            return true;
-        }
-        let is_same = self.active.has_same_len().await;
-        if is_same {
-            self.other_writer_checked_at = Some(now);
-        }
-        is_same
-    }
-
     /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
     async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
         if let Err(cause) = self.fence_if_other_writer().await {
@@ -135,7 +117,7 @@ impl LogLane {
             self.fail_group(self.first_append(group), cause);
             return None;
         }
-        self.other_writer_checked_at = Some(now);
+        self.looked_at = Some(now);
         if group.needs_roll {
             if let Err(cause) = self.roll().await {
                 self.failed_before_sync(self.first_append(group), cause).await;
@@ -152,24 +134,7 @@ impl LogLane {
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
         self.allow_group_bytes(group.bytes as u64).await?;
-        self.active.reserve(group.position, group.bytes as u64, self.shared.config.preallocation).await
-    }
-
-    /// Fences the log if another process has written to it. Nothing of that process is truncated. After any other error, the log
-    /// can still be used.
-    pub(crate) async fn fence_if_other_writer(&self) -> Result<(), IoError> {
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(fenced.cause.clone());
-        }
-        let (end, written) =
-            self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
-        let next = || self.shared.part_dir.join(names::segment_name(end.0));
-        let checked = self.active.find_other_writer(&*self.disk, next, written).await;
-        checked.inspect_err(|cause| {
-            if cause.op == Op::Write {
-                self.shared.fence(cause.clone());
-            }
-        })
+        self.active.reserve(group.position, group.bytes as u64, &self.shared.config).await
     }
 
     /// Only the next append: it gets the error of a step before the group is prepared, and those after it a reference to it.
@@ -217,7 +182,7 @@ impl LogLane {
         };
         let written = is_early.then(|| Box::new(publish) as Box<dyn FnOnce() + Send>);
         self.active.file.append_and_sync(group.position, bufs, written).await?;
-        self.active.wrote(group.end());
+        self.active.wrote_group(bufs, group.end());
         let ops = self.pending.iter_mut().take(group.appends);
         contents.change(|contents| {
             for op in ops {
@@ -281,33 +246,52 @@ impl LogLane {
 
     /// Fails a group and every append that waits, and takes their offsets back, in one step with what callers queue.
     fn fail_appends(&mut self, group: Group, error: AppendError) {
-        let later = match &error {
-            AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
-            first => AppendError::EarlierFailed(Arc::new(first.clone())),
-        };
         let (end, last_epoch) = self.written_end();
         let mut failed = Vec::new();
+        let mut rest = VecDeque::new();
         let pending = std::mem::take(&mut self.pending);
-        let rest = &mut self.pending;
-        self.shared.log_queue.with(|order, waiting| {
+        let failure = self.shared.log_queue.with(|order, waiting| {
             for op in pending.into_iter().chain(waiting.drain(..)) {
                 match op {
                     LogOp::Append(op) => failed.push(op),
                     other => rest.push_back(other),
                 }
             }
-            order.next = end;
-            order.last_epoch = newest_epoch(last_epoch, rest.iter());
-            if let Some(leading) = &mut order.leading {
-                // The epoch may have begun after appends that have failed now.
-                leading.start = leading.start.min(end);
-            }
+            order.continue_at(end, newest_epoch(last_epoch, rest.iter()));
+            self.note_failure(order, &failed, error.clone())
         });
+        self.pending = rest;
+
+        let later = match &error {
+            AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
+            _ => AppendError::EarlierFailed(Arc::clone(failure.error())),
+        };
         for (at, op) in failed.into_iter().enumerate() {
-            drop(op.share);
             let error = if at < group.appends { &error } else { &later };
-            op.answer.send(Err(error.clone()), &mut self.borrowers_answer);
+            self.answer_failed(op, error.clone(), &failure);
         }
+    }
+
+    /// From now on, a leader cannot append until a caller has received this failure.
+    pub(crate) fn note_failure(
+        &self,
+        order: &mut Order,
+        failed: &[AppendOp],
+        error: AppendError,
+    ) -> Arc<Failure> {
+        let Some(last) = failed.last() else { unreachable!("a failure has an append") };
+        let failure = Failure::after(
+            order.failure.as_deref(),
+            last.appended.epoch,
+            error,
+            &self.shared.failures_received,
+        );
+        Arc::clone(order.failure.insert(Arc::new(failure)))
+    }
+
+    pub(crate) fn answer_failed(&mut self, op: AppendOp, error: AppendError, failure: &Arc<Failure>) {
+        drop(op.share);
+        op.answer.send(Err(Failed { error, failure: Arc::clone(failure) }), &mut self.borrowers_answer);
     }
 
     /// Log end and newest epoch of what is written.

@@ -7,6 +7,7 @@ use crate::lane::shared::state::LogLane;
 use crate::values::ids::Epoch;
 use crate::values::outcome::epoch::EpochError;
 use kraftlog_codecs::{epochs as epochs_file, names};
+use kraftlog_io::IoError;
 
 impl LogLane {
     /// Begins an epoch as leader, on disk and in memory.
@@ -36,9 +37,7 @@ impl LogLane {
     }
 
     async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(EpochError::Fenced(fenced.clone()));
-        }
+        self.fence_if_other_writer().await.map_err(|cause| self.not_begun(cause))?;
         if let Some(led) = self.vote.led_before()
             && op.epoch <= led
         {
@@ -47,28 +46,34 @@ impl LogLane {
         if op.epoch <= op.last {
             return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
         }
-        if let Some(node) = self.vote.lacks_leadership(op.epoch) {
+        if let Some(node) = self.vote.lacks_leadership(op.epoch)
+            && !self.may_lead_without_vote(node)
+        {
             return Err(EpochError::NotRecorded { given: op.epoch, node });
         }
         if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
             return Err(EpochError::Ended { given: op.epoch });
         }
+        if let Some(leader) = self.vote.other_leader_of(op.epoch) {
+            return Err(EpochError::HasLeader { given: op.epoch, leader });
+        }
+
         let epochs = self.shared.contents.with(|contents| {
             let mut epochs = contents.epochs().clone();
             epochs.assign(op.epoch, contents.ends().end);
             epochs
         });
         let text = epochs_file::format(epochs.entries());
-        if let Err(cause) = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await {
-            return Err(match self.shared.fenced() {
-                Some(fenced) => EpochError::Fenced(fenced.clone()),
-                None => EpochError::Io(cause),
-            });
-        }
+        let replaced = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await;
+        replaced.map_err(|cause| self.not_begun(cause))?;
         self.epochs_on_disk = epochs.last();
         self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
         self.vote.begun(op.epoch);
         tracing::info!(epoch = %op.epoch, "epoch begun as leader");
         Ok(())
+    }
+
+    fn not_begun(&self, cause: IoError) -> EpochError {
+        self.shared.fenced().map_or(EpochError::Io(cause), |fenced| fenced.clone().into())
     }
 }

@@ -36,19 +36,19 @@ impl LogLane {
     /// Begins a segment at the log end. On return its name is durable.
     #[tracing::instrument(name = "kraftlog.roll", level = "debug", skip_all, fields(base, bytes))]
     pub(crate) async fn roll(&mut self) -> Result<(), IoError> {
-        let shared = &self.shared;
-        let (written, base) = shared.contents.change_quietly(|contents| {
+        let (written, base) = self.shared.contents.change_quietly(|contents| {
             contents.active_segment_mut().indexer.add_time();
             (contents.active().bytes, contents.ends().end)
         });
         tracing::Span::current().record("base", base.0).record("bytes", written);
-        if let Err(error) = self.active.write_indexes(&shared.contents).await {
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
             tracing::warn!(%error, "the index of a full segment is incomplete; the next open rebuilds it");
         }
-        self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        self.complete_segment(written).await?;
+        self.fence_if_other_dir().await?;
+
+        let shared = &self.shared;
         let (disk, part_dir) = (&*self.disk, &shared.part_dir);
-        // A directory that has replaced this one must not get the segment.
-        disk.keep_dir(part_dir).await?;
         let next = match ActiveSegment::create(disk, part_dir, base).await {
             Ok(next) => next,
             Err(cause) => {
@@ -66,6 +66,12 @@ impl LogLane {
         Metrics::add(&shared.metrics.segments_rolled, 1);
         tracing::debug!(%base, "new segment");
         Ok(())
+    }
+
+    /// Gives the active segment its exact length. The look after that is the last one at this file.
+    pub(crate) async fn complete_segment(&mut self, written: u64) -> Result<(), IoError> {
+        self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        self.fence_if_other_writer().await
     }
 
     /// Fences the log if `cause` leaves open what is on stable storage.

@@ -7,10 +7,10 @@
 //! [`Contents`](crate::contents::log::Contents).
 
 use crate::contents::log::Contents;
+use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::LogLane;
 use crate::sync::queue::Woken;
-use crate::values::outcome::append::{AppendError, Appended};
 use std::sync::Arc;
 
 impl LogLane {
@@ -67,7 +67,7 @@ impl LogLane {
 
     /// Commits the append of the client that has borrowed the lane, and others that join its group. Returns the outcome, and true if the
     /// lane has more to do.
-    pub(crate) async fn serve_borrower(&mut self) -> (Result<Appended, AppendError>, bool) {
+    pub(crate) async fn serve_borrower(&mut self) -> (Outcome, bool) {
         assert!(self.pending.is_empty(), "the borrower's append is not the first one");
         self.gather().await;
         self.take_queued();

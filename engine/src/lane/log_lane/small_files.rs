@@ -148,6 +148,8 @@ impl LogLane {
 
     /// Replaces a small file in the partition directory. A failed sync fences the log.
     pub(crate) async fn replace(&mut self, name: &str, text: &str) -> Result<(), IoError> {
+        self.fence_if_other_dir().await?;
+
         let path = self.shared.part_dir.join(name);
         let replaced = atomic::replace(&*self.disk, &path, text.as_bytes(), FILE_MODE).await;
         match &replaced {

@@ -8,12 +8,13 @@ use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
+use crate::lane::log_lane::node_id::node_id;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::Patience;
 use crate::lane::read_lane;
 use crate::lane::shared::cleaning::Cleaning;
+use crate::lane::shared::failure::Received;
 use crate::lane::shared::order::Order;
-use crate::lane::shared::small_batches::SmallBatches;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state::{LogLane, Shared, StateFile};
 use crate::metrics::Metrics;
@@ -41,12 +42,14 @@ pub(crate) async fn start(
     disk: &Arc<dyn Disk>,
     dir: &MetadataDir,
     lease: &Arc<LogLease>,
-    config: LogConfig,
+    mut config: LogConfig,
 ) -> Result<(OpenReport, LogLane), OpenError> {
     // Before the first write: Kafka deletes the lock file when it stops, also if another process has locked it.
     if !dir.inner().lock_is_intact() {
         return Err(OpenError::LockLost { path: dir.path().to_path_buf() });
     }
+    let is_node_id_configured = config.node_id.is_some();
+    config.node_id = node_id(&**disk, dir.path(), config.node_id).await?;
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
     let Recovery { found, survey, mut report, applied } = recover(&**disk, dir, &part_dir, &config).await?;
@@ -62,7 +65,7 @@ pub(crate) async fn start(
         snapshots: offered(&found.catalog, &survey),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
-    let mut lane = lane(disk, &shared, applied.active, &found);
+    let mut lane = lane(disk, &shared, applied.active, &found, is_node_id_configured);
     if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
         lane.epochs_on_disk = None;
     } else if report.epochs_rebuilt.is_none()
@@ -108,23 +111,14 @@ fn shared(
 ) -> Arc<Shared> {
     let fence = Arc::new(Fence::new());
     let contents = Contents::new(recovered, config.tail_cache_bytes_max, Arc::clone(&fence));
-    let order = Order {
-        next: contents.ends().end,
-        last_epoch: contents.last_epoch(),
-        leading: None,
-        recorded_epoch: None,
-        recorded_leader: None,
-        recording: VecDeque::new(),
-        holds: 0,
-        turn: 0,
-        small_batches: SmallBatches::default(),
-    };
+    let order = Order::new(contents.ends().end, contents.last_epoch());
     let contents = Arc::new(Observed::new(contents));
     Arc::new(Shared {
         rt: Arc::clone(dir.rt()),
         dir: dir.path().to_path_buf(),
         part_dir,
         log_queue: Queue::new(order),
+        failures_received: Received::new(),
         read_queue: Queue::new(()),
         budget: Arc::new(Budget::new(config.queue_bytes_max)),
         snapshots: Snapshots::new(Arc::clone(&contents), dir.rt().monotonic()),
@@ -140,12 +134,19 @@ fn shared(
     })
 }
 
-fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found: &FoundDir) -> LogLane {
+fn lane(
+    disk: &Arc<dyn Disk>,
+    shared: &Arc<Shared>,
+    active: ActiveSegment,
+    found: &FoundDir,
+    is_node_id_configured: bool,
+) -> LogLane {
     shared.log_queue.with(|order, _| order.set_recorded(found.quorum.as_ref()));
     LogLane {
         disk: Arc::clone(disk),
         active,
         vote: RecordedVote::new(found.quorum.clone(), shared.config.node_id),
+        is_node_id_configured,
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         state_file: StateFile::default(),
         producer_snapshots: found.producer_snapshots.clone(),
@@ -153,7 +154,7 @@ fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found
         pending: VecDeque::new(),
         expected: None,
         patience: Patience::default(),
-        other_writer_checked_at: None,
+        looked_at: None,
         borrowers_answer: None,
         is_in_pause: false,
         shared: Arc::clone(shared),

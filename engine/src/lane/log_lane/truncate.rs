@@ -35,14 +35,22 @@ impl LogLane {
 
     /// Fails all pending appends, in their order. The other operations stay.
     pub(crate) fn fail_pending_appends(&mut self) {
+        let mut failed = Vec::new();
         for op in std::mem::take(&mut self.pending) {
             match op {
-                LogOp::Append(op) => {
-                    drop(op.share);
-                    op.answer.send(Err(AppendError::Truncated), &mut self.borrowers_answer);
-                }
+                LogOp::Append(op) => failed.push(op),
                 other => self.pending.push_back(other),
             }
+        }
+        if failed.is_empty() {
+            return;
+        }
+
+        // They may be those of a leader, whose leadership continues if the vote that has ended it fails.
+        let failure =
+            self.shared.log_queue.with(|order, _| self.note_failure(order, &failed, AppendError::Truncated));
+        for op in failed {
+            self.answer_failed(op, AppendError::Truncated, &failure);
         }
     }
 
@@ -64,12 +72,7 @@ impl LogLane {
         let pending = &self.pending;
         self.shared.log_queue.with(|order, waiting| {
             change(order);
-            order.next = end;
-            order.last_epoch = newest_epoch(last_epoch, pending.iter().chain(waiting.iter()));
-            if let Some(leading) = &mut order.leading {
-                // An epoch may have begun after appends that failed later.
-                leading.start = leading.start.min(end);
-            }
+            order.continue_at(end, newest_epoch(last_epoch, pending.iter().chain(waiting.iter())));
         });
     }
 

@@ -2,6 +2,7 @@
 //! Until that is durable, the old state is valid.
 
 use crate::contents::control::ControlHistory;
+use crate::contents::vote::VoteChange;
 use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::VoteOp;
 use crate::lane::shared::state::LogLane;
@@ -28,9 +29,9 @@ impl LogLane {
     }
 
     async fn decide_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, QuorumWriteError> {
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(QuorumWriteError::Fenced(fenced.clone()));
-        }
+        // A vote promises that this node has its log, also if the file has that vote already.
+        self.fence_if_other_writer().await.map_err(|cause| self.vote_failed(cause))?;
+        self.vote.check_epoch(op.epoch, &op.change, self.written_end().1)?;
         self.vote.check_leader(op.epoch, &op.change)?;
 
         let (state, outcome) = self.shared.contents.with(|contents| {
@@ -38,6 +39,9 @@ impl LogLane {
         });
         if let Some(state) = state {
             self.replace_vote(&state).await?;
+            if matches!(op.change, VoteChange::Follow(_)) {
+                self.vote.follows();
+            }
             if state.leader_id.is_some_and(|leader| Some(NodeId(leader)) != self.shared.config.node_id) {
                 self.forget_empty_epoch_below(op.epoch);
             }
@@ -86,13 +90,14 @@ impl LogLane {
             return Err(QuorumWriteError::Fenced(self.shared.fence(cause)));
         }
         let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;
-        replaced.map_err(|cause| match self.shared.fenced() {
-            Some(fenced) => QuorumWriteError::Fenced(fenced.clone()),
-            None => QuorumWriteError::Io(cause),
-        })?;
+        replaced.map_err(|cause| self.vote_failed(cause))?;
         tracing::info!(epoch = state.leader_epoch, leader = ?state.leader_id, "quorum-state replaced");
         self.vote.recorded(state.clone());
         Ok(())
+    }
+
+    fn vote_failed(&self, cause: IoError) -> QuorumWriteError {
+        self.shared.fenced().map_or(QuorumWriteError::Io(cause), |fenced| fenced.clone().into())
     }
 }
 

@@ -48,8 +48,7 @@ impl LogLane {
     }
 
     pub(crate) fn wants_zeros(&self, contents: &Contents) -> bool {
-        let preallocation = self.shared.config.preallocation;
-        self.active.missing_zeros(contents.active().bytes, preallocation).is_some()
+        self.active.missing_zeros(contents.active().bytes, &self.shared.config).is_some()
             && self.shared.fenced().is_none()
     }
 
@@ -65,7 +64,7 @@ impl LogLane {
     /// Writes zeros until there are enough or something is queued. After an error, the outcome is unknown.
     async fn write_zeros_ahead(&mut self) -> Result<(), IoError> {
         let written = self.written();
-        let Some(missing) = self.active.missing_zeros(written, self.shared.config.preallocation) else {
+        let Some(missing) = self.active.missing_zeros(written, &self.shared.config) else {
             return Ok(());
         };
         let mut end = missing.from;
@@ -79,7 +78,7 @@ impl LogLane {
             }
             let begin = end;
             end = missing.end.min(begin + missing.step);
-            if !self.active.write_zeros(written, end).await? {
+            if !self.active.write_zeros(written, end, &self.shared.config).await? {
                 // The disk is full, and other files need the space; or this file system cannot write zeros in advance.
                 return self.active.cut_back(written).await;
             }

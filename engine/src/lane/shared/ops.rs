@@ -4,12 +4,13 @@ use crate::contents::checked::Summaries;
 use crate::contents::removal::Removed;
 use crate::contents::vote::VoteChange;
 use crate::files::snapshot::publish::Prepared;
+use crate::lane::shared::failure::Outcome;
 use crate::lane::shared::order::{Hold, Leading};
 use crate::sync::budget::Share;
 use crate::sync::oneshot::Sender;
 use crate::values::error::Fenced;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
-use crate::values::outcome::append::{AppendError, Appended};
+use crate::values::outcome::append::Appended;
 use crate::values::outcome::close::{CloseError, CloseReport};
 use crate::values::outcome::delete::DeleteError;
 use crate::values::outcome::epoch::EpochError;
@@ -67,20 +68,16 @@ pub(crate) struct AppendOp {
 
 /// Who gets the outcome of an append.
 pub(crate) enum AnswerTo {
-    Ticket(Sender<Result<Appended, AppendError>>),
+    Ticket(Sender<Outcome>),
     /// A client that blocks its thread, and found the lane busy.
-    BlockedThread(Sender<Result<Appended, AppendError>>),
+    BlockedThread(Sender<Outcome>),
     /// The client that has borrowed the lane. It takes the outcome from
     /// [`borrowers_answer`](crate::lane::shared::state::LogLane::borrowers_answer), so no ticket is allocated.
     Borrower,
 }
 
 impl AnswerTo {
-    pub(crate) fn send(
-        self,
-        outcome: Result<Appended, AppendError>,
-        borrowers_answer: &mut Option<Result<Appended, AppendError>>,
-    ) {
+    pub(crate) fn send(self, outcome: Outcome, borrowers_answer: &mut Option<Outcome>) {
         match self {
             AnswerTo::Ticket(sender) | AnswerTo::BlockedThread(sender) => sender.send(outcome),
             AnswerTo::Borrower => *borrowers_answer = Some(outcome),

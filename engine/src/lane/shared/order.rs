@@ -1,7 +1,9 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
+use crate::lane::shared::failure::{Failure, Known};
 use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::ids::{Epoch, NodeId, Offset};
+use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::quorum::QuorumState;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,6 +13,10 @@ use std::sync::Arc;
 pub(crate) struct Order {
     /// Where the next append begins, after all that is queued.
     pub(crate) next: Offset,
+    /// From here to `next`, there are only control batches.
+    pub(crate) data_end: Offset,
+    /// The last failure of appends.
+    pub(crate) failure: Option<Arc<Failure>>,
     /// Newest epoch, after all that is queued.
     pub(crate) last_epoch: Epoch,
     /// The epoch that this log leads.
@@ -32,6 +38,49 @@ pub(crate) struct Order {
 }
 
 impl Order {
+    /// The order of a log that was just opened.
+    pub(crate) fn new(end: Offset, last_epoch: Epoch) -> Order {
+        Order {
+            next: end,
+            data_end: end,
+            failure: None,
+            last_epoch,
+            leading: None,
+            recorded_epoch: None,
+            recorded_leader: None,
+            recording: VecDeque::new(),
+            holds: 0,
+            turn: 0,
+            small_batches: SmallBatches::default(),
+        }
+    }
+
+    /// No append is queued any more, and the log ends at `end`.
+    pub(crate) fn continue_at(&mut self, end: Offset, last_epoch: Epoch) {
+        (self.next, self.data_end, self.last_epoch) = (end, end, last_epoch);
+        if let Some(leading) = &mut self.leading {
+            // The epoch may have begun after appends that have failed now.
+            leading.start = leading.start.min(end);
+        }
+    }
+
+    /// Whether a call that knows these failures may append as the leader of `epoch`.
+    pub(crate) fn check_leads(&self, epoch: Epoch, known: Known) -> Result<(), AppendError> {
+        let led = self.leading.map(|leading| leading.epoch);
+        if led != Some(epoch) {
+            return Err(AppendError::WrongEpoch { given: epoch, led });
+        }
+        self.failure.as_ref().map_or(Ok(()), |failure| failure.check(epoch, known))
+    }
+
+    /// Whether the log reaches `end`, and has only control batches after it.
+    pub(crate) fn check_ends_at(&self, end: Offset) -> Result<(), AppendError> {
+        if (self.data_end..=self.next).contains(&end) {
+            return Ok(());
+        }
+        Err(AppendError::OtherEnd { given: end, end: self.next })
+    }
+
     /// Notes the durable content of `quorum-state`.
     pub(crate) fn set_recorded(&mut self, state: Option<&QuorumState>) {
         self.recorded_epoch = state.map(|state| Epoch(state.leader_epoch));
@@ -48,9 +97,19 @@ impl Order {
         Some(crate::values::ids::Leader { node, epoch })
     }
 
-    /// True if records of the leader of this epoch are accepted. A node that has no id may have no epoch in `quorum-state`, or
+    /// True if the leader of this epoch may change the log. As in Kafka, a node is in the epoch of its log if `quorum-state` has
     /// an older one.
     pub(crate) fn follows(&self, epoch: Epoch, has_node_id: bool) -> bool {
+        epoch >= self.last_epoch && self.has_recorded(epoch, has_node_id)
+    }
+
+    /// The epoch to name in a refusal of the leader of `epoch`.
+    pub(crate) fn epoch_in_refusal(&self, epoch: Epoch) -> Option<Epoch> {
+        self.epoch_for(epoch).max((self.last_epoch > epoch).then_some(self.last_epoch))
+    }
+
+    /// True if `quorum-state` allows the leader of this epoch. A node that has no id may have no epoch there, or an older one.
+    pub(crate) fn has_recorded(&self, epoch: Epoch, has_node_id: bool) -> bool {
         match self.epoch_for(epoch) {
             Some(recorded) => recorded == epoch || (recorded < epoch && !has_node_id),
             None => !has_node_id,

@@ -55,11 +55,12 @@ pub(crate) fn check_received(
     id: SnapshotId,
     epoch: Epoch,
 ) -> Result<Belongs, SnapshotReceiveError> {
+    shared.check_open()?;
     let has_node_id = shared.config.node_id.is_some();
     shared.log_queue.with(|order, _| match order.leading {
         Some(leading) => Err(SnapshotReceiveError::IsLeader { epoch: leading.epoch }),
         None if order.follows(epoch, has_node_id) => Ok(()),
-        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_for(epoch) }),
+        None => Err(SnapshotReceiveError::NotFollowing { epoch, recorded: order.epoch_in_refusal(epoch) }),
     })?;
     // Appends of that leader would be refused afterwards: the epoch of a log never goes down.
     if id.epoch > epoch {

@@ -14,6 +14,7 @@ use crate::files::dir::LogLease;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
+use crate::lane::shared::failure::{Outcome, Received};
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
@@ -25,9 +26,8 @@ use crate::sync::queue::{Borrowed, Queue};
 use crate::sync::running::Running;
 use crate::values::config::LogConfig;
 use crate::values::conflict::ReplayConflict;
-use crate::values::error::Fenced;
+use crate::values::error::{Fenced, QueueClosed};
 use crate::values::ids::{Epoch, Offset};
-use crate::values::outcome::append::{AppendError, Appended};
 use kraftlog_io::{Disk, IoError, LaneFn, Rt};
 use std::collections::VecDeque;
 use std::future::Future;
@@ -44,6 +44,7 @@ pub(crate) struct Shared {
     pub(crate) part_dir: PathBuf,
     pub(crate) config: LogConfig,
     pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
+    pub(crate) failures_received: Received,
     pub(crate) read_queue: Queue<ReadOp>,
     pub(crate) contents: Arc<Observed<Contents>>,
     /// Bytes that may be queued.
@@ -104,6 +105,11 @@ impl Shared {
         self.fence.get()
     }
 
+    /// Refuses a call after the close, if no queue does that. The directory may belong to another log by now.
+    pub(crate) fn check_open(&self) -> Result<(), QueueClosed> {
+        if self.contents.is_closed() { Err(QueueClosed) } else { Ok(()) }
+    }
+
     /// Lanes that only read close the files that were removed.
     pub(crate) fn close_removed_files(&self) {
         self.read_queue.nudge();
@@ -122,6 +128,7 @@ impl Shared {
         self.snapshots.close_queues();
         self.cleaning.queue().close();
         self.contents.close();
+        self.budget.close();
     }
 }
 
@@ -132,6 +139,8 @@ pub(crate) struct LogLane {
     pub(crate) active: ActiveSegment,
     /// The content of `quorum-state`.
     pub(crate) vote: RecordedVote,
+    /// False if the node id, if any, comes from `meta.properties`.
+    pub(crate) is_node_id_configured: bool,
     /// Newest epoch in `leader-epoch-checkpoint`.
     pub(crate) epochs_on_disk: Option<Epoch>,
     pub(crate) state_file: StateFile,
@@ -145,9 +154,9 @@ pub(crate) struct LogLane {
     pub(crate) expected: Option<Expected>,
     pub(crate) patience: Patience,
     /// When a group was last preceded by a look for other processes.
-    pub(crate) other_writer_checked_at: Option<Duration>,
+    pub(crate) looked_at: Option<Duration>,
     /// The outcome of the append of the client that has borrowed the lane.
-    pub(crate) borrowers_answer: Option<Result<Appended, AppendError>>,
+    pub(crate) borrowers_answer: Option<Outcome>,
     /// The lane sleeps only until the end of a pause, and then looks for missing zeros.
     pub(crate) is_in_pause: bool,
 }

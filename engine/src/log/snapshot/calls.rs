@@ -42,6 +42,7 @@ impl MetadataLog {
     /// If the future is dropped, no file is left.
     pub async fn create_snapshot(&self, id: SnapshotId) -> Result<SnapshotWriter, SnapshotWriteError> {
         let shared = self.shared();
+        shared.check_open()?;
         if let Some(cause) = self.conflict() {
             return Err(SnapshotWriteError::Conflict { id, cause: cause.clone() });
         }
@@ -93,6 +94,7 @@ impl MetadataLog {
     /// If the future is dropped, the lane ends.
     pub async fn open_snapshot(&self, id: SnapshotId) -> Result<SnapshotReader, SnapshotError> {
         let shared = self.shared();
+        shared.check_open().map_err(|_| SnapshotError::Closed)?;
         let len = shared.snapshots.len_of(id).ok_or(SnapshotError::Unknown { id })?;
         match SnapshotReader::open(shared, id, len).await {
             Err(SnapshotError::Io(cause)) if cause.kind() == IoErrorKind::NotFound => {
@@ -130,6 +132,7 @@ impl MetadataLog {
         bytes_max: usize,
     ) -> Result<SnapshotBytes, SnapshotError> {
         let shared = self.shared();
+        shared.check_open().map_err(|_| SnapshotError::Closed)?;
         if id == SnapshotId::ZERO {
             return Err(SnapshotError::Unknown { id });
         }

@@ -230,7 +230,8 @@ impl SnapshotWriter {
     }
 
     fn check_failed(&self) -> Result<(), SnapshotWriteError> {
-        self.failed.clone().map_or(Ok(()), Err)
+        self.failed.clone().map_or(Ok(()), Err)?;
+        Ok(self.log.shared().check_open()?)
     }
 
     /// Sends a batch to the lane.

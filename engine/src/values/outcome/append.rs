@@ -62,7 +62,12 @@ pub enum AppendError {
     BadControl(#[from] ControlError),
     /// The batch is larger than a leader may write.
     #[error(
-        "the batch has {bytes} bytes and {records} records, the limits are {bytes_max} bytes and, if the log builds the batch, {records_max} records; append fewer records at once"
+        "the batch has {bytes} bytes and {}",
+        if *records == 1 {
+            format!("one record, the limit is {bytes_max} bytes; make the record smaller, or raise `LogConfig::batch_bytes_max`")
+        } else {
+            format!("{records} records, the limits are {bytes_max} bytes and, if the log builds the batch, {records_max} records; append fewer records at once")
+        }
     )]
     BatchTooLarge {
         /// Its size.
@@ -98,16 +103,16 @@ pub enum AppendError {
         /// The epoch that this log leads.
         epoch: Epoch,
     },
-    /// `quorum-state` does not have the epoch yet. After a restart, the node could vote in it.
+    /// This node is in a newer epoch. Or `quorum-state` does not have the epoch yet, and after a restart, the node could vote in it.
     #[error(
-        "the records come from the leader of epoch {epoch}, but `quorum-state` has {}; {}",
+        "the records come from the leader of epoch {epoch}, but this node has stored {}; {}",
         recorded.map_or("no epoch".to_owned(), |epoch| format!("epoch {epoch}")),
         if recorded > &Some(*epoch) { "ignore this late answer" } else { "call `follow` first" }
     )]
     NotFollowing {
         /// The epoch of the call.
         epoch: Epoch,
-        /// The epoch in `quorum-state`, or a newer one that is being written there.
+        /// The epoch in `quorum-state`, or a newer one that is being written there, or that the log has.
         recorded: Option<Epoch>,
     },
     /// The epoch is below that of the log's last batch.
@@ -134,6 +139,16 @@ pub enum AppendError {
     #[error("the batch starts at offset {given}, but the log already has all offsets below {end}")]
     Overlap {
         /// Base offset of the batch.
+        given: Offset,
+        /// Where the log ends, with all that is queued.
+        end: Offset,
+    },
+    /// The records of the log do not end where [`append_records_after`](crate::MetadataLog::append_records_after) expects it.
+    #[error(
+        "the records must follow those below offset {given}, but the log ends at {end}; compute them again from the state at that end"
+    )]
+    OtherEnd {
+        /// The end that the caller expects.
         given: Offset,
         /// Where the log ends, with all that is queued.
         end: Offset,
@@ -166,8 +181,11 @@ pub enum AppendError {
     /// A write failed before anything was synced. The log is as it was before this append.
     #[error("a write failed before anything was synced")]
     Io(#[source] IoError),
-    /// An append that was queued earlier failed, so the offsets of this one are not valid any more.
-    #[error("an earlier append failed")]
+    /// An earlier append has failed, with all that were queued after it. The records of this one may need theirs, so it is not in the
+    /// log either. Calls that begin after this error are accepted again: append the missing records first, or resign.
+    #[error(
+        "an earlier append failed, and this one may need its records; append all of them again, or resign"
+    )]
     EarlierFailed(#[source] Arc<AppendError>),
     /// The log is being truncated, or replaced by a snapshot. Its end changes, so read it again before the next append.
     #[error("the log is being truncated or replaced by a snapshot; append at its new end")]
@@ -194,6 +212,7 @@ impl AppendError {
             AppendError::WrongEpoch { .. }
             | AppendError::IsLeader { .. }
             | AppendError::NotFollowing { .. }
+            | AppendError::OtherEnd { .. }
             | AppendError::EpochGoesDown { .. } => ErrorKind::Refused,
             AppendError::Empty
             | AppendError::BadRecord { .. }

@@ -33,13 +33,22 @@ pub enum EpochError {
     /// `quorum-state` does not say that this node leads the epoch. After a restart, the node could vote for
     /// another leader in it.
     #[error(
-        "quorum-state does not record node {node} as leader of epoch {given}; use `become_leader`, or write the vote first"
+        "quorum-state does not record node {node} as leader of epoch {given}; use `become_leader` after an election, or write the vote first"
     )]
     NotRecorded {
         /// The epoch given.
         given: Epoch,
         /// This node.
         node: NodeId,
+    },
+    /// `quorum-state` has a leader for the epoch that this log follows, or that was stored before this open. If that was this node, it may
+    /// have sent records that it has lost since.
+    #[error("quorum-state has node {leader} as the leader of epoch {given}; this log needs a newer epoch")]
+    HasLeader {
+        /// The epoch given.
+        given: Epoch,
+        /// The stored leader.
+        leader: NodeId,
     },
     /// While the epoch was being begun, this node resigned, voted in a newer epoch, or followed a leader.
     #[error("epoch {given} ended before it had begun")]
@@ -65,6 +74,7 @@ impl EpochError {
             EpochError::NotAbove { .. }
             | EpochError::LedBefore { .. }
             | EpochError::NotRecorded { .. }
+            | EpochError::HasLeader { .. }
             | EpochError::Ended { .. } => ErrorKind::Refused,
             EpochError::Io(cause) => io_kind(cause),
             EpochError::Fenced(_) | EpochError::Closed => ErrorKind::Fenced,
@@ -144,6 +154,14 @@ pub enum LeaderChangeError {
     /// The append failed.
     #[error(transparent)]
     Append(#[from] AppendError),
+    /// The given leader is another node.
+    #[error("the leader given is node {given}, but this is node {own}")]
+    OtherNode {
+        /// The leader given.
+        given: NodeId,
+        /// This node.
+        own: NodeId,
+    },
 }
 
 impl LeaderChangeError {
@@ -151,7 +169,7 @@ impl LeaderChangeError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             LeaderChangeError::Refused(_) | LeaderChangeError::NotFirst { .. } => ErrorKind::Refused,
-            LeaderChangeError::Encode(_) => ErrorKind::Invalid,
+            LeaderChangeError::Encode(_) | LeaderChangeError::OtherNode { .. } => ErrorKind::Invalid,
             LeaderChangeError::Append(error) => error.kind(),
         }
     }

@@ -29,8 +29,8 @@ pub enum VoteOutcome {
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum QuorumWriteError {
-    /// The epoch is below the one on disk.
-    #[error("epoch {given} is below {stored}, the epoch in quorum-state")]
+    /// The epoch is below the one on disk: that of `quorum-state`, or the last one of the log.
+    #[error("epoch {given} is below {stored}, the epoch in quorum-state or in the log")]
     EpochGoesDown {
         /// The epoch given.
         given: i32,
@@ -85,6 +85,24 @@ pub enum QuorumWriteError {
         /// This node.
         node: NodeId,
     },
+    /// This log has led the epoch, so it cannot follow a leader in it.
+    #[error(
+        "this log has led epoch {epoch} and cannot follow node {given} in it; a new leader needs a newer epoch"
+    )]
+    OwnEpoch {
+        /// The epoch.
+        epoch: Epoch,
+        /// The leader given.
+        given: NodeId,
+    },
+    /// No node has a negative id. In Kafka's answers, -1 means that no leader is known.
+    #[error(
+        "{node} is not the id of a leader; to store an epoch without a leader, use `quorum_state().write`"
+    )]
+    NegativeId {
+        /// The leader given.
+        node: NodeId,
+    },
     /// No open would accept this state.
     #[error("the state is not valid")]
     Invalid {
@@ -119,8 +137,10 @@ impl QuorumWriteError {
             | QuorumWriteError::VotedAlready { .. }
             | QuorumWriteError::VoteLeftOut { .. }
             | QuorumWriteError::DirectoryLeftOut { .. }
+            | QuorumWriteError::OwnEpoch { .. }
             | QuorumWriteError::LeaderKnown { .. } => ErrorKind::Refused,
             QuorumWriteError::OwnId { .. }
+            | QuorumWriteError::NegativeId { .. }
             | QuorumWriteError::Invalid { .. }
             | QuorumWriteError::OtherCluster { .. } => ErrorKind::Invalid,
             QuorumWriteError::Io(cause) => io_kind(cause),

@@ -25,13 +25,13 @@ pub enum SnapshotReceiveError {
     },
     /// This node does not follow the leader of this epoch, or not any more.
     #[error(
-        "the snapshot comes from the leader of epoch {epoch}, but `quorum-state` has {}; fetch it from the leader that this node follows",
+        "the snapshot comes from the leader of epoch {epoch}, but this node has stored {}; fetch it from the leader that this node follows",
         recorded.map_or("no epoch".to_owned(), |epoch| format!("epoch {epoch}"))
     )]
     NotFollowing {
         /// The epoch given.
         epoch: Epoch,
-        /// The epoch in `quorum-state`, or a newer one that is being written there.
+        /// The epoch in `quorum-state`, or a newer one that is being written there, or that the log has.
         recorded: Option<Epoch>,
     },
     /// The epoch of the snapshot is older than the last epoch of the log, or the log has another epoch at its end.

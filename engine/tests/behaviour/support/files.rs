@@ -77,6 +77,19 @@ impl Place {
         }
     }
 
+    /// Cuts the end off a file that may be open.
+    pub(crate) fn truncate(&self, path: &Path, len: usize) {
+        match &*self.ground {
+            Ground::Real(_) => {
+                let file = File::options().write(true).open(path).expect("a file");
+                file.set_len(len as u64).expect("a file truncated");
+            }
+            Ground::Sim(machine) => {
+                machine.disk().write(path, &self.read(path)[..len]).expect("a file written")
+            }
+        }
+    }
+
     pub(crate) fn remove(&self, path: &Path) {
         match &*self.ground {
             Ground::Real(_) => fs::remove_file(path).expect("a file"),

@@ -218,6 +218,12 @@ impl<L: Layer> File for WrappedFile<L> {
     fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
         self.inner.len()
     }
+    fn is_at_path<'a>(&'a self) -> BoxFuture<'a, Result<bool>> {
+        self.inner.is_at_path()
+    }
+    fn len_max(&self) -> u64 {
+        self.inner.len_max()
+    }
     fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {
         self.inner.next_data(position)
     }

@@ -1,0 +1,110 @@
+//! What another process may do to the active segment, and the bytes by which the log notices that its records are gone.
+//!
+//! Name and length of the file are not enough. `cp` writes an older copy into the same file, and with its zeros that copy can have the
+//! same length. A file that is truncated directly before the log extends it gets the expected length, too. Both leave zeros in the
+//! place of the newest records.
+
+use crate::files::steps::SECTOR_BYTES;
+use crate::files::zeros::len_before_zeros;
+use bytes::BytesMut;
+use kraftlog_io::{File, IoError, Op};
+use std::path::{Path, PathBuf};
+
+/// A change that this process has not made.
+#[derive(Debug)]
+pub(crate) enum ForeignChange {
+    /// The path of the segment leads to another file, or to none.
+    Name,
+    /// The file has another length than this process left.
+    Length { found: u64, left: u64 },
+    /// The file has lost the byte at this position.
+    Content { position: u64 },
+    /// The segment after the active one has records.
+    NextSegment(PathBuf),
+}
+
+impl ForeignChange {
+    /// False if the other process has only added something.
+    pub(crate) fn may_lose_records(&self) -> bool {
+        match self {
+            ForeignChange::Name | ForeignChange::Content { .. } => true,
+            ForeignChange::Length { found, left } => found < left,
+            ForeignChange::NextSegment(_) => false,
+        }
+    }
+
+    pub(crate) fn into_error(self, segment: &Path) -> IoError {
+        let (path, text) = match &self {
+            ForeignChange::Name => (
+                segment,
+                "another process has removed, replaced, or moved this file or its directory; stop that process, and move back \
+                 what it has moved, then open the log again"
+                    .to_owned(),
+            ),
+            ForeignChange::Length { found, left } => (
+                segment,
+                format!(
+                    "another process has written to this file: it has {found} bytes, this process left it with {left}; stop the \
+                     other process, then open the log again"
+                ),
+            ),
+            ForeignChange::Content { position } => (
+                segment,
+                format!(
+                    "another process has overwritten or truncated this file: the records at byte {position} are gone; stop the \
+                     other process, then open the log again"
+                ),
+            ),
+            ForeignChange::NextSegment(next) => {
+                (&**next, "another process has begun this segment; stop it, then open the log again".to_owned())
+            }
+        };
+        IoError::new(Op::Write, path, std::io::Error::other(text))
+    }
+}
+
+/// Positions of bytes that are not zero. Whatever cuts records off the end of the segment takes the last such byte with it.
+#[derive(Debug, Default)]
+pub(crate) struct LastBytes {
+    newest: Option<u64>,
+    /// The newest one at the last look. A later group may have been written after a loss, and would hide it.
+    at_last_look: Option<u64>,
+}
+
+impl LastBytes {
+    /// The data of the segment ends with `bytes`, at `end`.
+    pub(crate) fn wrote(&mut self, bytes: &[u8], end: u64) {
+        let zeros = (bytes.len() - len_before_zeros(bytes)) as u64;
+        if zeros < bytes.len() as u64 {
+            self.newest = Some(end - zeros - 1);
+        }
+    }
+
+    /// The position of a byte that is gone. A read that fails proves nothing, and the readers of the log report it.
+    pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64) -> Option<u64> {
+        if self.newest.is_none() {
+            self.learn(file, written).await;
+        } else {
+            let earlier = self.at_last_look.filter(|_| self.at_last_look != self.newest);
+            for position in earlier.into_iter().chain(self.newest) {
+                let read = file.read_at(position, 1, BytesMut::new()).await;
+                if read.is_ok_and(|byte| len_before_zeros(&byte) == 0) {
+                    return Some(position);
+                }
+            }
+        }
+
+        self.at_last_look = self.newest;
+        None
+    }
+
+    /// For a segment to which this process has not appended yet.
+    async fn learn(&mut self, file: &dyn File, written: u64) {
+        let from = written.saturating_sub(SECTOR_BYTES);
+        if written > 0
+            && let Ok(end) = file.read_at(from, (written - from) as usize, BytesMut::new()).await
+        {
+            self.wrote(&end, from + end.len() as u64);
+        }
+    }
+}
