@@ -10,6 +10,7 @@ use crate::contents::state::STATE_FILE;
 use crate::files::foreign_change::ForeignChange;
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
+use crate::values::config::SEGMENT_BYTES_MAX;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
 use std::time::Duration;
@@ -80,7 +81,13 @@ impl LogLane {
             return;
         }
 
-        let (path, state) = (part_dir.join(STATE_FILE), self.state(false, |_, _| {}));
+        // The last batch may be there although earlier ones are not. With a length that is wrong, the next open reads all of them.
+        let state = self.state(false, |_, state| {
+            if let Some(active) = state.segments.last_mut() {
+                active.bytes = SEGMENT_BYTES_MAX;
+            }
+        });
+        let path = part_dir.join(STATE_FILE);
         if let Err(cause) = atomic::replace(disk, &path, state.as_bytes(), FILE_MODE).await {
             tracing::error!(%cause, "the next open may not notice that records are lost");
         }
