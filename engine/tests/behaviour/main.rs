@@ -8,9 +8,12 @@
 #[macro_use]
 mod support;
 
+mod activation;
+mod after_close;
 mod after_kafka;
 mod append_and_wait;
 mod bootstrap_files;
+mod careless_neighbour;
 mod close;
 mod cluster_id_record;
 mod crash_findings;
@@ -66,9 +69,11 @@ mod log_state_file;
 mod log_truncate;
 mod log_wrong_epoch;
 mod log_zeros;
+mod lost_segment;
 mod model;
 mod new_cluster;
 mod node_cluster_id;
+mod node_role;
 mod node_rules;
 mod node_start;
 mod observability;
@@ -76,6 +81,7 @@ mod offset_limits;
 mod open_again;
 mod other_process;
 mod power_cut_in_sync;
+mod prepared_space;
 mod quorum;
 mod removed_files;
 mod replay;
@@ -98,3 +104,4 @@ mod snapshot_received_content;
 mod snapshot_streams;
 #[cfg(feature = "image")]
 mod start_check;
+mod unseen_failure;
