@@ -32,6 +32,7 @@ mod format_interrupted;
 mod format_kafka_bytes;
 mod format_size;
 mod in_flight;
+mod kafka_log_tests;
 mod leadership;
 mod leadership_races;
 mod linked_files;

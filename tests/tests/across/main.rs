@@ -10,6 +10,7 @@ mod format_doc;
 #[cfg(target_os = "linux")]
 mod guards;
 mod hostile_codecs;
+mod kafka_tests;
 mod layers;
 mod links;
 mod not_run;
