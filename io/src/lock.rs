@@ -23,6 +23,7 @@ mod linux;
 mod open;
 #[cfg(not(target_os = "linux"))]
 mod posix;
+mod program;
 
 #[cfg(target_os = "linux")]
 use linux as sys;
@@ -32,6 +33,7 @@ use posix as sys;
 use crate::error::{IoError, Op, Result};
 use crate::registry::Registry;
 use open::{Id, Opened, id, is_at, open};
+use program::ProgramLock;
 use rustix::io::Errno;
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -66,7 +68,9 @@ pub enum LockError {
 
 fn holder_text(this_process: bool, pid: Option<u32>) -> String {
     match (this_process, pid) {
-        (true, _) => "this process; close it first".into(),
+        (true, _) => {
+            "this process; close it first, or declare the program's own lock with `DirLock::assume_held`".into()
+        }
         (false, Some(pid)) => format!("process {pid}; stop that node first"),
         (false, None) => "another process; stop that node first".into(),
     }
@@ -138,8 +142,9 @@ pub struct DirLock {
 impl DirLock {
     /// Locks a directory, or fails at once if it is locked. Creates `.lock` if it does not exist.
     ///
-    /// Nothing is made durable, because the lock ends with the process. If the program has locked the file itself, this does on Linux
-    /// what [`assume_held`](DirLock::assume_held) does.
+    /// Nothing is made durable, because the lock ends with the process. If the program has a write lock on the whole file itself, this
+    /// does on Linux what [`assume_held`](DirLock::assume_held) does: the program must keep that lock.
+    /// [`acquire_new`](DirLock::acquire_new) refuses instead.
     ///
     /// # Errors
     /// [`LockError::Locked`] if the directory is locked. [`LockError::Io`] with the path of the directory if
@@ -147,6 +152,17 @@ impl DirLock {
     /// or locked.
     pub fn acquire(dir: &Path) -> std::result::Result<DirLock, LockError> {
         DirLock::acquire_with(dir, || {})
+    }
+
+    /// As [`acquire`](DirLock::acquire), but never relies on a lock of the program, which the program may release at any time.
+    ///
+    /// # Errors
+    /// Those of [`acquire`](DirLock::acquire). On Linux also [`LockError::Locked`] if the program has locked the file itself. Its lock stays.
+    pub fn acquire_new(dir: &Path) -> std::result::Result<DirLock, LockError> {
+        DirLock::register(dir, || match open_locked(dir, || {})? {
+            (None, _) => Err(locked_here(dir)),
+            taken => Ok(taken),
+        })
     }
 
     /// Tests use `opened`, which is called between opening and locking the file.
@@ -183,7 +199,7 @@ impl DirLock {
         let dir_id = dir_id(dir)?;
         let taken = HELD.acquire(dir_id, take);
 
-        let (file, file_id) = taken.unwrap_or_else(|| Err(locked(dir, Some(std::process::id()), true)))?;
+        let (file, file_id) = taken.unwrap_or_else(|| Err(locked_here(dir)))?;
         Ok(DirLock { file, file_id, dir: dir.to_path_buf(), dir_id })
     }
 
@@ -201,7 +217,7 @@ impl DirLock {
             let path = dir.join(LOCK_FILE);
             let file = match open(&path, OpenOptions::new().read(true)) {
                 Ok(Opened::File(file)) => file,
-                Ok(Opened::LockedByProgram(_)) => return Ok(Some(this_process)),
+                Ok(Opened::LockedByProgram(..)) => return Ok(Some(this_process)),
                 Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
                 Err(e) => return Err(IoError::new(Op::Lock, &path, e)),
             };
@@ -245,7 +261,8 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(Opt
     for _ in 0..ATTEMPTS_MAX {
         let file = match open(&path, &options).map_err(|e| IoError::new(Op::Lock, &path, e))? {
             Opened::File(file) => file,
-            Opened::LockedByProgram(file_id) => return Ok((None, file_id)),
+            Opened::LockedByProgram(file_id, ProgramLock::Exclusive) => return Ok((None, file_id)),
+            Opened::LockedByProgram(_, ProgramLock::Weaker) => return Err(locked_here(dir)),
         };
         opened();
         match sys::lock(&file) {
@@ -265,6 +282,10 @@ fn open_locked(dir: &Path, mut opened: impl FnMut()) -> std::result::Result<(Opt
 
 fn locked(dir: &Path, holder_pid: Option<u32>, this_process: bool) -> LockError {
     LockError::Locked { path: dir.to_path_buf(), holder_pid, this_process }
+}
+
+fn locked_here(dir: &Path) -> LockError {
+    locked(dir, Some(std::process::id()), true)
 }
 
 fn dir_id(dir: &Path) -> Result<Id> {

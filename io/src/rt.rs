@@ -118,11 +118,11 @@ pub trait Rt: Send + Sync {
     }
 
     /// Locks a directory until the returned value is dropped, against other processes and this one. The
-    /// default also keeps out a running JVM: see [`DirLock::acquire`].
+    /// default also keeps out a running JVM: see [`DirLock::acquire_new`].
     ///
     /// # Errors
-    /// Errors of [`DirLock::acquire`].
+    /// Errors of [`DirLock::acquire_new`].
     fn lock_dir(&self, dir: &Path) -> std::result::Result<Box<dyn HeldLock>, LockError> {
-        Ok(Box::new(DirLock::acquire(dir)?))
+        Ok(Box::new(DirLock::acquire_new(dir)?))
     }
 }

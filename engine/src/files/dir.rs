@@ -143,8 +143,8 @@ impl MetadataDir {
     /// If an earlier log of this process is still being closed in the directory, this waits for it.
     ///
     /// # Errors
-    /// [`DirError::Lock`] if a process, or a handle in this one, has the directory; [`DirError::OfTheLog`] for
-    /// `__cluster_metadata-0`;
+    /// [`DirError::Lock`] if a process, or a handle in this one, has the directory. On Linux, that includes an `fcntl` lock of the
+    /// program itself, which stays; use [`with_lock`](MetadataDir::with_lock) then. [`DirError::OfTheLog`] for `__cluster_metadata-0`.
     /// [`DirError::Backend`] if this machine does not have the back end that `choice` requires.
     ///
     /// # Cancel safety
@@ -153,7 +153,7 @@ impl MetadataDir {
         let real = real_path(path)?;
         let path = real.as_path();
         check_path(path)?;
-        let acquire = || DirLock::acquire(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
+        let acquire = || DirLock::acquire_new(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
         let (lock, id) = lock(|| DirId::of(path), acquire).await?;
         let (rt, backend) = ThreadRt::open(path, BackendChoice::from_env_or(choice)?)?;
         Ok(MetadataDir::held(path, rt, backend, lock, id))

@@ -49,6 +49,7 @@ mod loader_threads;
 mod loader_transactions;
 mod lock_lost;
 mod lock_of_program;
+mod lock_undeclared;
 mod log_again;
 mod log_append;
 mod log_epoch_order;

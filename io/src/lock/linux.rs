@@ -7,6 +7,7 @@
 //!
 //! The parts must not overlap, because the two kinds conflict also within one process.
 
+use super::program::ProgramLock;
 use libc::{F_GETLK, F_OFD_GETLK, F_OFD_SETLK, F_SETLK, F_UNLCK, F_WRLCK, c_int, c_short, off_t};
 use rustix::io::{Errno, Result};
 use std::fs::File;
@@ -44,15 +45,17 @@ pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
     }
 }
 
-/// True if this process has a write lock on the whole file, and so not one of [`lock`]. False without OFD locks.
-pub(super) fn is_locked_by_program(file: &File) -> bool {
+/// The lock that this process has on the file. `None` also without OFD locks. That of [`lock`] never counts as exclusive.
+pub(super) fn lock_of_program(file: &File) -> Option<ProgramLock> {
     // For an open file description, the locks of its own process are conflicts, too.
-    fcntl(file, F_OFD_GETLK, F_WRLCK, ALL).is_ok_and(|found| {
-        let is_whole = found.l_start == ALL.start && found.l_len == ALL.len;
-        c_int::from(found.l_type) == F_WRLCK
-            && is_whole
-            && u32::try_from(found.l_pid) == Ok(std::process::id())
-    })
+    let found = fcntl(file, F_OFD_GETLK, F_WRLCK, ALL).ok()?;
+    let kind = c_int::from(found.l_type);
+    if kind == F_UNLCK || u32::try_from(found.l_pid) != Ok(std::process::id()) {
+        return None;
+    }
+
+    let is_whole = found.l_start == ALL.start && found.l_len == ALL.len;
+    Some(if kind == F_WRLCK && is_whole { ProgramLock::Exclusive } else { ProgramLock::Weaker })
 }
 
 fn conflict_in(file: &File, part: Part) -> Result<Option<Option<u32>>> {

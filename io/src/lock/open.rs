@@ -7,6 +7,7 @@
 use super::linux as sys;
 #[cfg(not(target_os = "linux"))]
 use super::posix as sys;
+use super::program::ProgramLock;
 use parking_lot::Mutex;
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io;
@@ -22,31 +23,35 @@ struct Kept {
     file: File,
     /// `None` if the system did not tell it. The file must stay open all the same.
     id: Option<Id>,
+    /// As it was at the last look.
+    lock: ProgramLock,
 }
 
 pub(super) enum Opened {
     /// The caller may close it.
     File(File),
-    /// The program has a write lock on this whole file.
-    LockedByProgram(Id),
+    /// The program has a lock on this file.
+    LockedByProgram(Id, ProgramLock),
 }
 
 pub(super) fn open(path: &Path, options: &OpenOptions) -> io::Result<Opened> {
     let mut kept = KEPT_OPEN.lock();
-    kept.retain(|one| sys::is_locked_by_program(&one.file));
+    kept.retain_mut(|one| sys::lock_of_program(&one.file).map(|lock| one.lock = lock).is_some());
 
-    if let Some(file_id) = kept.iter().filter_map(|one| one.id).find(|id| is_at(*id, path).unwrap_or(false)) {
-        return Ok(Opened::LockedByProgram(file_id));
+    for one in kept.iter() {
+        if let Some(file_id) = one.id
+            && is_at(file_id, path).unwrap_or(false)
+        {
+            return Ok(Opened::LockedByProgram(file_id, one.lock));
+        }
     }
 
     let file = options.open(path)?;
-    if !sys::is_locked_by_program(&file) {
-        return Ok(Opened::File(file));
-    }
+    let Some(lock) = sys::lock_of_program(&file) else { return Ok(Opened::File(file)) };
 
     let file_id = file.metadata().map(|meta| id(&meta));
-    kept.push(Kept { file, id: file_id.as_ref().ok().copied() });
-    file_id.map(Opened::LockedByProgram)
+    kept.push(Kept { file, id: file_id.as_ref().ok().copied(), lock });
+    file_id.map(|file_id| Opened::LockedByProgram(file_id, lock))
 }
 
 /// Whether `path` still names this file. The file is open, so no other one can have got its inode.

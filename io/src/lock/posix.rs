@@ -1,5 +1,6 @@
 //! The system calls of a lock, on systems other than Linux.
 
+use super::program::ProgramLock;
 use rustix::fs::FlockOperation;
 use rustix::io::Result;
 use rustix::process::{Flock, FlockType};
@@ -23,6 +24,6 @@ pub(super) fn conflict(file: &File) -> Result<Option<Option<u32>>> {
 }
 
 /// These systems do not tell a process about its own locks.
-pub(super) fn is_locked_by_program(_: &File) -> bool {
-    false
+pub(super) fn lock_of_program(_: &File) -> Option<ProgramLock> {
+    None
 }
