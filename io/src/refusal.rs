@@ -13,6 +13,12 @@ pub enum UringRefusal {
     /// `EPERM` or `EACCES`.
     #[error("io_uring is forbidden here (sysctl kernel.io_uring_disabled, or a container's seccomp profile)")]
     Forbidden,
+    /// A ring can be created, but a filter of io_uring denies an operation that is needed.
+    #[error("a filter of io_uring denies the operation IORING_OP_{operation}")]
+    Denied {
+        /// Its name in the kernel, without `IORING_OP_`.
+        operation: &'static str,
+    },
     /// `ENOSYS`.
     #[error("this kernel has no io_uring")]
     NoKernelSupport,

@@ -2,6 +2,8 @@
 //!
 //! The entry contains addresses. All of them point into heap memory that [`Held`] owns, so moving it does not move them.
 //! tokio-uring keeps it until the completion, also if the future is dropped, but not if its runtime is dropped: see `drive.rs`.
+//!
+//! `trial.rs` tests each operation that is used here.
 
 use super::call::{Answer, Call, Value};
 use crate::disk::EntryKind;

@@ -13,12 +13,13 @@ mod drive;
 mod entry;
 mod queue;
 mod signal;
+mod trial;
 
 pub(crate) use drive::Driver;
 pub(crate) use queue::Ring;
+pub(crate) use trial::test_kernel;
 
 use crate::refusal::UringRefusal;
-use io_uring::{IoUring, opcode};
 use parking_lot::Mutex;
 use std::io;
 use std::sync::Arc;
@@ -75,37 +76,6 @@ fn start_shared() -> io::Result<Arc<Ring>> {
         Err(error) => drop(tell.send(Err(error))),
     })?;
     told.recv().map_err(io::Error::other)?
-}
-
-/// Tries a new ring. This uses no file and does not wait for the kernel. True if rings may change files.
-///
-/// Some time after a ring is closed, the kernel interrupts each thread that has used it, and a system call there can fail with
-/// `EINTR`. So the test has a thread of its own, which inherits the caller's seccomp filter.
-pub(crate) fn test_kernel() -> Result<bool, UringRefusal> {
-    let started = std::thread::Builder::new().name("kraftlog-probe".into()).spawn(submit_empty_entries);
-    let thread = started.map_err(|error| UringRefusal::Failed(Arc::new(error)))?;
-    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-}
-
-fn submit_empty_entries() -> Result<bool, UringRefusal> {
-    /// `EAGAIN` and `EINTR` do not last.
-    const ATTEMPTS: usize = 100;
-
-    let mut ring = IoUring::new(drive::RING_ENTRIES).map_err(UringRefusal::from_start)?;
-    // This came with Linux 5.6, as the entry for a read did.
-    if !ring.params().is_feature_rw_cur_pos() {
-        return Err(UringRefusal::TooOld);
-    }
-    let entries = [opcode::Nop::new().build(), opcode::Nop::new().build()];
-    // SAFETY: entries that do nothing have no buffers.
-    unsafe { ring.submission().push_multiple(&entries) }.expect("a new ring has space for two entries");
-    let submitted = (1..ATTEMPTS).fold(ring.submit(), |last, _| last.or_else(|_| ring.submit()));
-    submitted.map_err(UringRefusal::from_start)?;
-    // The kernel completes an empty entry during the call that submits it.
-    if ring.completion().count() < entries.len() {
-        return Err(UringRefusal::Silent);
-    }
-    Ok(ring.params().is_feature_native_workers())
 }
 
 /// Fails unless 20 file handles are free. A ring and tokio need about five, and must not take the last ones.
