@@ -125,7 +125,7 @@ impl BackupError {
         use BackupError::*;
         match self {
             Request { is_permanent: false, .. } | FailedCheck { .. } | BucketFull { .. } => ErrorKind::Retry,
-            Io(cause) if cause.kind() == IoErrorKind::NoSpace => ErrorKind::Retry,
+            Io(cause) if cause.kind() == IoErrorKind::NoSpace || cause.is_shortage() => ErrorKind::Retry,
             Archive { source: ArchiveFault::Unreadable(_), .. } | Damaged { .. } | Missing { .. } => {
                 ErrorKind::Corrupt
             }

@@ -58,6 +58,18 @@ fn append(log: &MetadataLog) -> Result<(), AppendError> {
     log.append_at(log.end_offset(), Epoch(1), batch)?.durable_blocking().map(drop)
 }
 
+fn broker(dirs: &[String]) -> NodeConfig {
+    let properties = [
+        ("process.roles", "broker"),
+        ("node.id", "1"),
+        ("listeners", "PLAINTEXT://h:9092"),
+        ("controller.listener.names", "CONTROLLER"),
+        ("controller.quorum.bootstrap.servers", "h:9093"),
+        ("log.dirs", &dirs.join(",")),
+    ];
+    NodeConfig::from_properties(&properties.into_iter().collect()).unwrap()
+}
+
 #[test]
 fn an_append_can_be_tried_again() {
     with_few_handles(|log| append(log).map_err(|error| error.kind()));
@@ -83,19 +95,10 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
         return kraftlog_not_run::not_run!("{error}");
     }
     let dirs: Vec<String> = (0..DIRS).map(|dir| format!("{}/{dir}", root.path().display())).collect();
-    let properties = [
-        ("process.roles", "broker"),
-        ("node.id", "1"),
-        ("listeners", "PLAINTEXT://h:9092"),
-        ("controller.listener.names", "CONTROLLER"),
-        ("controller.quorum.bootstrap.servers", "h:9093"),
-        ("log.dirs", &dirs.join(",")),
-    ];
     let start = || {
         let (mut options, mut config) = (StartOptions::default(), LogConfig::default());
         (options.backend, config.segment_bytes_max) = (BackendChoice::Uring, 100);
-        let node = NodeConfig::from_properties(&properties.into_iter().collect()).unwrap();
-        let node = Node::start_with_blocking(node, options).unwrap();
+        let node = Node::start_with_blocking(broker(&dirs), options).unwrap();
         assert!(node.offline_dirs().is_empty(), "{:?}", node.offline_dirs());
         MetadataLog::open_blocking(node.metadata_dir().clone(), config).unwrap().0
     };
@@ -117,5 +120,41 @@ fn a_start_and_an_open_need_few_handles_although_their_work_runs_together() {
         assert_eq!(read.unwrap().start, Offset(from));
     }
     log.close_blocking().unwrap();
+    setrlimit(Resource::Nofile, limits).unwrap();
+}
+
+/// With `uring`, the kind was `Unsupported`. And each directory that a start could not read or lock was offline.
+#[test]
+fn a_start_with_any_number_of_handles_is_complete_or_can_be_tried_again() {
+    let _one_by_one = LIMIT.lock().unwrap();
+    let root = tempfile::tempdir().unwrap();
+    let dirs: Vec<String> = (0..4).map(|dir| format!("{}/{dir}", root.path().display())).collect();
+    let start = |backend| {
+        let mut options = StartOptions::default();
+        options.backend = backend;
+        Node::start_with_blocking(broker(&dirs), options).map(|node| node.offline_dirs().len())
+    };
+    start(BackendChoice::Portable).unwrap();
+
+    let limits = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..limits }).unwrap();
+    for backend in [BackendChoice::Portable, BackendChoice::Uring] {
+        let mut handles: Vec<File> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
+        let started = loop {
+            match start(backend) {
+                Err(error) if error.kind() == ErrorKind::Retry => drop(handles.pop().expect("a handle")),
+                other => break other,
+            }
+        };
+        drop(handles);
+
+        match started {
+            Ok(offline) => assert_eq!(offline, 0),
+            Err(error) => {
+                let lasting = ThreadRt::open(root.path(), backend).err();
+                kraftlog_not_run::not_run!("{}", lasting.unwrap_or_else(|| panic!("{error:?}")));
+            }
+        }
+    }
     setrlimit(Resource::Nofile, limits).unwrap();
 }

@@ -115,7 +115,23 @@ impl IoError {
 
     /// The kind of the failure.
     pub fn kind(&self) -> IoErrorKind {
-        match self.cause.kind() {
+        IoErrorKind::of(&self.cause)
+    }
+
+    /// True if the process or the machine has no free file handle, thread, memory, or lock at the moment. That says nothing about
+    /// the file or its disk, and the same call may work later. A full disk is [`IoErrorKind::NoSpace`] instead.
+    pub fn is_shortage(&self) -> bool {
+        self.kind().is_shortage()
+    }
+}
+
+impl IoErrorKind {
+    pub(crate) fn is_shortage(self) -> bool {
+        matches!(self, IoErrorKind::TooManyOpenFiles | IoErrorKind::NoResources)
+    }
+
+    pub(crate) fn of(cause: &io::Error) -> IoErrorKind {
+        match cause.kind() {
             io::ErrorKind::NotFound => IoErrorKind::NotFound,
             io::ErrorKind::AlreadyExists => IoErrorKind::AlreadyExists,
             io::ErrorKind::NotADirectory | io::ErrorKind::IsADirectory => IoErrorKind::NotADirectory,
@@ -125,10 +141,11 @@ impl IoError {
                 IoErrorKind::NoSpace
             }
             io::ErrorKind::Unsupported => IoErrorKind::Unsupported,
+            io::ErrorKind::OutOfMemory => IoErrorKind::NoResources,
             // std has no `ErrorKind` for some of these.
-            _ => match self.cause.raw_os_error().map(Errno::from_raw_os_error) {
+            _ => match cause.raw_os_error().map(Errno::from_raw_os_error) {
                 Some(Errno::MFILE | Errno::NFILE) => IoErrorKind::TooManyOpenFiles,
-                Some(Errno::AGAIN | Errno::NOMEM | Errno::NOLCK) => IoErrorKind::NoResources,
+                Some(Errno::AGAIN | Errno::NOLCK) => IoErrorKind::NoResources,
                 Some(Errno::NOSYS | Errno::OPNOTSUPP) => IoErrorKind::Unsupported,
                 _ => IoErrorKind::Failed,
             },

@@ -69,7 +69,8 @@ pub enum LockError {
 fn holder_text(this_process: bool, pid: Option<u32>) -> String {
     match (this_process, pid) {
         (true, _) => {
-            "this process; close it first, or declare the program's own lock with `DirLock::assume_held`".into()
+            "this process; close it first, or declare the program's own lock with `DirLock::assume_held`"
+                .into()
         }
         (false, Some(pid)) => format!("process {pid}; stop that node first"),
         (false, None) => "another process; stop that node first".into(),

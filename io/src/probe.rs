@@ -87,8 +87,8 @@ impl fmt::Display for BackendReport {
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum BackendError {
-    /// io_uring was chosen, but it is not available.
-    #[error("io_uring is not available; use `auto` or `portable`")]
+    /// io_uring was chosen, but it is not available. That can [pass](BackendError::is_shortage).
+    #[error("io_uring is not available{} use `auto` or `portable`", if reason.is_shortage() { " at the moment; try again, or" } else { ";" })]
     Unsupported {
         /// The reason.
         #[source]
@@ -105,7 +105,18 @@ pub enum BackendError {
     Io(#[from] IoError),
 }
 
-/// Chooses the back end for a directory.
+impl BackendError {
+    /// True if file handles, threads, or memory are short, so that a later attempt may work.
+    pub fn is_shortage(&self) -> bool {
+        match self {
+            BackendError::Unsupported { reason } => reason.is_shortage(),
+            BackendError::Io(cause) => cause.is_shortage(),
+            BackendError::UnknownChoice { .. } => false,
+        }
+    }
+}
+
+/// Chooses the back end for a directory. A refusal is not remembered: each choice tries again.
 pub(crate) fn choose(dir: &Path, choice: BackendChoice) -> Result<(Route, BackendReport), BackendError> {
     let (route, reason) = match choice {
         BackendChoice::Portable => (Route::Plain, None),

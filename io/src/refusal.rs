@@ -1,5 +1,6 @@
 //! Why io_uring is not available.
 
+use crate::error::IoErrorKind;
 use std::io;
 use std::sync::Arc;
 
@@ -40,6 +41,20 @@ pub enum UringRefusal {
     /// Any other error.
     #[error("io_uring failed")]
     Failed(#[source] Arc<io::Error>),
+}
+
+impl UringRefusal {
+    /// True if file handles, threads, or memory are short, so that a later attempt may work.
+    pub fn is_shortage(&self) -> bool {
+        match self {
+            UringRefusal::NoMemory => true,
+            // `ENOSPC` is the limit for the watches of epoll.
+            UringRefusal::Failed(cause) => {
+                IoErrorKind::of(cause).is_shortage() || cause.kind() == io::ErrorKind::StorageFull
+            }
+            _ => false,
+        }
+    }
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]

@@ -8,7 +8,7 @@ use crate::error::ObserveError;
 use kraftlog::codecs::meta_properties::MetaProperties;
 use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
 use kraftlog::io::{
-    BackendChoice, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
+    BackendChoice, BackendError, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
 };
 use kraftlog::node::{Node, NodeConfig, StartOptions};
 use kraftlog::restore::OBSERVER_MARKER;
@@ -36,7 +36,6 @@ impl Directory {
     /// A directory of this machine. Only its owner can read a new one, because the metadata contains credentials.
     pub(crate) async fn create(path: &Path) -> Result<Directory, ObserveError> {
         let failed = |cause| io_failed(IoError::new(Op::CreateDir, path, cause));
-        let no_backend = |cause| ObserveError::storage(ErrorKind::Unsupported, cause);
         let parent = disk::parent(path);
         if !parent.exists() {
             let (rt, _) =
@@ -134,6 +133,10 @@ impl Directory {
 }
 
 pub(crate) fn io_failed(cause: IoError) -> ObserveError {
-    let kind = if cause.kind() == IoErrorKind::NoSpace { ErrorKind::Retry } else { ErrorKind::Invalid };
-    ObserveError::storage(kind, cause)
+    let may_pass = cause.kind() == IoErrorKind::NoSpace || cause.is_shortage();
+    ObserveError::storage(if may_pass { ErrorKind::Retry } else { ErrorKind::Invalid }, cause)
+}
+
+fn no_backend(cause: BackendError) -> ObserveError {
+    ObserveError::storage(if cause.is_shortage() { ErrorKind::Retry } else { ErrorKind::Unsupported }, cause)
 }

@@ -25,6 +25,7 @@ use std::time::Duration;
 
 const PREAD: i64 = 17;
 const FSYNC: i64 = 74;
+const IO_URING_SETUP: i64 = 425;
 const IO_URING_ENTER: i64 = 426;
 const PWRITEV2: i64 = 328;
 const SYNC_FILE_RANGE: i64 = 277;
@@ -238,4 +239,38 @@ fn auto_uses_the_ring_for_work_that_runs_together_and_for_nothing_else() {
         assert!(parts.into_iter().flat_map(Result::unwrap).eq(content.iter().copied()));
         assert!(block_on(read(0)).is_err());
     });
+}
+
+/// True if this thread has given a sync to a ring of its own. The kernel names the worker for that after the thread.
+fn has_worker_of_ring() -> bool {
+    let this_thread = std::fs::read_link("/proc/thread-self").unwrap();
+    let worker = format!("iou-wrk-{}\n", this_thread.file_name().unwrap().display());
+
+    let mut threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
+    threads.any(|thread| std::fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name == worker))
+}
+
+/// After one ring had found no memory, no later lane of the process got a ring of its own.
+#[test]
+fn a_lane_gets_its_own_ring_again_after_a_shortage() {
+    let dir = tempfile::tempdir().unwrap();
+    let rt = match ThreadRt::open(dir.path(), BackendChoice::Uring) {
+        Ok((rt, report)) if report.reason.is_none() => rt,
+        other => return kraftlog_not_run::not_run!("{:?}", other.map(|(_, report)| report)),
+    };
+    let lane_has_ring = || {
+        let (tell, told) = std::sync::mpsc::channel();
+        let path = dir.path().to_owned();
+        let lane: LaneFn = Box::new(move |disk| {
+            Box::pin(async move {
+                disk.sync_dir(&path).await.unwrap();
+                tell.send(has_worker_of_ring()).unwrap();
+            })
+        });
+        rt.spawn_busy_lane("busy", dir.path(), lane).unwrap();
+        told.recv().unwrap()
+    };
+
+    while_refused(IO_URING_SETUP, Errno::NOMEM, || assert!((0..20).all(|_| !lane_has_ring())));
+    assert!(lane_has_ring());
 }

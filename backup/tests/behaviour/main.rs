@@ -11,5 +11,6 @@ mod foreign;
 mod histories;
 mod reader;
 mod retention;
+mod shortages;
 mod writer;
 mod year;

@@ -11,3 +11,4 @@ pub(crate) mod secrets;
 pub(crate) mod signals;
 pub(crate) mod table;
 pub(crate) mod temporary_dir;
+pub(crate) mod threads;

@@ -6,6 +6,7 @@ use crate::base::output::{Output, report, say};
 use crate::base::progress::{with_bar, with_bar_at_hand};
 use crate::base::quoting::{quote, quote_path};
 use crate::base::temporary_dir::TemporaryDir;
+use crate::base::threads;
 use crate::options::backup_target::{TargetArgs, locations};
 use crate::options::config::read_config;
 use crate::options::keep::Keep;
@@ -138,9 +139,12 @@ impl Job<'_> {
             std::thread::scope(|scope| {
                 let (sender, ended) = channel();
                 for (number, target) in targets.into_iter().enumerate() {
-                    let sender = sender.clone();
+                    let own_sender = sender.clone();
                     let progress: OnProgress<'_> = if number == 0 { progress } else { &|_| {} };
-                    scope.spawn(move || drop(sender.send(self.write(target, progress))));
+                    let write = move || drop(own_sender.send(self.write(target, progress)));
+                    if let Err(error) = threads::spawn(scope, write) {
+                        drop(sender.send(Err(Failure::of(Exit::IO, "IoError", &error))));
+                    }
                 }
                 drop(sender);
 

@@ -17,7 +17,6 @@ use kraftlog_io::{PortableDisk, rt};
 use serde::Serialize;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 #[derive(Args)]
 pub(crate) struct CheckStartArgs {
@@ -83,7 +82,6 @@ pub(crate) fn run(args: &CheckStartArgs, out: &mut Output) -> Result<Exit, Failu
     if let Ok(style) = ProgressStyle::with_template("{spinner} {bytes} checked, {elapsed}") {
         bar.set_style(style);
     }
-    bar.enable_steady_tick(Duration::from_millis(200));
     let disk = PortableDisk::new();
     let cluster_id = args.cluster_id.as_deref();
     let check =

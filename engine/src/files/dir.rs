@@ -34,7 +34,7 @@ pub enum DirError {
         /// The path given.
         path: PathBuf,
     },
-    /// The requested back end is not available here.
+    /// The requested back end is not available here, or not at the moment.
     #[error(transparent)]
     Backend(#[from] BackendError),
 }
@@ -48,6 +48,7 @@ impl DirError {
             }
             DirError::Lock(_) => ErrorKind::Locked,
             DirError::OfTheLog { .. } => ErrorKind::Invalid,
+            DirError::Backend(error) if error.is_shortage() => ErrorKind::Retry,
             DirError::Backend(_) => ErrorKind::Unsupported,
         }
     }

@@ -126,6 +126,7 @@ impl FormatPlan {
         let options = Options::check(request, &mut random)?;
         let config = &request.config;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
+        ensemble.check_no_shortage()?;
         let surveys = survey(disk, &ensemble).await?;
         options.plan(request, &ensemble, &surveys, &mut random)
     }

@@ -33,19 +33,26 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-/// Starts the lane, unless it was started.
-pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), IoError> {
-    shared.cleaning.start(|| shared.spawn_lane("kraftlog-clean", run))
+/// Starts the lane, unless it was started. A failure counts as a failed cleaning.
+pub(crate) fn start_cleaning(shared: &Arc<Shared>) -> Result<(), DeleteError> {
+    let started = shared.cleaning.start(|| shared.spawn_lane("kraftlog-clean", run));
+    started.map_err(DeleteError::Io).inspect_err(|error| record(shared, &Err(error.clone())))
 }
 
 /// Starts the lane if there may be something to clean. To be called at open, and when the log has a new snapshot.
 pub(crate) fn start_cleaning_if_needed(shared: &Arc<Shared>) {
     if shared.config.clean_every_ms > 0
         && (shared.snapshots.all().len() > 1 || shared.contents.with(Contents::has_segments_before_start))
-        && let Err(cause) = start_cleaning(shared)
     {
-        tracing::warn!(%cause, "old records are not removed before the next snapshot");
+        // The failure is recorded and logged, and the next snapshot tries again.
+        let _ = start_cleaning(shared);
     }
+}
+
+/// Tells the operator how a cleaning has ended.
+fn record(shared: &Shared, cleaned: &Result<Offset, DeleteError>) {
+    shared.cleaning.ended(cleaned);
+    Metrics::add(&shared.metrics.cleanings_failed, u64::from(cleaned.is_err()));
 }
 
 /// Serves the queue until it is closed and empty, and cleans from time to time.
@@ -125,8 +132,7 @@ impl CleaningLane {
             cleaned,
             Ok(_) | Err(DeleteError::Snapshot(_) | DeleteError::Io(_) | DeleteError::Conflict(_))
         ) {
-            self.shared.cleaning.ended(&cleaned);
-            Metrics::add(&self.shared.metrics.cleanings_failed, u64::from(cleaned.is_err()));
+            record(&self.shared, &cleaned);
         }
         cleaned
     }

@@ -68,7 +68,7 @@ impl MetadataLog {
 
     async fn queue_cleaning(&self, before: Option<SnapshotId>) -> Result<Offset, DeleteError> {
         let cleaning = &self.shared().cleaning;
-        start_cleaning(self.shared()).map_err(DeleteError::Io)?;
+        start_cleaning(self.shared())?;
         let (answer, cleaned) = oneshot();
         cleaning.queue().push(CleanOp { before, answer })?;
         cleaned.into_answer().await.unwrap_or(Err(DeleteError::Closed))

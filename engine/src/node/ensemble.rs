@@ -301,6 +301,18 @@ impl Ensemble {
         &self.metadata_dir
     }
 
+    /// Fails if a directory was not read because file handles or memory were short. Such a directory must not count as broken.
+    pub(crate) fn check_no_shortage(&self) -> Result<(), IoError> {
+        for dir in &self.dirs {
+            if let DirState::Error(LogDirError::Io { error }) = &dir.state
+                && error.is_shortage()
+            {
+                return Err(error.clone());
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the directory at `path`.
     pub fn dir(&self, path: &Path) -> Option<&LogDir> {
         self.dirs.iter().find(|dir| dir.path == path)

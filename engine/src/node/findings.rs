@@ -56,19 +56,21 @@ impl StartFindings {
     /// Reads the log directories, without locks.
     ///
     /// # Errors
-    /// If the content of a directory that seems to be new cannot be listed.
+    /// If the content of a directory that seems to be new cannot be listed, or if file handles or memory are short.
     ///
     /// # Cancel safety
     /// Dropping the future has no effect, because nothing is written.
     pub async fn read(disk: &dyn Disk, config: &NodeConfig) -> Result<StartFindings, IoError> {
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
+        ensemble.check_no_shortage()?;
+
         let is_blank =
             |path: &Path| matches!(ensemble.dir(path).map(|dir| &dir.state), Some(DirState::Blank));
         let mut blank = survey(disk, &ensemble).await?;
         blank.retain(|survey| is_blank(&survey.path));
         Ok(StartFindings {
             node_id: config.node_id(),
-            role: role(disk, config).await,
+            role: role(disk, config).await?,
             is_copy: !config.has_role(ProcessRole::Broker) && !config.has_role(ProcessRole::Controller),
             blank,
             misplaced_log: misplaced_log(disk, &ensemble).await,
@@ -99,16 +101,19 @@ pub async fn check_log(disk: &dyn Disk, config: &NodeConfig) -> Result<(), OpenE
     recorded_voters(disk, config.metadata_dir(), &config.log_config()).await.map(drop)
 }
 
-async fn role(disk: &dyn Disk, config: &NodeConfig) -> StartRole {
+async fn role(disk: &dyn Disk, config: &NodeConfig) -> Result<StartRole, IoError> {
     if !config.has_role(ProcessRole::Controller) {
-        return StartRole::Broker;
+        return Ok(StartRole::Broker);
     }
-    let is_static_voter = config.static_voters().iter().any(|voter| voter.id == config.node_id());
-    // A checkpoint that cannot be read counts as one with voters, as a damaged one does.
-    if is_static_voter || zero_checkpoint_has_voters(disk, config.metadata_dir()).await.unwrap_or(true) {
-        StartRole::BootstrapController
-    } else {
-        StartRole::ObserverController
+    if config.static_voters().iter().any(|voter| voter.id == config.node_id()) {
+        return Ok(StartRole::BootstrapController);
+    }
+
+    match zero_checkpoint_has_voters(disk, config.metadata_dir()).await {
+        Err(error) if error.is_shortage() => Err(error),
+        // A checkpoint that cannot be read counts as one with voters, as a damaged one does.
+        Ok(true) | Err(_) => Ok(StartRole::BootstrapController),
+        Ok(false) => Ok(StartRole::ObserverController),
     }
 }
 

@@ -51,7 +51,7 @@ impl Starting {
     /// Locks the data directories of a plan. Adds those whose lock file cannot be created to `offline`.
     ///
     /// # Errors
-    /// If somebody else uses one of them.
+    /// If somebody else uses one of them, or after a shortage of this process, which is no fault of a directory.
     pub(super) fn lock_data_dirs(
         &self,
         plan: &StartPlan,
@@ -62,7 +62,7 @@ impl Starting {
         for file in data_files {
             match self.rt.lock_dir(&file.dir) {
                 Ok(lock) => locks.push(lock),
-                Err(LockError::Io(error)) if file.found.is_some() => {
+                Err(LockError::Io(error)) if file.found.is_some() && !error.is_shortage() => {
                     offline.push(OfflineDir { path: file.dir.clone(), cause: LogDirError::Io { error } });
                 }
                 Err(error) => return Err(error.into()),
@@ -144,6 +144,7 @@ impl Starting {
             for (file, written) in step.iter().zip(writes.await) {
                 match written {
                     Ok(()) => files.push((file.dir.clone(), file.props.clone())),
+                    Err(error) if error.is_shortage() => return Err(error.into()),
                     Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {
                         offline.push(OfflineDir { path: file.dir.clone(), cause: LogDirError::Io { error } });
                     }

@@ -9,7 +9,7 @@ use kraftlog_io::{IoError, IoErrorKind};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// Nothing was changed; the same call may work later (queue or disk full, no file handles).
+    /// Nothing was changed; the same call may work later (queue or disk full; no file handles, threads, or memory).
     Retry,
     /// The call is wrong and will stay wrong.
     Invalid,
@@ -40,7 +40,8 @@ pub struct Fenced {
 /// The kind of an I/O error that did not fence the directory.
 pub(crate) fn io_kind(error: &IoError) -> ErrorKind {
     match error.kind() {
-        IoErrorKind::NoSpace | IoErrorKind::TooManyOpenFiles | IoErrorKind::NoResources => ErrorKind::Retry,
+        _ if error.is_shortage() => ErrorKind::Retry,
+        IoErrorKind::NoSpace => ErrorKind::Retry,
         IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
         IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => ErrorKind::Invalid,
         _ => ErrorKind::Corrupt,

@@ -93,6 +93,7 @@ mod restore_evidence;
 mod restore_faults;
 mod restore_join;
 mod restore_static;
+mod shortages;
 mod snapshot_beside_log;
 mod snapshot_content;
 mod snapshot_damaged;

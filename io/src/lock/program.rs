@@ -2,7 +2,10 @@
 
 /// An `fcntl` lock of this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux reports the locks of this process"))]
+#[cfg_attr(
+    not(target_os = "linux"),
+    expect(dead_code, reason = "only Linux reports the locks of this process")
+)]
 pub(super) enum ProgramLock {
     /// A write lock on the whole file, as Kafka takes it.
     Exclusive,

@@ -43,9 +43,10 @@ impl Driver {
     /// its executor.
     pub(super) fn new() -> io::Result<Driver> {
         let timer = timer::start()?;
-        // It panics on some errors, for example if an epoll has no space.
+        // It panics if its epoll has no space or no memory for the ring.
         let made = catch_unwind(|| tokio_uring::Runtime::new(tokio_uring::builder().entries(RING_ENTRIES)));
-        let runtime = made.map_err(|panic| io::Error::other(panic_text(&*panic).to_owned()))??;
+        let runtime = made
+            .map_err(|panic| io::Error::new(io::ErrorKind::OutOfMemory, panic_text(&*panic).to_owned()))??;
         Ok(Driver {
             runtime,
             in_flight: InFlight { ring: Ring::new(), calls: Vec::new(), timer, tick: None, empty: None },

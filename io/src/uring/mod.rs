@@ -23,7 +23,7 @@ use crate::refusal::UringRefusal;
 use parking_lot::Mutex;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::sync_channel;
 
 /// Whether this build contains the back end.
@@ -52,15 +52,22 @@ pub(crate) fn shared() -> Result<(Arc<Ring>, bool), UringRefusal> {
 
 /// A ring for the calling thread; `None` if memory or file handles are short.
 pub(crate) fn own() -> Option<Driver> {
-    /// Each failure of tokio-uring leaks file handles, so we do not try again.
-    static HAS_FAILED: AtomicBool = AtomicBool::new(false);
+    /// Each failure of tokio-uring leaks file handles.
+    const FAILURES_MAX: u32 = 8;
+    static FAILURES: AtomicU32 = AtomicU32::new(0);
 
-    if HAS_FAILED.load(Ordering::Relaxed) || check_free_handles().is_err() {
+    let failures = FAILURES.load(Ordering::Relaxed);
+    if failures >= FAILURES_MAX || check_free_handles().is_err() {
         return None;
     }
+    // The test leaks nothing, so it can be repeated for as long as the shortage lasts.
+    if failures > 0 && test_kernel().is_err() {
+        return None;
+    }
+
     let made = Driver::new().inspect_err(|error| {
-        HAS_FAILED.store(true, Ordering::Relaxed);
-        tracing::warn!(%error, "could not create another ring of io_uring; new lanes share one, which is slower");
+        FAILURES.fetch_add(1, Ordering::Relaxed);
+        tracing::warn!(%error, "could not create another ring of io_uring; this lane uses the shared one, which is slower");
     });
     made.ok()
 }

@@ -1,6 +1,7 @@
 //! The measurement: appends to a real log, and the plain system calls beside it, in turn.
 
 use crate::base::clock::{latency, per_mille};
+use crate::base::threads;
 use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::BackendChoice;
@@ -126,7 +127,10 @@ fn many_clients(log: &MetadataLog, time: Duration) -> Result<u64> {
     };
 
     let appends = std::thread::scope(|scope| -> Result<u64> {
-        let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
+        let mut clients = Vec::new();
+        for _ in 0..CLIENTS {
+            clients.push(threads::spawn(scope, client)?);
+        }
         clients.into_iter().map(|client| client.join().map_err(|_| "a client panicked")?).sum()
     })?;
     Ok((appends as f64 / rt.monotonic().saturating_sub(begun).as_secs_f64()) as u64)

@@ -6,6 +6,7 @@
 
 use super::error::Result;
 use super::node;
+use crate::base::threads::{self, NoThread};
 use kraftlog::{Epoch, MetadataLog};
 use kraftlog_codecs::error::EncodeError;
 use kraftlog_codecs::features::MetadataVersion;
@@ -99,11 +100,11 @@ pub(crate) fn append(
     let begun = rt.monotonic();
     let stop = AtomicBool::new(false);
 
-    let results: Vec<_> = std::thread::scope(|scope| {
+    let results = std::thread::scope(|scope| -> std::result::Result<Vec<_>, NoThread> {
         let task = |task| {
             let appends = &appends;
             let stop = &stop;
-            scope.spawn(move || {
+            threads::spawn(scope, move || {
                 let done = run_task(log, &**rt, epoch, task, appends(task), stop, on_ack);
                 if done.is_err() {
                     stop.store(true, Ordering::Relaxed);
@@ -111,9 +112,10 @@ pub(crate) fn append(
                 done
             })
         };
-        let threads: Vec<_> = (0..tasks).map(task).collect();
-        threads.into_iter().map(std::thread::ScopedJoinHandle::join).collect()
-    });
+        let started: std::result::Result<Vec<_>, _> = (0..tasks).map(task).collect();
+        let started = started.inspect_err(|_| stop.store(true, Ordering::Relaxed))?;
+        Ok(started.into_iter().map(std::thread::ScopedJoinHandle::join).collect())
+    })?;
 
     let mut appended = Appended { took: rt.monotonic().saturating_sub(begun), ..Appended::default() };
     for result in results {

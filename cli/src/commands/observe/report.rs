@@ -8,6 +8,7 @@ use super::queue::Progress;
 use super::span::{Span, Start};
 use crate::base::exit::chain;
 use crate::base::quoting::quote_path;
+use crate::base::threads::{self, NoThread};
 use kraftlog::{ErrorKind, NodeId, OpenReport};
 use kraftlog_image::Image;
 use kraftlog_replica::{Address, Notice, ObserveError, Status};
@@ -15,6 +16,7 @@ use std::error::Error;
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::thread::ScopedJoinHandle;
 
 /// After this many different failures in a row, the oldest one may be printed again.
 const FAILURES_MAX: usize = 32;
@@ -135,7 +137,7 @@ impl<'a> Report<'a> {
     fn begin_changes(&mut self, image: &Image) {
         let dir = &self.args.dir;
         let now = Printed::up_to(image);
-        match on_other_thread(|| Printed::read(dir)) {
+        match on_other_thread(|| Printed::read(dir)).unwrap_or(Err(Unreadable)) {
             Ok(Some(stored)) if stored == now => return,
             Ok(Some(stored)) if stored.end_offset < now.end_offset => {
                 return self.changes(Start::Stored(stored), image, &[]);
@@ -147,9 +149,15 @@ impl<'a> Report<'a> {
                 now.end_offset
             )),
         }
-        if let Err(error) = on_other_thread(|| now.write(dir)) {
-            self.warn(&format!("{}; until it can be written, a stop may skip changes", chain(&error)));
-        }
+
+        let failure = match on_other_thread(|| now.write(dir)) {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => chain(&error),
+            Err(error) => {
+                format!("could not write {}: {}", quote_path(&dir.join(printed::NAME)), chain(&error))
+            }
+        };
+        self.warn(&format!("{failure}; until it can be written, a stop may skip changes"));
     }
 
     fn changes(&mut self, from: Start, to: &Image, batches: &[u8]) {
@@ -244,7 +252,7 @@ impl<'a> Report<'a> {
 }
 
 /// The engine refuses to block a thread of tokio.
-fn on_other_thread<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    std::thread::scope(|scope| scope.spawn(work).join())
-        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+fn on_other_thread<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, NoThread> {
+    let ended = std::thread::scope(|scope| threads::spawn(scope, work).map(ScopedJoinHandle::join))?;
+    Ok(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
 }

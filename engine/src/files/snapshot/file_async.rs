@@ -50,7 +50,7 @@ async fn on_thread<T: Send + 'static>(
     std::thread::Builder::new()
         .name("kraftlog-snapshot-read".to_owned())
         .spawn(move || answer.send(catch_unwind(AssertUnwindSafe(|| read(&own_path)))))
-        .map_err(|cause| IoError::new(Op::Read, path, cause))?;
+        .map_err(|cause| IoError::new(Op::StartLane, path, cause))?;
     let Some(ended) = done.into_answer().await else { unreachable!("the thread also answers after a panic") };
     ended.unwrap_or_else(|panic| resume_unwind(panic))
 }

@@ -4,7 +4,7 @@ use crate::values::conflict::ReplayConflict;
 use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
-use kraftlog_io::IoError;
+use kraftlog_io::{IoError, Op};
 use std::time::Duration;
 
 /// Why old records were not removed.
@@ -45,8 +45,9 @@ pub enum DeleteError {
     /// The state of the program may be wrong, so the records are still needed.
     #[error("no records are removed")]
     Conflict(#[source] ReplayConflict),
-    /// A file could not be removed. The log does not contain it any more, and the next cleaning tries again.
-    #[error("an old file could not be removed; the next cleaning tries again")]
+    /// The cleaning could not begin, or a file could not be removed. The log does not contain such a file any more, and the next
+    /// cleaning tries again.
+    #[error("{}", io_text(.0))]
     Io(#[source] IoError),
     /// A sync failed, now or earlier.
     #[error(transparent)]
@@ -67,6 +68,16 @@ impl DeleteError {
             DeleteError::Io(cause) => io_kind(cause),
             DeleteError::Fenced(_) | DeleteError::Closed => ErrorKind::Fenced,
         }
+    }
+}
+
+fn io_text(cause: &IoError) -> &'static str {
+    match cause.op {
+        Op::Remove => "an old file could not be removed; the next cleaning tries again",
+        Op::StartLane => {
+            "no thread could start for the cleaning; raise the limit on threads, or try again later"
+        }
+        _ => "the cleaning could not use the files of the log; the next cleaning tries again",
     }
 }
 
