@@ -40,6 +40,8 @@ struct Cli {
 /// Runs the command line of this process. It is only for the binary, and no part of the promised API.
 #[doc(hidden)]
 pub fn run() -> ExitCode {
+    base::signals::survive_file_size_limit();
+
     let (cli, arguments) =
         match command_line::parse::<Cli>(std::env::args_os().collect(), commands::usage_sentence) {
             Ok(parsed) => parsed,

@@ -130,8 +130,11 @@ pub(crate) fn io_cause<'e>(error: &'e (dyn std::error::Error + 'static)) -> Opti
 
 fn advice(cause: &io::Error) -> Option<&'static str> {
     match cause.kind() {
-        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge => {
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
             Some("free some space there, or raise the limit, and run the command again")
+        }
+        io::ErrorKind::FileTooLarge => {
+            Some("raise the limit on the size of files (`ulimit -f`), and run the command again")
         }
         io::ErrorKind::ReadOnlyFilesystem => {
             Some("mount the file system for writing, or use another directory")

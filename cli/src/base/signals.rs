@@ -1,4 +1,13 @@
-//! Which signals a command may handle.
+//! The signals that concern all commands.
+
+use signal_hook::consts::SIGXFSZ;
+use std::sync::Arc;
+
+/// Lets a write beyond `ulimit -f` fail with "File too large". By default, its signal ends the process, without a message or a cleanup.
+pub(crate) fn survive_file_size_limit() {
+    // Nobody reads the flag: a handler is the way to ignore a signal without unsafe code. Only an invalid signal is refused.
+    let _ = signal_hook::flag::register(SIGXFSZ, Arc::default());
+}
 
 /// True if this process was started to ignore the signal, such as SIGHUP with `nohup`. Only Linux reports that.
 pub(crate) fn is_ignored(signal: i32) -> bool {

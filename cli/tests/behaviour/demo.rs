@@ -76,7 +76,7 @@ fn a_full_disk_is_reported_and_the_demo_leaves_no_files() {
     let place = Place::new("");
     let before = place.tree();
     let ran: Ran = Command::new("sh")
-        .args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" demo --dir here"])
+        .args(["-c", "ulimit -f 0; exec \"$0\" demo --dir here"])
         .arg(kraftlog().get_program())
         .env("KRAFTLOG_IO", "portable")
         .current_dir(place.root.path())
@@ -85,7 +85,7 @@ fn a_full_disk_is_reported_and_the_demo_leaves_no_files() {
         .into();
     assert_eq!(ran.code, 3, "{}{}", ran.out, ran.err);
     assert!(
-        ran.err.contains("could not write here/") && ran.err.contains("free some space there"),
+        ran.err.contains("could not write here/") && ran.err.contains("ulimit -f"),
         "{}",
         ran.err
     );

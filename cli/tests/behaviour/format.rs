@@ -518,7 +518,7 @@ fn a_full_disk_is_reported_with_the_file_and_format_leaves_no_files() {
     std::fs::create_dir(place.path("d2")).unwrap();
     let before = place.tree();
     let ran: Ran = std::process::Command::new("sh")
-        .args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" format -c F -t \"$1\""])
+        .args(["-c", "ulimit -f 0; exec \"$0\" format -c F -t \"$1\""])
         .arg(kraftlog().get_program())
         .arg(ID)
         .current_dir(place.root.path())
@@ -527,7 +527,7 @@ fn a_full_disk_is_reported_with_the_file_and_format_leaves_no_files() {
         .into();
     assert_eq!(ran.code, 1, "{}", ran.out);
     assert!(ran.err.contains("could not write d2/kraftlog.format.tmp"), "{}", ran.err);
-    assert!(ran.err.contains("free some space there"), "{}", ran.err);
+    assert!(ran.err.contains("ulimit -f"), "{}", ran.err);
     assert!(ran.err.contains("formatted: none; not formatted: d2, new/d1"), "{}", ran.err);
     assert_eq!(place.tree(), before, "format left files");
 }
