@@ -4,6 +4,9 @@ use rustix::fs::Access;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+/// The mode of a new file that needs no special protection. The umask decides who may use it, as with Kafka.
+pub const FILE_MODE: u32 = 0o666;
+
 /// What a program does with a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]

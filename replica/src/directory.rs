@@ -7,6 +7,7 @@ use crate::config::ObserverConfig;
 use crate::error::ObserveError;
 use kraftlog::codecs::meta_properties::MetaProperties;
 use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
+use kraftlog::io::access::FILE_MODE;
 use kraftlog::io::{
     BackendChoice, BackendError, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
 };
@@ -81,7 +82,7 @@ impl Directory {
         }
         self.on_disk(async |disk, dir| {
             atomic::create_dir_durably(disk, dir).await?;
-            atomic::replace(disk, &dir.join(OBSERVER_MARKER), b"", 0o644).await
+            atomic::replace(disk, &dir.join(OBSERVER_MARKER), b"", FILE_MODE).await
         })
         .await?;
         self.start(node, Some(cluster_id)).await

@@ -8,6 +8,7 @@ use crate::directory::{SMALL_FILE_BYTES_MAX, io_failed};
 use crate::error::ObserveError;
 use bytes::BytesMut;
 use kraftlog::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
+use kraftlog::io::access::FILE_MODE;
 use kraftlog::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
 use kraftlog::restore::OBSERVER_MARKER;
 use kraftlog::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
@@ -19,7 +20,8 @@ const STATES_MAX: usize = 3;
 const CHUNK_BYTES: usize = 1 << 20;
 /// A new segment begins after this size.
 const SEGMENT_BYTES: u64 = 1 << 30;
-const FILE_MODE: u32 = 0o644;
+/// Only its owner reads a snapshot, as in a log.
+const SNAPSHOT_MODE: u32 = 0o400;
 
 pub(crate) struct Saved {
     pub(crate) path: PathBuf,
@@ -89,7 +91,7 @@ async fn write(disk: &dyn Disk, dir: &Path, log: &MetadataLog, state: &Path) -> 
     if let Some(id) = log.latest_snapshot() {
         // After `snapshot_bytes`, the log would keep this snapshot for a follower.
         let to = part_dir.join(names::checkpoint_name(id.end_offset.0, id.epoch.0));
-        copy_file(disk, &log.snapshot_path(id), &to).await.map_err(|cause| {
+        copy_snapshot(disk, &log.snapshot_path(id), &to).await.map_err(|cause| {
             let was_cleaned = cause.kind() == IoErrorKind::NotFound && log.latest_snapshot() != Some(id);
             if was_cleaned { ObserveError::storage(ErrorKind::Retry, cause) } else { io_failed(cause) }
         })?;
@@ -110,9 +112,9 @@ async fn write(disk: &dyn Disk, dir: &Path, log: &MetadataLog, state: &Path) -> 
     Ok(())
 }
 
-async fn copy_file(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), IoError> {
+async fn copy_snapshot(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), IoError> {
     let from = disk.open(from, OpenHow::Read).await?;
-    let to = disk.open(to, OpenHow::CreateNew { mode: FILE_MODE }).await?;
+    let to = disk.open(to, OpenHow::CreateNew { mode: SNAPSHOT_MODE }).await?;
     for position in (0..from.len().await?).step_by(CHUNK_BYTES) {
         let bytes = from.read_at(position, CHUNK_BYTES, BytesMut::new()).await?;
         to.write_at(position, vec![bytes.freeze()]).await?;

@@ -84,10 +84,6 @@ fn a_full_disk_is_reported_and_the_demo_leaves_no_files() {
         .unwrap()
         .into();
     assert_eq!(ran.code, 3, "{}{}", ran.out, ran.err);
-    assert!(
-        ran.err.contains("could not write here/") && ran.err.contains("ulimit -f"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("could not write here/") && ran.err.contains("ulimit -f"), "{}", ran.err);
     assert_eq!(place.tree(), before, "the demo left files");
 }

@@ -6,8 +6,12 @@ use kraftlog_codecs::{names, properties};
 use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
 use std::path::Path;
 
-/// Mode of new files, as in Kafka. Only snapshots have another one.
-pub(crate) const FILE_MODE: u32 = 0o644;
+pub(crate) use kraftlog_io::access::FILE_MODE;
+
+/// The mode of a file with secrets that is still written, such as an incomplete snapshot.
+pub(crate) const PRIVATE_MODE: u32 = 0o600;
+/// The mode of a complete snapshot, as in Kafka.
+pub(crate) const SNAPSHOT_MODE: u32 = 0o400;
 
 /// Wall clock in milliseconds, as in batches and `meta.properties`.
 pub(crate) fn now_ms(rt: &dyn Rt) -> i64 {

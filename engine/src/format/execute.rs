@@ -10,7 +10,7 @@ use super::checkpoint::{CheckpointTimes, legacy_checkpoint, zero_checkpoint};
 use super::error::FormatError;
 use super::plan::{DirKind, FormatPlan, PlannedDir};
 use super::request::Layout;
-use crate::files::steps::{FILE_MODE, now_ms, remove_if_exists};
+use crate::files::steps::{FILE_MODE, PRIVATE_MODE, SNAPSHOT_MODE, now_ms, remove_if_exists};
 use crate::node::FORMAT_MARKER;
 use bytes::Bytes;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
@@ -235,9 +235,9 @@ async fn write_snapshot(disk: &dyn Disk, dir: &Path, bytes: Vec<u8>) -> Result<(
     let part = dir.join(names::checkpoint_part_name(0, 0, 0));
     remove_if_exists(disk, &part).await?;
     let written = async {
-        let file = disk.open(&part, OpenHow::CreateNew { mode: 0o600 }).await?;
+        let file = disk.open(&part, OpenHow::CreateNew { mode: PRIVATE_MODE }).await?;
         file.write_at(0, vec![Bytes::from(bytes)]).await?;
-        file.set_mode(0o400).await?;
+        file.set_mode(SNAPSHOT_MODE).await?;
         file.sync_all().await
     };
     let published = match written.await {

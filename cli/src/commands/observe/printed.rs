@@ -5,6 +5,7 @@
 
 use kraftlog_codecs::properties::Properties;
 use kraftlog_image::Image;
+use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{IoError, PortableDisk, atomic, disk, rt};
 use std::path::Path;
 
@@ -34,7 +35,7 @@ impl Printed {
 
     pub(super) fn write(self, dir: &Path) -> Result<(), IoError> {
         let text = format!("version={VERSION}\nend.offset={}\nepoch={}\n", self.end_offset, self.epoch);
-        rt::block_on(atomic::replace(&*PortableDisk::new(), &dir.join(NAME), text.as_bytes(), 0o644))
+        rt::block_on(atomic::replace(&*PortableDisk::new(), &dir.join(NAME), text.as_bytes(), FILE_MODE))
     }
 
     fn parse(bytes: &[u8]) -> Option<Printed> {

@@ -11,13 +11,11 @@ use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::batches::verify_records;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::verify;
+use crate::files::steps::SNAPSHOT_MODE;
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::path::{Path, PathBuf};
-
-/// Mode of a published snapshot, as in Kafka.
-const CHECKPOINT_MODE: u32 = 0o400;
 
 /// A complete, durable, read-only file that has no name yet. Only [`prepare`] makes one, so no other file can
 /// be published.
@@ -60,7 +58,7 @@ pub(crate) async fn prepare(
         Err(fault) => return Ok(Err(fault)),
     };
     file.sync_all().await?;
-    file.set_mode(CHECKPOINT_MODE).await?;
+    file.set_mode(SNAPSHOT_MODE).await?;
     Ok(Ok(Prepared { id, part: file.path().to_path_buf(), summary }))
 }
 

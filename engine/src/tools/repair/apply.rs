@@ -9,9 +9,9 @@ use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step};
 use super::lock::lock_unchanged;
 use super::store::{FileKinds, JOURNAL, Store, existing_dir, remove_folder};
-use super::transfer::{Fingerprint, PRIVATE_MODE, Transfer};
+use super::transfer::{Access, Fingerprint, Transfer};
 use super::view::{Edit, Pieces, View};
-use crate::files::steps::FILE_MODE;
+use crate::files::steps::PRIVATE_MODE;
 use crate::offline::NodeReport;
 use crate::offline::progress::{Progress, Task};
 use crate::recover::full_disk::BLOCK_BYTES;
@@ -20,6 +20,9 @@ use kraftlog_io::access::Ownership;
 use kraftlog_io::{Disk, IoError, OpenHow, Rt, disk};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+
+/// The mode in the journal if there is no old file that has one.
+const USUAL_MODE: u32 = 0o644;
 
 pub(super) struct Writes {
     store: Store,
@@ -99,14 +102,16 @@ impl Writes {
         for step in &self.journal.steps {
             if let (Some(before), Some(kept)) = (step.before, step.kept) {
                 let old = Pieces::of_file(&step.path, step.kept_from()..before.len);
-                transfer.create(&self.store.kept_file(&self.folder, step), &old, kept, owner).await?;
+                transfer
+                    .create(&self.store.kept_file(&self.folder, step), &old, kept, Access::Exact(owner))
+                    .await?;
             }
         }
         disk.sync_dir(&self.folder).await?;
         disk.sync_dir(&self.store.dir).await?;
         let journal = Pieces::of_bytes(self.journal.encode(&self.store.place));
         let print = transfer.measure(Some(&journal)).await?.expect("there is a content");
-        transfer.replace(&self.folder.join(JOURNAL), &journal, print, owner).await
+        transfer.replace(&self.folder.join(JOURNAL), &journal, print, Access::Exact(owner)).await
     }
 
     async fn change(&self, transfer: Transfer<'_>, step: &Step) -> Result<(), IoError> {
@@ -117,7 +122,11 @@ impl Writes {
                 file.set_len(after.len).await?;
                 file.sync_all().await
             }
-            Some((content, after)) => transfer.replace(&step.path, content, after, step.owner).await,
+            Some((content, after)) => {
+                let is_exact = step.before.is_some() || is_snapshot(&step.path);
+                let access = if is_exact { Access::Exact(step.owner) } else { Access::ByUmask(step.owner) };
+                transfer.replace(&step.path, content, after, access).await
+            }
         }
     }
 
@@ -172,7 +181,7 @@ async fn step(transfer: Transfer<'_>, path: &Path, new: Option<&Pieces>) -> Resu
             owner_of(
                 disk,
                 &disk::parent(path),
-                Some(if is_snapshot(path) { PRIVATE_MODE } else { FILE_MODE }),
+                Some(if is_snapshot(path) { PRIVATE_MODE } else { USUAL_MODE }),
             )
             .await?
         }
@@ -182,7 +191,7 @@ async fn step(transfer: Transfer<'_>, path: &Path, new: Option<&Pieces>) -> Resu
 
 /// The owner of `path`, with its mode or this one.
 async fn owner_of(disk: &dyn Disk, path: &Path, mode: Option<u32>) -> Result<Ownership, IoError> {
-    let mut owner = disk.ownership(path).await?.unwrap_or(Ownership::new((0, 0), FILE_MODE));
+    let mut owner = disk.ownership(path).await?.unwrap_or(Ownership::new((0, 0), USUAL_MODE));
     owner.mode = mode.unwrap_or(owner.mode);
     Ok(owner)
 }

@@ -2,7 +2,7 @@
 
 use super::error::RepairError;
 use super::view::Pieces;
-use crate::files::steps::remove_if_exists;
+use crate::files::steps::{FILE_MODE, PRIVATE_MODE, remove_if_exists};
 use crate::files::zeros::len_before_zeros;
 use crate::offline::progress::{OnProgress, Progress};
 use crate::offline::walk::changed;
@@ -18,8 +18,14 @@ pub(super) const CHUNK_BYTES: usize = 1 << 20;
 /// The new content of a file, until it is complete. Kafka ignores this name.
 pub(super) const TEMPORARY: &str = "kraftlog.repair.tmp";
 
-/// Snapshots and old bytes contain secrets.
-pub(super) const PRIVATE_MODE: u32 = 0o600;
+/// The owner and the mode of a file that is written.
+#[derive(Clone, Copy)]
+pub(super) enum Access {
+    /// For a file that existed before, and for secrets: snapshots and old bytes.
+    Exact(Ownership),
+    /// Only user and group count. The umask decides the mode.
+    ByUmask(Ownership),
+}
 
 /// Identifies a content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -63,11 +69,18 @@ impl Transfer<'_> {
         path: &Path,
         content: &Pieces,
         expected: Fingerprint,
-        owner: Ownership,
+        access: Access,
     ) -> Result<(), IoError> {
-        let file = self.disk.open(path, OpenHow::CreateNew { mode: PRIVATE_MODE }).await?;
+        let (owner, mode) = match access {
+            Access::Exact(owner) => (owner, PRIVATE_MODE),
+            Access::ByUmask(owner) => (owner, FILE_MODE),
+        };
+        let file = self.disk.open(path, OpenHow::CreateNew { mode }).await?;
+
         self.disk.set_owner(path, owner).await?;
-        file.set_mode(owner.mode).await?;
+        if matches!(access, Access::Exact(_)) {
+            file.set_mode(owner.mode).await?;
+        }
         self.append(&*file, 0, content, expected).await
     }
 
@@ -77,11 +90,11 @@ impl Transfer<'_> {
         path: &Path,
         content: &Pieces,
         expected: Fingerprint,
-        owner: Ownership,
+        access: Access,
     ) -> Result<(), IoError> {
         let temporary = path.with_file_name(TEMPORARY);
         remove_if_exists(self.disk, &temporary).await?;
-        if let Err(error) = self.create(&temporary, content, expected, owner).await {
+        if let Err(error) = self.create(&temporary, content, expected, access).await {
             // It only takes space. The first error is the cause.
             let _ = self.disk.remove(&temporary).await;
             return Err(error);

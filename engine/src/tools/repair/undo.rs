@@ -13,8 +13,9 @@ use super::journal::{Journal, NodeFiles, Step, node_files};
 use super::lock::lock_unchanged;
 use super::plan_id;
 use super::store::{FileKinds, Folders, JOURNAL, JOURNAL_BYTES_MAX, Store, remove_folder};
-use super::transfer::{CHUNK_BYTES, PRIVATE_MODE, Transfer};
+use super::transfer::{Access, CHUNK_BYTES, Transfer};
 use super::view::{Pieces, View};
+use crate::files::steps::PRIVATE_MODE;
 use crate::offline::place::{Place, Target};
 use crate::offline::progress::{Progress, Task};
 use crate::recover::found::small_file;
@@ -280,5 +281,5 @@ async fn put_back(transfer: Transfer<'_>, step: &Step, kept_file: &Path) -> Resu
         let file = transfer.disk.open(&step.path, OpenHow::Write).await?;
         return transfer.append(&*file, step.kept_from(), &content, kept).await;
     }
-    transfer.replace(&step.path, &content, kept, step.owner).await
+    transfer.replace(&step.path, &content, kept, Access::Exact(step.owner)).await
 }

@@ -13,7 +13,7 @@ use super::result::check_written;
 use super::transfer::copy_file;
 use crate::bootstrap::WRITE_RECORDS_MAX;
 use crate::files::dir::MetadataDir;
-use crate::files::steps::{FILE_MODE, now_ms, remove_tree, write_meta_properties};
+use crate::files::steps::{FILE_MODE, SNAPSHOT_MODE, now_ms, remove_tree, write_meta_properties};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
@@ -30,8 +30,6 @@ use std::time::Duration;
 
 /// The records of a fit are appended in batches of about this size.
 const FIT_BATCH_BYTES: usize = 512 << 10;
-/// Mode of a snapshot, as in Kafka.
-const SNAPSHOT_MODE: u32 = 0o400;
 /// If a copy does not change for this long, nobody leads the cluster: a leader appends a record at least every 500 ms.
 const LEADER_SILENCE_MIN: Duration = Duration::from_millis(1500);
 

@@ -36,6 +36,9 @@ use std::path::Path;
 use std::sync::Arc;
 use twox_hash::XxHash64;
 
+/// An operator runs the script, so no umask lets others change it.
+const SCRIPT_MODE: u32 = 0o644;
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Fitting {
     /// The state that is restored, if its records could be replayed.
@@ -329,7 +332,7 @@ impl Fitting {
                     &from.join(&entry.name),
                     0..entry.len,
                     &to.join(&entry.name),
-                    FILE_MODE,
+                    if entry.name == SETTINGS_SCRIPT { SCRIPT_MODE } else { FILE_MODE },
                     &mut |_| {},
                 )
                 .await?;
@@ -341,7 +344,7 @@ impl Fitting {
             json_file::write(disk, &Instructions::path(to, survey.node_id), &fitted.instructions(survey))
                 .await?;
         }
-        atomic::replace(disk, &to.join(SETTINGS_SCRIPT), fitted.script.as_bytes(), FILE_MODE).await?;
+        atomic::replace(disk, &to.join(SETTINGS_SCRIPT), fitted.script.as_bytes(), SCRIPT_MODE).await?;
         json_file::write(disk, &to.join(FIT), &fitted.summary).await
     }
 }

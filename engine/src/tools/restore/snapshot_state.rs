@@ -7,7 +7,7 @@ use super::request::RestoreRequest;
 use super::source::Rebuild;
 use crate::bootstrap::records_of_leader;
 use crate::files::snapshot::encode::{Head, SnapshotEncoder};
-use crate::files::steps::FILE_MODE;
+use crate::files::steps::{FILE_MODE, PRIVATE_MODE, SNAPSHOT_MODE};
 use crate::format::{FormatRequest, QuorumArgument, first_records};
 use crate::offline::{Point, state_at};
 use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId};
@@ -141,10 +141,11 @@ pub(super) async fn write_snapshot(
     let file = disk
         .open(
             &to.join(names::checkpoint_name(id.end_offset.0, id.epoch.0)),
-            OpenHow::CreateNew { mode: FILE_MODE },
+            OpenHow::CreateNew { mode: PRIVATE_MODE },
         )
         .await?;
     file.write_at(0, vec![bytes.into()]).await?;
+    file.set_mode(SNAPSHOT_MODE).await?;
     file.sync_all().await?;
     Ok(disk.sync_dir(to).await?)
 }

@@ -1,7 +1,7 @@
 //! Copies and moves files, durably.
 
 use super::error::RestoreError;
-use crate::files::steps::FILE_MODE;
+use crate::files::steps::{PRIVATE_MODE, SNAPSHOT_MODE};
 use crate::recover::found::RESTORE_MARKS;
 use bytes::BytesMut;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
@@ -11,7 +11,7 @@ use std::path::Path;
 /// Bytes that are copied at once.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// Copies a part of a file into a new one. The caller syncs the directory.
+/// Copies a part of a file into a new one, with `mode` before the umask. The caller syncs the directory.
 pub(super) async fn copy_file(
     disk: &dyn Disk,
     from: &Path,
@@ -21,7 +21,9 @@ pub(super) async fn copy_file(
     progress: &mut impl FnMut(u64),
 ) -> Result<(), IoError> {
     let source = disk.open(from, OpenHow::Read).await?;
-    let file = disk.open(to, OpenHow::CreateNew { mode: FILE_MODE }).await?;
+    let is_snapshot = mode == SNAPSHOT_MODE;
+    let file =
+        disk.open(to, OpenHow::CreateNew { mode: if is_snapshot { PRIVATE_MODE } else { mode } }).await?;
     let (mut position, start, len) = (0, bytes.start, bytes.end - bytes.start);
     while position < len {
         let want = CHUNK_BYTES.min(usize::try_from(len - position).unwrap_or(usize::MAX));
@@ -35,7 +37,7 @@ pub(super) async fn copy_file(
         position += read;
         progress(read);
     }
-    if mode != FILE_MODE {
+    if is_snapshot {
         file.set_mode(mode).await?;
     }
     file.sync_all().await

@@ -1,6 +1,7 @@
 //! Keeps the records in the copy that one of the stores lacks.
 
 use kraftlog::{Offset, RetentionHold};
+use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{PortableDisk, atomic, rt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -49,7 +50,7 @@ impl Hold {
             &*PortableDisk::new(),
             &self.path,
             format!("{least}\n").as_bytes(),
-            0o644,
+            FILE_MODE,
         ));
     }
 }
