@@ -1,5 +1,8 @@
 //! What is known about file systems.
 
+#[cfg(target_os = "linux")]
+mod volatile;
+
 use crate::error::Result;
 #[cfg(target_os = "linux")]
 use crate::error::{IoError, Op};
@@ -20,6 +23,7 @@ pub struct FileSystem {
     /// Whether it overwrites blocks in place. Then a write and sync is faster where zeros were written before, and a part of a file can
     /// be written to the disk without a complete sync. False if this was not measured; `benches/file-systems` measures it.
     pub(crate) overwrites_blocks: bool,
+    pub(crate) ignores_syncs: bool,
 }
 
 impl FileSystem {
@@ -29,7 +33,7 @@ impl FileSystem {
         uring_is_faster: Option<bool>,
         overwrites_blocks: bool,
     ) -> FileSystem {
-        FileSystem { magic, name, uring_is_faster, overwrites_blocks }
+        FileSystem { magic, name, uring_is_faster, overwrites_blocks, ignores_syncs: false }
     }
 
     /// The file system of a path.
@@ -39,15 +43,21 @@ impl FileSystem {
     #[cfg(target_os = "linux")]
     pub fn at(path: &Path) -> Result<FileSystem> {
         let found = rustix::fs::statfs(path).map_err(|cause| IoError::new(Op::Stat, path, cause))?;
-        Ok(FileSystem::of(&found))
+        let found = FileSystem::of(&found);
+        Ok(FileSystem { ignores_syncs: found.magic == OVERLAYFS && volatile::is_volatile(path), ..found })
     }
 
-    /// True if its files are lost when the machine restarts.
+    /// True if its files are lost when the machine restarts: tmpfs, ramfs, and an overlay that [ignores syncs](FileSystem::ignores_syncs).
     pub fn is_in_memory(&self) -> bool {
-        [TMPFS, RAMFS].contains(&self.magic)
+        [TMPFS, RAMFS].contains(&self.magic) || self.ignores_syncs
     }
 
-    /// The file system of an open file.
+    /// True for an overlayfs with the mount option `volatile`, on which each sync succeeds without a write. False without `/proc`.
+    pub fn ignores_syncs(&self) -> bool {
+        self.ignores_syncs
+    }
+
+    /// The file system of an open file, without the options of its mount.
     #[cfg(target_os = "linux")]
     pub(crate) fn of_file(fd: BorrowedFd<'_>) -> std::io::Result<FileSystem> {
         Ok(FileSystem::of(&rustix::fs::fstatfs(fd)?))
@@ -74,6 +84,7 @@ impl FileSystem {
 
 const TMPFS: u32 = 0x0102_1994;
 const RAMFS: u32 = 0x8584_58f6;
+const OVERLAYFS: u32 = 0x794C_7630;
 
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "the type of a file system is not known"))]
 pub(crate) const FILE_SYSTEMS: &[FileSystem] = &[
@@ -84,7 +95,7 @@ pub(crate) const FILE_SYSTEMS: &[FileSystem] = &[
     FileSystem::new(0xF2F5_2010, "f2fs", None, false),
     FileSystem::new(TMPFS, "tmpfs", Some(false), false),
     FileSystem::new(RAMFS, "ramfs", Some(false), false),
-    FileSystem::new(0x794C_7630, "overlayfs", None, false),
+    FileSystem::new(OVERLAYFS, "overlayfs", None, false),
     FileSystem::new(0x6969, "nfs", None, false),
 ];
 

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 fn file_system(uring_is_faster: Option<bool>) -> FileSystem {
-    FileSystem { magic: 1, name: "somefs", uring_is_faster, overwrites_blocks: false }
+    FileSystem { magic: 1, name: "somefs", uring_is_faster, overwrites_blocks: false, ignores_syncs: false }
 }
 
 #[test]
@@ -12,6 +12,7 @@ fn auto_uses_portable_and_reports_every_reason() {
     for (refusal, words) in [
         (UringRefusal::NotBuilt, "feature `uring`"),
         (UringRefusal::Forbidden, "kernel.io_uring_disabled"),
+        (UringRefusal::Denied { operation: "FSYNC" }, "denies the operation IORING_OP_FSYNC"),
         (UringRefusal::NoKernelSupport, "kernel has no io_uring"),
         (UringRefusal::NoMemory, "ulimit -l"),
         (UringRefusal::TooOld, "Linux 5.6"),

@@ -44,9 +44,15 @@ impl ThreadRt {
         choice: BackendChoice,
     ) -> std::result::Result<(Arc<dyn Rt>, BackendReport), BackendError> {
         let (route, report) = probe::choose(dir, choice)?;
-        if choice == BackendChoice::Uring {
+
+        match FileSystem::at(dir) {
+            Ok(found) if found.ignores_syncs() => tracing::warn!(
+                dir = %dir.display(),
+                "this overlay has the mount option `volatile` and ignores syncs, so a restart of the machine can lose its files; use a volume"
+            ),
             // A missing directory is an error, as with `Auto`.
-            FileSystem::at(dir)?;
+            Err(error) if choice == BackendChoice::Uring => return Err(error.into()),
+            _ => {}
         }
         Ok((ThreadRt::start(dir, route)?, report))
     }

@@ -33,9 +33,15 @@ pub(crate) fn parent_of_files(dir: &Path) -> Result<PathBuf, Failure> {
         dir.to_path_buf()
     };
 
-    if FileSystem::at(&parent).map_err(|error| failure(dir, &error.cause))?.is_in_memory() {
+    let file_system = FileSystem::at(&parent).map_err(|error| failure(dir, &error.cause))?;
+    if file_system.is_in_memory() {
+        let place = if file_system.ignores_syncs() {
+            "on an overlay with the mount option `volatile`, which ignores syncs"
+        } else {
+            "in memory, not on a disk"
+        };
         let text = format!(
-            "{} is in memory, not on a disk: a controller there loses its data when the machine restarts",
+            "{} is {place}: a controller there loses its data when the machine restarts",
             dir.display()
         );
         let next = "name a directory on a disk".to_owned();
