@@ -33,6 +33,7 @@ mod history_unknown;
 mod identity_warnings;
 mod info;
 mod kafka_storage_texts;
+mod machine_limits;
 mod manual;
 #[cfg(feature = "backup")]
 mod manual_commands;

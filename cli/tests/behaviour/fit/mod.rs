@@ -7,6 +7,7 @@ mod doubts;
 mod effects;
 mod guard;
 mod join;
+mod modes;
 mod plan;
 mod rules;
 mod sources;
