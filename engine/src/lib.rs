@@ -181,7 +181,8 @@ pub use contents::observed::Watch;
 #[allow(deprecated, reason = "for programs of earlier releases")]
 pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
 pub use files::dir::{DirError, MetadataDir};
-pub use log::append::{FollowerAppend, Permit};
+pub use log::append::Permit;
+pub use log::append_as_follower::FollowerAppend;
 pub use log::fetch::{FetchAnswer, FetchError, FetchOutcome};
 pub use log::handle::MetadataLog;
 pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};

@@ -15,6 +15,7 @@ use crate::contents::log::Contents;
 use crate::files::snapshot::complete::SnapshotSummary;
 use crate::files::snapshot::inspect::inspect;
 use crate::files::snapshot::publish::{Prepared, prepare, publish};
+use crate::files::steps::PRIVATE_MODE;
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
 use crate::lane::pace::{PIECE_BYTES_MAX, Pace};
 use crate::lane::shared::ops::{InstallOp, LogOp, VerifiedSnapshot};
@@ -47,8 +48,6 @@ const SPACE_CHECKED_BYTES: u64 = 4 << 20;
 const SMALL_FILES_BYTES: u64 = 1 << 20;
 /// Longest wait for a group of appends, in case the log does not progress.
 const YIELD_MAX: Duration = Duration::from_millis(50);
-/// Mode of a `.part` file, as in Kafka.
-const PART_MODE: u32 = 0o600;
 
 struct Part {
     id: SnapshotId,
@@ -134,7 +133,7 @@ impl BulkLane {
         let random = self.shared.rt.random() >> 1;
         let name = names::checkpoint_part_name(id.end_offset.0, id.epoch.0, random);
         let path = self.shared.part_dir.join(name);
-        let how = OpenHow::CreateNew { mode: PART_MODE };
+        let how = OpenHow::CreateNew { mode: PRIVATE_MODE };
         let file = self.disk.open(&path, how).await.map_err(SnapshotWriteError::Io)?;
         let part = Part { id, path, file, len: 0, dirty: 0, failed: None, removed: false, span };
         self.parts.insert(writer, part);

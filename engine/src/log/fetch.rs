@@ -3,7 +3,7 @@
 use crate::contents::log::Contents;
 use crate::lane::shared::ops::{Asked, TruncateTo};
 use crate::lane::shared::received::{Belongs, check_received};
-use crate::log::append::FollowerAppend;
+use crate::log::append_as_follower::{Answered, FollowerAppend};
 use crate::log::handle::MetadataLog;
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::log::ticket::Ticket;
@@ -45,7 +45,8 @@ impl FetchAnswer {
 pub enum FetchOutcome {
     /// Records were queued. When the ticket says that they are durable, fetch from the new log end.
     Queued(Ticket),
-    /// There was no complete batch of an epoch up to the leader's. Fetch again from the unchanged log end.
+    /// There was no complete batch of an epoch up to the leader's, or the answer was for other last records. Fetch again from
+    /// the unchanged log end.
     Nothing,
     /// The log ends here now. Fetch from this offset.
     Truncated(Offset),
@@ -165,9 +166,10 @@ impl MetadataLog {
         let asked = Some(Asked { leader: leader.epoch, position });
         match answer {
             FetchAnswer::Records { bytes, high_watermark } => {
+                let answered = Some(Answered { asked: position, high_watermark });
                 if !bytes.is_empty()
                     && let FollowerAppend::Queued(ticket) =
-                        self.append_fetched(leader.epoch, bytes, Some(high_watermark))?
+                        self.append_fetched(leader.epoch, bytes, answered)?
                 {
                     return Ok(FetchOutcome::Queued(ticket));
                 }

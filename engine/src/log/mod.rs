@@ -3,6 +3,7 @@
 //! The caller's thread runs this code: it checks, queues for a lane, and waits. It locks a queue first, then the contents.
 
 pub(crate) mod append;
+pub(crate) mod append_as_follower;
 pub(crate) mod append_until_durable;
 pub(crate) mod close;
 mod committed;

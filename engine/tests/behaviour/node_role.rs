@@ -2,11 +2,11 @@
 
 use crate::support::follower::{follow, id, leader};
 use crate::support::sim_node::{DIR, machine, node_1, open, part, state, try_open};
-use crate::support::{NO_OP, voters};
+use crate::support::{NO_OP, batch, voters};
 use kraftlog::snapshot::SnapshotReceiveError;
 use kraftlog::{
-    AppendError, Bytes, Epoch, EpochEnd, EpochError, FetchAnswer, FetchError, LeadError, LeaderChangeError,
-    LogConfig, MetadataLog, NodeId, Offset, QuorumWriteError, Voter, VoterSet,
+    AppendError, Bytes, Epoch, EpochEnd, EpochError, FetchAnswer, FetchError, FetchOutcome, LeadError,
+    LeaderChangeError, LogConfig, MetadataLog, NodeId, Offset, QuorumWriteError, Voter, VoterSet,
 };
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::sim::{Latency, Machine};
@@ -159,6 +159,23 @@ fn a_node_is_in_the_epoch_of_its_log_if_its_vote_is_outdated_or_missing() {
             log.follow(Epoch(3), NodeId(2)).await.unwrap();
         });
     }
+}
+
+/// The answer was appended to the records of another leader, and committed them. The logs then differed for ever.
+#[test]
+fn late_records_do_not_continue_other_records_that_end_at_the_same_offset() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        follow(&log, 1, 0..10).await;
+        let asked = log.durable_position();
+        let late = FetchAnswer::Records { bytes: batch(10, 3, 1).into(), high_watermark: Offset(11) };
+
+        log.truncate_to(Offset(9)).await.unwrap();
+        follow(&log, 2, 9..10).await;
+        assert!(matches!(log.apply_fetch(leader(3), asked, late).await, Ok(FetchOutcome::Nothing)));
+        assert_eq!((log.end_offset(), log.high_watermark()), (Offset(10), Offset(0)));
+    });
 }
 
 /// In Kafka's answers, the leader -1 means that no leader is known.
