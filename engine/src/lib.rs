@@ -202,7 +202,9 @@ pub use values::outcome::close::{CloseError, CloseReport, WaitError};
 pub use values::outcome::delete::{CleaningFailure, DeleteError};
 pub use values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
 pub use values::outcome::open_error::{Evidence, OpenError, ValidAfter};
-pub use values::outcome::open_report::{NoSpace, OpenReport, Scanned, StateFault, TornTail};
+pub use values::outcome::open_report::{
+    LostEnd, NoSpace, OpenReport, OutdatedVote, Scanned, StateFault, TornTail,
+};
 pub use values::outcome::read::{Fetched, Isolation, ReadError};
 pub use values::outcome::truncate::TruncateError;
 pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};

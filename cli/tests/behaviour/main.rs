@@ -43,6 +43,7 @@ mod not_understood;
 #[cfg(feature = "observe")]
 mod observe;
 mod one_verdict;
+mod open_after_loss;
 mod other_nodes;
 #[cfg(all(feature = "backup", target_os = "linux"))]
 mod released_output;

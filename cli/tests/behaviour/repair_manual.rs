@@ -63,6 +63,17 @@ const SHOWN_BY: &[(&str, &[&str])] = &[
     ("a partition beside", &["partitions_show_that_the_log_beside_them_began_again"]),
     ("the last index", SIGN),
     ("the index that a killed", &["an_index_entry_that_a_truncation_leaves_is_a_note"]),
+    (
+        "`LostRecords`",
+        &["a_voter_refuses_each_log_whose_loss_is_proved", "an_observer_continues_and_reports_the_loss"],
+    ),
+    ("`LogMayBeShort`", &["kafka_is_killed_in_a_truncation"]),
+    ("is not a voter", &["a_broker_of_kafka_loses_power_and_is_opened_as_a_voter"]),
+    ("last ran on kraftlog, and", &["the_power_fails_while_a_truncation_leaves_an_only_voter"]),
+    ("last ran on kraftlog |", &["the_power_fails_while_an_only_voter_creates_segments"]),
+    ("is a Kafka follower", &["kafka_is_killed_between_the_epochs_of_an_answer_and_its_batches"]),
+    ("follows a leader", &["kafka_is_killed_in_a_truncation"]),
+    ("is a Kafka leader", &["a_power_cut_in_a_roll_of_kafka_is_a_loss_that_the_operator_can_accept"]),
     ("`--keep-in DIR`", &["nodes_with_one_path_undo_and_discard_only_their_own_bytes"]),
     ("`recovery-point-", OFFSET_FILES),
     ("`replication-offset-", OFFSET_FILES),
@@ -113,7 +124,9 @@ fn each_row_of_the_manual_has_a_test_or_says_that_it_was_not_tried() {
     }
 
     let (damage, interop) = (read("tests/start/damage"), read("tests/interop/repair"));
-    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/behaviour")).unwrap();
+    let files = ["cli", "engine"].into_iter().flat_map(|folder| {
+        std::fs::read_dir(format!("{}/../{folder}/tests/behaviour", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    });
     let tests =
         String::from_iter(files.filter_map(|file| std::fs::read_to_string(file.unwrap().path()).ok()));
     for (start, names) in SHOWN_BY {

@@ -4,6 +4,7 @@ use super::finding::Finding;
 use super::history::{History, Relation};
 use super::kind::{Kind, Remedy, Verdict};
 use super::log_map::{LogMap, Run};
+use crate::recover::membership::Membership;
 use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
@@ -92,12 +93,16 @@ impl NodeReport {
 
     /// Returns whether its node id is that of a voter; `None` if that is not known.
     pub fn is_voter(&self) -> Option<bool> {
-        self.node_id.filter(|_| !self.voters.is_empty()).map(|id| self.voters.contains_key(&id))
+        self.membership().is_voter()
     }
 
     /// Returns true if no leader can bring records that its log lacks.
     pub fn is_only_voter(&self) -> bool {
-        self.is_voter() == Some(true) && self.voters.len() == 1
+        self.membership().is_only_voter()
+    }
+
+    pub(super) fn membership(&self) -> Membership<'_> {
+        Membership { node_id: self.node_id, voters: &self.voters }
     }
 
     /// The sound batches that a node keeps at its start. It keeps none if its snapshot replaces the log.

@@ -1,7 +1,7 @@
 //! The second half of recovery: does what the survey decided. A crash can interrupt it at any step; the next
 //! open decides again by the same rules.
 //!
-//! Order: remove temporary files; truncate; finish deletes and a full truncation; write again what may not be
+//! `old_signs` comes first. Order: remove temporary files; truncate; finish deletes and a full truncation; write again what may not be
 //! on the disk; index files, epoch checkpoint, `partition.metadata`. The caller then writes the state file,
 //! and calls [`Apply::clean_up`].
 //!

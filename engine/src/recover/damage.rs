@@ -17,11 +17,11 @@ use crate::recover::found::FoundSegment;
 use crate::recover::scan::{Fault, Gathered};
 use crate::values::config::Role;
 use crate::values::ids::{Epoch, Offset};
-use crate::values::outcome::open_error::{Evidence, OpenError, ValidAfter};
+use crate::values::outcome::open_error::{OpenError, ValidAfter};
 use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
 use kraftlog_io::{Disk, File, IoError, OpenHow};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The place of a fault, and what is known about the log there.
 pub(crate) struct Damage<'a> {
@@ -184,32 +184,6 @@ impl Damage<'_> {
 fn valid_after(follower: Follower, position: u64) -> ValidAfter {
     let Follower { base, last, batches, .. } = follower;
     ValidAfter { position, first: base, last, batches }
-}
-
-/// Refuses a log that ends before what the state file calls durable or committed.
-///
-/// If Kafka has used the directory, it may have truncated batches that were not committed, so only the high
-/// watermark counts. `path` and `position` say where the log ends.
-pub(crate) fn check_evidence(
-    state: Option<&State>,
-    kafka_was_here: bool,
-    gathered: &Gathered,
-    path: PathBuf,
-    position: u64,
-) -> Result<(), OpenError> {
-    let Some(state) = state else { return Ok(()) };
-    let lost =
-        |evidence, offset| OpenError::LostRecords { evidence, offset, end: gathered.end, path, position };
-    if !kafka_was_here && gathered.end < state.durable_end {
-        return Err(lost(Evidence::DurableEnd, state.durable_end));
-    }
-    if gathered.end < state.committed {
-        return Err(lost(Evidence::HighWatermark, state.committed));
-    }
-    if let Some(last) = gathered.evidence_differs {
-        return Err(OpenError::OtherBatch { offset: last.base, epoch: last.epoch, crc: last.crc });
-    }
-    Ok(())
 }
 
 impl Fault {

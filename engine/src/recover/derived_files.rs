@@ -87,16 +87,14 @@ impl Apply<'_> {
     pub(super) async fn write_epochs(&mut self, survey: &Survey) -> Result<Vec<EpochEntry>, IoError> {
         let derived = starting_at(survey.gathered.epochs.clone(), survey.plan.start);
         if self.found.epochs_exist {
+            let log = survey.plan.start..survey.gathered.end;
             self.report.epochs_rebuilt = match &self.found.epochs {
-                Ok(entries)
-                    if agrees(
-                        survey.plan.start..survey.gathered.end,
-                        &survey.inspected,
-                        &derived,
-                        entries,
-                    ) =>
-                {
-                    return Ok(derived);
+                Ok(entries) if agrees(log, &survey.inspected, &derived, entries) => {
+                    // `old_signs` has cut such a file, or has removed it on a full disk.
+                    if !self.found.has_epoch_after(survey.gathered.end) {
+                        return Ok(derived);
+                    }
+                    Some("it has an epoch that begins after the end of the log".to_owned())
                 }
                 Ok(entries) => Some(difference(entries, &derived)),
                 Err(fault) => Some(fault.to_string()),

@@ -7,10 +7,12 @@ use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
 use crate::values::config::LogConfig;
 use crate::values::error::not_a_file;
-use crate::values::ids::{Offset, SnapshotId};
+use crate::values::ids::{NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
+use kraftlog_codecs::index::INDEX_BYTES_MAX;
+use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names::Name;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumState, QuorumStateError, VersionData};
@@ -55,17 +57,20 @@ pub(crate) struct FoundDir {
     pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
     pub(crate) epochs_exist: bool,
     pub(crate) partition_metadata_exists: bool,
-    /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory.
+    /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory. A link that cannot
+    /// be followed is among them.
     pub(crate) producer_snapshots: Vec<String>,
-    /// The highest offset in the name of such a file, also of a link that cannot be followed.
-    pub(crate) producer_end: Option<Offset>,
     pub(crate) kafka_sign: Option<KafkaSign>,
     /// Index files, sorted. Their segment may be missing.
     pub(crate) indexes: Vec<(Offset, String)>,
+    /// The base offsets of the offset indexes with the length that a running Kafka gives them. No segment has that many entries.
+    pub(crate) preallocated_indexes: Vec<Offset>,
     /// Temporary files, and files marked as deleted. Open removes them.
     pub(crate) temporary: Vec<String>,
     /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
     pub(crate) malformed: Vec<String>,
+    /// From `meta.properties` in the directory above, if that file is valid. Only [`look`] reads it.
+    pub(crate) node_id: Option<NodeId>,
 }
 
 impl FoundDir {
@@ -81,11 +86,12 @@ impl FoundDir {
             epochs_exist: false,
             partition_metadata_exists: false,
             producer_snapshots: Vec::new(),
-            producer_end: None,
             kafka_sign: None,
             indexes: Vec::new(),
+            preallocated_indexes: Vec::new(),
             temporary: Vec::new(),
             malformed: Vec::new(),
+            node_id: None,
         }
     }
 
@@ -102,6 +108,19 @@ impl FoundDir {
     pub(crate) fn kafka_was_here(&self) -> bool {
         self.kafka_sign.is_some()
     }
+
+    /// The offsets in the names of the producer snapshots.
+    pub(crate) fn producer_ends(&self) -> impl Iterator<Item = Offset> {
+        self.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
+            Name::ProducerSnapshot(end) => Some(Offset(end)),
+            _ => None,
+        })
+    }
+
+    /// True if the epoch checkpoint has an epoch that begins after `end`.
+    pub(crate) fn has_epoch_after(&self, end: Offset) -> bool {
+        self.epochs.iter().flatten().any(|entry| entry.start_offset > end.0)
+    }
 }
 
 /// Reads everything except the content of logs and snapshots.
@@ -112,7 +131,10 @@ pub(crate) async fn look(
 ) -> Result<FoundDir, OpenError> {
     let entries = list_through_links(disk, part_dir).await?;
     let (found, refusals) = look_at_all(disk, part_dir, &entries, config).await?;
-    refusals.into_iter().next().map_or(Ok(found), Err)
+    if let Some(refusal) = refusals.into_iter().next() {
+        return Err(refusal);
+    }
+    Ok(FoundDir { node_id: read_node_id(disk, &disk::parent(part_dir)).await?, ..found })
 }
 
 /// As [`look`], but continues after a small file that cannot be used.
@@ -138,11 +160,13 @@ pub(crate) async fn look_at_all(
                 found.segments.push(FoundSegment { base: Offset(base), path, len: entry.len });
             }
             Name::OffsetIndex(base) | Name::TimeIndex(base) | Name::TxnIndex(base) if is_file => {
+                let is_preallocated =
+                    entry.len == INDEX_BYTES_MAX as u64 && entry.name == names::offset_index_name(base);
+                found.preallocated_indexes.extend(is_preallocated.then_some(Offset(base)));
                 found.indexes.push((Offset(base), entry.name));
             }
-            Name::ProducerSnapshot(end) => {
-                found.producer_end = found.producer_end.max(Some(Offset(end)));
-                found.producer_snapshots.extend(is_file.then_some(entry.name));
+            Name::ProducerSnapshot(_) if entry.kind != EntryKind::Dir => {
+                found.producer_snapshots.push(entry.name);
             }
             Name::Deleted(..) | Name::Cleaned(..) | Name::Temporary if is_file => {
                 found.temporary.push(entry.name);
@@ -161,13 +185,22 @@ pub(crate) async fn look_at_all(
     found.indexes.sort();
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
-    found.kafka_sign = kafka_signs::find(entries, &found.catalog, found.state.as_ref());
+    let has_preallocated_index = !found.preallocated_indexes.is_empty();
+    found.kafka_sign = kafka_signs::find(entries, &found.catalog, found.state.as_ref())
+        .or(has_preallocated_index.then_some(KafkaSign::PreallocatedIndex));
     let results = [
         read_quorum(disk, part_dir, config, &mut found).await,
         read_epochs(disk, part_dir, &mut found).await,
         check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
     ];
     Ok((found, results.into_iter().filter_map(Result::err).collect()))
+}
+
+/// The start of a node checks this file. A log can be opened without it.
+async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<Option<NodeId>, IoError> {
+    let bytes = small_file(disk, &log_dir.join(names::META_PROPERTIES), SMALL_BYTES_MAX).await?;
+    let properties = bytes.and_then(|bytes| MetaProperties::parse(&bytes).ok());
+    Ok(properties.and_then(|properties| properties.node_id).filter(|id| *id >= 0).map(NodeId))
 }
 
 async fn read_state(disk: &dyn Disk, part_dir: &Path, found: &mut FoundDir) -> Result<(), OpenError> {

@@ -44,4 +44,22 @@ impl IndexFiles {
         }
         Ok(files)
     }
+
+    /// True if neither file has a byte.
+    pub(crate) fn are_empty(&self) -> bool {
+        self.offset_bytes.unwrap_or(0) == 0 && self.time_bytes.unwrap_or(0) == 0
+    }
+
+    /// The offset after the last one that the files name beyond the batches of their segment, which end at `bytes` with the time
+    /// `newest_ms`. An entry counts only if both of its fields are beyond: one wrong field is damage of the index.
+    pub(crate) fn end_beyond(&self, base: Offset, bytes: u64, newest_ms: i64) -> Offset {
+        let offsets = self
+            .offsets
+            .iter()
+            .flatten()
+            .rfind(|entry| u64::try_from(entry.position).is_ok_and(|at| at >= bytes));
+        let times = self.times.iter().flatten().rfind(|entry| entry.timestamp > newest_ms);
+        let last = offsets.map(|entry| entry.relative_offset).max(times.map(|entry| entry.relative_offset));
+        Offset(base.0.saturating_add(last.map_or(0, |last| i64::from(last) + 1)))
+    }
 }

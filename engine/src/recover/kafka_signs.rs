@@ -5,7 +5,6 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_FILE, State};
-use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{Entry, EntryKind};
 
@@ -18,17 +17,16 @@ pub(crate) enum KafkaSign {
     ReplacedLog,
     /// The log has never had a record or a state file. So a snapshot beside it was fetched by Kafka.
     NewLog,
-    /// An offset index has the length that a running Kafka gives it. No segment has that many entries.
+    /// An offset index has the length that a running Kafka gives it.
     PreallocatedIndex,
 }
 
-/// The first sign in a listing of the partition directory.
+/// The first sign in a listing of the partition directory, except for [`KafkaSign::PreallocatedIndex`].
 pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) -> Option<KafkaSign> {
-    let (mut segments, mut has_preallocated_index) = (Vec::new(), false);
+    let mut segments = Vec::new();
     for entry in entries.iter().filter(|entry| entry.kind == EntryKind::File) {
         match Name::parse(&entry.name) {
             Name::ProducerSnapshot(_) => return Some(KafkaSign::ProducerSnapshot),
-            Name::OffsetIndex(_) => has_preallocated_index |= entry.len == INDEX_BYTES_MAX as u64,
             Name::Segment(base) => segments.push((base, entry.len)),
             _ => {}
         }
@@ -37,10 +35,8 @@ pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) 
     if state.is_some_and(|state| is_replaced(state, &segments, catalog)) {
         return Some(KafkaSign::ReplacedLog);
     }
-    if segments == [(0, 0)] && entries.iter().all(|entry| entry.name != STATE_FILE) {
-        return Some(KafkaSign::NewLog);
-    }
-    has_preallocated_index.then_some(KafkaSign::PreallocatedIndex)
+    let has_state_file = entries.iter().any(|entry| entry.name == STATE_FILE);
+    (!has_state_file && segments == [(0, 0)]).then_some(KafkaSign::NewLog)
 }
 
 /// `segments` has base offsets and lengths, in ascending order.

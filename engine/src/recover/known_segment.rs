@@ -25,6 +25,8 @@ pub(crate) struct KnownSegment {
     /// replaced.
     pub(crate) index_written: Option<usize>,
     pub(crate) time_written: Option<usize>,
+    /// See [`IndexFiles::end_beyond`].
+    pub(crate) indexed_end: Offset,
 }
 
 impl KnownSegment {
@@ -35,6 +37,11 @@ impl KnownSegment {
         files: IndexFiles,
         end: Offset,
     ) -> KnownSegment {
+        // As at the end of Kafka's recovery.
+        scanned.indexer.add_time();
+        let newest_ms = scanned.indexer.time.last().map_or(i64::MIN, |entry| entry.timestamp);
+        let indexed_end = files.end_beyond(segment.base, scanned.valid, newest_ms);
+
         let last_relative = end.0 - segment.base.0 - 1;
         let mut index_fault = files.offset_fault;
         if index_fault.is_none() && scanned.index_differs {
@@ -47,8 +54,6 @@ impl KnownSegment {
         {
             time_fault = Some("an entry is beyond the end of the log".to_string());
         }
-        // As at the end of Kafka's recovery.
-        scanned.indexer.add_time();
         let (offsets, times) = (files.offsets.as_deref(), files.times.as_deref());
         KnownSegment {
             base: segment.base,
@@ -62,6 +67,7 @@ impl KnownSegment {
             first_timestamp: scanned.first_timestamp,
             index_fault,
             time_fault,
+            indexed_end,
         }
     }
 
@@ -84,6 +90,7 @@ impl KnownSegment {
             first_timestamp,
             index_fault: None,
             time_fault: None,
+            indexed_end: segment.base,
         }
     }
 }

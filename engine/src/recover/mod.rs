@@ -12,13 +12,15 @@
 //! | zeros after the data | preallocated space: truncated |
 //! | empty segment that begins inside of the segment before it | a roll that failed: removed |
 //! | end below the recorded durable end or high watermark, or below a snapshot's end | `LostRecords`, `LostTail` |
+//! | end before an offset that another file proves, by the table in `signs` | `LostRecords`; an observer continues, and reports it |
+//! | end before an offset in a file that a crash can leave so | reported; the file is corrected |
 //! | complete batch at a wrong offset, or of a lower epoch; segments that do not meet | refused |
 //! | complete batch of another epoch than `kraftlog.state` or the epoch checkpoint has for it | `WrongEpoch` |
 //! | gap below a complete snapshot, or anywhere in a log that a snapshot replaces | an unfinished delete: the segments before the gap are removed |
 //! | complete segments before the recorded log start | an unfinished delete: they stay until the next cleaning |
 //! | any of these cases, and the node is an observer | truncated at the first bad batch; the node fetches the rest again |
 //! | log start above zero without a snapshot that covers it | `MissingSnapshot` |
-//! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log |
+//! | snapshot beyond the end, with our intent, or after Kafka has used the directory | the snapshot replaces the log, unless the node cannot have fetched it |
 //! | closed cleanly, all files as recorded | only the last batch is read |
 //! | not closed | everything after the last durable batch is read, and written again with the same bytes |
 //! | state file that depends on a lost snapshot, or does not say on which | the log after the newest snapshot is also searched for voters and kraft.version |
@@ -28,11 +30,11 @@
 //! | link to a regular file | used as that file |
 //! | index file missing, short, stale, or damaged | rebuilt |
 //! | epoch checkpoint that disagrees with the batches | rebuilt; an unknown version is refused |
-//! | quorum-state empty or damaged | refused; missing: reported |
+//! | quorum-state empty or damaged | refused; missing, or older than the log: reported |
 //! | `.part`, `.deleted`, `.tmp` | removed durably, after all checks |
 //! | no free space | the log can be read; the files that were not written are reported |
 //!
-//! Recovery has two halves. `survey` reads and decides, and may refuse: then nothing was changed. `apply`
+//! Recovery has two halves. `decision` reads and decides, and may refuse: then nothing was changed. `apply`
 //! changes what was decided. A crash during `apply` leaves a directory that the next open handles by the same
 //! table.
 
@@ -41,7 +43,9 @@ pub(crate) mod batch_reader;
 pub(crate) mod begin;
 pub(crate) mod choose_snapshot;
 pub(crate) mod clean_up;
+pub(crate) mod crash_states;
 pub(crate) mod damage;
+pub(crate) mod decision;
 pub(crate) mod derived_files;
 pub(crate) mod following;
 pub(crate) mod foreign_bytes;
@@ -51,9 +55,14 @@ pub(crate) mod index_files;
 pub(crate) mod kafka_signs;
 pub(crate) mod keep;
 pub(crate) mod known_segment;
+pub(crate) mod membership;
+pub(crate) mod old_signs;
+pub(crate) mod outdated_vote;
 pub(crate) mod partition_dir;
 pub(crate) mod run;
 pub(crate) mod scan;
+pub(crate) mod signs;
+pub(crate) mod snapshot_places;
 pub(crate) mod survey;
 pub(crate) mod unused_snapshots;
 pub(crate) mod voters;

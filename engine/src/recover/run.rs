@@ -3,13 +3,14 @@
 use crate::contents::catalog::Catalog;
 use crate::files::dir::MetadataDir;
 use crate::recover::apply::Applied;
-use crate::recover::found;
+use crate::recover::decision::{Decision, decide};
 use crate::recover::found::FoundDir;
+use crate::recover::old_signs;
+use crate::recover::outdated_vote::outdated_vote;
 use crate::recover::partition_dir::Apply;
-use crate::recover::survey::{Survey, survey};
-use crate::recover::voters::{check_static_voters, control_history};
+use crate::recover::survey::Survey;
 use crate::values::config::LogConfig;
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::{OpenReport, Scanned};
 use kraftlog_codecs::names;
@@ -33,14 +34,12 @@ pub(crate) async fn recover(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<Recovery, OpenError> {
-    let found = found::look(disk, part_dir, config).await?;
-    let mut survey = survey(disk, part_dir, config, &found).await?;
-    // Also a check: a refusal changes nothing.
-    let control = control_history(config, &survey)?;
-    check_static_voters(config, part_dir, &found, control.last_kraft_version())?;
-    let mut report = report(dir, part_dir, &found, &survey);
+    let Decision { mut found, mut survey, lost_end, .. } = decide(disk, part_dir, config).await?;
+    let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
     let span = Span::current();
     span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
+
+    old_signs::correct(disk, part_dir, &mut found, &survey).await?;
     let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
     let applied = apply.apply(&mut survey).await?;
     span.record("end", survey.gathered.end.0);
@@ -62,6 +61,10 @@ pub(crate) async fn part_dir(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, IoE
 }
 
 fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey) -> OpenReport {
+    let last = SnapshotId { end_offset: survey.gathered.end, epoch: survey.gathered.last_epoch };
+    let newest = survey.plan.latest.map_or(last, |snapshot| snapshot.max(last));
+    let outdated_vote = outdated_vote(found.quorum.as_ref(), newest.epoch, newest.end_offset);
+
     OpenReport {
         path: part_dir.to_path_buf(),
         backend: dir.backend().clone(),
@@ -80,6 +83,8 @@ fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey)
         epochs_rebuilt: None,
         state_fault: found.state_fault.clone(),
         quorum_state_missing: found.quorum.is_none() && survey.gathered.end > Offset::ZERO,
+        outdated_vote,
+        lost_end: None,
         vote_without_log: vote_without_log(found, survey),
         truncated_to: None,
         set_aside: Vec::new(),

@@ -9,6 +9,7 @@ use crate::contents::state::{LastBatch, State};
 use crate::recover::batch_reader::{BatchReader, Crcs};
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::open_error::OpenError;
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::epochs::EpochEntry;
@@ -72,6 +73,14 @@ impl Gathered {
             newer: None,
             migration: None,
             evidence_differs: None,
+        }
+    }
+
+    /// Refuses a log that has another last durable batch than the state file.
+    pub(crate) fn check_last_durable(&self) -> Result<(), OpenError> {
+        match self.evidence_differs {
+            Some(last) => Err(OpenError::OtherBatch { offset: last.base, epoch: last.epoch, crc: last.crc }),
+            None => Ok(()),
         }
     }
 }

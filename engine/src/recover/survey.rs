@@ -1,15 +1,16 @@
-//! The first half of recovery: reads what must be read, and decides. Writes nothing.
+//! Reads as much of the log as open must, and decides where it starts and ends. Writes nothing.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::state::State;
 use crate::files::snapshot::inspect::{inspect_all, verify};
 use crate::recover::begin::{Begin, from_scratch, resume};
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
-use crate::recover::damage::{self, Damage};
+use crate::recover::damage::Damage;
 use crate::recover::found::{FoundDir, FoundSegment};
 use crate::recover::index_files::IndexFiles;
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::scan::{self, Expected, Fault, Gathered, NewerRecord, SegmentStart};
+use crate::recover::signs::Sign;
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::{Evidence, OpenError};
@@ -46,6 +47,14 @@ pub(crate) struct Survey {
     pub(crate) batches: u64,
     /// From this segment and position on, the bytes are written again; `None` after a clean close.
     pub(crate) rewrite_from: Option<(usize, u64)>,
+}
+
+impl Survey {
+    /// True if more than zeros is removed from the end of the log.
+    pub(crate) fn is_torn(&self) -> bool {
+        self.truncate_at.as_ref().is_some_and(|at| at.data_end > at.position)
+            || !self.after_truncation.is_empty()
+    }
 }
 
 /// Reads the directory and decides.
@@ -100,9 +109,11 @@ pub(crate) async fn survey(
         refuse_migration(gathered.migration)?;
     }
     if config.role == Role::Voter && intent.is_none() {
-        let (path, position) =
-            known.last().map_or((part_dir.to_path_buf(), 0), |last| (last.path.clone(), last.valid));
-        damage::check_evidence(found.state.as_ref(), kafka_was_here, &gathered, path, position)?;
+        // This proof comes before the snapshots are looked at, because it says best what is wrong.
+        if let Some(proof) = Sign::of_state(found, gathered.end) {
+            return Err(lost_records(&proof, part_dir, &known, gathered.end));
+        }
+        gathered.check_last_durable()?;
     }
     let extent = LogExtent {
         first_base: segments.first().map_or(Offset::ZERO, |segment| segment.base),
@@ -146,6 +157,18 @@ pub(crate) async fn survey(
         batches,
         rewrite_from: (!clean).then_some(begun_at),
     })
+}
+
+/// The refusal of a log with these segments, which ends at `end`.
+pub(super) fn lost_records(
+    proof: &Sign,
+    part_dir: &Path,
+    segments: &[KnownSegment],
+    end: Offset,
+) -> OpenError {
+    let (path, position) =
+        segments.last().map_or((part_dir.to_path_buf(), 0), |last| (last.path.clone(), last.valid));
+    OpenError::LostRecords { evidence: proof.evidence, offset: proof.reached, end, path, position }
 }
 
 /// Reads the complete snapshot that replaces the log: what it contains is nowhere else afterwards.

@@ -1,17 +1,14 @@
 //! The voters and kraft.version that a directory has recorded.
 
 use crate::contents::control::ControlHistory;
-use crate::recover::found;
 use crate::recover::found::FoundDir;
-use crate::recover::survey::{Survey, survey};
+use crate::recover::survey::Survey;
 use crate::values::config::{LogConfig, Role};
 use crate::values::decompress::with_decompressed;
-use crate::values::ids::VoterSet;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::VersionData;
-use kraftlog_io::Disk;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -54,23 +51,4 @@ pub(crate) fn check_static_voters(
         return Ok(());
     }
     Err(OpenError::VoterSetMismatch { path: part_dir.join(names::QUORUM_STATE), recorded, configured })
-}
-
-/// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses what an open would
-/// refuse.
-pub(crate) async fn recorded_voters(
-    disk: &dyn Disk,
-    dir: &Path,
-    config: &LogConfig,
-) -> Result<Option<VoterSet>, OpenError> {
-    let part_dir = dir.join(names::METADATA_PARTITION_DIR);
-    if disk.stat(&part_dir).await?.is_none() {
-        return Ok(None);
-    }
-    let found = found::look(disk, &part_dir, config).await?;
-    let survey = survey(disk, &part_dir, config, &found).await?;
-    let control = control_history(config, &survey)?;
-    check_static_voters(config, &part_dir, &found, control.last_kraft_version())?;
-    // The static voters have no offset.
-    Ok(control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters.clone())))
 }

@@ -71,6 +71,8 @@ mod log_state_file;
 mod log_truncate;
 mod log_wrong_epoch;
 mod log_zeros;
+mod lost_end;
+mod lost_end_after_crash;
 mod lost_segment;
 mod model;
 mod new_cluster;

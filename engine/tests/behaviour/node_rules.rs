@@ -369,6 +369,7 @@ on_every_backend! {
         let state = place.path().join("__cluster_metadata-0/quorum-state");
         let recorded = include_bytes!("../../../tests/cases/quorum-state-voters-3.json");
         place.write(&state, recorded);
+        place.put_segment(0, &[]);
         let with_voters = |ids: &[i32]| {
             let voter = |id: &i32| Voter { id: *id, ..Voter::default() };
             let mut config = LogConfig::default();

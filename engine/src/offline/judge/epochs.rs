@@ -14,6 +14,7 @@ use crate::offline::request::Job;
 use crate::recover::choose_snapshot::SnapshotPlan;
 use crate::recover::derived_files::{agrees, difference, starting_at};
 use crate::recover::found::FoundDir;
+use crate::recover::outdated_vote::outdated_vote;
 use crate::recover::scan::Gathered;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::snapshot::head::Inspected;
@@ -119,11 +120,11 @@ impl<'a> EpochCheck<'a> {
     ///
     /// A copy of a running node can have a vote from before the leader change in this batch. That vote says nothing of its epoch.
     fn limit_of_vote(&self, batch: &Seen, before: Option<Seen>) -> Option<String> {
-        let vote = self.found.quorum.as_ref().filter(|vote| vote.leader_epoch < batch.header.leader_epoch)?;
-        let is_outdated = batch.has_leader_change
-            && before.is_some_and(|before| vote.leader_epoch <= before.header.leader_epoch);
-        (!is_outdated)
-            .then(|| format!("at most leader epoch {}, as in {}", vote.leader_epoch, names::QUORUM_STATE))
+        let (epoch, end) = (Epoch(batch.header.leader_epoch), Offset(batch.header.next_offset()));
+        let stored = outdated_vote(self.found.quorum.as_ref(), epoch, end)?.stored?;
+        let is_of_copy =
+            batch.has_leader_change && before.is_some_and(|before| stored.0 <= before.header.leader_epoch);
+        (!is_of_copy).then(|| format!("at most leader epoch {stored}, as in {}", names::QUORUM_STATE))
     }
 
     /// No batch follows directly.

@@ -56,9 +56,9 @@ impl IndexCheck {
         }
     }
 
-    /// See [`indexed_end`].
+    /// See [`IndexFiles::end_beyond`].
     pub(super) fn end_beyond(&self, bytes: u64) -> Offset {
-        indexed_end(self.base, &self.files, bytes, self.newest_ms)
+        self.files.end_beyond(self.base, bytes, self.newest_ms)
     }
 
     /// True if Kafka has the files in use, or had when it was killed.
@@ -117,17 +117,4 @@ impl Checked {
         let finding = Finding::new(kind, self.path, "entries that point to batches", found);
         Some(finding.at(self.right_bytes as u64, None).fixed_by(Fix::Write(self.rebuilt.into())))
     }
-}
-
-/// The offset after the last one that the index files of a segment name beyond its batches, which end at `bytes` with the time
-/// `newest_ms`. An entry counts only if both of its fields are beyond: one wrong field is damage of the index.
-pub(super) fn indexed_end(base: Offset, files: &IndexFiles, bytes: u64, newest_ms: i64) -> Offset {
-    let offsets = files
-        .offsets
-        .iter()
-        .flatten()
-        .rfind(|entry| u64::try_from(entry.position).is_ok_and(|at| at >= bytes));
-    let times = files.times.iter().flatten().rfind(|entry| entry.timestamp > newest_ms);
-    let last = offsets.map(|entry| entry.relative_offset).max(times.map(|entry| entry.relative_offset));
-    Offset(base.0.saturating_add(last.map_or(0, |last| i64::from(last) + 1)))
 }

@@ -1,20 +1,18 @@
-//! Whether the log begins and ends where the other files say.
+//! Findings about where the log begins and ends. The rules are those of recovery.
 
 use super::refusal;
 use super::segments::{Log, gap_at_end};
-use super::signs::{Sign, Signs};
 use crate::contents::catalog::checkpoint_path;
-use crate::contents::state::STATE_FILE;
-use crate::offline::finding::Finding;
+use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::Kind;
 use crate::offline::log_map::Gap;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use crate::recover::choose_snapshot::{SnapshotPlan, Truncation, choose};
-use crate::recover::damage::check_evidence;
+use crate::recover::crash_states::LogEnd;
 use crate::recover::found::FoundDir;
+use crate::recover::signs::{Conclusion, Sign, Signs};
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::head::Inspected;
 use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::names;
@@ -30,58 +28,91 @@ pub(super) async fn check(
     report: &mut NodeReport,
 ) -> Result<Option<SnapshotPlan>, IoError> {
     let (part_dir, extent) = (&job.place.part_dir, log.extent(found));
-    let mut signs = Signs::gather(job, found, log, report).await?;
-    let state = found.state.as_ref().filter(|_| found.intent().is_none());
-    let evidence = check_evidence(state, found.kafka_was_here(), &log.gathered, part_dir.clone(), 0);
-    if let Err(OpenError::LostRecords { offset, .. }) = evidence {
-        signs.proofs.push(Sign::new(offset, STATE_FILE));
-    }
+    let mut signs = Signs::gather(job.disk, part_dir, log_end(job, found, log, report)).await?;
     if log.whole_from > extent.end {
         // The log ends with damage, so its end is not known.
-        signs.proofs.extend(found.catalog.known().map(|(id, _)| Sign::of_snapshot(id)));
+        found.catalog.known().for_each(|(id, _)| signs.add_snapshot(id));
         report.reached = signs.reached().max(Some(Offset(extent.end.0.saturating_add(1))));
         return Ok(None);
     }
-    if let Err(error @ OpenError::OtherBatch { .. }) = evidence {
+
+    let is_compared = found.intent().is_none() && Sign::of_state(found, extent.end).is_none();
+    if is_compared && let Err(error) = log.gathered.check_last_durable() {
         log.refusal.get_or_insert_with(|| error.clone());
         report.add_all(refusal::finding(part_dir, error)?);
     }
-    let plan = choose_start(part_dir, found, snapshots, log, &mut signs, report);
-    let mut replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
-    if found.intent().is_none() && !job.options.live {
-        // A node that fetches a snapshot is not appending, and an only voter fetches none. So this one is its own, and the log had its records.
-        let is_own = log.is_torn()
-            || signs.reached() > Some(extent.end)
-            || report.is_only_voter()
-            || found.segments.is_empty();
-        // A damaged one cannot replace the log either. Its records are lost, and those of the log still count.
-        let shows_loss = |id: &mut SnapshotId| {
-            id.end_offset > extent.end && (is_own || !report.map.snapshots.contains(id))
-        };
-        signs.proofs.extend(replacement.take_if(shows_loss).map(Sign::of_snapshot));
-    }
-    let end = replacement.map_or(extent.end, |id| id.end_offset.max(extent.end));
-    report.reached = signs.reached().filter(|reached| *reached > end);
 
+    let plan = choose_start(part_dir, found, snapshots, log, &mut signs, report);
+    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    let is_sound = replacement.is_none_or(|id| report.map.snapshots.contains(&id));
+    let conclusion = signs.conclude(log_end(job, found, log, report), replacement, is_sound);
+
+    add_findings(part_dir, found, log, &conclusion, report);
+    if conclusion.proof.is_some() {
+        log.is_whole = false;
+        return Ok(None);
+    }
+    if log.is_torn() {
+        log.torn.extend(files_of_torn_roll(part_dir, found, extent.end));
+    }
+    Ok(plan)
+}
+
+/// The files that Kafka has created with a segment after a torn write. A repair removes that segment, and then they would prove a loss.
+fn files_of_torn_roll(part_dir: &Path, found: &FoundDir, end: Offset) -> Vec<Finding> {
+    let is_rolled =
+        |base: &Offset| *base > end && found.segments.last().is_some_and(|last| last.base == *base);
+    let snapshots = found.producer_ends().filter(is_rolled).map(|base| names::producer_snapshot_name(base.0));
+    let indexes = found.indexes.iter().filter(|(base, _)| is_rolled(base)).map(|(_, name)| name.clone());
+
+    let finding = |name| {
+        let found = "a file of a new segment without a valid batch";
+        Finding::new(Kind::TornTail, part_dir.join(name), "no such file", found).fixed_by(Fix::Remove)
+    };
+    snapshots.chain(indexes).map(finding).collect()
+}
+
+fn log_end<'a>(job: Job<'_>, found: &'a FoundDir, log: &'a Log, report: &'a NodeReport) -> LogEnd<'a> {
+    LogEnd {
+        found,
+        gathered: &log.gathered,
+        is_torn: log.is_torn(),
+        indexed_end: log.indexed_end,
+        membership: report.membership(),
+        is_live: job.options.live,
+    }
+}
+
+/// Adds the findings about the end, and the gap that a repair from a copy fills.
+fn add_findings(
+    part_dir: &Path,
+    found: &FoundDir,
+    log: &Log,
+    conclusion: &Conclusion,
+    report: &mut NodeReport,
+) {
+    let extent = log.extent(found);
+    report.reached = conclusion.reached();
     let gap = gap_at_end(found, &report.map, extent.end);
+
     let beyond = report.map.snapshots.last().map(|id| id.end_offset).filter(|end| *end > extent.end);
     let beyond =
         beyond.map_or_else(String::new, |end| format!(", and a snapshot with the state before offset {end}"));
-    let short = |kind, Sign { reached, file }: Sign| {
+    let short = |kind, Sign { reached, file, .. }: &Sign| {
         let path = part_dir.join(names::segment_name(gap.segment.0));
         let expected = format!("records up to offset {reached}, as {file} says");
         Finding::new(kind, path, expected, format!("a log that ends at offset {}{beyond}", extent.end))
             .at(gap.bytes.start, extent.end)
     };
-    let highest = |signs: Vec<Sign>| signs.into_iter().max().filter(|sign| sign.reached > end);
-    if let Some(proof) = highest(signs.proofs) {
+    if let Some(proof) = &conclusion.proof {
         report.add(short(Kind::LostRecords, proof));
         report.map.add_gap(Gap { reached: report.reached, ..gap });
-        log.is_whole = false;
-        return Ok(None);
+        return;
     }
-    report.add_all(highest(signs.hints).map(|hint| short(Kind::LogMayBeShort, hint)));
-    if let Some(id) = replacement.filter(|_| log.gathered.last.is_some()) {
+    report.add_all(conclusion.hint.as_ref().map(|hint| short(Kind::LogMayBeShort, hint)));
+
+    let has_batches = log.gathered.last.is_some();
+    if let Some(id) = conclusion.replacement.filter(|_| has_batches) {
         let found = format!(
             "one that replaces the log, which ends at offset {} in epoch {}",
             extent.end, extent.last_epoch
@@ -93,14 +124,14 @@ pub(super) async fn check(
             found,
         ));
     }
-    let is_short = match replacement {
-        Some(_) => found.intent().is_none() && log.gathered.last.is_some() && end > extent.end,
+
+    let is_short = match conclusion.replacement {
+        Some(_) => found.intent().is_none() && has_batches && conclusion.end > extent.end,
         None => log.is_torn() || report.reached.is_some(),
     };
     if is_short {
-        report.map.short_end = Some(Gap { reached: report.reached.or(Some(end)), ..gap });
+        report.map.short_end = Some(Gap { reached: report.reached.or(Some(conclusion.end)), ..gap });
     }
-    Ok(plan)
 }
 
 /// Chooses the snapshot as recovery does.
@@ -123,7 +154,7 @@ fn choose_start(
     };
     match refusal {
         SnapshotRefusal::LostTail { id, .. } | SnapshotRefusal::SnapshotInvalid { id, .. } => {
-            signs.proofs.push(Sign::of_snapshot(id));
+            signs.add_snapshot(id);
         }
         SnapshotRefusal::MissingSnapshot { newest, deleted, .. } => {
             let expected = format!(

@@ -3,7 +3,7 @@
 //! The rules for torn writes, lost records, and needed snapshots are those of recovery, for a voter. Recovery stops at the first
 //! damage and trusts hints; these checks do neither.
 //!
-//! `signs` collects what proves that a log was longer, and `log_end` compares that with its end.
+//! `recover/signs.rs` says what proves that a log was longer, and `log_end` makes findings of that.
 
 mod bootstrap_file;
 #[cfg(feature = "image")]
@@ -23,7 +23,6 @@ pub(crate) mod resume;
 #[cfg(feature = "image")]
 mod same_state;
 pub(crate) mod segments;
-mod signs;
 pub(super) mod snapshots;
 mod torn;
 mod voters;

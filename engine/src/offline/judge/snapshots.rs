@@ -11,6 +11,7 @@ use crate::offline::request::Job;
 use crate::offline::walk::snapshot_batches;
 use crate::recover::choose_snapshot::{LogExtent, is_redundant};
 use crate::recover::found::FoundDir;
+use crate::recover::snapshot_places::is_in_place;
 use crate::values::ids::{SnapshotId, VoterSet};
 use crate::values::snapshot::fault::SnapshotFault;
 use crate::values::snapshot::head::Inspected;
@@ -36,9 +37,8 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
         let (mut next, mut misplaced) = (0, None);
         let content = snapshot_batches(job.disk, path, job.progress, |position, batch| {
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
-            // No CRC covers these fields. Only they show that a complete batch is missing, or that the file was renamed.
-            let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
-            if (base, epoch) != (next, id.epoch.0) && misplaced.is_none() {
+            if !is_in_place(batch.header(), id, next) && misplaced.is_none() {
+                let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
                 let expected = format!("a batch with base offset {next} and epoch {}", id.epoch);
                 let found = format!("base offset {base} and epoch {epoch}");
                 misplaced =

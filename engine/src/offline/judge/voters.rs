@@ -6,12 +6,12 @@ use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Verdict};
 use crate::offline::report::NodeReport;
 use crate::recover::found::FoundDir;
+use crate::recover::membership::voter_ids;
+use crate::recover::outdated_vote::outdated_vote;
 use crate::values::config::LogConfig;
-use crate::values::ids::{NodeId, Offset, VoterSet};
+use crate::values::ids::{Offset, VoterSet};
 use crate::values::snapshot::head::Inspected;
 use kraftlog_codecs::names;
-use kraftlog_codecs::quorum::VersionData;
-use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
@@ -35,18 +35,7 @@ pub(super) fn find(
         })
     });
     let newest = of_snapshot.iter().chain(records.voters.last()).max_by_key(|set| set.offset);
-    let stored = found.quorum.as_ref().map(|state| &state.version_data);
-    report.voters = match (newest.map(|set| &set.value).or(config.static_voters.as_ref()), stored) {
-        (Some(set), _) => set
-            .voters
-            .iter()
-            .map(|voter| (NodeId(voter.id), Some(voter.directory_id).filter(|id| *id != Uuid::ZERO)))
-            .collect(),
-        (None, Some(VersionData::V0 { current_voters, .. })) => {
-            current_voters.iter().map(|id| (NodeId(*id), None)).collect()
-        }
-        (None, _) => BTreeMap::new(),
-    };
+    report.voters = voter_ids(newest.map(|set| &set.value), config, found.quorum.as_ref());
     newest.cloned()
 }
 
@@ -126,21 +115,16 @@ fn other_directory(report: &NodeReport) -> Option<Finding> {
 }
 
 fn vote(found: &FoundDir, report: &NodeReport) -> Option<Finding> {
-    let (epoch, _) = report.position().filter(|(_, end)| *end > Offset::ZERO)?;
+    let (epoch, end) = report.position()?;
+    let outdated = outdated_vote(found.quorum.as_ref(), epoch, end)?;
     let path = report.part_dir.join(names::QUORUM_STATE);
-    let (kind, text) = match &found.quorum {
-        _ if report
-            .findings
-            .iter()
-            .any(|finding| finding.path == path || finding.kind == Kind::WrongEpoch) =>
-        {
-            return None;
-        }
+    if report.findings.iter().any(|finding| finding.path == path || finding.kind == Kind::WrongEpoch) {
+        return None;
+    }
+
+    let (kind, text) = match outdated.stored {
         None => (Kind::VoteMissing, "no file".to_owned()),
-        Some(state) if state.leader_epoch < epoch.0 => {
-            (Kind::VoteBehindLog, format!("epoch {}", state.leader_epoch))
-        }
-        Some(_) => return None,
+        Some(stored) => (Kind::VoteBehindLog, format!("epoch {stored}")),
     };
     let finding = Finding::new(kind, path, format!("at least epoch {epoch}, as in the log"), text);
     match report.is_voter() {

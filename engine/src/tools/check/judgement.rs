@@ -10,6 +10,7 @@ use crate::offline::load::Load;
 use crate::offline::replay::{Refused, replay};
 use crate::offline::{Directory, Kind, NodeReport};
 use crate::recover::survey::Survey;
+use crate::values::config::Role;
 use crate::values::ids::SnapshotId;
 use kraftlog_io::{Disk, IoError};
 
@@ -85,13 +86,17 @@ pub(super) fn unreadable(error: IoError) -> Box<Finding> {
     Box::new(Finding::both(Effect::Stops, error))
 }
 
-/// The end of the log is lost, or may be.
-pub(super) fn lost_end(report: &NodeReport) -> Option<Finding> {
+/// The end of the log is lost, or may be. The open of a voter refuses a loss by the same rules.
+pub(super) fn lost_end(report: &NodeReport, role: Role) -> Option<Finding> {
     let doubt = report.doubts().find(|doubt| {
         matches!(doubt.kind, Kind::LostRecords | Kind::LogMayBeShort) && doubt.offset.is_some()
     })?;
     let cause = Cause::LostEnd { dir: report.part_dir.clone(), end: doubt.offset?, reached: report.reached? };
-    Some(Finding::both(if doubt.forbids_start() { Effect::Unsafe } else { Effect::Warning }, cause))
+    if !doubt.forbids_start() {
+        return Some(Finding::both(Effect::Warning, cause));
+    }
+    let kraftlog = if role == Role::Voter { Effect::Stops } else { Effect::Unsafe };
+    Some(Finding { cause, kafka: Effect::Unsafe, kraftlog })
 }
 
 /// Adds each doubt about the records that is more severe than the findings so far, so that `verify` never says the opposite.

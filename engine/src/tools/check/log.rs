@@ -100,7 +100,7 @@ async fn read(
     let is_controller = config.has_role(ProcessRole::Controller);
     let directory = directory.map_err(|error| unreadable(error.clone()))?;
     let content = Judged { disk, directory, survey, is_controller }.replay(findings).await?;
-    findings.extend(lost_end(&directory.report));
+    findings.extend(lost_end(&directory.report, options.role));
     Ok(LogFacts {
         content,
         voters: control.last_voters().map(|(_, voters)| voters.clone()),

@@ -8,6 +8,7 @@ use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::EpochsError;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::names;
 use kraftlog_codecs::partition_metadata::PartitionMetadataError;
 use kraftlog_codecs::quorum::QuorumStateError;
 use kraftlog_codecs::uuid::Uuid;
@@ -23,6 +24,34 @@ pub enum Evidence {
     DurableEnd,
     /// The high watermark in `kraftlog.state`.
     HighWatermark,
+    /// The name of a producer snapshot, which Kafka writes at the end of its log.
+    ProducerSnapshot,
+    /// The end of a snapshot that this node has written from its log.
+    Snapshot,
+    /// The end of a snapshot that is marked as deleted.
+    DeletedSnapshot,
+    /// The start of the last epoch in `leader-epoch-checkpoint`.
+    EpochCheckpoint,
+    /// An index of the last segment, or of a later one that is missing.
+    Index,
+    /// `quorum-state` has an epoch that the log lacks. It names no offset, so at least one record counts as missing.
+    Vote,
+}
+
+impl Evidence {
+    /// What it says about the log, as a part of a sentence.
+    pub(crate) fn claim(self, offset: Offset) -> String {
+        match self {
+            Evidence::DurableEnd | Evidence::HighWatermark => format!("its {self} was {offset}"),
+            Evidence::ProducerSnapshot => {
+                format!("Kafka has written {} at offset {offset}", names::producer_snapshot_name(offset.0))
+            }
+            Evidence::Snapshot | Evidence::DeletedSnapshot => format!("a {self} ends at offset {offset}"),
+            Evidence::EpochCheckpoint => format!("{self} has an epoch that begins at offset {offset}"),
+            Evidence::Index => format!("an {self} shows that it had reached offset {offset}"),
+            Evidence::Vote => format!("{self} has an epoch of which the log has no record"),
+        }
+    }
 }
 
 impl std::fmt::Display for Evidence {
@@ -30,6 +59,12 @@ impl std::fmt::Display for Evidence {
         f.write_str(match self {
             Evidence::DurableEnd => "durable end",
             Evidence::HighWatermark => "high watermark",
+            Evidence::ProducerSnapshot => "producer snapshot",
+            Evidence::Snapshot => "snapshot",
+            Evidence::DeletedSnapshot => "snapshot that is marked as deleted",
+            Evidence::EpochCheckpoint => names::LEADER_EPOCH_CHECKPOINT,
+            Evidence::Index => "index",
+            Evidence::Vote => names::QUORUM_STATE,
         })
     }
 }
@@ -144,8 +179,8 @@ pub enum OpenError {
         /// Where the later one begins.
         found: Offset,
     },
-    /// The log ends before an offset that was durable or committed.
-    #[error("the log ends at offset {end} ({} byte {position}), but its {evidence} was {offset}: acknowledged records are missing; restore the file from a copy or from another voter; `kraftlog verify` shows how", path.display())]
+    /// The log ends before an offset that it had reached, and no crash explains that. Only the open of a voter refuses such a log.
+    #[error("the log ends at offset {end} ({} byte {position}), but {}: acknowledged records are missing; nothing was changed; take them from a copy or from another voter with `kraftlog repair --from COPY`; `kraftlog verify` shows how", path.display(), evidence.claim(*offset))]
     LostRecords {
         /// What proves it.
         evidence: Evidence,

@@ -1,6 +1,7 @@
 //! What open found in the directory, and what it changed.
 
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::open_error::Evidence;
 use crate::values::snapshot::fault::SnapshotFault;
 use kraftlog_io::{BackendReport, IoError};
 use std::fmt;
@@ -35,6 +36,32 @@ pub struct TornTail {
     pub reason: String,
     /// Copies of the removed bytes; none if the disk was too full.
     pub kept: Vec<PathBuf>,
+}
+
+/// A file that named an offset after the end of the log. Open has corrected or removed it, so only this report shows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LostEnd {
+    /// Where the log ended.
+    pub end: Offset,
+    /// The end offset that it had reached, as the file said.
+    pub reached: Offset,
+    /// The kind of that file.
+    pub evidence: Evidence,
+    /// Records are lost. Only an [observer](crate::Role::Observer) opens such a log, and it fetches them again. If this is false, a
+    /// crash can leave the same files without the loss of an acknowledged record.
+    pub is_proved: bool,
+}
+
+/// `quorum-state` is missing, or older than the records, as in a copy that was made during an election. The node may have voted in
+/// the epochs that the file lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OutdatedVote {
+    /// The epoch in the file; `None` if there is no file.
+    pub stored: Option<Epoch>,
+    /// The newest epoch of the log or of its snapshot.
+    pub of_log: Epoch,
 }
 
 /// Files that open could not write, because the disk is full.
@@ -87,6 +114,10 @@ pub struct OpenReport {
     pub state_fault: Option<StateFault>,
     /// The log is not empty, but there is no `quorum-state`.
     pub quorum_state_missing: bool,
+    /// `quorum-state` has a lower epoch than the log or its newest snapshot, or is missing.
+    pub outdated_vote: Option<OutdatedVote>,
+    /// The log has lost its end, or may have.
+    pub lost_end: Option<LostEnd>,
     /// The log is empty, although `quorum-state` has this epoch. That is normal for a node that never had a record. Otherwise
     /// the log was lost.
     pub vote_without_log: Option<Epoch>,
@@ -111,7 +142,8 @@ impl OpenReport {
             && self.state_fault.is_none()
             && self.truncated_to.is_none()
             && self.set_aside.is_empty()
-            && !self.quorum_state_missing
+            && self.outdated_vote.is_none()
+            && self.lost_end.is_none()
             && self.no_space.is_none()
     }
 }
@@ -166,10 +198,38 @@ impl fmt::Display for OpenReport {
                 "\nthe log is empty, but quorum-state has epoch {epoch}; if this node had records, its log was lost"
             )?;
         }
-        if self.quorum_state_missing {
-            f.write_str("\nquorum-state is missing, but the log is not empty")?;
+        if let Some(lost) = self.lost_end {
+            write!(f, "\n{lost}")?;
+        }
+        if let Some(vote) = self.outdated_vote {
+            write!(f, "\n{vote}")?;
         }
         Ok(())
+    }
+}
+
+impl fmt::Display for LostEnd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the log ended at offset {}, but {}; ", self.end, self.evidence.claim(self.reached))?;
+        f.write_str(if self.is_proved {
+            "records were lost, and the node must fetch them again"
+        } else {
+            "after a crash or a truncation this is normal; otherwise compare this log with that of another node"
+        })
+    }
+}
+
+impl fmt::Display for OutdatedVote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.stored {
+            None => f.write_str("quorum-state is missing, but the log is not empty"),
+            Some(stored) => write!(
+                f,
+                "quorum-state has epoch {stored}, but the log has epoch {}; if this node is one of several voters, let it run only \
+                 after the others have a leader",
+                self.of_log
+            ),
+        }
     }
 }
 

@@ -1,0 +1,218 @@
+//! What the files beside a log say about its end. Open and the judgement both use these rules.
+//!
+//! A *sign* is a file that names an offset. If the log ends before that offset, the sign is a *proof* that records are lost, unless a
+//! crash can have left it there. Then it is a *hint*. `crash_states` describes these crashes.
+//!
+//! | sign | it is only a hint |
+//! | --- | --- |
+//! | `kraftlog.state`: durable end and high watermark | never |
+//! | a snapshot that this node has written, or one that is marked as deleted | never |
+//! | a producer snapshot | while Kafka truncates the log, or rolls it before a sync |
+//! | an index after the last segment | during a truncation, and while this log creates a segment |
+//! | an epoch in `leader-epoch-checkpoint` | during a truncation; while Kafka appends as a follower; on a node that is no voter |
+//! | an entry in the last index | always: an index is written without a sync, and Kafka leaves entries when it truncates |
+//! | `quorum-state` with a later epoch | if there is a segment; and then it is a sign only on a leader of Kafka |
+
+use crate::contents::epochs::epoch_at;
+use crate::contents::state::STATE_FILE;
+use crate::recover::crash_states::LogEnd;
+use crate::recover::found::FoundDir;
+use crate::recover::index_files::IndexFiles;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::open_error::Evidence;
+use kraftlog_codecs::names;
+use kraftlog_io::{Disk, IoError};
+use std::path::Path;
+
+/// A file which says that the log has reached an offset.
+#[derive(Debug, Clone)]
+pub(crate) struct Sign {
+    pub(crate) evidence: Evidence,
+    pub(crate) reached: Offset,
+    pub(crate) file: String,
+}
+
+impl Sign {
+    fn new(evidence: Evidence, reached: Offset, file: impl Into<String>) -> Sign {
+        Sign { evidence, reached, file: file.into() }
+    }
+
+    fn of_snapshot(id: SnapshotId) -> Sign {
+        Sign::new(Evidence::Snapshot, id.end_offset, names::checkpoint_name(id.end_offset.0, id.epoch.0))
+    }
+
+    /// The proof in `kraftlog.state` that a log with this end has lost records.
+    ///
+    /// If Kafka has used the directory, it may have truncated batches that were not committed, so only the high watermark counts.
+    pub(crate) fn of_state(found: &FoundDir, end: Offset) -> Option<Sign> {
+        // The file describes the log that the snapshot of an intent replaces.
+        let state = found.state.as_ref().filter(|_| found.intent().is_none())?;
+        if !found.kafka_was_here() && end < state.durable_end {
+            return Some(Sign::new(Evidence::DurableEnd, state.durable_end, STATE_FILE));
+        }
+        (end < state.committed).then(|| Sign::new(Evidence::HighWatermark, state.committed, STATE_FILE))
+    }
+}
+
+/// What the signs mean for a log.
+pub(crate) struct Conclusion {
+    /// The snapshot that replaces the log, unless it proves a loss.
+    pub(crate) replacement: Option<SnapshotId>,
+    /// Where the log ends, after that replacement.
+    pub(crate) end: Offset,
+    /// The highest proof and the highest hint beyond that end.
+    pub(crate) proof: Option<Sign>,
+    pub(crate) hint: Option<Sign>,
+}
+
+#[derive(Default)]
+pub(crate) struct Signs {
+    proofs: Vec<Sign>,
+    hints: Vec<Sign>,
+}
+
+impl Signs {
+    /// All except the snapshots in use, whose meaning depends on how the log starts.
+    pub(crate) async fn gather(disk: &dyn Disk, part_dir: &Path, log: LogEnd<'_>) -> Result<Signs, IoError> {
+        let (found, mut signs) = (log.found, Signs::default());
+        let is_truncating = log.may_be_in_truncation_of_kafka();
+
+        // Kafka writes its producer state when it opens, rolls, or closes the log.
+        for end in found.producer_ends() {
+            let sign = Sign::new(Evidence::ProducerSnapshot, end, names::producer_snapshot_name(end.0));
+            signs.add(sign, is_truncating || log.may_be_in_roll_of_kafka(end));
+        }
+
+        // The other files describe the log that the snapshot of an intent replaces.
+        if found.intent().is_some() {
+            return Ok(signs);
+        }
+
+        signs.proofs.extend(Sign::of_state(found, log.gathered.end));
+        for id in found.catalog.deleted() {
+            let file = Sign::of_snapshot(*id).file + ".deleted";
+            signs.proofs.push(Sign::new(Evidence::DeletedSnapshot, id.end_offset, file));
+        }
+
+        let is_truncating = is_truncating || log.may_be_in_own_truncation();
+        // A running log creates and removes segments while they are listed.
+        let is_changing = log.is_live && found.current_state().is_some();
+        if !is_changing {
+            signs.add_index_without_segment(disk, part_dir, log, is_truncating).await?;
+        }
+        if log.is_live {
+            return Ok(signs);
+        }
+
+        if let Some(sign) = later_epoch(log) {
+            signs.add(sign, is_truncating || log.may_be_in_append_of_kafka() || log.may_be_unsynced());
+        }
+        signs.hints.push(Sign::new(Evidence::Index, log.indexed_end, "the last index"));
+        signs.add_vote(log);
+        Ok(signs)
+    }
+
+    /// Adds a snapshot that the log does not reach, and that cannot replace it.
+    pub(crate) fn add_snapshot(&mut self, id: SnapshotId) {
+        self.proofs.push(Sign::of_snapshot(id));
+    }
+
+    /// The highest offset in all of them.
+    pub(crate) fn reached(&self) -> Option<Offset> {
+        self.proofs.iter().chain(&self.hints).map(|sign| sign.reached).max()
+    }
+
+    /// `replacement` is the snapshot that would replace the log. `is_sound` says that it has no damage.
+    pub(crate) fn conclude(
+        mut self,
+        log: LogEnd<'_>,
+        mut replacement: Option<SnapshotId>,
+        is_sound: bool,
+    ) -> Conclusion {
+        let log_end = log.gathered.end;
+        if log.found.intent().is_none() && !log.is_live {
+            // A damaged one cannot replace the log either. Its records are lost, and those of the log still count.
+            let is_own = self.excludes_fetch(log);
+            let shows_loss = |id: &mut SnapshotId| id.end_offset > log_end && (is_own || !is_sound);
+            self.proofs.extend(replacement.take_if(shows_loss).map(Sign::of_snapshot));
+        }
+
+        let end = replacement.map_or(log_end, |id| id.end_offset.max(log_end));
+        let highest = |signs: Vec<Sign>| {
+            let beyond = signs.into_iter().filter(|sign| sign.reached > end);
+            beyond.max_by(|one, other| (one.reached, &one.file).cmp(&(other.reached, &other.file)))
+        };
+        Conclusion { replacement, end, proof: highest(self.proofs), hint: highest(self.hints) }
+    }
+
+    /// True if the node has not fetched the snapshot beyond its log. So it has written the snapshot, and the log had its records.
+    ///
+    /// A node that fetches a snapshot is not appending, and an only voter fetches none.
+    fn excludes_fetch(&self, log: LogEnd<'_>) -> bool {
+        let is_ahead = |signs: &[Sign]| signs.iter().any(|sign| sign.reached > log.gathered.end);
+        // A follower may get a snapshot directly after a truncation.
+        let was_longer =
+            is_ahead(&self.proofs) || (is_ahead(&self.hints) && !log.may_be_in_truncation_of_kafka());
+        was_longer || log.is_torn || log.membership.is_only_voter() || log.found.segments.is_empty()
+    }
+
+    fn add(&mut self, sign: Sign, is_hint: bool) {
+        if is_hint { &mut self.hints } else { &mut self.proofs }.push(sign);
+    }
+
+    async fn add_index_without_segment(
+        &mut self,
+        disk: &dyn Disk,
+        part_dir: &Path,
+        log: LogEnd<'_>,
+        is_truncating: bool,
+    ) -> Result<(), IoError> {
+        let is_after_segments = |base: Offset| log.found.segments.last().is_none_or(|last| last.base < base);
+        let Some((base, name)) = log.found.indexes.last().filter(|(base, _)| is_after_segments(*base)) else {
+            return Ok(());
+        };
+
+        let files = IndexFiles::read(disk, part_dir, *base).await?;
+        // Also a segment without an entry may have had records.
+        let reached = files.end_beyond(*base, 0, i64::MIN).max(Offset(base.0.saturating_add(1)));
+        let is_hint = is_truncating || log.may_be_in_own_creation(*base, &files);
+        self.add(Sign::new(Evidence::Index, reached, name), is_hint);
+        Ok(())
+    }
+
+    /// A node has a segment before it takes part in an election, and a leader appends at once.
+    fn add_vote(&mut self, log: LogEnd<'_>) {
+        let LogEnd { found, gathered, .. } = log;
+        let Some(vote) = found.quorum.as_ref().filter(|vote| vote.leader_epoch > gathered.last_epoch.0)
+        else {
+            return;
+        };
+
+        let sign = Sign::new(Evidence::Vote, Offset(gathered.end.0.saturating_add(1)), names::QUORUM_STATE);
+        let is_in_snapshot = found.catalog.known().any(|(id, _)| id.epoch.0 >= vote.leader_epoch);
+        if found.segments.is_empty() {
+            self.proofs.push(sign);
+        } else if log.membership.leads(vote) && !is_in_snapshot && found.current_state().is_none() {
+            self.hints.push(sign);
+        }
+    }
+}
+
+impl Conclusion {
+    /// The end offset that the log had reached, if it has lost its end or may have.
+    pub(crate) fn reached(&self) -> Option<Offset> {
+        self.proof.iter().chain(&self.hint).map(|sign| sign.reached).max()
+    }
+}
+
+/// The start of the last epoch in the checkpoint. A file that contradicts the last batch is damaged, and says nothing.
+fn later_epoch(log: LogEnd<'_>) -> Option<Sign> {
+    let entries = log.found.epochs.as_deref().ok()?;
+    let is_wrong = log
+        .gathered
+        .last
+        .is_some_and(|last| epoch_at(entries, last.base).is_some_and(|epoch| epoch != last.epoch));
+
+    let entry = entries.last().filter(|_| !is_wrong)?;
+    Some(Sign::new(Evidence::EpochCheckpoint, Offset(entry.start_offset), names::LEADER_EPOCH_CHECKPOINT))
+}
