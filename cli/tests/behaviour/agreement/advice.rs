@@ -2,6 +2,7 @@
 
 use super::evidence::Evidence;
 use super::files::{Dir, META};
+use super::open;
 use super::round::{COPY, NEW, NEW_CONFIG, NODE, Round};
 use super::said::Said;
 use super::statements::{LOSES_NOTHING, Report, Statements, blames_log, list};
@@ -272,6 +273,15 @@ impl Follower<'_, '_> {
             done,
             format!("4: {name} succeeds, but check-start refuses its result"),
         );
+        if report.is_sound() {
+            let config = open::configured(self.round, home, is_static);
+            let is_refused = open::as_voter(self.round, result, config).is_err();
+            self.round.forbid(
+                is_refused,
+                done,
+                format!("4: {name} succeeds, but a voter does not open its result"),
+            );
+        }
     }
 
     /// The operator finds the copy only after the restore, and names it then.

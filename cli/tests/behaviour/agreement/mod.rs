@@ -12,6 +12,7 @@
 //! | if `verify` says | then |
 //! | --- | --- |
 //! | `corrupt`, about records of the log or a missing snapshot | no `verify` or `repair` says `sound`; `check-start` and `info` fail; `shell` and `diff` warn or fail; `restore` uses the directory only with `--older-copy`, or names the damage if a snapshot has the result of those records |
+//! | `LostRecords`, by a file of the metadata partition | the `open` of a voter refuses the directory, and changes nothing. It says `LostRecords` for no log that `verify` calls intact |
 //! | `LogMayBeShort` | `check-start`, `info`, `shell`, `diff`, and a `restore` that uses the directory warn or fail |
 //! | `sound`, also with `-c` and `--deep` | `info`, `shell`, `diff`, and `repair` succeed; `check-start` has no problem with a file of the log; `restore` can use it; identity and log end are the same |
 //! | "loses nothing" at each finding | `repair` does not refuse |
@@ -52,8 +53,8 @@
 //!
 //! # 4. After a success, the result is sound
 //!
-//! After exit code 0 with `--yes`, `verify --deep` says `sound`, `check-start` has no problem with a file of the log, and no batch is
-//! changed. A `restore` that has nothing to do may leave what a start corrects. `tests/start/rescued` starts Kafka on such results.
+//! After exit code 0 with `--yes`, `verify --deep` says `sound`, `check-start` has no problem with a file of the log, a voter opens the
+//! result, and no batch is changed. A `restore` that has nothing to do may leave what a start corrects. `tests/start/rescued` starts Kafka on such results.
 //!
 //! # 5. Stores and archives
 //!
@@ -88,6 +89,7 @@ mod events;
 mod evidence;
 mod files;
 mod intact;
+mod open;
 mod round;
 mod said;
 mod seeds;
@@ -174,6 +176,7 @@ fn run_commands(round: &mut Round<'_>) -> Vec<Rescued> {
     let (node, copy) = (round.read(NODE), round.read(COPY));
     let statements = Statements::collect(round);
     statements.check(round);
+    open::check(round, &statements);
     if !round.story.unusual.is_empty() {
         intact::check(round, &statements);
     }

@@ -169,7 +169,7 @@ impl<'a> Round<'a> {
     /// Nothing connects to these addresses.
     pub(super) fn configure(&self, file: &str, dir: &str, is_static: bool) {
         let origin = &self.story.node.origin;
-        let id = if dir == NEW { "1".to_owned() } else { origin.identity("node.id") };
+        let id = self.node_id(dir);
         let (roles, listeners) = match origin.role {
             Role::Broker if dir == NODE => ("broker", "PLAINTEXT://127.0.0.1:9092"),
             _ if origin.has_topic_dirs() => {
@@ -193,6 +193,11 @@ impl<'a> Round<'a> {
 
     pub(super) fn read(&self, name: &str) -> Dir {
         Dir::read(&PathBuf::from(self.path(name)))
+    }
+
+    /// The id in the configuration of this directory.
+    pub(super) fn node_id(&self, dir: &str) -> i32 {
+        if dir == NEW { 1 } else { self.story.node.origin.identity("node.id").parse().unwrap() }
     }
 
     pub(super) fn json(&mut self, args: &[&str]) -> Said {
