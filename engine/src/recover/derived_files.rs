@@ -143,10 +143,12 @@ pub(crate) fn agrees(
     derived: &[EpochEntry],
     file: &[EpochEntry],
 ) -> bool {
-    // Like Kafka, ignore an epoch that has begun and has no batch.
-    let end = log.end.0;
-    let entries: Vec<EpochEntry> = file.iter().copied().filter(|entry| entry.start_offset < end).collect();
-    if entries == derived || starting_at(entries.clone(), log.start) == derived {
+    // Like Kafka, ignore an epoch that has no batch: it has just begun, or the log starts at its end.
+    let with_batches = |all: &[EpochEntry]| {
+        Vec::from_iter(all.iter().copied().filter(|entry| entry.start_offset < log.end.0))
+    };
+    let entries = with_batches(file);
+    if entries == with_batches(derived) || starting_at(entries.clone(), log.start) == derived {
         return true;
     }
     // Kafka forgets its log start at a restart, but not that it removed the epochs below it. What the file lacks

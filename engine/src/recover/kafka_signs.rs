@@ -15,7 +15,7 @@ pub(crate) enum KafkaSign {
     ProducerSnapshot,
     /// A snapshot has replaced all recorded segments, and the state file has no such intent.
     ReplacedLog,
-    /// The log has never had a record or a state file. So a snapshot beside it was fetched by Kafka.
+    /// The log has no state file, and no record since its start. So a snapshot beyond it was fetched by Kafka.
     NewLog,
     /// An offset index has the length that a running Kafka gives it.
     PreallocatedIndex,
@@ -36,7 +36,13 @@ pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) 
         return Some(KafkaSign::ReplacedLog);
     }
     let has_state_file = entries.iter().any(|entry| entry.name == STATE_FILE);
-    (!has_state_file && segments == [(0, 0)]).then_some(KafkaSign::NewLog)
+    (!has_state_file && is_new(&segments, catalog)).then_some(KafkaSign::NewLog)
+}
+
+/// An empty segment at the end of the newest snapshot is no sign: a restore leaves that, too.
+fn is_new(segments: &[(i64, u64)], catalog: &Catalog) -> bool {
+    let &[(base, 0)] = segments else { return false };
+    base == 0 || catalog.known().any(|(id, _)| id.end_offset.0 > base)
 }
 
 /// `segments` has base offsets and lengths, in ascending order.

@@ -11,6 +11,7 @@ mod support;
 mod activation;
 mod after_close;
 mod after_kafka;
+mod after_kafka_snapshots;
 mod append_and_wait;
 mod bootstrap_files;
 mod careless_neighbour;
