@@ -1,4 +1,4 @@
-//! Everything that open decides before it changes a file. Each of its refusals comes from here.
+//! Everything that open decides before it changes a file.
 
 use crate::contents::control::ControlHistory;
 use crate::recover::crash_states::LogEnd;

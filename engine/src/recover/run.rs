@@ -35,6 +35,16 @@ pub(crate) async fn recover(
     config: &LogConfig,
 ) -> Result<Recovery, OpenError> {
     let Decision { mut found, mut survey, lost_end, .. } = decide(disk, part_dir, config).await?;
+    if let (Some(expected), Some(stored)) = (config.node_id, found.node_id)
+        && expected != stored
+    {
+        return Err(OpenError::NodeIdMismatch {
+            path: dir.path().join(names::META_PROPERTIES),
+            expected,
+            found: stored,
+        });
+    }
+
     let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
     let span = Span::current();
     span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);

@@ -6,7 +6,7 @@ use crate::support::{NO_OP, batch, voters};
 use kraftlog::snapshot::SnapshotReceiveError;
 use kraftlog::{
     AppendError, Bytes, Epoch, EpochEnd, EpochError, FetchAnswer, FetchError, FetchOutcome, LeadError,
-    LeaderChangeError, LogConfig, MetadataLog, NodeId, Offset, QuorumWriteError, Voter, VoterSet,
+    LeaderChangeError, LogConfig, MetadataLog, NodeId, Offset, OpenError, QuorumWriteError, Voter, VoterSet,
 };
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use kraftlog_io::sim::{Latency, Machine};
@@ -50,6 +50,20 @@ fn the_directory_of_a_voter_is_led_only_after_an_election() {
             Err(LeaderChangeError::OtherNode { .. })
         ));
         log.become_leader(Epoch(2), &voter(2), &[NodeId(2)]).await.unwrap().durable().await.unwrap();
+    });
+}
+
+#[test]
+fn the_directory_of_another_node_is_refused() {
+    let machine = machine_of_node_2();
+    machine.block_on(async {
+        let before = machine.disk().files();
+        let refused = try_open(&machine, node_1()).await.unwrap_err();
+        assert!(
+            matches!(refused, OpenError::NodeIdMismatch { expected: NodeId(1), found: NodeId(2), .. }),
+            "{refused}"
+        );
+        assert!(machine.disk().files() == before);
     });
 }
 

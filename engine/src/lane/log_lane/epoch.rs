@@ -4,7 +4,8 @@ use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
 use crate::lane::shared::state::LogLane;
-use crate::values::ids::Epoch;
+use crate::recover::membership::{Membership, voter_ids};
+use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::epoch::EpochError;
 use kraftlog_codecs::{epochs as epochs_file, names};
 use kraftlog_io::IoError;
@@ -71,6 +72,15 @@ impl LogLane {
         self.vote.begun(op.epoch);
         tracing::info!(epoch = %op.epoch, "epoch begun as leader");
         Ok(())
+    }
+
+    /// True if the program has named no node, and the node of the directory is the only voter. No other one can lead then.
+    fn may_lead_without_vote(&self, node: NodeId) -> bool {
+        let voters = self.shared.contents.with(|contents| {
+            let newest = contents.control().last_voters().map(|(_, voters)| voters);
+            voter_ids(newest, &self.shared.config, self.vote.state())
+        });
+        !self.is_node_id_configured && Membership { node_id: Some(node), voters: &voters }.is_only_voter()
     }
 
     fn not_begun(&self, cause: IoError) -> EpochError {

@@ -10,7 +10,6 @@ pub(crate) mod commit;
 pub(crate) mod epoch;
 mod gather;
 pub(crate) mod move_start;
-pub(crate) mod node_id;
 mod other_process;
 mod replace;
 pub(crate) mod roll;

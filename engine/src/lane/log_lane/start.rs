@@ -8,7 +8,6 @@ use crate::contents::vote::RecordedVote;
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
-use crate::lane::log_lane::node_id::node_id;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::Patience;
 use crate::lane::read_lane;
@@ -48,11 +47,15 @@ pub(crate) async fn start(
     if !dir.inner().lock_is_intact() {
         return Err(OpenError::LockLost { path: dir.path().to_path_buf() });
     }
-    let is_node_id_configured = config.node_id.is_some();
-    config.node_id = node_id(&**disk, dir.path(), config.node_id).await?;
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
     let Recovery { found, survey, mut report, applied } = recover(&**disk, dir, &part_dir, &config).await?;
+
+    // Otherwise a program that leads without an election could do so on the directory of a stopped voter. The real quorum would later
+    // elect a leader of the same epoch, and two voters would commit different records at one offset.
+    let is_node_id_configured = config.node_id.is_some();
+    config.node_id = config.node_id.or(found.node_id);
+
     let recovered = Recovered {
         start: survey.plan.start,
         end: survey.gathered.end,

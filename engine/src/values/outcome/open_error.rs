@@ -2,7 +2,7 @@
 
 use crate::values::config::LogConfigError;
 use crate::values::error::{ErrorKind, io_kind};
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::control::ControlError;
 use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::EpochsError;
@@ -327,6 +327,16 @@ pub enum OpenError {
     /// The log lane stopped while it opened the log.
     #[error("the log lane stopped before the log was open")]
     LaneGone,
+    /// The directory belongs to another node than [`LogConfig::node_id`](crate::LogConfig::node_id) names.
+    #[error("{} belongs to node {found}, but the log is opened for node {expected}; correct the directory or `LogConfig::node_id`", path.display())]
+    NodeIdMismatch {
+        /// Its `meta.properties`.
+        path: PathBuf,
+        /// The configured id.
+        expected: NodeId,
+        /// The id in the file.
+        found: NodeId,
+    },
 }
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
@@ -370,6 +380,7 @@ impl OpenError {
             | OpenError::MigrationUnfinished { .. }
             | OpenError::RestoreInterrupted { .. }
             | OpenError::ClusterIdMismatch { .. }
+            | OpenError::NodeIdMismatch { .. }
             | OpenError::VoterSetMismatch { .. }
             | OpenError::OtherTopic { .. } => ErrorKind::Refused,
             OpenError::UnsupportedMetadataVersion { .. }
