@@ -14,6 +14,8 @@ mod after_kafka;
 mod after_kafka_snapshots;
 mod append_and_wait;
 mod bootstrap_files;
+#[cfg(feature = "image")]
+mod careless_caller;
 mod careless_neighbour;
 mod close;
 mod cluster_id_record;

@@ -1,0 +1,62 @@
+//! A careless caller: several tasks make any public calls in any order, on one node with a simulated disk.
+//!
+//! They use old epochs, old answers, and old states. They drop futures and tickets, and go on after a close. The disk fills or
+//! fails, the power is cut, and the next open may find an outdated `quorum-state`, or none. Each call is refused without a change,
+//! or these hold:
+//!
+//! - No acknowledged vote is lost. An acknowledged record is removed only by order of a leader that is not outdated.
+//! - No record of a leader follows a failed append before a caller has received that failure.
+//! - No record that the engine writes stops the loader.
+//! - Each call ends, and after a close the calls of the log return `Closed`.
+//!
+//! The caller is careless, but it does not lie. Each leader, answer, and high watermark was true at some time in `quorum.rs`. It
+//! also keeps the rules that the documentation leaves to it; a comment at the call names each. The `_blocking` twins are not called,
+//! because a task of a simulated machine cannot block.
+//!
+//! `KRAFTLOG_SEEDS=N` tries N seeds, from `KRAFTLOG_FIRST_SEED` on. A failure prints its steps and its seed; `KRAFTLOG_SEED=S` tries
+//! only this one. `tests/mistakes/careless/run` shows that planted mistakes are found.
+
+mod actions;
+mod audit;
+mod caller;
+mod coverage;
+mod elections;
+mod following;
+mod history;
+mod leading;
+mod ledger;
+mod outcome;
+mod quorum;
+mod reading;
+mod run;
+mod snapshots;
+mod trace;
+
+use crate::support;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use trace::Trace;
+
+const DEFAULT_SEEDS: u64 = 40;
+
+#[test]
+fn a_careless_caller_loses_nothing() {
+    let seeds = support::seeds(DEFAULT_SEEDS);
+    let trace = Trace::default();
+
+    for seed in seeds.clone() {
+        let ran = catch_unwind(AssertUnwindSafe(|| run::run(seed, &trace)));
+        let steps = trace.take_steps();
+
+        if let Err(panic) = ran {
+            let text = panic.downcast_ref::<String>().map(String::as_str);
+            let why = text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("a panic");
+            println!("{}", steps.join("\n"));
+            panic!("violation: KRAFTLOG_SEED={seed}: {why}");
+        }
+    }
+
+    // A few other seeds may miss a rare outcome.
+    if seeds.start == 0 && seeds.end >= DEFAULT_SEEDS {
+        coverage::check(&trace.counts());
+    }
+}
