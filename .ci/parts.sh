@@ -15,19 +15,28 @@ parts() { # CALL: runs `CALL NAME GUARDS DESCRIPTION COMMAND...` for each part
 }
 
 parts_with_random_tests() {
-    local part=$1 number
+    local part=$1 number mistakes="tests/mistakes !tests/mistakes/careless" caller
+    caller="$LOADER_CODE $(modules $ENGINE_TESTS careless_caller support)"
+
     $part crash "$LOADER_CODE $EXPLORATION" "Power cuts in pairs of operations; injected mistakes" crashes
     $part repair-crashes "$TOOLS_CODE $EXPLORATION tests/src/crash/repair $FIXTURES" "Power cuts in repairs and their undo; every changed bit" \
         crashes_in_repairs
     $part crash-short "$LOG_CODE $EXPLORATION tests/tests/crash.rs" "Every case of tests/tests/crash.rs, with checks for overflows" \
         with KRAFTLOG_CRASHES=all test_crates kraftlog-tests --test crash
     $part quorums "$LOG_CODE $EXPLORATION" "5,000 histories of three logs" crash --quorums 5000 --seed $((FIRST_SEED + 1))
-    $part mistakes-log "$LOG_CODE $EXPLORATION tests/mistakes" "The crash exploration finds each planted mistake" \
+    $part mistakes-log "$LOG_CODE $EXPLORATION $mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
-    $part mistakes-quorum "$LOG_CODE $EXPLORATION tests/mistakes" "The histories of three logs find each planted mistake" \
+    $part mistakes-quorum "$LOG_CODE $EXPLORATION $mistakes" "The histories of three logs find each planted mistake" \
         tests/mistakes/run tests/mistakes/q*.patch
     $part model "$LOG_CODE $(below $ENGINE_TESTS model support)" "200 sequences of random operations agree with a plain list" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
+    $part careless-caller "$caller" "2,000 histories of a caller that makes any calls in any order" \
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=2000 test_crates kraftlog --test behaviour careless_caller::
+    $part mistakes-caller "$caller $(below tests/mistakes run careless)" "The careless caller finds each planted mistake" \
+        tests/mistakes/careless/run
+    $part careless-neighbour "$LOG_CODE $(modules $ENGINE_TESTS careless_neighbour support)" \
+        "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=300 test_crates kraftlog --test behaviour careless_neighbour::
     $part load-memory "$LOADER_CODE engine/src/offline $(below $ENGINE_TESTS loader_memory.rs support)" \
         "Eight loads on 16 threads leave little more memory than on one" \
         test_crates kraftlog --test behaviour -- --ignored --nocapture loader_memory
