@@ -21,6 +21,9 @@ const EPOCH: Epoch = Epoch(1);
 /// Longer than the interval of `docs/durability.md`.
 const INTERVAL: Duration = Duration::from_millis(2);
 
+/// The number in a record has 16 bits.
+const APPENDS_MAX: usize = 60_000;
+
 #[derive(Debug, Clone, Copy)]
 enum Deed {
     Remove,
@@ -170,10 +173,11 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
             std::thread::sleep(INTERVAL);
             is_done.store(true, Ordering::SeqCst);
         });
-        while !is_done.load(Ordering::SeqCst)
-            && acknowledged.0 < 60_000
-            && append_one(&log, &mut rng, &mut acknowledged)
-        {}
+        for _ in 0..APPENDS_MAX {
+            if is_done.load(Ordering::SeqCst) || !append_one(&log, &mut rng, &mut acknowledged) {
+                break;
+            }
+        }
     });
     append_one(&log, &mut rng, &mut acknowledged);
 
