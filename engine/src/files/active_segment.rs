@@ -11,7 +11,7 @@
 use crate::contents::log::Contents;
 use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
-use crate::files::foreign_change::{ForeignChange, LastBytes};
+use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
 use crate::files::steps::{FILE_MODE, SECTOR_BYTES};
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::ids::Offset;
@@ -142,8 +142,12 @@ impl ActiveSegment {
     }
 
     /// What another process has done to the segment, which has `written` bytes of data.
-    pub(crate) async fn find_change(&mut self, written: u64) -> Result<Option<ForeignChange>, IoError> {
-        if !self.file.is_at_path().await? {
+    pub(crate) async fn find_change(
+        &mut self,
+        written: u64,
+        look: Look,
+    ) -> Result<Option<ForeignChange>, IoError> {
+        if look == Look::Full && !self.file.is_at_path().await? {
             return Ok(Some(ForeignChange::Name));
         }
 
@@ -152,7 +156,7 @@ impl ActiveSegment {
             return Ok(Some(ForeignChange::Length { found, left: self.len }));
         }
 
-        let lost = self.last_bytes.find_lost(&*self.file, written).await;
+        let lost = self.last_bytes.find_lost(&*self.file, written, look).await;
         Ok(lost.map(|position| ForeignChange::Content { position }))
     }
 

@@ -10,6 +10,15 @@ use bytes::BytesMut;
 use kraftlog_io::{File, IoError, Op};
 use std::path::{Path, PathBuf};
 
+/// How much a look at the segment compares.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Look {
+    /// Name, length, and the last bytes.
+    Full,
+    /// Only what the next write could hide, because it changes the length. A later look finds the rest.
+    Short,
+}
+
 /// A change that this process has not made.
 #[derive(Debug)]
 pub(crate) enum ForeignChange {
@@ -81,12 +90,12 @@ impl LastBytes {
     }
 
     /// The position of a byte that is gone. A read that fails proves nothing, and the readers of the log report it.
-    pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64) -> Option<u64> {
+    pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64, look: Look) -> Option<u64> {
         if self.newest.is_none() {
             self.learn(file, written).await;
         } else {
-            let earlier = self.at_last_look.filter(|_| self.at_last_look != self.newest);
-            for position in earlier.into_iter().chain(self.newest) {
+            let newest = self.newest.filter(|_| look == Look::Full && self.newest != self.at_last_look);
+            for position in self.at_last_look.into_iter().chain(newest) {
                 let read = file.read_at(position, 1, BytesMut::new()).await;
                 if read.is_ok_and(|byte| len_before_zeros(&byte) == 0) {
                     return Some(position);

@@ -112,12 +112,11 @@ impl LogLane {
 
     /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
     async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
-        if let Err(cause) = self.fence_if_other_writer().await {
+        if let Err(cause) = self.look_before_group(now).await {
             // Nothing was written, and what is in the file may belong to another process: it is not truncated.
             self.fail_group(self.first_append(group), cause);
             return None;
         }
-        self.looked_at = Some(now);
         if group.needs_roll {
             if let Err(cause) = self.roll().await {
                 self.failed_before_sync(self.first_append(group), cause).await;

@@ -1,13 +1,13 @@
 //! Stops the log if another process has changed the active segment, or has taken its name or its directory away.
 //!
-//! A write to an open file succeeds also if no name leads to that file any more. So the lane looks before each step that changes the
-//! length of the segment, before a vote, an epoch, a truncation, and a cleaning, and at a roll and a close. Groups that go into prepared
-//! zeros share one look in [`LOOK_EVERY`].
+//! A write to an open file succeeds also if no name leads to that file any more. So the lane looks before a vote, an epoch, a truncation,
+//! and a cleaning, and at a roll and a close. Groups share one full look in [`LOOK_EVERY`]. One that may change the length of the segment
+//! has at least a short one.
 //!
 //! If records may be lost, the lane replaces `kraftlog.state` one last time. The next open then knows what was acknowledged.
 
 use crate::contents::state::STATE_FILE;
-use crate::files::foreign_change::ForeignChange;
+use crate::files::foreign_change::{ForeignChange, Look};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
 use crate::values::config::SEGMENT_BYTES_MAX;
@@ -20,35 +20,38 @@ const LOOK_EVERY: Duration = Duration::from_millis(1);
 
 impl LogLane {
     /// Looks at the active segment, if the last look is too old. False if it has changed, or after an error: then
-    /// [`fence_if_other_writer`](LogLane::fence_if_other_writer) looks again and reports it.
+    /// [`look_before_group`](LogLane::look_before_group) looks again and reports it.
     ///
     /// Only for a prepared group. The file has zeros after its data, and a Kafka removes them when it opens the log. It appends only
     /// later, so this interval is enough to find it in time.
     pub(crate) async fn seems_unchanged(&mut self, written: u64, now: Duration) -> bool {
-        if self.looked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY) {
+        if self.has_looked_recently(now) {
             return true;
         }
 
         // On the heap, so that the future of the appends between two looks stays small.
-        let is_unchanged = matches!(Box::pin(self.active.find_change(written)).await, Ok(None));
+        let is_unchanged = matches!(Box::pin(self.active.find_change(written, Look::Full)).await, Ok(None));
         if is_unchanged {
             self.looked_at = Some(now);
         }
         is_unchanged
     }
 
+    /// As [`fence_if_other_writer`](LogLane::fence_if_other_writer), for a group that is not prepared.
+    pub(crate) async fn look_before_group(&mut self, now: Duration) -> Result<(), IoError> {
+        if self.has_looked_recently(now) {
+            return self.fence_if_changed(Look::Short).await;
+        }
+
+        self.fence_if_changed(Look::Full).await?;
+        self.looked_at = Some(now);
+        Ok(())
+    }
+
     /// Fences the log if another process has changed it. Nothing of that process is truncated. After any other error, the log
     /// can still be used.
     pub(crate) async fn fence_if_other_writer(&mut self) -> Result<(), IoError> {
-        if let Some(fenced) = self.shared.fenced() {
-            return Err(fenced.cause.clone());
-        }
-        let Some(change) = self.find_change().await? else { return Ok(()) };
-
-        if change.may_lose_records() {
-            self.record_acknowledged().await;
-        }
-        Err(self.shared.fence(change.into_error(self.active.file.path())).cause)
+        self.fence_if_changed(Look::Full).await
     }
 
     /// Fences the log if its path leads to another directory, or to none. That one must not get a file.
@@ -60,10 +63,26 @@ impl LogLane {
         })
     }
 
-    async fn find_change(&mut self) -> Result<Option<ForeignChange>, IoError> {
+    fn has_looked_recently(&self, now: Duration) -> bool {
+        self.looked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY)
+    }
+
+    async fn fence_if_changed(&mut self, look: Look) -> Result<(), IoError> {
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(fenced.cause.clone());
+        }
+        let Some(change) = self.find_change(look).await? else { return Ok(()) };
+
+        if change.may_lose_records() {
+            self.record_acknowledged().await;
+        }
+        Err(self.shared.fence(change.into_error(self.active.file.path())).cause)
+    }
+
+    async fn find_change(&mut self, look: Look) -> Result<Option<ForeignChange>, IoError> {
         let (end, written) =
             self.shared.contents.with(|contents| (contents.ends().end, contents.active().bytes));
-        let change = self.active.find_change(written).await?;
+        let change = self.active.find_change(written, look).await?;
         if change.is_some() || !self.active.seems_complete(written) {
             return Ok(change);
         }

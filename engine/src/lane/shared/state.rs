@@ -153,7 +153,7 @@ pub(crate) struct LogLane {
     /// Set from the answers of a group until the lane decides whether it waits for these clients.
     pub(crate) expected: Option<Expected>,
     pub(crate) patience: Patience,
-    /// When a group was last preceded by a look for other processes.
+    /// When a group was last preceded by a full look for other processes.
     pub(crate) looked_at: Option<Duration>,
     /// The outcome of the append of the client that has borrowed the lane.
     pub(crate) borrowers_answer: Option<Outcome>,
