@@ -111,7 +111,7 @@
 //! ```
 //!
 //! `apply_fetch` also learns from the leader what is committed. `Node::open_log` opens the log with [`LogConfig::node_id`]: then the
-//! log also checks that `follow` was called first. Without a `Node`, set it yourself:
+//! log also checks that `follow` was called first. Without a `Node` and a `meta.properties`, set it yourself:
 //!
 //! ```
 //! use kraftlog::{LogConfig, NodeId};

@@ -87,7 +87,7 @@ impl fmt::Display for BackendReport {
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum BackendError {
-    /// io_uring was chosen, but it is not available. That can [pass](BackendError::is_shortage).
+    /// io_uring was chosen, but it is not available. That can be [temporary](BackendError::is_shortage).
     #[error("io_uring is not available{} use `auto` or `portable`", if reason.is_shortage() { " at the moment; try again, or" } else { ";" })]
     Unsupported {
         /// The reason.

@@ -38,7 +38,7 @@ impl ThreadRt {
     ///
     /// # Errors
     /// [`BackendError::Unsupported`] if `choice` is io_uring and it is not available. [`BackendError::Io`]
-    /// with the path if `dir` cannot be read. Both can have a cause that [passes](BackendError::is_shortage).
+    /// with the path if `dir` cannot be read. Both can have a [temporary cause](BackendError::is_shortage).
     pub fn open(
         dir: &Path,
         choice: BackendChoice,

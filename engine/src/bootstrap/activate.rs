@@ -334,8 +334,10 @@ impl MetadataLog {
             let Activation { writes, message, .. } = abort_open_transaction(replayed)?;
 
             let end_offset = match writes.as_slice() {
-                [] => self.check_may_append(leader, follows(end)).map(|()| self.end_offset())?,
-                [abort] => self.append_records_if(leader, abort, follows(end)).await?.durable().await?.end(),
+                [] => self.check_may_append(leader, only_after(end)).map(|()| self.end_offset())?,
+                [abort] => {
+                    self.append_records_if(leader, abort, only_after(end)).await?.durable().await?.end()
+                }
                 _ => unreachable!("an abort is one batch, not {}", writes.len()),
             };
             return Ok(Activated { message, end_offset, bootstrapped: false });
@@ -372,7 +374,7 @@ impl MetadataLog {
                 Ok(None) => break Ok(end),
                 Err(error) => break Err(error.into()),
             };
-            let ticket = match self.append_records_if(leader, batch.iter(), follows(end)).await {
+            let ticket = match self.append_records_if(leader, batch.iter(), only_after(end)).await {
                 Ok(ticket) => ticket,
                 Err(error) => break Err(error),
             };
@@ -418,7 +420,7 @@ impl MetadataLog {
         Ok(offset)
     }
 
-    /// Refuses a record before the first append, and not at its own. An unsupported metadata.version is the better explanation.
+    /// Refuses an unknown record before any batch is appended. An unsupported metadata.version is the better explanation.
     fn check_known(&self, summary: &Summary) -> Result<(), AppendError> {
         let is_checked = self.shared().config.check_records && summary.metadata_version.is_supported();
         match summary.not_known {
@@ -494,7 +496,7 @@ impl MetadataLog {
 
 /// Allows an append only after the metadata records below `end`. Another call may have queued its records meanwhile, for example one that was dropped. A
 /// second Begin or Abort record would make the log unreadable.
-fn follows(end: Offset) -> impl FnOnce(&Order) -> Result<(), ActivateError> {
+fn only_after(end: Offset) -> impl FnOnce(&Order) -> Result<(), ActivateError> {
     move |order| order.check_ends_at(end).map_err(|_| ActivateError::NotReplayed { offset: end })
 }
 

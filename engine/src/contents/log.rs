@@ -39,7 +39,7 @@ pub struct Ends {
     /// Changes whenever records are removed. So a truncation followed by an append differs from no change,
     /// although the offsets may be the same.
     pub generation: u64,
-    /// A sync failed: nothing more is written, and only what is durable can be read.
+    /// The log is [fenced](crate::Fenced): nothing more is written, and only what is durable can be read.
     pub is_fenced: bool,
 }
 
@@ -544,13 +544,12 @@ impl Contents {
             committed: self.committed(),
             checked_level,
             group_bytes_max,
-            intent: None,
             segments: segments.collect(),
             epochs: self.epochs.entries().to_vec(),
             control: self.control.offsets().into_iter().filter(|offset| *offset >= self.start).collect(),
             marks: self.marks.to_store(),
             control_from: Some(self.control.complete_from().max(self.start)),
-            damaged: None,
+            ..State::blank()
         }
     }
 

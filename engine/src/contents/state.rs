@@ -3,7 +3,7 @@
 //!
 //! *Evidence* is binding for open: the intent of a truncation in progress; the durable end, with offset,
 //! epoch, and CRC of its last batch; min(high watermark, durable end); the leader epochs below the durable
-//! end; the size of the largest group. *Hints* only save work, and are ignored if anything disagrees with
+//! end; the size of the largest group; whether the log was shortened, or changed by another process. *Hints* only save work, and are ignored if anything disagrees with
 //! them: the clean flag, the log start, the lengths of the segments, the position of the last batch, the
 //! offsets of control records, and the marks.
 //!
@@ -79,6 +79,11 @@ pub(crate) struct State {
     pub(crate) marks: Option<Marks>,
     /// The first offset that could not be read because of damage.
     pub(crate) damaged: Option<Offset>,
+    /// The log is being shortened, so its indexes and `leader-epoch-checkpoint` may still name removed records. `None` in the files of
+    /// older builds.
+    pub(crate) is_shortened: Option<bool>,
+    /// Another process has removed or overwritten a part of the last segment. Its last batch may be there although earlier ones are not.
+    pub(crate) is_segment_changed: bool,
 }
 
 impl State {
@@ -99,6 +104,8 @@ impl State {
             control_from: None,
             marks: None,
             damaged: None,
+            is_shortened: None,
+            is_segment_changed: false,
         }
     }
 
@@ -135,6 +142,12 @@ impl State {
         }
         if let Some(offset) = self.damaged {
             let _ = writeln!(text, "damaged {offset}");
+        }
+        if let Some(is_shortened) = self.is_shortened {
+            let _ = writeln!(text, "shortened {is_shortened}");
+        }
+        if self.is_segment_changed {
+            let _ = writeln!(text, "segment-changed true");
         }
         let crc = crc32c(text.as_bytes());
         let _ = writeln!(text, "crc {crc:08x}");
@@ -202,6 +215,8 @@ impl State {
             "control" => self.control.push(offset(word()?)?),
             "marks" => self.marks = Marks::decode(words),
             "damaged" => self.damaged = Some(offset(word()?)?),
+            "shortened" => self.is_shortened = Some(word()?.parse().ok()?),
+            "segment-changed" => self.is_segment_changed = word()?.parse().ok()?,
             // A newer build that keeps the first line adds only lines that an older one may ignore.
             _ => {}
         }
@@ -257,6 +272,8 @@ mod tests {
             control_from: Some(Offset(7)),
             marks: Some(Marks::decode(["begin:8:10", "cluster-id:8:10", "abort:12:13"].into_iter()).unwrap()),
             damaged: Some(Offset(9)),
+            is_shortened: Some(true),
+            is_segment_changed: true,
         }
     }
 

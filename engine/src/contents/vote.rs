@@ -71,13 +71,27 @@ impl RecordedVote {
     }
 
     /// The recorded leader is another node.
-    pub(crate) fn follows(&mut self) {
+    pub(crate) fn note_other_leader(&mut self) {
         self.other_leader = self.leader();
     }
 
     /// This node, if it is known and its leadership of `epoch` is not recorded.
     pub(crate) fn lacks_leadership(&self, epoch: Epoch) -> Option<NodeId> {
         self.node.filter(|_| self.leads() != Some(epoch))
+    }
+
+    /// True if a file with this content lacks a part of the recorded state, and adds nothing to it.
+    pub(crate) fn is_ahead_of(&self, found: Option<&QuorumState>) -> bool {
+        let (Some(own), Some(found)) = (&self.state, found) else { return self.state.is_some() };
+        if found.leader_epoch != own.leader_epoch {
+            return found.leader_epoch < own.leader_epoch;
+        }
+
+        match (found.leader_id, found.voted) {
+            (Some(_), _) => false,
+            (None, Some(vote)) => own.leader_id.is_some() && own.voted.is_none_or(|own| own.id == vote.id),
+            (None, None) => own.leader_id.is_some() || own.voted.is_some(),
+        }
     }
 
     /// `state` is durable.

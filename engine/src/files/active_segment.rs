@@ -156,8 +156,13 @@ impl ActiveSegment {
             return Ok(Some(ForeignChange::Length { found, left: self.len }));
         }
 
-        let lost = self.last_bytes.find_lost(&*self.file, written, look).await;
+        let lost = self.last_bytes.find_lost(&*self.file, written).await;
         Ok(lost.map(|position| ForeignChange::Content { position }))
+    }
+
+    /// True if so many groups were written since the last look that the next one is due.
+    pub(crate) fn needs_look(&self) -> bool {
+        self.last_bytes.are_many()
     }
 
     /// True if the file has records and no zeros after them. Another process can then begin the next segment without a change of this one.
@@ -175,7 +180,7 @@ impl ActiveSegment {
     /// for the reserve, the write finds its own space.
     ///
     /// # Errors
-    /// Also if no file may be as long as the data. That write would end the process with `SIGXFSZ`.
+    /// Also if the data would exceed `ulimit -f`. That write would end the process with `SIGXFSZ`.
     pub(crate) async fn reserve(
         &mut self,
         written: u64,

@@ -10,12 +10,16 @@ use bytes::BytesMut;
 use kraftlog_io::{File, IoError, Op};
 use std::path::{Path, PathBuf};
 
+/// Bytes that are closer than this share one read.
+const READ_BYTES_MAX: u64 = 8 << 10;
+const POSITIONS_MAX: usize = 256;
+
 /// How much a look at the segment compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Look {
     /// Name, length, and the last bytes.
     Full,
-    /// Only what the next write could hide, because it changes the length. A later look finds the rest.
+    /// Without the name. The next write cannot hide a change of that.
     Short,
 }
 
@@ -72,38 +76,47 @@ impl ForeignChange {
     }
 }
 
-/// Positions of bytes that are not zero. Whatever cuts records off the end of the segment takes the last such byte with it.
+/// For each group since the last look, and for the one before, the position of its last byte that is not zero. Whatever cuts records off the
+/// end of the segment takes one of these bytes with it, also if later groups follow.
 #[derive(Debug, Default)]
-pub(crate) struct LastBytes {
-    newest: Option<u64>,
-    /// The newest one at the last look. A later group may have been written after a loss, and would hide it.
-    at_last_look: Option<u64>,
-}
+pub(crate) struct LastBytes(Vec<u64>);
 
 impl LastBytes {
     /// The data of the segment ends with `bytes`, at `end`.
     pub(crate) fn wrote(&mut self, bytes: &[u8], end: u64) {
         let zeros = (bytes.len() - len_before_zeros(bytes)) as u64;
         if zeros < bytes.len() as u64 {
-            self.newest = Some(end - zeros - 1);
+            self.0.push(end - zeros - 1);
         }
     }
 
+    /// True if it is time for a look, whatever the clock says.
+    pub(crate) fn are_many(&self) -> bool {
+        self.0.len() >= POSITIONS_MAX
+    }
+
     /// The position of a byte that is gone. A read that fails proves nothing, and the readers of the log report it.
-    pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64, look: Look) -> Option<u64> {
-        if self.newest.is_none() {
+    pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64) -> Option<u64> {
+        if self.0.is_empty() {
             self.learn(file, written).await;
-        } else {
-            let newest = self.newest.filter(|_| look == Look::Full && self.newest != self.at_last_look);
-            for position in self.at_last_look.into_iter().chain(newest) {
-                let read = file.read_at(position, 1, BytesMut::new()).await;
-                if read.is_ok_and(|byte| len_before_zeros(&byte) == 0) {
-                    return Some(position);
-                }
+            return None;
+        }
+
+        let mut rest = self.0.as_slice();
+        while let Some(&from) = rest.first() {
+            let near;
+            (near, rest) = rest.split_at(rest.partition_point(|position| position - from < READ_BYTES_MAX));
+            let len = (near[near.len() - 1] - from + 1) as usize;
+            let Ok(bytes) = file.read_at(from, len, BytesMut::new()).await else { continue };
+
+            let is_lost =
+                |position: &u64| bytes.get((position - from) as usize).is_none_or(|byte| *byte == 0);
+            if let Some(lost) = near.iter().copied().find(is_lost) {
+                return Some(lost);
             }
         }
 
-        self.at_last_look = self.newest;
+        self.0.drain(..self.0.len() - 1);
         None
     }
 

@@ -6,7 +6,7 @@
 
 use crate::contents::checked::Summaries;
 use crate::files::steps::now_ms;
-use crate::lane::shared::failure::{Known, Outcome};
+use crate::lane::shared::failure::{KnownFailures, Outcome};
 use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::state::BorrowedLane;
@@ -40,7 +40,7 @@ impl Permit {
 #[derive(Clone, Copy)]
 pub(crate) struct AsLeader {
     epoch: Epoch,
-    known: Known,
+    known: KnownFailures,
 }
 
 /// Who commits an append whose caller waits for it.
@@ -243,6 +243,8 @@ impl MetadataLog {
     /// As [`append_as_leader`](MetadataLog::append_as_leader), in space that was reserved before. If the batch is larger
     /// than the permit, more space is taken if there is some.
     ///
+    /// A failure that any caller has received before this call does not refuse it, also if the permit is older.
+    ///
     /// # Errors
     /// Those of [`append_as_leader`](MetadataLog::append_as_leader).
     pub fn try_append(&self, permit: Permit, epoch: Epoch, batch: Vec<u8>) -> Result<Ticket, AppendError> {
@@ -299,7 +301,7 @@ impl MetadataLog {
             if let Some(failure) = &order.failure
                 && !matches!(**failure.error(), AppendError::Truncated)
             {
-                failure.check(epoch, known)?;
+                failure.refuse_if_unknown(epoch, known)?;
             }
             place(batch, base, epoch)
         })
@@ -368,6 +370,7 @@ impl MetadataLog {
                 last: batches.last().next() - 1,
                 epoch: batches.last().epoch(),
             };
+            let data_end_before = order.data_end;
             order.next = batches.last().next();
             if batches.iter().any(|batch| !batch.header.is_control()) {
                 order.data_end = order.next;
@@ -376,7 +379,8 @@ impl MetadataLog {
             // After a batch of a newer epoch, no batch of the old one may follow, or no open would accept the log.
             order.leading = order.leading.filter(|leading| leading.epoch >= order.last_epoch);
             let bytes = order.small_batches.pack(bytes);
-            let op = AppendOp { bytes, batches, appended, high_watermark, share, called, answer };
+            let op =
+                AppendOp { bytes, batches, appended, data_end_before, high_watermark, share, called, answer };
             Ok((LogOp::Append(op), appended))
         }
     }

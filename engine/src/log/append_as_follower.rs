@@ -63,7 +63,7 @@ impl MetadataLog {
     /// # Errors
     /// Nothing is queued after any error. [`AppendError::BadBatch`]: fetch again. [`AppendError::Gap`] and
     /// [`AppendError::Overlap`]: fetch from the log end. [`AppendError::EpochGoesDown`]. [`AppendError::IsLeader`]:
-    /// this log leads the epoch itself. [`AppendError::NotFollowing`]: the epoch is not in `quorum-state` yet.
+    /// this log leads the epoch itself. [`AppendError::NotFollowing`]: the epoch is not in `quorum-state` yet, or that file has a newer one.
     pub fn append_as_follower(
         &self,
         epoch: Epoch,
@@ -72,7 +72,7 @@ impl MetadataLog {
         self.append_fetched(epoch, bytes.into(), None)
     }
 
-    /// As [`append_as_follower`](MetadataLog::append_as_follower). It skips an answer for other last records than those of the log.
+    /// As [`append_as_follower`](MetadataLog::append_as_follower). It skips an answer if the end of the log was replaced after the request.
     pub(crate) fn append_fetched(
         &self,
         epoch: Epoch,

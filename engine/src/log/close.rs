@@ -38,7 +38,7 @@ impl MetadataLog {
     /// other processes, unless there are clones of its [`MetadataDir`](crate::MetadataDir).
     ///
     /// # Errors
-    /// [`CloseError`]; everything acknowledged is durable in any case. A disk that is too full for the small files is not
+    /// [`CloseError`]; everything acknowledged is durable, unless another process has changed the files. A disk that is too full for the small files is not
     /// an error: the report says that the log is not clean.
     ///
     /// # Cancel safety

@@ -45,7 +45,7 @@ impl FetchAnswer {
 pub enum FetchOutcome {
     /// Records were queued. When the ticket says that they are durable, fetch from the new log end.
     Queued(Ticket),
-    /// There was no complete batch of an epoch up to the leader's, or the answer was for other last records. Fetch again from
+    /// There was no complete batch of an epoch up to the leader's, or the end of the log was replaced after the request. Fetch again from
     /// the unchanged log end.
     Nothing,
     /// The log ends here now. Fetch from this offset.

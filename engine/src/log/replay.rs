@@ -157,7 +157,7 @@ pub enum ReplayError {
         #[source]
         cause: DecodeError,
     },
-    /// A sync has failed. Everything that is committed and durable here was returned.
+    /// The log is fenced. Everything that is committed and durable here was returned.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

@@ -116,7 +116,7 @@ impl QuorumStateFile {
     /// wait. So use [`MetadataLog::vote`] for a vote: it compares the logs in the same step.
     ///
     /// If the state repeats this node's vote for itself without the leader that the epoch has, the file keeps that leader. Kafka
-    /// writes such a state when the loser of an election restarts. Without [`LogConfig::node_id`](crate::LogConfig::node_id), this holds
+    /// writes such a state when the loser of an election restarts. Without a [node id](crate::LogConfig::node_id), this holds
     /// for any stored vote, but only if its directory id is the same, too.
     ///
     /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.

@@ -56,7 +56,7 @@ pub(crate) async fn resume(
 ) -> Result<Option<Begin>, IoError> {
     let Some(last) = state.last else { return Ok(None) };
     let was_checked = !config.check_records || state.checked_level == MetadataVersion::LATEST_TESTING.0;
-    if !was_checked || state.intent.is_some() || !lengths_agree(state, segments) {
+    if !was_checked || state.intent.is_some() || state.is_segment_changed || !lengths_agree(state, segments) {
         return Ok(None);
     }
     // A voter must not truncate the damage, and may be able to run with it.

@@ -25,11 +25,14 @@ pub(crate) struct LogEnd<'a> {
 }
 
 impl LogEnd<'_> {
-    /// This log shortens its segments first, and corrects the indexes and the epoch checkpoint afterwards. Only a follower truncates.
-    /// A node can be the only voter afterwards, if the truncation removes the record that added the second one.
+    /// This log shortens its segments first, and corrects the indexes and the epoch checkpoint afterwards. `kraftlog.state` says so meanwhile.
+    ///
+    /// The file of an older build does not. Then each node counts that can be a follower. It can be the only voter afterwards, if the
+    /// truncation removes the record that added the second one.
     pub(super) fn may_be_in_own_truncation(&self) -> bool {
-        let may_follow = !self.membership.is_only_voter() || self.vote_as_follower().is_some();
-        self.found.current_state().is_some() && may_follow && !self.found.segments.is_empty()
+        let Some(state) = self.found.current_state() else { return false };
+        let may_follow = || !self.membership.is_only_voter() || self.vote_as_follower().is_some();
+        state.is_shortened.unwrap_or_else(may_follow) && !self.found.segments.is_empty()
     }
 
     /// This log creates a segment and its indexes with one sync of the directory, so a power cut can keep only the indexes. If it cannot

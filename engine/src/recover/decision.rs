@@ -1,4 +1,4 @@
-//! Everything that open decides before it changes a file.
+//! What open decides about the log before it changes a file.
 
 use crate::contents::control::ControlHistory;
 use crate::recover::crash_states::LogEnd;
@@ -50,7 +50,7 @@ pub(crate) async fn decide(
     Ok(Decision { found, survey, voters, lost_end })
 }
 
-/// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses what an open would
+/// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses each log that an open would
 /// refuse.
 pub(crate) async fn recorded_voters(
     disk: &dyn Disk,

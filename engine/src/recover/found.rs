@@ -134,7 +134,13 @@ pub(crate) async fn look(
     if let Some(refusal) = refusals.into_iter().next() {
         return Err(refusal);
     }
-    Ok(FoundDir { node_id: read_node_id(disk, &disk::parent(part_dir)).await?, ..found })
+
+    let node_id = match read_node_id(disk, &disk::parent(part_dir)).await {
+        // A program that names its node need not be able to read that file.
+        Err(error) if config.node_id.is_some() && !error.is_shortage() => None,
+        read => read?,
+    };
+    Ok(FoundDir { node_id, ..found })
 }
 
 /// As [`look`], but continues after a small file that cannot be used.

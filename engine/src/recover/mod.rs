@@ -56,6 +56,7 @@ pub(crate) mod kafka_signs;
 pub(crate) mod keep;
 pub(crate) mod known_segment;
 pub(crate) mod membership;
+mod node_id;
 pub(crate) mod old_signs;
 pub(crate) mod outdated_vote;
 pub(crate) mod partition_dir;

@@ -27,7 +27,7 @@ pub(super) async fn correct(
     let end = survey.plan.truncate_fully_to.map_or(log_end, |id| id.end_offset.min(log_end));
 
     rename_producer_snapshots(disk, part_dir, found, end).await?;
-    remove_later_indexes(disk, part_dir, survey).await?;
+    remove_later_indexes(disk, part_dir, found, survey).await?;
     cut_epochs(disk, part_dir, found, end).await
 }
 
@@ -51,16 +51,21 @@ async fn rename_producer_snapshots(
     disk.sync_dir(part_dir).await
 }
 
-/// Otherwise they would be left for a moment without their segments.
-async fn remove_later_indexes(disk: &dyn Disk, part_dir: &Path, survey: &Survey) -> Result<(), IoError> {
-    if survey.after_truncation.is_empty() {
+/// The indexes after the last segment that stays. Their own segment is missing, or is about to be removed.
+async fn remove_later_indexes(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    found: &FoundDir,
+    survey: &Survey,
+) -> Result<(), IoError> {
+    let last = survey.segments.last().map(|segment| segment.base);
+    let later = Vec::from_iter(found.indexes.iter().filter(|(base, _)| Some(*base) > last));
+    if later.is_empty() {
         return Ok(());
     }
 
-    for segment in &survey.after_truncation {
-        for name in [names::offset_index_name(segment.base.0), names::time_index_name(segment.base.0)] {
-            remove_if_exists(disk, &part_dir.join(name)).await?;
-        }
+    for (_, name) in later {
+        remove_if_exists(disk, &part_dir.join(name)).await?;
     }
     disk.sync_dir(part_dir).await
 }

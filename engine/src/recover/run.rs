@@ -5,12 +5,13 @@ use crate::files::dir::MetadataDir;
 use crate::recover::apply::Applied;
 use crate::recover::decision::{Decision, decide};
 use crate::recover::found::FoundDir;
+use crate::recover::node_id::node_id;
 use crate::recover::old_signs;
 use crate::recover::outdated_vote::outdated_vote;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::Survey;
 use crate::values::config::LogConfig;
-use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::{OpenReport, Scanned};
 use kraftlog_codecs::names;
@@ -24,6 +25,8 @@ pub(crate) struct Recovery {
     pub(crate) survey: Survey,
     pub(crate) report: OpenReport,
     pub(crate) applied: Applied,
+    /// The id by which the log checks its elections.
+    pub(crate) node_id: Option<NodeId>,
 }
 
 /// Reads the partition directory, decides, and repairs the log.
@@ -34,17 +37,8 @@ pub(crate) async fn recover(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<Recovery, OpenError> {
-    let Decision { mut found, mut survey, lost_end, .. } = decide(disk, part_dir, config).await?;
-    if let (Some(expected), Some(stored)) = (config.node_id, found.node_id)
-        && expected != stored
-    {
-        return Err(OpenError::NodeIdMismatch {
-            path: dir.path().join(names::META_PROPERTIES),
-            expected,
-            found: stored,
-        });
-    }
-
+    let Decision { mut found, mut survey, lost_end, voters } = decide(disk, part_dir, config).await?;
+    let node_id = node_id(dir.path(), config, &found, voters.as_ref())?;
     let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
     let span = Span::current();
     span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
@@ -53,7 +47,7 @@ pub(crate) async fn recover(
     let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
     let applied = apply.apply(&mut survey).await?;
     span.record("end", survey.gathered.end.0);
-    Ok(Recovery { found, survey, report, applied })
+    Ok(Recovery { found, survey, report, applied, node_id })
 }
 
 /// The partition directory, which is created if it is missing. On return its name is durable, also if it existed: the

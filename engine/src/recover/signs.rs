@@ -43,11 +43,12 @@ impl Sign {
 
     /// The proof in `kraftlog.state` that a log with this end has lost records.
     ///
-    /// If Kafka has used the directory, it may have truncated batches that were not committed, so only the high watermark counts.
+    /// If Kafka has used the directory, it may have truncated batches that were not committed, so only the high watermark counts. But if the
+    /// segment was changed under the running log, the traces of Kafka may have come with an old copy.
     pub(crate) fn of_state(found: &FoundDir, end: Offset) -> Option<Sign> {
         // The file describes the log that the snapshot of an intent replaces.
         let state = found.state.as_ref().filter(|_| found.intent().is_none())?;
-        if !found.kafka_was_here() && end < state.durable_end {
+        if (!found.kafka_was_here() || state.is_segment_changed) && end < state.durable_end {
             return Some(Sign::new(Evidence::DurableEnd, state.durable_end, STATE_FILE));
         }
         (end < state.committed).then(|| Sign::new(Evidence::HighWatermark, state.committed, STATE_FILE))

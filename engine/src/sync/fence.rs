@@ -1,4 +1,4 @@
-//! The fence of a directory: the first sync that failed, or whose outcome is unknown. It stays until the log is closed.
+//! The fence of a directory: the first cause for which it is [`Fenced`]. It stays until the log is closed.
 //!
 //! Invariants: the first cause is the one that everybody gets; a task that has seen the fence never sees the log
 //! without it. A group commit that is running when another lane raises the fence still ends by its own sync; what
@@ -8,7 +8,7 @@ use crate::sync::OnceLock;
 use crate::values::error::Fenced;
 use kraftlog_io::IoError;
 
-/// Empty until the first sync of a directory fails.
+/// Empty while the log may write.
 pub(crate) struct Fence {
     first: OnceLock<Fenced>,
 }

@@ -55,8 +55,8 @@ pub struct LogConfig {
     /// leader before it begins an epoch, must be recorded as follower before it appends as one, and cannot lead an epoch
     /// again that it led before a restart.
     ///
-    /// If the directory has a `meta.properties`, its `node.id` is the default, and open refuses another id. With that default, a node
-    /// that the log knows as the only voter may still begin an epoch without a recorded election.
+    /// If the directory has a `meta.properties`, open refuses another id than its `node.id`. That id is also the default, unless the node
+    /// is alone: it is the only voter, or it knows no voters and has no `quorum-state`.
     pub node_id: Option<NodeId>,
     /// Cluster id of this node. With it, a `quorum-state` of version 0 that names another one is refused. If the
     /// metadata.version needs the id in the log, the first leader writes this one.

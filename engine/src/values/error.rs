@@ -25,7 +25,7 @@ pub enum ErrorKind {
     Unsupported,
 }
 
-/// The log is fenced: a sync failed, its outcome is unknown, or another process has written to the log. The first cause is
+/// The log is fenced: a sync failed, its outcome is unknown, or another process has changed or removed its files. The first cause is
 /// kept.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(

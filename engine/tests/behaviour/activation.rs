@@ -1,7 +1,7 @@
 //! What `activate` requires of its caller's role and state, and of the bootstrap records, before it appends.
 
 use crate::support::follower::{id, receive};
-use crate::support::records::{begin, version};
+use crate::support::records::{begin, value, version};
 use crate::support::sim_node::{begin_and_drop, both, leader, machine, part, try_open};
 use crate::support::snapshots::snapshot_file;
 use crate::support::{NO_OP, voters_batch};
@@ -9,6 +9,7 @@ use kraftlog::bootstrap::{ActivateError, ActivationError, BootstrapTooLarge, Rep
 use kraftlog::loader::Loader;
 use kraftlog::snapshot::{Head, SnapshotEncoder};
 use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, NodeId, Offset, Replayed};
+use kraftlog_codecs::metadata::ConfigRecord;
 use kraftlog_codecs::names;
 use kraftlog_io::sim::{Latency, Machine};
 
@@ -27,6 +28,15 @@ fn formatted(level: i16, count: usize, last: &[Vec<u8>]) -> Machine {
     let machine = machine(Latency::Between(10, 100));
     machine.disk().write(&part(&names::checkpoint_name(0, 0)), &file).unwrap();
     machine
+}
+
+fn cluster_setting(text: &str) -> Vec<u8> {
+    value(ConfigRecord {
+        resource_type: ConfigRecord::BROKER,
+        name: "a",
+        value: Some(text),
+        ..ConfigRecord::default()
+    })
 }
 
 async fn leader_with(machine: &Machine, configure: impl FnOnce(&mut LogConfig)) -> MetadataLog {
@@ -199,6 +209,19 @@ fn a_bootstrap_keeps_each_limit_of_the_log_or_appends_nothing() {
         });
     }
     assert!(outcomes[0] > 100 && outcomes[1] > 2, "{outcomes:?}");
+}
+
+#[test]
+fn one_record_above_the_limit_of_the_log_is_found_before_the_first_append() {
+    let machine = formatted(WITH_TRANSACTIONS, 100, &[cluster_setting(&"x".repeat(500))]);
+    machine.block_on(async {
+        let log = leader_with(&machine, |config| config.batch_bytes_max = 400).await;
+        let refused = log.activate(EPOCH, &ReplayedState::new(), 1).await.unwrap_err();
+        assert!(matches!(refused, ActivateError::Refused(ActivationError::TooLarge(_))), "{refused}");
+
+        log.flush().await.unwrap();
+        assert_eq!(log.end_offset(), Offset(0));
+    });
 }
 
 #[test]

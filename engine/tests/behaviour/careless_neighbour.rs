@@ -104,7 +104,7 @@ fn copy_tree(from: &Path, to: &Path) {
 }
 
 /// A step fails if the log has just removed or replaced the file itself. That is one more way to do nothing.
-fn commit(deed: Deed, target: &Path, beside: &Path, rng: &mut Rng) -> std::io::Result<()> {
+fn apply(deed: Deed, target: &Path, beside: &Path, rng: &mut Rng) -> std::io::Result<()> {
     let (copy, away) = (beside.with_extension("copy"), beside.with_extension("away"));
     if matches!(deed, Deed::Replace | Deed::Overwrite) {
         copy_tree(target, &copy);
@@ -169,7 +169,7 @@ fn one_round(place: &Place, seed: u64) -> Outcome {
     std::thread::scope(|scope| {
         scope.spawn(|| {
             std::thread::sleep(Duration::from_micros(of_neighbour.u64(..3000)));
-            drop(commit(deed, &target, path, &mut of_neighbour));
+            drop(apply(deed, &target, path, &mut of_neighbour));
             std::thread::sleep(INTERVAL);
             is_done.store(true, Ordering::SeqCst);
         });

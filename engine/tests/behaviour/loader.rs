@@ -1,7 +1,6 @@
 //! The loader: which images it publishes, what it stores before, and when it writes snapshots.
 
 use crate::support::records::{abort, begin, cluster_id, end, value, version};
-use crate::support::sim_node::state;
 use crate::support::{Place, broker_config, lead};
 use kraftlog::image::{Conflict, Image, WriteError};
 use kraftlog::loader::{LoadError, Loader};
@@ -49,12 +48,6 @@ fn start_node(place: &Place, cluster_id: Option<&str>) -> (Node, MetadataLog) {
     let node = place.run(started).unwrap();
     let log = MetadataLog::open_blocking(node.metadata_dir(), LogConfig::default()).unwrap().0;
     (node, log)
-}
-
-/// The node of the directory leads epoch 1.
-fn elect(log: &MetadataLog, node: i32) {
-    log.quorum_state().write_blocking(&state(1, Some(node), None)).unwrap();
-    lead(log, 1, 0);
 }
 
 on_every_backend! {
@@ -116,7 +109,7 @@ on_every_backend! {
 
     fn the_cluster_id_is_stored_before_an_image_has_it(place: &Place) {
         let (node, log) = start_node(place, None);
-        elect(&log, 1);
+        lead(&log, 1, 0);
         let loader = Loader::start(&node, &log).unwrap();
         place.run(loader.replayed(commit(&log, &[begin(), version(WITH_ID), cluster_id(ID)]))).unwrap();
         assert_eq!(node.cluster_id().get(), None);
@@ -129,7 +122,7 @@ on_every_backend! {
 
     fn the_state_of_another_cluster_is_never_published(place: &Place) {
         let (node, log) = start_node(place, Some("ZTVjNmE4ZDktN2YxMC00Yg"));
-        elect(&log, 1);
+        lead(&log, 1, 0);
         commit(&log, &[version(WITH_ID), cluster_id(ID), topic(1)]);
         let error = place.run(Loader::start(&node, &log).unwrap().next()).unwrap_err();
         assert!(matches!(&error, LoadError::ClusterId(cause) if matches!(**cause, LearnError::Mismatch { .. })), "{error}");

@@ -6,7 +6,7 @@ use crate::support::follower::follow;
 use crate::support::sim_node::{disks_during, open, state, try_open, used_bytes};
 use crate::support::{append_from_leader, big_batch, voters};
 use kraftlog::offline::Kind;
-use kraftlog::{Epoch, Evidence, LogConfig, NodeId, Offset};
+use kraftlog::{Epoch, Evidence, LogConfig, NodeId, Offset, OpenError};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::names::{offset_index_name, segment_name};
 use kraftlog_io::sim::{Latency, Machine, SimDisk};
@@ -148,7 +148,7 @@ fn the_power_fails_while_an_only_voter_creates_segments() {
     assert_each_opens(&disks, &only_voter());
 }
 
-/// Its voters do not show that it is a follower.
+/// Neither its voters nor its vote show that it is a follower.
 #[test]
 fn the_power_fails_while_a_truncation_leaves_an_only_voter() {
     let files = Files::new();
@@ -158,7 +158,6 @@ fn the_power_fails_while_a_truncation_leaves_an_only_voter() {
         for offset in 3..9 {
             append_from_leader(&log, offset as i32, big_batch(offset, offset as i32, 2000)).await;
         }
-        log.follow(Epoch(9), NodeId(2)).await.unwrap();
         log
     });
 
@@ -166,6 +165,37 @@ fn the_power_fails_while_a_truncation_leaves_an_only_voter() {
         assert_eq!(files.0.block_on(log.truncate_to(Offset(2))).unwrap(), Offset(2))
     });
     assert_each_opens(&disks, &only_voter());
+}
+
+/// The node opened without 20 committed records, and voted for a candidate that lacked them, too.
+#[test]
+fn a_missing_segment_is_no_truncation_unless_the_state_file_says_so() {
+    let mut config = only_voter();
+    config.static_voters = None;
+    let files = Files::new();
+    let killed = files.0.block_on(async {
+        let (log, _) = try_open(&files.0, config.clone()).await.unwrap();
+        log.follow(Epoch(1), NodeId(2)).await.unwrap();
+        for offset in 0..7 {
+            append_from_leader(&log, 1, big_batch(offset, 1, 2000)).await;
+        }
+        files.0.disk().fork(1)
+    });
+
+    let files = Files(Machine::with_disk(killed, Latency::None, 1)).remove(&segment_name(6));
+    let files = files.epochs(&[(1, 0), (2, 7)]);
+    assert!(matches!(files.open(config), Err(OpenError::LostRecords { .. })));
+}
+
+#[test]
+fn a_hint_does_not_become_a_proof_if_an_open_on_a_full_disk_is_killed() {
+    let files = Files::follower().epochs(&[(1, 0), (2, 15)]).put(&offset_index_name(20), &[]);
+    let files = files.producer_snapshot(20).vote(state(3, Some(2), None), THREE);
+    files.0.disk().set_capacity(Some(used_bytes(files.0.disk())));
+
+    let disks = disks_during(&files.0, || drop(files.0.block_on(try_open(&files.0, LogConfig::default()))));
+    disks.iter().for_each(|disk| disk.set_capacity(None));
+    assert_each_opens(&disks, &LogConfig::default());
 }
 
 #[test]

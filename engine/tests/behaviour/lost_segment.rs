@@ -1,11 +1,17 @@
-//! Another program takes the active segment away from an open log. Each call that promises something must notice it.
+//! Another program takes the active segment or the vote away from an open log. Each call that promises something must notice it.
 
+use crate::support::follower::leader;
+use crate::support::sim_node::{machine, part, try_open};
 use crate::support::{Place, append, batch, chain, lead};
 use kraftlog::{
-    Epoch, EpochEnd, ErrorKind, LogConfig, MetadataLog, NodeId, Offset, OpenError, Preallocation,
+    Bytes, Epoch, EpochEnd, ErrorKind, FetchAnswer, LogConfig, MetadataLog, NodeId, Offset, OpenError,
+    Preallocation, VoteOutcome,
 };
 use kraftlog_codecs::quorum::Vote;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_codecs::{names, producer_snapshot};
+use kraftlog_io::Op;
+use kraftlog_io::sim::Latency;
 use std::fs;
 use std::time::Duration;
 
@@ -44,7 +50,7 @@ on_every_backend! {
             lead(&log, 1, 3);
             if call == 1 {
                 // The repeated vote needs no write.
-                assert_eq!(log.vote_blocking(Epoch(2), candidate, ahead).unwrap(), kraftlog::VoteOutcome::Granted);
+                assert_eq!(log.vote_blocking(Epoch(2), candidate, ahead).unwrap(), VoteOutcome::Granted);
             }
             place.remove(&place.segment(0));
 
@@ -107,6 +113,90 @@ on_every_backend! {
         place.refused();
     }
 
+    fn a_hole_between_groups_that_share_one_look_is_noticed(place: &Place) {
+        let log = place.open().0;
+        lead(&log, 1, 2);
+        pause(place);
+        let append_one = || append(&log, 1, 1).durable_blocking();
+        append_one().unwrap();
+        let copy = place.read_segment(0);
+        append_one().unwrap();
+
+        place.patch(&place.segment(0), 0, &copy);
+        if append_one().is_ok() {
+            assert_append_is_fenced(place, &log);
+        }
+        assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
+        place.refused();
+    }
+
+    fn the_end_of_a_segment_is_watched_also_before_the_first_append(place: &Place) {
+        let log = place.open().0;
+        lead(&log, 1, 2);
+        log.close_blocking().unwrap();
+
+        let log = place.open().0;
+        log.follow_blocking(Epoch(2), NodeId(2)).unwrap();
+        place.patch(&place.segment(0), place.read_segment(0).len() - 20, &[0; 20]);
+        assert_eq!(log.follow_blocking(Epoch(3), NodeId(2)).unwrap_err().kind(), ErrorKind::Fenced);
+
+        let nothing = FetchAnswer::Records { bytes: Bytes::new(), high_watermark: Offset(0) };
+        let refused = log.apply_fetch_blocking(leader(2), log.position(), nothing).unwrap_err();
+        assert_fenced(place, refused.kind(), &refused);
+    }
+
+    // Its segment can be the same file, as after `cp -al`.
+    #[not_on_sim = "a simulated disk has no renames from outside"]
+    fn a_directory_that_has_replaced_ours_gets_no_file(place: &Place) {
+        for is_linked in [true, false] {
+            let place = place.another();
+            let (log, away) = (place.open().0, place.path().join("away"));
+            lead(&log, 1, 2);
+            fs::rename(place.part(), &away).unwrap();
+            place.make_dir(&place.part());
+            if is_linked {
+                fs::hard_link(away.join(names::segment_name(0)), place.segment(0)).unwrap();
+            }
+
+            let before = place.names(&place.part());
+            assert_eq!(log.initialize_leader_epoch_blocking(Epoch(2)).unwrap_err().kind(), ErrorKind::Fenced);
+            assert_eq!(place.names(&place.part()), before);
+        }
+    }
+
+    fn the_traces_of_kafka_in_an_older_copy_do_not_hide_the_loss(place: &Place) {
+        let log = place.open().0;
+        lead(&log, 1, 10);
+        let copy = place.read_segment(0);
+        append(&log, 1, 1).durable_blocking().unwrap();
+        place.put_segment(0, &copy);
+        place.write(&place.part().join(names::producer_snapshot_name(10)), producer_snapshot::EMPTY);
+
+        assert_append_is_fenced(place, &log);
+        assert_records_are_lost(place, log);
+    }
+
+    // The node granted its vote again although the file lacked it, and voted for another candidate after a restart.
+    fn a_vote_that_another_program_has_taken_back_is_written_again(place: &Place) {
+        let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
+        for (is_removed, is_repeated) in [(false, false), (false, true), (true, false), (true, true)] {
+            let place = place.another();
+            let (log, file) = (place.open().0, place.part().join(names::QUORUM_STATE));
+            log.follow_blocking(Epoch(4), NodeId(2)).unwrap();
+            let older = place.read(&file);
+            assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap(), VoteOutcome::Granted);
+
+            if is_removed { place.remove(&file) } else { place.write(&file, older) }
+            if is_repeated {
+                assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap_err().kind(), ErrorKind::Fenced);
+            }
+            assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
+
+            let log = place.open().0;
+            assert_eq!(log.vote_blocking(Epoch(5), second, log.position()).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
+        }
+    }
+
     fn a_truncated_segment_is_reported_by_the_next_open(place: &Place) {
         let mut config = LogConfig::default();
         config.preallocation = Preallocation::None;
@@ -135,5 +225,34 @@ on_every_backend! {
             fs::rename(&away, &moved).unwrap();
             assert_eq!(place.open().0.end_offset(), end);
         }
+    }
+}
+
+/// The trim gives a truncated file its length back, and nobody looks at that file later.
+#[test]
+fn a_roll_and_a_close_look_after_they_have_trimmed_the_segment() {
+    for is_roll in [true, false] {
+        let machine = machine(Latency::None);
+        machine.block_on(async {
+            let mut config = LogConfig::default();
+            config.segment_bytes_max = 1024;
+            let log = try_open(&machine, config).await.unwrap().0;
+            log.initialize_leader_epoch(EPOCH).await.unwrap();
+            let append = async || log.append_as_leader(EPOCH, batch(0, 1, 50)).unwrap().durable().await;
+            append().await.unwrap();
+
+            machine.disk().on_step(|disk, step| {
+                if step.op == Op::SetLen {
+                    disk.write(&part(&names::segment_name(0)), &[]).unwrap();
+                }
+                None
+            });
+            let kind = if is_roll {
+                append().await.unwrap_err().kind()
+            } else {
+                log.close().await.unwrap_err().kind()
+            };
+            assert_eq!(kind, ErrorKind::Fenced);
+        });
     }
 }

@@ -90,6 +90,10 @@ fn the_only_voter_needs_no_election_unless_the_program_has_named_its_node() {
     assert!(leads(None, Some(2), &[2]) && leads(None, None, &[2]));
     assert!(!leads(None, Some(3), &[3]) && !leads(None, None, &[1, 2, 3]) && !leads(None, None, &[]));
     assert!(!leads(Some(2), Some(2), &[2]));
+
+    // The only voter of a static quorum, directly after its format.
+    let machine = machine_of_node_2();
+    machine.block_on(async { open(&machine).await.initialize_leader_epoch(Epoch(1)).await.unwrap() });
 }
 
 #[test]

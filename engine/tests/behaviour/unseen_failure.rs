@@ -97,6 +97,10 @@ fn the_ticket_of_an_older_failure_does_not_deliver_a_newer_one() {
         drop(failed_append(&machine, &log).await);
         old.durable().await.unwrap_err();
         assert_earlier_failed(log.append_records(EPOCH, [NO_OP]));
+
+        // And it does not make the newer one unknown again.
+        old.durable().await.unwrap_err();
+        log.append_records(EPOCH, [NO_OP]).unwrap().durable().await.unwrap();
     });
 }
 
@@ -162,6 +166,19 @@ fn a_leadership_that_comes_back_has_no_hole_from_a_refused_truncation() {
 }
 
 #[test]
+fn a_caller_that_assigns_offsets_can_append_directly_after_its_truncation() {
+    let machine = machine(Latency::None);
+    machine.block_on(async {
+        let log = open(&machine).await;
+        let first = log.append_at(Offset(0), EPOCH, batch(0, 1, 1)).unwrap();
+        log.truncate_to(Offset(0)).await.unwrap();
+
+        log.append_at(Offset(0), EPOCH, batch(0, 1, 1)).unwrap().durable().await.unwrap();
+        assert!(matches!(first.durable().await, Err(AppendError::Truncated)));
+    });
+}
+
+#[test]
 fn a_conditional_append_lets_only_control_batches_come_before_it() {
     let machine = machine(Latency::Between(10, 100));
     machine.block_on(async {
@@ -171,6 +188,9 @@ fn a_conditional_append_lets_only_control_batches_come_before_it() {
 
         assert_eq!(after(0).await.unwrap().offsets(), 0..=0);
         drop(log.append_as_leader(EPOCH, voters_batch(0, 1, 1)).unwrap());
+        log.flush().await.unwrap();
+        fail_one_write(&machine, ".log");
+        after(1).await.unwrap().durable().await.unwrap_err();
         assert_eq!(after(1).await.unwrap().offsets(), 3..=3);
 
         for end in [-1, 1, 3, 5] {

@@ -19,6 +19,9 @@ impl LogLane {
             });
         }
         let left = self.write_small_files().await;
+        if self.shared.fenced().is_none() {
+            self.fence_if_vote_is_lost().await;
+        }
         if let Some(fenced) = self.shared.fenced() {
             return Err(CloseError::Fenced(fenced.clone()));
         }
@@ -32,8 +35,8 @@ impl LogLane {
     }
 
     async fn trim(&mut self, written: u64) -> Result<(), IoError> {
-        self.fence_if_other_writer().await?;
-        self.complete_segment(written).await
+        self.fence_if_segment_changed().await?;
+        self.trim_and_look(written).await
     }
 
     async fn write_small_files(&mut self) -> Result<(), IoError> {

@@ -257,6 +257,7 @@ impl LogLane {
                 }
             }
             order.continue_at(end, newest_epoch(last_epoch, rest.iter()));
+            order.data_end = failed.first().map_or(end, |first| first.data_end_before);
             self.note_failure(order, &failed, error.clone())
         });
         self.pending = rest;

@@ -4,8 +4,7 @@ use crate::lane::log_lane::commit::newest_epoch;
 use crate::lane::shared::ops::BeginEpochOp;
 use crate::lane::shared::order::Leading;
 use crate::lane::shared::state::LogLane;
-use crate::recover::membership::{Membership, voter_ids};
-use crate::values::ids::{Epoch, NodeId};
+use crate::values::ids::Epoch;
 use crate::values::outcome::epoch::EpochError;
 use kraftlog_codecs::{epochs as epochs_file, names};
 use kraftlog_io::IoError;
@@ -38,7 +37,7 @@ impl LogLane {
     }
 
     async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
-        self.fence_if_other_writer().await.map_err(|cause| self.not_begun(cause))?;
+        self.fence_if_segment_changed().await.map_err(|cause| self.not_begun(cause))?;
         if let Some(led) = self.vote.led_before()
             && op.epoch <= led
         {
@@ -47,9 +46,7 @@ impl LogLane {
         if op.epoch <= op.last {
             return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
         }
-        if let Some(node) = self.vote.lacks_leadership(op.epoch)
-            && !self.may_lead_without_vote(node)
-        {
+        if let Some(node) = self.vote.lacks_leadership(op.epoch) {
             return Err(EpochError::NotRecorded { given: op.epoch, node });
         }
         if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
@@ -72,15 +69,6 @@ impl LogLane {
         self.vote.begun(op.epoch);
         tracing::info!(epoch = %op.epoch, "epoch begun as leader");
         Ok(())
-    }
-
-    /// True if the program has named no node, and the node of the directory is the only voter. No other one can lead then.
-    fn may_lead_without_vote(&self, node: NodeId) -> bool {
-        let voters = self.shared.contents.with(|contents| {
-            let newest = contents.control().last_voters().map(|(_, voters)| voters);
-            voter_ids(newest, &self.shared.config, self.vote.state())
-        });
-        !self.is_node_id_configured && Membership { node_id: Some(node), voters: &voters }.is_only_voter()
     }
 
     fn not_begun(&self, cause: IoError) -> EpochError {

@@ -20,7 +20,7 @@ impl LogLane {
         if let Some(conflict) = self.shared.conflict.get() {
             return Err(DeleteError::Conflict(conflict.clone()));
         }
-        if let Err(cause) = self.fence_if_other_writer().await {
+        if let Err(cause) = self.fence_if_segment_changed().await {
             return Err(self.shared.fenced().map_or(DeleteError::Io(cause), |fenced| fenced.clone().into()));
         }
         let snapshots = &self.shared.snapshots;

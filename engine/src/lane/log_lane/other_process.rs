@@ -10,7 +10,6 @@ use crate::contents::state::STATE_FILE;
 use crate::files::foreign_change::{ForeignChange, Look};
 use crate::files::steps::FILE_MODE;
 use crate::lane::shared::state::LogLane;
-use crate::values::config::SEGMENT_BYTES_MAX;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
 use std::time::Duration;
@@ -37,7 +36,7 @@ impl LogLane {
         is_unchanged
     }
 
-    /// As [`fence_if_other_writer`](LogLane::fence_if_other_writer), for a group that is not prepared.
+    /// As [`fence_if_segment_changed`](LogLane::fence_if_segment_changed), for a group that is not prepared.
     pub(crate) async fn look_before_group(&mut self, now: Duration) -> Result<(), IoError> {
         if self.has_looked_recently(now) {
             return self.fence_if_changed(Look::Short).await;
@@ -50,7 +49,7 @@ impl LogLane {
 
     /// Fences the log if another process has changed it. Nothing of that process is truncated. After any other error, the log
     /// can still be used.
-    pub(crate) async fn fence_if_other_writer(&mut self) -> Result<(), IoError> {
+    pub(crate) async fn fence_if_segment_changed(&mut self) -> Result<(), IoError> {
         self.fence_if_changed(Look::Full).await
     }
 
@@ -64,7 +63,7 @@ impl LogLane {
     }
 
     fn has_looked_recently(&self, now: Duration) -> bool {
-        self.looked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY)
+        self.looked_at.is_some_and(|at| now.saturating_sub(at) < LOOK_EVERY) && !self.active.needs_look()
     }
 
     async fn fence_if_changed(&mut self, look: Look) -> Result<(), IoError> {
@@ -100,12 +99,7 @@ impl LogLane {
             return;
         }
 
-        // The last batch may be there although earlier ones are not. With a length that is wrong, the next open reads all of them.
-        let state = self.state(false, |_, state| {
-            if let Some(active) = state.segments.last_mut() {
-                active.bytes = SEGMENT_BYTES_MAX;
-            }
-        });
+        let state = self.state(false, |_, state| state.is_segment_changed = true);
         let path = part_dir.join(STATE_FILE);
         if let Err(cause) = atomic::replace(disk, &path, state.as_bytes(), FILE_MODE).await {
             tracing::error!(%cause, "the next open may not notice that records are lost");

@@ -142,6 +142,7 @@ impl LogLane {
         }
         let removed =
             self.shared.contents.change(|contents| replace(contents, id, &snapshot.head, snapshot.bytes));
+        self.has_removed_epochs = true;
         self.shared.snapshots.verified(id);
         removed.snapshots.iter().for_each(|older| self.shared.snapshots.forgotten(*older));
         self.shared.close_removed_files();
@@ -158,7 +159,7 @@ impl LogLane {
 
     /// The steps that can fail without a change. If they succeed, open completes the replacement.
     async fn publish_with_intent(&mut self, snapshot: &VerifiedSnapshot) -> Result<(), IoError> {
-        self.fence_if_other_writer().await?;
+        self.fence_if_segment_changed().await?;
         if snapshot.received.is_none() {
             sync_copied(&*self.disk, &self.shared.part_dir, snapshot.id).await?;
         }

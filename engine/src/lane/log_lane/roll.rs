@@ -44,7 +44,7 @@ impl LogLane {
         if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
             tracing::warn!(%error, "the index of a full segment is incomplete; the next open rebuilds it");
         }
-        self.complete_segment(written).await?;
+        self.trim_and_look(written).await?;
         self.fence_if_other_dir().await?;
 
         let shared = &self.shared;
@@ -69,9 +69,9 @@ impl LogLane {
     }
 
     /// Gives the active segment its exact length. The look after that is the last one at this file.
-    pub(crate) async fn complete_segment(&mut self, written: u64) -> Result<(), IoError> {
+    pub(crate) async fn trim_and_look(&mut self, written: u64) -> Result<(), IoError> {
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
-        self.fence_if_other_writer().await
+        self.fence_if_segment_changed().await
     }
 
     /// Fences the log if `cause` leaves open what is on stable storage.

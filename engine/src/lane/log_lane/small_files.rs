@@ -74,16 +74,16 @@ impl LogLane {
         }
     }
 
-    /// True if `leader-epoch-checkpoint` lacks an epoch.
+    /// True if `leader-epoch-checkpoint` lacks an epoch, or may have one too many.
     pub(crate) fn epochs_are_missing(&self, contents: &Contents) -> bool {
-        contents.epochs().last() != self.epochs_on_disk
+        contents.epochs().last() != self.epochs_on_disk || self.has_removed_epochs
     }
 
     /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
     pub(crate) async fn write_epochs(&mut self) -> Result<(), IoError> {
         let epochs = self.shared.contents.with(|contents| contents.epochs().clone());
         self.replace(names::LEADER_EPOCH_CHECKPOINT, &epochs_file::format(epochs.entries())).await?;
-        self.epochs_on_disk = epochs.last();
+        (self.epochs_on_disk, self.has_removed_epochs) = (epochs.last(), false);
         Ok(())
     }
 
@@ -113,7 +113,7 @@ impl LogLane {
             if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
         self.shared.contents.with(|contents| {
             let mut state = contents.state(clean, checked_level, self.state_file.group_bytes_since);
-            state.damaged = self.damaged;
+            (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
             change(contents, &mut state);
             state.encode()
         })
@@ -139,7 +139,7 @@ impl LogLane {
     /// On a full disk: gives back the reserve of the active segment, and removes the copies of earlier truncations.
     pub(crate) async fn free_space(&mut self) -> Result<(), IoError> {
         // Another process may have appended to the reserve.
-        self.fence_if_other_writer().await?;
+        self.fence_if_segment_changed().await?;
         let written = self.shared.contents.with(|contents| contents.active().bytes);
         self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
         let emptied = empty_cut_dir(&*self.disk, &self.shared.part_dir).await;

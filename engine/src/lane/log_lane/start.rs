@@ -12,7 +12,7 @@ use crate::lane::pace::FastestCommit;
 use crate::lane::patience::Patience;
 use crate::lane::read_lane;
 use crate::lane::shared::cleaning::Cleaning;
-use crate::lane::shared::failure::Received;
+use crate::lane::shared::failure::ReceivedFailures;
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
 use crate::lane::shared::state::{LogLane, Shared, StateFile};
@@ -49,13 +49,9 @@ pub(crate) async fn start(
     }
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
-    let Recovery { found, survey, mut report, applied } = recover(&**disk, dir, &part_dir, &config).await?;
-
-    // Otherwise a program that leads without an election could do so on the directory of a stopped voter. The real quorum would later
-    // elect a leader of the same epoch, and two voters would commit different records at one offset.
-    let is_node_id_configured = config.node_id.is_some();
-    config.node_id = config.node_id.or(found.node_id);
-
+    let Recovery { found, survey, mut report, applied, node_id } =
+        recover(&**disk, dir, &part_dir, &config).await?;
+    config.node_id = node_id;
     let recovered = Recovered {
         start: survey.plan.start,
         end: survey.gathered.end,
@@ -68,7 +64,7 @@ pub(crate) async fn start(
         snapshots: offered(&found.catalog, &survey),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
-    let mut lane = lane(disk, &shared, applied.active, &found, is_node_id_configured);
+    let mut lane = lane(disk, &shared, applied.active, &found);
     if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
         lane.epochs_on_disk = None;
     } else if report.epochs_rebuilt.is_none()
@@ -121,7 +117,7 @@ fn shared(
         dir: dir.path().to_path_buf(),
         part_dir,
         log_queue: Queue::new(order),
-        failures_received: Received::new(),
+        failures_received: ReceivedFailures::new(),
         read_queue: Queue::new(()),
         budget: Arc::new(Budget::new(config.queue_bytes_max)),
         snapshots: Snapshots::new(Arc::clone(&contents), dir.rt().monotonic()),
@@ -137,20 +133,14 @@ fn shared(
     })
 }
 
-fn lane(
-    disk: &Arc<dyn Disk>,
-    shared: &Arc<Shared>,
-    active: ActiveSegment,
-    found: &FoundDir,
-    is_node_id_configured: bool,
-) -> LogLane {
+fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found: &FoundDir) -> LogLane {
     shared.log_queue.with(|order, _| order.set_recorded(found.quorum.as_ref()));
     LogLane {
         disk: Arc::clone(disk),
         active,
         vote: RecordedVote::new(found.quorum.clone(), shared.config.node_id),
-        is_node_id_configured,
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
+        has_removed_epochs: false,
         state_file: StateFile::default(),
         producer_snapshots: found.producer_snapshots.clone(),
         damaged: None,

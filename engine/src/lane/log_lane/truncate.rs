@@ -102,7 +102,7 @@ impl LogLane {
             self.shared.contents.change_quietly(|contents| contents.forget_empty_epoch());
             return Ok(end);
         }
-        self.fence_if_other_writer().await.map_err(|cause| self.not_truncated(cause))?;
+        self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
         // The times of the records that stay are read from the file.
         if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
             tracing::warn!(%error, "the time index of a truncated segment is incomplete");
@@ -115,6 +115,7 @@ impl LogLane {
         let spare = self.active.spare_handles(&*self.disk).await.map_err(TruncateError::Io)?;
         let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(to.offset));
         prepared.map_err(|committed| TruncateError::Committed { given: to.offset, committed })?;
+        self.has_removed_epochs = true;
         let state = self.state(false, |contents, state| contents.truncate_state(state, to));
         if let Err(cause) = self.replace_or_free(STATE_FILE, &state).await {
             self.shared.contents.change_quietly(|contents| contents.keep_end());

@@ -30,7 +30,7 @@ impl LogLane {
 
     async fn decide_vote(&mut self, op: &VoteOp) -> Result<VoteOutcome, QuorumWriteError> {
         // A vote promises that this node has its log, also if the file has that vote already.
-        self.fence_if_other_writer().await.map_err(|cause| self.vote_failed(cause))?;
+        self.fence_if_segment_changed().await.map_err(|cause| self.vote_failed(cause))?;
         self.vote.check_epoch(op.epoch, &op.change, self.written_end().1)?;
         self.vote.check_leader(op.epoch, &op.change)?;
 
@@ -40,11 +40,13 @@ impl LogLane {
         if let Some(state) = state {
             self.replace_vote(&state).await?;
             if matches!(op.change, VoteChange::Follow(_)) {
-                self.vote.follows();
+                self.vote.note_other_leader();
             }
             if state.leader_id.is_some_and(|leader| Some(NodeId(leader)) != self.shared.config.node_id) {
                 self.forget_empty_epoch_below(op.epoch);
             }
+        } else if outcome == VoteOutcome::Granted {
+            self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
         }
         Ok(outcome)
     }
@@ -62,16 +64,47 @@ impl LogLane {
         });
     }
 
-    /// What to say if another process has changed the file since this one read or wrote it.
-    async fn vote_of_another_process(&self) -> Result<Option<IoError>, IoError> {
-        let path = self.shared.part_dir.join(names::QUORUM_STATE);
-        let bytes = disk::read_file(&*self.disk, &path, 16 << 20).await?;
-        let found = bytes.and_then(|bytes| QuorumState::parse(&bytes).ok()).map(|state| state.format());
-        if found == self.vote.state().map(QuorumState::format) {
-            return Ok(None);
+    /// The content of `quorum-state`; `None` if it is missing or damaged.
+    async fn vote_on_disk(&self) -> Result<Option<QuorumState>, IoError> {
+        let bytes =
+            disk::read_file(&*self.disk, &self.shared.part_dir.join(names::QUORUM_STATE), 16 << 20).await?;
+        Ok(bytes.and_then(|bytes| QuorumState::parse(&bytes).ok()))
+    }
+
+    /// Fences the log if another process has changed the file since this one read or wrote it.
+    async fn fence_if_other_vote(&mut self) -> Result<(), IoError> {
+        let found = self.vote_on_disk().await?;
+        if found.as_ref().map(QuorumState::format) == self.vote.state().map(QuorumState::format) {
+            return Ok(());
         }
-        let cause = "another process has changed this file; stop it, then open the log again";
-        Ok(Some(IoError::new(Op::Write, path, std::io::Error::other(cause))))
+        Err(self.fence_for_vote(found).await)
+    }
+
+    /// For the close: fences the log if the file has lost a vote. A newer one is the business of the program that has written it.
+    pub(crate) async fn fence_if_vote_is_lost(&mut self) {
+        if let Ok(found) = self.vote_on_disk().await
+            && self.vote.is_ahead_of(found.as_ref())
+        {
+            self.fence_for_vote(found).await;
+        }
+    }
+
+    /// A lost vote is written again first. Otherwise the node could vote twice after its next open.
+    async fn fence_for_vote(&mut self, found: Option<QuorumState>) -> IoError {
+        if self.vote.is_ahead_of(found.as_ref())
+            && let Some(text) = self.vote.state().map(QuorumState::format)
+        {
+            // It logs its failure.
+            let _ = self.replace(names::QUORUM_STATE, &text).await;
+        }
+
+        let text = "another process has changed this file; stop it, then open the log again";
+        let cause = IoError::new(
+            Op::Write,
+            self.shared.part_dir.join(names::QUORUM_STATE),
+            std::io::Error::other(text),
+        );
+        self.shared.fence(cause).cause
     }
 
     async fn replace_vote(&mut self, state: &QuorumState) -> Result<(), QuorumWriteError> {
@@ -86,9 +119,7 @@ impl LogLane {
         {
             return Err(QuorumWriteError::OtherCluster { given: cluster_id.clone(), own: own.clone() });
         }
-        if let Some(cause) = self.vote_of_another_process().await.map_err(QuorumWriteError::Io)? {
-            return Err(QuorumWriteError::Fenced(self.shared.fence(cause)));
-        }
+        self.fence_if_other_vote().await.map_err(|cause| self.vote_failed(cause))?;
         let replaced = self.replace_or_free(names::QUORUM_STATE, &state.format()).await;
         replaced.map_err(|cause| self.vote_failed(cause))?;
         tracing::info!(epoch = state.leader_epoch, leader = ?state.leader_id, "quorum-state replaced");

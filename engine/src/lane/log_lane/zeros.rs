@@ -72,7 +72,7 @@ impl LogLane {
             if end == missing.end {
                 return self.active.file.sync_data().await;
             }
-            if self.fence_if_other_writer().await.is_err() {
+            if self.fence_if_segment_changed().await.is_err() {
                 // It has fenced the log if necessary.
                 return Ok(());
             }

@@ -13,19 +13,19 @@ use std::sync::Arc;
 
 /// The number of the newest failure that a caller has received; 0 before the first one.
 #[derive(Debug, Clone)]
-pub(crate) struct Received(Arc<AtomicU64>);
+pub(crate) struct ReceivedFailures(Arc<AtomicU64>);
 
 /// The failures that were received when a call began.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Known(u64);
+pub(crate) struct KnownFailures(u64);
 
-impl Received {
-    pub(crate) fn new() -> Received {
-        Received(Arc::new(AtomicU64::new(0)))
+impl ReceivedFailures {
+    pub(crate) fn new() -> ReceivedFailures {
+        ReceivedFailures(Arc::new(AtomicU64::new(0)))
     }
 
-    pub(crate) fn now(&self) -> Known {
-        Known(self.0.load(Ordering::Acquire))
+    pub(crate) fn now(&self) -> KnownFailures {
+        KnownFailures(self.0.load(Ordering::Acquire))
     }
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct Failure {
     epoch: Epoch,
     /// The error of the first append.
     error: Arc<AppendError>,
-    received: Received,
+    received: ReceivedFailures,
 }
 
 impl Failure {
@@ -46,7 +46,7 @@ impl Failure {
         last: Option<&Failure>,
         epoch: Epoch,
         error: AppendError,
-        received: &Received,
+        received: &ReceivedFailures,
     ) -> Failure {
         let number = last.map_or(1, |last| last.number + 1);
         Failure { number, epoch, error: Arc::new(error), received: received.clone() }
@@ -57,7 +57,7 @@ impl Failure {
     }
 
     /// Refuses an append in `epoch` that does not know this failure. The caller must get the refusal.
-    pub(crate) fn check(&self, epoch: Epoch, known: Known) -> Result<(), AppendError> {
+    pub(crate) fn refuse_if_unknown(&self, epoch: Epoch, known: KnownFailures) -> Result<(), AppendError> {
         if self.number <= known.0 || epoch > self.epoch {
             return Ok(());
         }

@@ -58,6 +58,8 @@ pub(crate) struct AppendOp {
     pub(crate) bytes: Bytes,
     pub(crate) batches: Summaries,
     pub(crate) appended: Appended,
+    /// [`Order::data_end`](crate::lane::shared::order::Order::data_end) before it.
+    pub(crate) data_end_before: Offset,
     /// What the leader of these records has committed.
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) share: Share,

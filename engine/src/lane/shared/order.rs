@@ -1,6 +1,6 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
-use crate::lane::shared::failure::{Failure, Known};
+use crate::lane::shared::failure::{Failure, KnownFailures};
 use crate::lane::shared::small_batches::SmallBatches;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
@@ -65,12 +65,12 @@ impl Order {
     }
 
     /// Whether a call that knows these failures may append as the leader of `epoch`.
-    pub(crate) fn check_leads(&self, epoch: Epoch, known: Known) -> Result<(), AppendError> {
+    pub(crate) fn check_leads(&self, epoch: Epoch, known: KnownFailures) -> Result<(), AppendError> {
         let led = self.leading.map(|leading| leading.epoch);
         if led != Some(epoch) {
             return Err(AppendError::WrongEpoch { given: epoch, led });
         }
-        self.failure.as_ref().map_or(Ok(()), |failure| failure.check(epoch, known))
+        self.failure.as_ref().map_or(Ok(()), |failure| failure.refuse_if_unknown(epoch, known))
     }
 
     /// Whether the log reaches `end`, and has only control batches after it.

@@ -14,7 +14,7 @@ use crate::files::dir::LogLease;
 use crate::lane::pace::FastestCommit;
 use crate::lane::patience::{Expected, Patience};
 use crate::lane::shared::cleaning::Cleaning;
-use crate::lane::shared::failure::{Outcome, Received};
+use crate::lane::shared::failure::{Outcome, ReceivedFailures};
 use crate::lane::shared::ops::{LogOp, ReadOp};
 use crate::lane::shared::order::Order;
 use crate::lane::shared::snapshots::Snapshots;
@@ -44,7 +44,7 @@ pub(crate) struct Shared {
     pub(crate) part_dir: PathBuf,
     pub(crate) config: LogConfig,
     pub(crate) log_queue: Queue<LogOp, Order, Box<LogLane>>,
-    pub(crate) failures_received: Received,
+    pub(crate) failures_received: ReceivedFailures,
     pub(crate) read_queue: Queue<ReadOp>,
     pub(crate) contents: Arc<Observed<Contents>>,
     /// Bytes that may be queued.
@@ -139,10 +139,10 @@ pub(crate) struct LogLane {
     pub(crate) active: ActiveSegment,
     /// The content of `quorum-state`.
     pub(crate) vote: RecordedVote,
-    /// False if the node id, if any, comes from `meta.properties`.
-    pub(crate) is_node_id_configured: bool,
     /// Newest epoch in `leader-epoch-checkpoint`.
     pub(crate) epochs_on_disk: Option<Epoch>,
+    /// That file may have epochs of records that were removed from the end of the log. `kraftlog.state` tells that to the next open.
+    pub(crate) has_removed_epochs: bool,
     pub(crate) state_file: StateFile,
     /// Kafka's files, for as long as `kraftlog.state` is older than they are.
     pub(crate) producer_snapshots: Vec<String>,

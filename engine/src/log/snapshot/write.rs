@@ -100,7 +100,7 @@ impl SnapshotWriter {
     /// # Cancel safety
     /// If the future is dropped before it resolves, none of the records was added.
     pub async fn append<R: AsRef<[u8]>>(&mut self, records: &[R]) -> Result<(), SnapshotWriteError> {
-        self.check_failed()?;
+        self.check_usable()?;
         let Some(mut content) = self.content else { return self.encode(records).await };
         match content.add(records)? {
             Some(kept) => self.encode(&kept).await?,
@@ -143,7 +143,7 @@ impl SnapshotWriter {
     /// # Cancel safety
     /// As [`append`](Self::append).
     pub async fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), SnapshotWriteError> {
-        self.check_failed()?;
+        self.check_usable()?;
         let records = records_of(&batch)?;
 
         let mut content = self.content;
@@ -194,7 +194,7 @@ impl SnapshotWriter {
     /// If the future is dropped while it waits for earlier writes, the snapshot is removed. If it is dropped
     /// later, the snapshot is still published.
     pub async fn freeze(mut self) -> Result<Frozen, SnapshotWriteError> {
-        self.check_failed()?;
+        self.check_usable()?;
         if let Some(content) = &self.content {
             content.check_complete(self.id)?;
         }
@@ -229,7 +229,7 @@ impl SnapshotWriter {
         encoder
     }
 
-    fn check_failed(&self) -> Result<(), SnapshotWriteError> {
+    fn check_usable(&self) -> Result<(), SnapshotWriteError> {
         self.failed.clone().map_or(Ok(()), Err)?;
         Ok(self.log.shared().check_open()?)
     }
@@ -240,7 +240,7 @@ impl SnapshotWriter {
         let write = BulkOp::Write { writer: self.writer, bytes: Bytes::from(batch), answer };
         if let Err(closed) = self.log.shared().snapshots.bulk_queue().push(write) {
             self.failed = Some(closed.into());
-            return self.check_failed();
+            return self.check_usable();
         }
         // The lane writes in order and repeats an earlier error, so only the last answer is needed.
         self.written = Some(written);
@@ -253,7 +253,7 @@ impl SnapshotWriter {
         let answer = written.get().await.unwrap_or(Err(SnapshotWriteError::Closed));
         self.written = None;
         self.failed = answer.err();
-        self.check_failed()
+        self.check_usable()
     }
 }
 

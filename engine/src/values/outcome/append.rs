@@ -169,7 +169,7 @@ pub enum AppendError {
         /// The limit ([`LogConfig::queue_bytes_max`](crate::LogConfig::queue_bytes_max)).
         limit: usize,
     },
-    /// The disk is full. The log is as it was before this append; free space and append again.
+    /// The disk is full, or the segment has reached the limit of `ulimit -f`. The log is as it was before this append; free space and append again.
     #[error("no space for {bytes} bytes")]
     NoSpace {
         /// Bytes of the group that did not fit.
@@ -184,13 +184,13 @@ pub enum AppendError {
     /// An earlier append has failed, with all that were queued after it. The records of this one may need theirs, so it is not in the
     /// log either. Calls that begin after this error are accepted again: append the missing records first, or resign.
     #[error(
-        "an earlier append failed, and this one may need its records; append all of them again, or resign"
+        "an earlier append failed, and this one may need its records; append the failed records and these again, or resign"
     )]
     EarlierFailed(#[source] Arc<AppendError>),
     /// The log is being truncated, or replaced by a snapshot. Its end changes, so read it again before the next append.
     #[error("the log is being truncated or replaced by a snapshot; append at its new end")]
     Truncated,
-    /// A sync failed, now or earlier.
+    /// The log is fenced, now or since an earlier call.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

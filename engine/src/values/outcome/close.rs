@@ -18,14 +18,15 @@ pub struct CloseReport {
     pub not_clean_because: Option<String>,
 }
 
-/// Why a log could not be closed cleanly. It is closed anyway, and everything acknowledged is durable.
+/// Why a log could not be closed cleanly. It is closed anyway, and everything acknowledged is durable, unless another process has
+/// changed the files.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum CloseError {
     /// The unused end of the active segment could not be truncated.
     #[error("the unused end of the active segment could not be truncated")]
     Io(#[source] IoError),
-    /// A sync failed, now or earlier.
+    /// The log is fenced, now or since an earlier call.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// It was closed before.
@@ -53,7 +54,7 @@ impl From<QueueClosed> for CloseError {
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum WaitError {
-    /// A sync failed, now or earlier.
+    /// The log is fenced, now or since an earlier call.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

@@ -49,7 +49,7 @@ pub enum DeleteError {
     /// cleaning tries again.
     #[error("{}", io_text(.0))]
     Io(#[source] IoError),
-    /// A sync failed, now or earlier.
+    /// The log is fenced, now or since an earlier call.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

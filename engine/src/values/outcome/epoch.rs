@@ -59,7 +59,7 @@ pub enum EpochError {
     /// The epoch checkpoint could not be written.
     #[error("the epoch checkpoint could not be written")]
     Io(#[source] IoError),
-    /// A sync failed, now or earlier.
+    /// The log is fenced, now or since an earlier call.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

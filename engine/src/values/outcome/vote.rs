@@ -121,7 +121,7 @@ pub enum QuorumWriteError {
     /// The file could not be written.
     #[error("quorum-state could not be written")]
     Io(#[source] IoError),
-    /// A sync failed, now or earlier. The next open finds out whether the new content is valid.
+    /// The log is fenced, now or since an earlier call. The next open finds out whether the new content is valid.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

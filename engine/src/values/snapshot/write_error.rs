@@ -118,7 +118,7 @@ pub enum SnapshotWriteError {
         #[source]
         fault: SnapshotFault,
     },
-    /// A sync failed, now or earlier. The next open finds out whether the snapshot exists.
+    /// The log is fenced, now or since an earlier call. The next open finds out whether the snapshot exists.
     #[error(transparent)]
     Fenced(#[from] Fenced),
     /// The log is closed.

@@ -1,0 +1,35 @@
+//! The id by which the log checks a leadership against `quorum-state`. As in Kafka, `meta.properties` decides. Without I/O.
+//!
+//! Otherwise a program that leads without an election could do so on the directory of a stopped voter. The real quorum would later elect a
+//! leader of the same epoch, and two voters would commit different records at one offset.
+
+use crate::recover::found::FoundDir;
+use crate::recover::membership::{Membership, voter_ids};
+use crate::values::config::LogConfig;
+use crate::values::ids::{NodeId, VoterSet};
+use crate::values::outcome::open_error::OpenError;
+use kraftlog_codecs::names;
+use std::path::Path;
+
+/// The configured id, or else that of the directory, unless its node is alone. `recorded` are the voters in the log or in a snapshot.
+pub(super) fn node_id(
+    dir: &Path,
+    config: &LogConfig,
+    found: &FoundDir,
+    recorded: Option<&VoterSet>,
+) -> Result<Option<NodeId>, OpenError> {
+    match (config.node_id, found.node_id) {
+        (Some(expected), Some(found)) if expected != found => {
+            Err(OpenError::NodeIdMismatch { path: dir.join(names::META_PROPERTIES), expected, found })
+        }
+        (None, Some(_)) if is_alone(config, found, recorded) => Ok(None),
+        (configured, stored) => Ok(configured.or(stored)),
+    }
+}
+
+/// True if no other node can lead. Before the first election of a static quorum, no file shows its voters, so it may be a quorum of one.
+fn is_alone(config: &LogConfig, found: &FoundDir, recorded: Option<&VoterSet>) -> bool {
+    let voters = voter_ids(recorded, config, found.quorum.as_ref());
+    let has_no_quorum = voters.is_empty() && found.quorum.is_none();
+    has_no_quorum || Membership { node_id: found.node_id, voters: &voters }.is_only_voter()
+}
