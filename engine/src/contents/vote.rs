@@ -4,6 +4,7 @@
 //! leader of its epoch, and forgets the vote only when it has the leader.
 
 use crate::values::ids::{Epoch, Leader, NodeId};
+use crate::values::outcome::epoch::EpochError;
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
@@ -21,11 +22,25 @@ pub(crate) enum VoteChange {
     Request { candidate: Vote, position: EpochEnd },
 }
 
+/// What a log knows about the id of its node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OwnId {
+    Known(NodeId),
+    /// The directory belongs to a node, but `meta.properties` does not say to which.
+    Damaged,
+    None,
+}
+
+impl OwnId {
+    pub(crate) fn known(self) -> Option<NodeId> {
+        if let OwnId::Known(id) = self { Some(id) } else { None }
+    }
+}
+
 /// The content of `quorum-state`.
 pub(crate) struct RecordedVote {
     state: Option<QuorumState>,
-    /// This node, if the caller said which one it is.
-    node: Option<NodeId>,
+    node: OwnId,
     /// The newest epoch that this node has led, also before this open. It may have sent records of it, which a truncation
     /// has removed here.
     led_before: Option<Epoch>,
@@ -35,10 +50,10 @@ pub(crate) struct RecordedVote {
 
 impl RecordedVote {
     /// The content that open found.
-    pub(crate) fn new(state: Option<QuorumState>, node: Option<NodeId>) -> RecordedVote {
+    pub(crate) fn new(state: Option<QuorumState>, node: OwnId) -> RecordedVote {
         let mut vote = RecordedVote { state, node, led_before: None, other_leader: None };
         vote.led_before = vote.leads();
-        vote.other_leader = vote.leader().filter(|leader| Some(leader.node) != node);
+        vote.other_leader = vote.leader().filter(|leader| OwnId::Known(leader.node) != node);
         vote
     }
 
@@ -57,7 +72,7 @@ impl RecordedVote {
 
     /// The epoch that this node leads, as recorded.
     fn leads(&self) -> Option<Epoch> {
-        self.leader().filter(|leader| Some(leader.node) == self.node).map(|leader| leader.epoch)
+        self.leader().filter(|leader| OwnId::Known(leader.node) == self.node).map(|leader| leader.epoch)
     }
 
     fn leader(&self) -> Option<Leader> {
@@ -75,9 +90,17 @@ impl RecordedVote {
         self.other_leader = self.leader();
     }
 
-    /// This node, if it is known and its leadership of `epoch` is not recorded.
-    pub(crate) fn lacks_leadership(&self, epoch: Epoch) -> Option<NodeId> {
-        self.node.filter(|_| self.leads() != Some(epoch))
+    /// Refuses to begin `epoch` before its leadership is recorded, unless the log belongs to no node.
+    pub(crate) fn check_leadership(&self, epoch: Epoch) -> Result<(), EpochError> {
+        match self.node {
+            OwnId::Known(node) if self.leads() != Some(epoch) => {
+                Err(EpochError::NotRecorded { given: epoch, node })
+            }
+            OwnId::Damaged if self.leader().is_none_or(|leader| leader.epoch != epoch) => {
+                Err(EpochError::NoNodeId { given: epoch })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// True if a file with this content lacks a part of the recorded state, and adds nothing to it.
@@ -148,7 +171,7 @@ impl RecordedVote {
             && let (Some(old), Some(new)) = (stored.voted, given.voted)
         {
             let keeps_directory = new.directory_id == Uuid::ZERO || !is_other_directory(old, new);
-            let is_repeated = match self.node {
+            let is_repeated = match self.node.known() {
                 Some(node) => node.0 == old.id && node.0 == new.id && keeps_directory,
                 // The vote may be for another node, and version 0 may have forgotten for which of its directories.
                 None => old == new,
@@ -203,7 +226,7 @@ impl RecordedVote {
     fn own_leadership(&self, change: &VoteChange) -> Option<NodeId> {
         match change {
             VoteChange::Lead(leader) => Some(*leader),
-            VoteChange::State(given) => self.node.filter(|node| given.leader_id == Some(node.0)),
+            VoteChange::State(given) => self.node.known().filter(|node| given.leader_id == Some(node.0)),
             VoteChange::Follow(_) | VoteChange::Request { .. } => None,
         }
     }
@@ -267,7 +290,7 @@ mod tests {
             .flat_map(|leader| [None, Some(2), Some(3)].map(|voted| state(7, leader, voted)))
             .collect();
         for stored in &all {
-            let vote = RecordedVote::new(Some(stored.clone()), None);
+            let vote = RecordedVote::new(Some(stored.clone()), OwnId::None);
             assert!(vote.check(stored).is_ok(), "the same state again");
             assert!(vote.check(&state(8, None, Some(9))).is_ok(), "a newer epoch");
             assert!(matches!(vote.check(&state(6, None, None)), Err(QuorumWriteError::EpochGoesDown { .. })));
@@ -302,7 +325,7 @@ mod tests {
             [without(None, 5), without(Some(3), 5), with(Some(3), 5)],
             [with(None, 5), without(Some(2), 5), with(Some(2), 5)],
         ] {
-            let mut recorded = RecordedVote::new(None, None);
+            let mut recorded = RecordedVote::new(None, OwnId::None);
             for step in steps {
                 assert!(recorded.check(&step).is_ok(), "{step:?} after {:?}", recorded.state());
                 recorded.recorded(step);

@@ -12,12 +12,12 @@ use crate::contents::log::Contents;
 use crate::contents::observed::Observed;
 use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
-use crate::files::steps::{FILE_MODE, SECTOR_BYTES};
+use crate::files::steps::{FILE_MODE, SECTOR_BYTES, check_len_max};
 use crate::values::config::{LogConfig, Preallocation};
 use crate::values::ids::Offset;
 use bytes::Bytes;
 use kraftlog_codecs::names;
-use kraftlog_io::{Allocate, Disk, File, IoError, IoErrorKind, Op, OpenHow};
+use kraftlog_io::{Allocate, Disk, File, IoError, IoErrorKind, OpenHow};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -192,10 +192,7 @@ impl ActiveSegment {
             return Ok(());
         }
 
-        self.len_max = self.file.len_max();
-        if needed > self.len_max {
-            return Err(too_long(self.file.path(), self.len_max));
-        }
+        self.len_max = check_len_max(&*self.file, needed)?;
         let end_max = self.prepared_end_max(config);
         if needed > end_max {
             return Ok(());
@@ -396,13 +393,6 @@ fn zeros_under_load(group_bytes: u64, most: u64) -> u64 {
     } else {
         (group_bytes * GROUPS_IF_SHORT).clamp(step / 4, step)
     }
-}
-
-fn too_long(segment: &Path, len_max: u64) -> IoError {
-    let text = format!(
-        "this process may write only files of up to {len_max} bytes; raise that limit (`ulimit -f`), or make the segments smaller"
-    );
-    IoError::new(Op::Write, segment, std::io::Error::new(std::io::ErrorKind::FileTooLarge, text))
 }
 
 async fn open_or_create(disk: &dyn Disk, path: &Path) -> Result<Arc<dyn File>, IoError> {

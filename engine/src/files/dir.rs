@@ -8,6 +8,8 @@
 
 use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
 use crate::values::error::{ErrorKind, io_kind};
+use crate::values::ids::Offset;
+use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
 use kraftlog_io::{
     BackendChoice, BackendError, BackendReport, DirId, DirLock, HeldLock, IoError, LockError, Op, Rt,
@@ -69,6 +71,8 @@ pub(crate) struct DirInner {
     /// A directory has one open log at a time.
     log: Mutex<LogPlace>,
     next_log: AtomicU64,
+    /// The durable end of a log whose folder was taken away. No file can tell that to the next open.
+    end_of_lost_log: Mutex<Option<Offset>>,
     use_: Arc<Use>,
     /// `None` for a directory that was freed; see [`DirInUse::get`].
     lock: Option<Box<dyn HeldLock>>,
@@ -228,6 +232,7 @@ impl MetadataDir {
             backend,
             log: Mutex::new(LogPlace::Free),
             next_log: AtomicU64::new(0),
+            end_of_lost_log: Mutex::new(None),
             use_: Arc::clone(&use_),
             lock,
             _freed: Freed(use_),
@@ -296,6 +301,20 @@ impl DirInner {
         !matches!(*self.log.lock(), LogPlace::Open(_))
     }
 
+    /// Refuses a log that ends before the one whose folder was taken away. `end` is `None` if the folder is still missing.
+    pub(crate) fn check_log_is_back(&self, end: Option<Offset>) -> Result<(), OpenError> {
+        let mut lost = self.end_of_lost_log.lock();
+        match *lost {
+            Some(offset) if end < Some(offset) => {
+                Err(OpenError::FolderLost { path: self.path.join(names::METADATA_PARTITION_DIR), offset })
+            }
+            _ => {
+                *lost = None;
+                Ok(())
+            }
+        }
+    }
+
     /// Whether the lock still keeps others out. A Kafka that stops deletes the lock file, even if another process has
     /// locked it in the meantime.
     pub(crate) fn lock_is_intact(&self) -> bool {
@@ -324,6 +343,11 @@ pub(crate) struct LogLease {
 }
 
 impl LogLease {
+    /// The folder of this log is gone, or is another one now.
+    pub(crate) fn folder_is_lost(&self, durable_end: Offset) {
+        *self.dir.end_of_lost_log.lock() = Some(durable_end);
+    }
+
     /// The last handle of this log was dropped.
     pub(crate) fn drains(&self) {
         let mut place = self.dir.log.lock();

@@ -3,7 +3,7 @@
 use crate::values::ids::Offset;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
-use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, IoError, IoErrorKind, Rt, atomic, together};
+use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, File, IoError, IoErrorKind, Op, Rt, atomic, together};
 use std::path::Path;
 
 pub(crate) use kraftlog_io::access::FILE_MODE;
@@ -45,6 +45,18 @@ pub(crate) async fn list_through_links(disk: &dyn Disk, dir: &Path) -> Result<Ve
         }
     }
     Ok(entries)
+}
+
+/// Refuses a write up to `end` that would end the process with `SIGXFSZ`. Returns the limit.
+pub(crate) fn check_len_max(file: &dyn File, end: u64) -> Result<u64, IoError> {
+    let len_max = file.len_max();
+    if end <= len_max {
+        return Ok(len_max);
+    }
+
+    let text =
+        format!("this process may write only files of up to {len_max} bytes; raise that limit (`ulimit -f`)");
+    Err(IoError::new(Op::Write, file.path(), std::io::Error::new(std::io::ErrorKind::FileTooLarge, text)))
 }
 
 /// Removes a file. It may be missing.

@@ -11,7 +11,7 @@ use crate::contents::segment::Segment;
 use crate::contents::state::{STATE_FILE, State};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::snapshot::publish::sync_copied;
-use crate::files::steps::{remove_if_exists, remove_segment};
+use crate::files::steps::{check_len_max, remove_if_exists, remove_segment};
 use crate::recover::derived_files::{IndexesWritten, SegmentKind};
 use crate::recover::full_disk::{BLOCK_BYTES, needs_space};
 use crate::recover::kafka_signs::KafkaSign;
@@ -196,6 +196,9 @@ impl Apply<'_> {
         for (at, known) in survey.segments.iter().enumerate().skip(first) {
             let from = if at == first { from } else { 0 };
             let file = self.disk.open(&known.path, OpenHow::Write).await?;
+            if from < known.valid {
+                check_len_max(&*file, known.valid)?;
+            }
             let rewritten = match rewrite_range(&*file, from..known.valid, u64::MAX).await {
                 Err(cause) if cause.kind() == IoErrorKind::NoSpace => {
                     // btrfs and zfs write every change to a new place, and free the old one after a sync.

@@ -83,7 +83,7 @@ async fn judge_end(
         gathered: &survey.gathered,
         is_torn: survey.is_torn(),
         indexed_end: survey.segments.last().map_or(Offset::ZERO, |last| last.indexed_end),
-        membership: Membership { node_id: config.node_id.or(found.node_id), voters: &voters },
+        membership: Membership { node_id: config.node_id.or(found.node_id.known()), voters: &voters },
         is_live: false,
     };
 

@@ -2,6 +2,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
+use crate::contents::vote::OwnId;
 use crate::files::steps::list_through_links;
 use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
@@ -69,8 +70,8 @@ pub(crate) struct FoundDir {
     pub(crate) temporary: Vec<String>,
     /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
     pub(crate) malformed: Vec<String>,
-    /// From `meta.properties` in the directory above, if that file is valid. Only [`look`] reads it.
-    pub(crate) node_id: Option<NodeId>,
+    /// From `meta.properties` in the directory above. Only [`look`] reads it.
+    pub(crate) node_id: OwnId,
 }
 
 impl FoundDir {
@@ -91,7 +92,7 @@ impl FoundDir {
             preallocated_indexes: Vec::new(),
             temporary: Vec::new(),
             malformed: Vec::new(),
-            node_id: None,
+            node_id: OwnId::None,
         }
     }
 
@@ -137,7 +138,7 @@ pub(crate) async fn look(
 
     let node_id = match read_node_id(disk, &disk::parent(part_dir)).await {
         // A program that names its node need not be able to read that file.
-        Err(error) if config.node_id.is_some() && !error.is_shortage() => None,
+        Err(error) if config.node_id.is_some() && !error.is_shortage() => OwnId::Damaged,
         read => read?,
     };
     Ok(FoundDir { node_id, ..found })
@@ -203,10 +204,12 @@ pub(crate) async fn look_at_all(
 }
 
 /// The start of a node checks this file. A log can be opened without it.
-async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<Option<NodeId>, IoError> {
+async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<OwnId, IoError> {
     let bytes = small_file(disk, &log_dir.join(names::META_PROPERTIES), SMALL_BYTES_MAX).await?;
-    let properties = bytes.and_then(|bytes| MetaProperties::parse(&bytes).ok());
-    Ok(properties.and_then(|properties| properties.node_id).filter(|id| *id >= 0).map(NodeId))
+    let Some(bytes) = bytes else { return Ok(OwnId::None) };
+
+    let id = MetaProperties::parse(&bytes).ok().and_then(|properties| properties.node_id);
+    Ok(id.filter(|id| *id >= 0).map_or(OwnId::Damaged, |id| OwnId::Known(NodeId(id))))
 }
 
 async fn read_state(disk: &dyn Disk, part_dir: &Path, found: &mut FoundDir) -> Result<(), OpenError> {

@@ -3,27 +3,29 @@
 //! Otherwise a program that leads without an election could do so on the directory of a stopped voter. The real quorum would later elect a
 //! leader of the same epoch, and two voters would commit different records at one offset.
 
+use crate::contents::vote::OwnId;
 use crate::recover::found::FoundDir;
 use crate::recover::membership::{Membership, voter_ids};
 use crate::values::config::LogConfig;
-use crate::values::ids::{NodeId, VoterSet};
+use crate::values::ids::VoterSet;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
 use std::path::Path;
 
 /// The configured id, or else that of the directory, unless its node is alone. `recorded` are the voters in the log or in a snapshot.
-pub(super) fn node_id(
+pub(super) fn own_id(
     dir: &Path,
     config: &LogConfig,
     found: &FoundDir,
     recorded: Option<&VoterSet>,
-) -> Result<Option<NodeId>, OpenError> {
+) -> Result<OwnId, OpenError> {
     match (config.node_id, found.node_id) {
-        (Some(expected), Some(found)) if expected != found => {
+        (Some(expected), OwnId::Known(found)) if expected != found => {
             Err(OpenError::NodeIdMismatch { path: dir.join(names::META_PROPERTIES), expected, found })
         }
-        (None, Some(_)) if is_alone(config, found, recorded) => Ok(None),
-        (configured, stored) => Ok(configured.or(stored)),
+        (Some(configured), _) => Ok(OwnId::Known(configured)),
+        (None, _) if is_alone(config, found, recorded) => Ok(OwnId::None),
+        (None, stored) => Ok(stored),
     }
 }
 
@@ -31,5 +33,5 @@ pub(super) fn node_id(
 fn is_alone(config: &LogConfig, found: &FoundDir, recorded: Option<&VoterSet>) -> bool {
     let voters = voter_ids(recorded, config, found.quorum.as_ref());
     let has_no_quorum = voters.is_empty() && found.quorum.is_none();
-    has_no_quorum || Membership { node_id: found.node_id, voters: &voters }.is_only_voter()
+    has_no_quorum || Membership { node_id: found.node_id.known(), voters: &voters }.is_only_voter()
 }

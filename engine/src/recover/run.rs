@@ -1,17 +1,18 @@
 //! One recovery from its first step to its report.
 
 use crate::contents::catalog::Catalog;
+use crate::contents::vote::OwnId;
 use crate::files::dir::MetadataDir;
 use crate::recover::apply::Applied;
 use crate::recover::decision::{Decision, decide};
 use crate::recover::found::FoundDir;
-use crate::recover::node_id::node_id;
+use crate::recover::node_id::own_id;
 use crate::recover::old_signs;
 use crate::recover::outdated_vote::outdated_vote;
 use crate::recover::partition_dir::Apply;
 use crate::recover::survey::Survey;
-use crate::values::config::LogConfig;
-use crate::values::ids::{Epoch, NodeId, Offset, SnapshotId};
+use crate::values::config::{LogConfig, Role};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::{OpenReport, Scanned};
 use kraftlog_codecs::names;
@@ -26,7 +27,7 @@ pub(crate) struct Recovery {
     pub(crate) report: OpenReport,
     pub(crate) applied: Applied,
     /// The id by which the log checks its elections.
-    pub(crate) node_id: Option<NodeId>,
+    pub(crate) own_id: OwnId,
 }
 
 /// Reads the partition directory, decides, and repairs the log.
@@ -38,7 +39,11 @@ pub(crate) async fn recover(
     config: &LogConfig,
 ) -> Result<Recovery, OpenError> {
     let Decision { mut found, mut survey, lost_end, voters } = decide(disk, part_dir, config).await?;
-    let node_id = node_id(dir.path(), config, &found, voters.as_ref())?;
+    let own_id = own_id(dir.path(), config, &found, voters.as_ref())?;
+    if config.role == Role::Voter {
+        dir.inner().check_log_is_back(Some(survey.gathered.end))?;
+    }
+
     let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
     let span = Span::current();
     span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
@@ -47,7 +52,7 @@ pub(crate) async fn recover(
     let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
     let applied = apply.apply(&mut survey).await?;
     span.record("end", survey.gathered.end.0);
-    Ok(Recovery { found, survey, report, applied, node_id })
+    Ok(Recovery { found, survey, report, applied, own_id })
 }
 
 /// The partition directory, which is created if it is missing. On return its name is durable, also if it existed: the

@@ -29,7 +29,8 @@ pub enum ErrorKind {
 /// kept.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(
-    "the log is fenced after an error and writes nothing more; open it again to find out what is durable"
+    "the log is fenced after an error with {} and writes nothing more; remove the cause, then open it again to find out what is durable",
+    cause.path.display()
 )]
 pub struct Fenced {
     /// The first failure.

@@ -208,6 +208,26 @@ on_every_backend! {
         assert_records_are_lost(place, log);
     }
 
+    // The program opened the log again, as after any fence. Its voter then had no record and no vote.
+    #[not_on_sim = "a simulated disk has no renames from outside"]
+    fn the_same_directory_handle_opens_no_log_until_its_folder_is_back(place: &Place) {
+        let (dir, away) = (place.lock(), place.path().join("away"));
+        let open = || MetadataLog::open_blocking(dir.clone(), LogConfig::default());
+        let log = open().unwrap().0;
+        lead(&log, 1, 5);
+        fs::rename(place.part(), &away).unwrap();
+        assert_append_is_fenced(place, &log);
+        log.close_blocking().unwrap_err();
+
+        assert!(matches!(open(), Err(OpenError::FolderLost { offset: Offset(5), .. })) && !place.exists(&place.part()));
+        place.put_segment(0, &batch(0, 1, 1));
+        assert!(matches!(open(), Err(OpenError::FolderLost { .. })));
+
+        fs::remove_dir_all(place.part()).unwrap();
+        fs::rename(&away, place.part()).unwrap();
+        assert_eq!(open().unwrap().0.end_offset(), Offset(5));
+    }
+
     #[not_on_sim = "a simulated disk has no renames from outside"]
     fn a_directory_that_is_moved_back_has_all_records(place: &Place) {
         for moved in [place.path().to_path_buf(), place.part()] {

@@ -54,6 +54,17 @@ fn the_directory_of_a_voter_is_led_only_after_an_election() {
 }
 
 #[test]
+fn a_damaged_identity_does_not_make_a_scratch_directory() {
+    let machine = machine(Latency::None);
+    machine.disk().write(&Path::new(DIR).join("meta.properties"), b"").unwrap();
+    machine.block_on(async {
+        let log = open_with_voters(&machine, &[1, 2, 3]).await;
+        assert!(matches!(log.initialize_leader_epoch(Epoch(1)).await, Err(EpochError::NoNodeId { .. })));
+        log.become_leader(Epoch(1), &voter(2), &[NodeId(2)]).await.unwrap().durable().await.unwrap();
+    });
+}
+
+#[test]
 fn the_directory_of_another_node_is_refused() {
     let machine = machine_of_node_2();
     machine.block_on(async {

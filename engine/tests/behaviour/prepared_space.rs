@@ -56,6 +56,14 @@ fn fill_a_segment_up_to_the_limit(place: &Place) {
     // As the message advises.
     setrlimit(Resource::Fsize, unlimited).unwrap();
     append_and_pause(place, &log, 99_000).unwrap();
+
+    // Without its state file, open writes the whole segment again.
+    log.close_blocking().unwrap();
+    place.remove(&place.part().join("kraftlog.state"));
+    setrlimit(Resource::Fsize, Rlimit { current: Some(1_000_000), ..unlimited }).unwrap();
+    assert!(chain(&place.refused()).contains("ulimit -f"));
+    setrlimit(Resource::Fsize, unlimited).unwrap();
+    assert_eq!(place.open().0.end_offset(), Offset(12));
 }
 
 #[test]

@@ -46,9 +46,7 @@ impl LogLane {
         if op.epoch <= op.last {
             return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
         }
-        if let Some(node) = self.vote.lacks_leadership(op.epoch) {
-            return Err(EpochError::NotRecorded { given: op.epoch, node });
-        }
+        self.vote.check_leadership(op.epoch)?;
         if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
             return Err(EpochError::Ended { given: op.epoch });
         }

@@ -55,9 +55,20 @@ impl LogLane {
 
     /// Fences the log if its path leads to another directory, or to none. That one must not get a file.
     pub(crate) async fn fence_if_other_dir(&self) -> Result<(), IoError> {
-        self.disk.keep_dir(&self.shared.part_dir).await.inspect_err(|cause| {
-            if matches!(cause.kind(), IoErrorKind::NotFound | IoErrorKind::NotADirectory) {
+        self.check_dir().await.inspect_err(|cause| {
+            if is_gone(cause) {
                 self.shared.fence(cause.clone());
+            }
+        })
+    }
+
+    /// If the directory is gone, only this process can remember what it had.
+    async fn check_dir(&self) -> Result<(), IoError> {
+        self.disk.keep_dir(&self.shared.part_dir).await.inspect_err(|cause| {
+            if is_gone(cause)
+                && let Some(lease) = self.shared.lease.upgrade()
+            {
+                lease.folder_is_lost(self.shared.contents.view().durable_end);
             }
         })
     }
@@ -95,7 +106,7 @@ impl LogLane {
     /// Stores the durable end, unless the directory is gone too. It touches no other file, because a Kafka may use the directory.
     async fn record_acknowledged(&self) {
         let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
-        if disk.keep_dir(part_dir).await.is_err() {
+        if self.check_dir().await.is_err() {
             return;
         }
 
@@ -105,4 +116,8 @@ impl LogLane {
             tracing::error!(%cause, "the next open may not notice that records are lost");
         }
     }
+}
+
+fn is_gone(cause: &IoError) -> bool {
+    matches!(cause.kind(), IoErrorKind::NotFound | IoErrorKind::NotADirectory)
 }

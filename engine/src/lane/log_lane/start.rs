@@ -4,7 +4,7 @@ use crate::contents::epochs::EpochCache;
 use crate::contents::log::{Contents, Recovered};
 use crate::contents::observed::Observed;
 use crate::contents::state::STATE_FILE;
-use crate::contents::vote::RecordedVote;
+use crate::contents::vote::{OwnId, RecordedVote};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
@@ -25,7 +25,7 @@ use crate::sync::OnceLock;
 use crate::sync::budget::Budget;
 use crate::sync::fence::Fence;
 use crate::sync::queue::Queue;
-use crate::values::config::LogConfig;
+use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
@@ -47,11 +47,17 @@ pub(crate) async fn start(
     if !dir.inner().lock_is_intact() {
         return Err(OpenError::LockLost { path: dir.path().to_path_buf() });
     }
+    if config.role == Role::Voter
+        && disk.stat(&dir.path().join(names::METADATA_PARTITION_DIR)).await?.is_none()
+    {
+        dir.inner().check_log_is_back(None)?;
+    }
+
     let part_dir = part_dir(&**disk, dir.path()).await?;
     disk.keep_dir(&part_dir).await?;
-    let Recovery { found, survey, mut report, applied, node_id } =
+    let Recovery { found, survey, mut report, applied, own_id } =
         recover(&**disk, dir, &part_dir, &config).await?;
-    config.node_id = node_id;
+    config.node_id = own_id.known();
     let recovered = Recovered {
         start: survey.plan.start,
         end: survey.gathered.end,
@@ -64,7 +70,7 @@ pub(crate) async fn start(
         snapshots: offered(&found.catalog, &survey),
     };
     let shared = shared(dir, lease, config, part_dir, recovered);
-    let mut lane = lane(disk, &shared, applied.active, &found);
+    let mut lane = lane(disk, &shared, applied.active, &found, own_id);
     if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
         lane.epochs_on_disk = None;
     } else if report.epochs_rebuilt.is_none()
@@ -133,12 +139,18 @@ fn shared(
     })
 }
 
-fn lane(disk: &Arc<dyn Disk>, shared: &Arc<Shared>, active: ActiveSegment, found: &FoundDir) -> LogLane {
+fn lane(
+    disk: &Arc<dyn Disk>,
+    shared: &Arc<Shared>,
+    active: ActiveSegment,
+    found: &FoundDir,
+    own_id: OwnId,
+) -> LogLane {
     shared.log_queue.with(|order, _| order.set_recorded(found.quorum.as_ref()));
     LogLane {
         disk: Arc::clone(disk),
         active,
-        vote: RecordedVote::new(found.quorum.clone(), shared.config.node_id),
+        vote: RecordedVote::new(found.quorum.clone(), own_id),
         epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
         has_removed_epochs: false,
         state_file: StateFile::default(),

@@ -170,7 +170,7 @@ pub enum AppendError {
         limit: usize,
     },
     /// The disk is full, or the segment has reached the limit of `ulimit -f`. The log is as it was before this append; free space and append again.
-    #[error("no space for {bytes} bytes")]
+    #[error("no space for {bytes} bytes{}", if cause.cause.kind() == std::io::ErrorKind::FileTooLarge { " below the limit for the size of files" } else { "" })]
     NoSpace {
         /// Bytes of the group that did not fit.
         bytes: usize,

@@ -50,6 +50,14 @@ pub enum EpochError {
         /// The stored leader.
         leader: NodeId,
     },
+    /// As [`NotRecorded`](EpochError::NotRecorded), in the directory of a node whose id is not known.
+    #[error(
+        "quorum-state records no leader of epoch {given}, and this directory belongs to a node, although its meta.properties has no valid node id; use `become_leader` after an election"
+    )]
+    NoNodeId {
+        /// The epoch given.
+        given: Epoch,
+    },
     /// While the epoch was being begun, this node resigned, voted in a newer epoch, or followed a leader.
     #[error("epoch {given} ended before it had begun")]
     Ended {
@@ -75,6 +83,7 @@ impl EpochError {
             | EpochError::LedBefore { .. }
             | EpochError::NotRecorded { .. }
             | EpochError::HasLeader { .. }
+            | EpochError::NoNodeId { .. }
             | EpochError::Ended { .. } => ErrorKind::Refused,
             EpochError::Io(cause) => io_kind(cause),
             EpochError::Fenced(_) | EpochError::Closed => ErrorKind::Fenced,

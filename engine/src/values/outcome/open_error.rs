@@ -16,7 +16,7 @@ use kraftlog_io::IoError;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// What proves that the log was longer.
+/// The kind of file which says that the log was longer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Evidence {
@@ -337,6 +337,18 @@ pub enum OpenError {
         /// The id in the file.
         found: NodeId,
     },
+    /// An earlier log of this [`MetadataDir`](crate::MetadataDir) was fenced because its folder was taken away, and that log is not back.
+    /// Only the open of a voter refuses this, and no other process can know it.
+    #[error(
+        "{} was removed, moved, or replaced while its log had records up to offset {offset}; move it back; if it is gone, this node has lost its records and its vote, so treat it as one with a new disk",
+        path.display()
+    )]
+    FolderLost {
+        /// The folder of the log.
+        path: PathBuf,
+        /// The durable end of that log.
+        offset: Offset,
+    },
 }
 
 fn crcs(stored: Option<u32>, computed: Option<u32>) -> String {
@@ -373,6 +385,7 @@ impl OpenError {
             | OpenError::WrongEpoch { .. }
             | OpenError::SegmentsDoNotMeet { .. }
             | OpenError::LostRecords { .. }
+            | OpenError::FolderLost { .. }
             | OpenError::OtherBatch { .. }
             | OpenError::QuorumStateInvalid { .. }
             | OpenError::PartitionMetadataInvalid { .. } => ErrorKind::Corrupt,
