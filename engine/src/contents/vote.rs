@@ -184,7 +184,8 @@ impl RecordedVote {
     }
 
     /// As in Kafka, a node is in the epoch of its log if `quorum-state` has an older one, for example in a copy that was made during an
-    /// election. A request for a vote gets its answer from [`decide`](RecordedVote::decide).
+    /// election. A request for a vote gets its answer from [`decide`](RecordedVote::decide). In a log that belongs to no node, the
+    /// epochs of the program's own states need not match those of the records.
     pub(crate) fn check_epoch(
         &self,
         epoch: Epoch,
@@ -197,6 +198,7 @@ impl RecordedVote {
 
         match change {
             VoteChange::Request { .. } => Ok(()),
+            VoteChange::State(_) if self.node == OwnId::None => Ok(()),
             _ if (Epoch::ZERO..of_log).contains(&epoch) => {
                 let stored = stored.map_or(of_log.0, |state| state.leader_epoch.max(of_log.0));
                 Err(QuorumWriteError::EpochGoesDown { given: epoch.0, stored })

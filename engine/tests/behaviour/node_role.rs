@@ -155,17 +155,16 @@ fn a_node_is_in_the_epoch_of_its_log_if_its_vote_is_outdated_or_missing() {
                     .unwrap();
             }
 
+            let has_node_id = config.node_id.is_some();
             let log = try_open(&machine, config).await.unwrap().0;
+            let goes_down = |result| matches!(result, Err(QuorumWriteError::EpochGoesDown { stored: 3, .. }));
+
+            // The program of a scratch directory stores what it likes, and the log still refuses that leader.
+            let written = log.quorum_state().write(&state(2, Some(3), None)).await;
+            assert!(if has_node_id { goes_down(written) } else { written.is_ok() });
+
             let (before, asked) = (machine.disk().files(), log.durable_position());
-            for refused in [
-                log.follow(Epoch(2), NodeId(3)).await,
-                log.quorum_state().write(&state(2, None, Some(3))).await,
-            ] {
-                assert!(
-                    matches!(refused, Err(QuorumWriteError::EpochGoesDown { stored: 3, .. })),
-                    "{refused:?}"
-                );
-            }
+            assert!(goes_down(log.follow(Epoch(2), NodeId(3)).await));
             for answer in [
                 FetchAnswer::Diverging(EpochEnd { epoch: Epoch(1), end_offset: Offset(2) }),
                 FetchAnswer::Snapshot(id(3, 2)),
