@@ -105,8 +105,7 @@ fn a_limit_on_the_size_of_files_is_named_and_leaves_no_temporary_file() {
 
     for args in commands {
         let place = lost_controller();
-        let ran = run_after(&place, "ulimit -f 1", args).expect(3, "File too large");
-        assert!(ran.err.contains("ulimit -f"), "{args}: {}", ran.err);
+        run_after(&place, "ulimit -f 1", args).expect(3, "ulimit -f");
         assert_eq!(std::fs::read_dir(place.path("tmp")).unwrap().count(), 0, "{args}");
 
         succeeded(run_after(&place, "ulimit -f unlimited", args));

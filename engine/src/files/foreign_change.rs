@@ -8,6 +8,7 @@ use crate::files::steps::SECTOR_BYTES;
 use crate::files::zeros::len_before_zeros;
 use bytes::BytesMut;
 use kraftlog_io::{File, IoError, Op};
+use std::mem::take;
 use std::path::{Path, PathBuf};
 
 /// Bytes that are closer than this share one read.
@@ -79,44 +80,50 @@ impl ForeignChange {
 /// For each group since the last look, and for the one before, the position of its last byte that is not zero. Whatever cuts records off the
 /// end of the segment takes one of these bytes with it, also if later groups follow.
 #[derive(Debug, Default)]
-pub(crate) struct LastBytes(Vec<u64>);
+pub(crate) struct LastBytes {
+    positions: Vec<u64>,
+    /// All reads use it in turn.
+    buffer: BytesMut,
+}
 
 impl LastBytes {
     /// The data of the segment ends with `bytes`, at `end`.
     pub(crate) fn wrote(&mut self, bytes: &[u8], end: u64) {
         let zeros = (bytes.len() - len_before_zeros(bytes)) as u64;
         if zeros < bytes.len() as u64 {
-            self.0.push(end - zeros - 1);
+            self.positions.push(end - zeros - 1);
         }
     }
 
     /// True if it is time for a look, whatever the clock says.
     pub(crate) fn are_many(&self) -> bool {
-        self.0.len() >= POSITIONS_MAX
+        self.positions.len() >= POSITIONS_MAX
     }
 
     /// The position of a byte that is gone. A read that fails proves nothing, and the readers of the log report it.
     pub(crate) async fn find_lost(&mut self, file: &dyn File, written: u64) -> Option<u64> {
-        if self.0.is_empty() {
+        if self.positions.is_empty() {
             self.learn(file, written).await;
             return None;
         }
 
-        let mut rest = self.0.as_slice();
+        let mut rest = self.positions.as_slice();
         while let Some(&from) = rest.first() {
             let near;
             (near, rest) = rest.split_at(rest.partition_point(|position| position - from < READ_BYTES_MAX));
             let len = (near[near.len() - 1] - from + 1) as usize;
-            let Ok(bytes) = file.read_at(from, len, BytesMut::new()).await else { continue };
+            self.buffer.clear();
+            let Ok(bytes) = file.read_at(from, len, take(&mut self.buffer)).await else { continue };
 
             let is_lost =
                 |position: &u64| bytes.get((position - from) as usize).is_none_or(|byte| *byte == 0);
             if let Some(lost) = near.iter().copied().find(is_lost) {
                 return Some(lost);
             }
+            self.buffer = bytes;
         }
 
-        self.0.drain(..self.0.len() - 1);
+        self.positions.drain(..self.positions.len() - 1);
         None
     }
 
