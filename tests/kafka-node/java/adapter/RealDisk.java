@@ -27,6 +27,10 @@ public final class RealDisk implements Storage {
         return dir;
     }
 
+    boolean isOpen() {
+        return isOpen;
+    }
+
     @Override
     public long handle() {
         return handle;

@@ -70,7 +70,8 @@ public class TestLog extends EngineLog {
         }
 
         int recordedEpoch = EngineVotes.read(storage).map(ElectionState::epoch).orElse(0);
-        long receiver = Bridge.storeSnapshot(handle(), id.offset(), id.epoch(), 0, Math.max(recordedEpoch, id.epoch()));
+        int leaderEpoch = Math.max(Math.max(recordedEpoch, lastFetchedEpoch()), id.epoch());
+        long receiver = Bridge.storeSnapshot(handle(), id.offset(), id.epoch(), 0, leaderEpoch);
         return present(receiver).map(handle -> new NeverEmpty(id, handle));
     }
 

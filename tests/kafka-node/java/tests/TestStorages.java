@@ -24,7 +24,17 @@ public final class TestStorages implements AfterTestExecutionCallback {
     /** JUnit calls this before a test removes its directory. */
     @Override
     public void afterTestExecution(ExtensionContext context) {
-        STORAGES.forEach(Storage::close);
+        STORAGES.forEach(TestStorages::close);
+    }
+
+    /** A test that opens many logs removes their directories itself. The close must notice that. */
+    private static void close(Storage storage) {
+        if (storage instanceof RealDisk disk && disk.isOpen() && Files.notExists(disk.dir())) {
+            var error = Assertions.assertThrows(IllegalStateException.class, disk::close);
+            Assertions.assertTrue(error.getMessage().startsWith("Fenced"), error::getMessage);
+        } else {
+            storage.close();
+        }
     }
 
     public static Storage openNew(int nodeId) {
