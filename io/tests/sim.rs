@@ -156,6 +156,32 @@ fn after_a_failed_sync_the_next_one_returns_ok_and_writes_nothing() {
 }
 
 #[test]
+fn bytes_that_a_truncation_with_a_failed_sync_removed_do_not_come_back_when_the_file_grows() {
+    for seed in 0..32 {
+        let disk = SimDisk::new(FileSystem::Weak, seed);
+        disk.write(Path::new("/file"), b"kept, removed").unwrap();
+        let machine = Machine::with_disk(disk, Latency::None, seed);
+
+        let mut has_failed = false;
+        machine.disk().on_step(move |_, step| {
+            let fails = step.op == Op::Sync && !std::mem::replace(&mut has_failed, true);
+            fails.then_some(Fault::LostSync { cache_keeps: false })
+        });
+        lane(&machine, async |disk| {
+            let file = disk.open(Path::new("/file"), OpenHow::Write).await.unwrap();
+            file.set_len(4).await.unwrap();
+            file.sync_data().await.unwrap_err();
+
+            file.write_at(4, bytes(b"!")).await.unwrap();
+            file.sync_data().await.unwrap();
+            file.set_len(8).await.unwrap();
+        });
+
+        assert_eq!(machine.disk().read(Path::new("/file")).unwrap(), b"kept!\0\0\0", "seed {seed}");
+    }
+}
+
+#[test]
 fn a_short_write_is_continued_and_a_full_disk_takes_what_fits() {
     let disk = SimDisk::new(FileSystem::Weak, 3);
     disk.set_capacity(Some(1000));

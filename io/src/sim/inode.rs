@@ -180,6 +180,22 @@ impl FileNode {
             }
             self.settle(index);
         }
+        self.clear_after_durable_end();
+    }
+
+    /// A failed sync can keep the length of a truncation, and bring back the old content of the last sector. Linux never writes those
+    /// bytes after the end again.
+    fn clear_after_durable_end(&mut self) {
+        let (index, within) = locate(*self.len.live());
+        let has_old_bytes = self.sectors.get(&index).is_some_and(|sector| {
+            sector.live() == sector.durable()
+                && sector.live().as_ref().is_some_and(|bytes| bytes[within..].iter().any(|byte| *byte != 0))
+        });
+        let is_durable = !self.len.is_dirty() && self.len.live() == self.len.durable();
+
+        if has_old_bytes && is_durable && !self.dirty.contains(&index) {
+            self.clear_after_end();
+        }
     }
 
     /// Ends a failed sync. `arrives` decides for the length and for each sector whether it is durable.
