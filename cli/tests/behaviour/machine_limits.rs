@@ -1,6 +1,6 @@
 //! The commands under the settings of a process and of a mount: the umask, limits on files and threads, and a volatile overlay.
 
-use super::restore::{BROKER, lost_controller};
+use super::restore::lost_controller;
 use super::support::{DYNAMIC, ID, Place, Ran, kraftlog};
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -123,7 +123,7 @@ fn a_limit_on_threads_is_an_error_of_the_machine() {
     const THREADS_MAX: usize = 30;
 
     let place = Place::new(DYNAMIC);
-    place.unpack(BROKER, "broker");
+    place.unpack(super::restore::BROKER, "broker");
     let with_threads = |threads: usize, args: &str| {
         let mut shell = Command::new("setpriv");
         shell.args([format!("--reuid={USER}"), format!("--regid={USER}")]).args(["--clear-groups", "sh"]);
