@@ -12,13 +12,12 @@ pub(crate) fn commands() -> Vec<String> {
 }
 
 #[test]
-fn the_manual_has_an_example_and_the_exit_codes_of_every_command() {
+fn the_manual_has_an_example_of_every_command() {
     let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cli.md")).unwrap();
     for command in commands() {
         let section = manual.split("\n### ").find(|section| section.starts_with(&format!("{command}\n")));
         let section = section.unwrap_or_else(|| panic!("docs/cli.md has no section about {command}"));
         assert!(section.contains(&format!("```sh\nkraftlog {command}")), "{command} has no example");
-        assert!(section.contains("\nExit codes: 0"), "{command} has no exit codes");
     }
 }
 

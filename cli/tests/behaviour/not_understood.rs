@@ -271,8 +271,6 @@ fn a_record_of_a_newer_version_begins_or_ends_a_transaction() {
 }
 
 /// The refusal named no record, and `--at` before it was refused, too.
-///
-/// Follows the row "does not understand all records".
 #[test]
 fn a_fit_names_the_record_and_each_way_that_it_offers_works() {
     let prevents_fit =
@@ -327,8 +325,6 @@ fn a_cluster_from_before_kafka_3_3_is_sound_and_gets_its_next_step() {
     back_up_and_restore(&place, 0, "before Kafka 3.3");
 }
 
-/// Follows the row "of a `kraft.version` above 1".
-/// Follows the row "during a migration from ZooKeeper".
 #[test]
 fn a_log_that_this_build_cannot_continue_is_backed_up_and_no_restore_is_offered() {
     let kraft_version_2 = Control(5, vec![0, 0, 0, 2, 0]);

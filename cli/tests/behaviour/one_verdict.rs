@@ -78,7 +78,6 @@ fn began_again() -> Place {
     place
 }
 
-/// Follows the row "do not come from one quorum".
 #[test]
 fn a_log_that_began_again_is_not_the_newest_one() {
     let place = began_again();
@@ -154,7 +153,6 @@ fn an_only_voter_that_has_lost_its_end_goes_back_to_its_newest_snapshot_on_reque
     }
 }
 
-/// Follows the row "is not sound".
 #[test]
 fn an_only_voter_is_told_to_start_only_if_its_directory_is_sound() {
     let place =
@@ -164,7 +162,6 @@ fn an_only_voter_is_told_to_start_only_if_its_directory_is_sound() {
     assert!(restore(&place, &[]).out.contains("Nothing to restore"));
 }
 
-/// Follows the row "the damaged log of a single node".
 #[test]
 fn an_only_voter_without_a_copy_keeps_the_records_before_its_damage() {
     let place = node(
@@ -221,7 +218,6 @@ fn an_index_entry_that_a_truncation_leaves_is_a_note() {
     assert!(code == 0 && names(&report, "notes").contains(&"LogMayBeShort"), "{report:#}");
 }
 
-/// Follows the row "had reached offset".
 #[test]
 fn a_lost_log_shows_that_a_copy_is_old() {
     let place = node(DYNAMIC, "quorum-4.4.0/c1-stopped", "rm $M/*.log $M/*.checkpoint");
@@ -249,7 +245,6 @@ fn a_lost_log_shows_that_a_copy_is_old() {
     }
 }
 
-/// Follows the row "that the restored log".
 #[test]
 fn a_better_copy_is_not_ignored_after_a_restore() {
     let place = lost_controller();
@@ -274,7 +269,6 @@ fn a_better_copy_is_not_ignored_after_a_restore() {
     assert!(restore(&place, &["--from", "broker", "--from", "old"]).out.contains("Nothing to restore"));
 }
 
-/// Follows the row "no controller could replay".
 #[test]
 fn a_log_that_no_controller_can_replay_is_not_restored() {
     let place = prepared("three_runs; append $REMOVE; cp c F");
@@ -504,7 +498,6 @@ fn a_wrong_epoch_costs_no_batch_beside_it_if_the_epoch_checkpoint_knows_which_is
     assert_eq!(log_of(&place, "d1")["endOffset"], 1198 + 3);
 }
 
-/// Follows the row "has no metadata of a cluster".
 #[test]
 fn a_log_that_ends_before_its_bootstrap_does_is_not_restored() {
     let damaged = node(DYNAMIC, "demo-d5ff223/killed-twice", "true");

@@ -72,7 +72,6 @@ fn a_voter_with_a_new_address_gets_a_warning_with_the_old_ones() {
     }
 }
 
-/// Follows the row "all controllers have new addresses".
 #[test]
 fn a_restore_keeps_new_bootstrap_servers_and_ends_the_warning() {
     let servers = "127.0.0.1:24052,127.0.0.1:24053,127.0.0.1:24054";

@@ -56,7 +56,6 @@ fn is_restored_epoch(epoch: &Value) -> bool {
     epoch.as_i64().is_some_and(|epoch| (1_000_011..1_100_011).contains(&epoch))
 }
 
-/// Follows the step `restore`.
 #[test]
 fn the_last_line_of_the_plan_is_the_command_that_restores() {
     let place = lost_controller();
@@ -117,7 +116,6 @@ fn steps_keep_their_numbers_after_the_restore_and_those_before_it_are_not_repeat
     }
 }
 
-/// Follows the row "a controller survived".
 #[test]
 fn a_surviving_controller_is_restored_in_place_and_its_old_files_are_kept_until_they_are_discarded() {
     let place = survivor();
@@ -179,7 +177,6 @@ fn the_report_of_another_machine_is_compared() {
     assert!(lost.contains("offset 438 in epoch 9"), "{lost}");
 }
 
-/// Follows the row "`controller.quorum.voters` in the configuration".
 #[test]
 fn a_static_quorum_gets_a_command_that_makes_the_configuration_dynamic() {
     let place = Place::new(STATIC);

@@ -26,8 +26,6 @@ fn follow(place: &Place, step: &Value) -> String {
 }
 
 /// Kafka 3.7.2 started neither with the old configuration nor with that of the plan, which said nothing about releases.
-///
-/// Follows the row "a registered node without that support".
 #[test]
 fn a_cluster_before_3_9_keeps_its_static_quorum_and_its_configuration() {
     let place = Place::new(STATIC);
@@ -147,8 +145,6 @@ fn a_copy_with_compressed_batches_is_restored() {
     assert_eq!(log_of(&place, "d")["kraftVersion"], 1);
 }
 
-/// Follows the step `save_restored_log`.
-/// Follows the step `give_restored_log`.
 #[test]
 fn the_plan_gives_every_static_voter_the_log_before_any_starts() {
     let place = three_voters();
@@ -188,8 +184,6 @@ pub(crate) fn plan_with(voters: &str) -> (Place, Value) {
 }
 
 /// With blanks around `=`, the command changed nothing and said nothing.
-///
-/// Follows the step `replace_voters`.
 #[test]
 fn the_command_replaces_the_voters_in_each_common_spelling() {
     for voters in [

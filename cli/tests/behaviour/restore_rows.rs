@@ -1,8 +1,7 @@
-//! The rows in the tables of `docs/restore-reference.md` are carried out on files: the test causes what the operator sees, does what the row
-//! says, and restores. `restore_coverage.rs` finds the rows that have no test.
+//! The advice for the refusals and special cases of a restore is carried out on files: each test causes what the operator sees, follows
+//! the advice, and restores.
 
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, survivor, topics};
-use super::restore_coverage::{manual, rows};
 use super::support::{DYNAMIC, Place, STATIC};
 use std::os::unix::fs::MetadataExt;
 
@@ -11,9 +10,8 @@ const NEWEST_END: i64 = 1134;
 const OLD_END: i64 = 438;
 const LAST_SEGMENT: &str = "broker/__cluster_metadata-0/00000000000000001037.log";
 
-/// The restore is refused, and changes nothing. Its message and the manual both have `quote`, in which `...` is any text.
+/// The restore is refused, and changes nothing. Its message has `quote`, in which `...` is any text.
 fn sees(place: &Place, more: &[&str], quote: &str) {
-    assert!(rows(&manual()).iter().any(|row| row.contains(quote)), "no row has: {quote}");
     let before = place.tree();
     let ran = place.run(&[&["restore", "-c", "F", "--yes"], more].concat());
     assert!(ran.code != 0 && place.tree() == before, "{quote}: {}{}", ran.out, ran.err);
@@ -42,7 +40,6 @@ fn newest_log_in_d1() -> Place {
     place
 }
 
-/// Follows the row "configs, users, ACLs".
 #[test]
 fn an_old_copy_brings_back_the_settings_of_its_time() {
     let place = lost_controller();
@@ -54,8 +51,6 @@ fn an_old_copy_brings_back_the_settings_of_its_time() {
     assert!(paths.len() == 1 && paths[0].contains("/image/producerIds"), "{changes}");
 }
 
-/// Follows the row "kraft.version 1, or metadata.version 3.9".
-/// Follows the row "no registered node".
 #[test]
 fn the_log_decides_the_kind_of_quorum_and_without_nodes_the_configuration_does() {
     for capture in [BROKER, "lived-3.9.1/n1-stopped"] {
@@ -74,7 +69,6 @@ fn the_log_decides_the_kind_of_quorum_and_without_nodes_the_configuration_does()
     }
 }
 
-/// Follows the row "a running node uses".
 #[test]
 fn a_controller_is_restored_after_it_has_stopped() {
     let place = survivor();
@@ -84,7 +78,6 @@ fn a_controller_is_restored_after_it_has_stopped() {
     restores(&place, &["--from", "broker"], NEWEST_END);
 }
 
-/// Follows the row "has no meta.properties, but contains".
 #[test]
 fn the_content_of_a_directory_without_identity_is_moved_away() {
     let quote = "has no meta.properties, but contains ...";
@@ -103,7 +96,6 @@ fn the_content_of_a_directory_without_identity_is_moved_away() {
     restores(&place, &["--from", "old", "--from", "away", "--cluster-id", &id], NEWEST_END);
 }
 
-/// Follows the row "but another log directory of this node has one".
 #[test]
 fn a_missing_disk_is_mounted_or_taken_out_of_the_configuration() {
     for advice in ["cp disk/meta.properties d2/", "sed -i s/=d1,d2/=d1/ F"] {
@@ -120,7 +112,6 @@ fn a_missing_disk_is_mounted_or_taken_out_of_the_configuration() {
     }
 }
 
-/// Follows the row "is a metadata log".
 #[test]
 fn a_log_in_another_log_directory_is_moved_away_and_compared() {
     let quote = "Kafka would not start: ... is a metadata log";
@@ -139,7 +130,6 @@ fn a_log_in_another_log_directory_is_moved_away_and_compared() {
     restores(&place, &["--from", "broker"], NEWEST_END);
 }
 
-/// Follows the row "is a mount point".
 #[test]
 fn a_link_to_another_file_system_is_replaced_by_a_directory() {
     for has_identity in [true, false] {
@@ -171,7 +161,6 @@ fn a_link_to_another_file_system_is_replaced_by_a_directory() {
     }
 }
 
-/// Follows the row "a controller still leads this cluster, or the copy is not complete".
 #[test]
 fn a_report_that_is_older_than_its_copy_is_made_again() {
     let place = lost_controller();
@@ -183,7 +172,6 @@ fn a_report_that_is_older_than_its_copy_is_made_again() {
     restores(&place, &args, NEWEST_END);
 }
 
-/// Follows the row "the copy ... is not complete".
 #[test]
 fn an_incomplete_copy_is_copied_again_or_used_on_request() {
     for is_source_whole in [true, false] {
@@ -201,7 +189,6 @@ fn an_incomplete_copy_is_copied_again_or_used_on_request() {
     }
 }
 
-/// Follows the row "cannot be used".
 #[test]
 fn the_newest_good_copy_is_used_in_the_place_of_a_damaged_one() {
     let place = survivor();
@@ -212,7 +199,6 @@ fn the_newest_good_copy_is_used_in_the_place_of_a_damaged_one() {
     restores(&place, &["--from", "broker", "--older-copy", "d1"], OLD_END);
 }
 
-/// Follows the row "but quorum-state of".
 #[test]
 fn a_vote_with_earlier_voters_is_moved_away() {
     let place = Place::new(&STATIC.replace("voters=1@", "voters=2@b:9093,3@c:9093,1@"));
@@ -227,8 +213,6 @@ fn a_vote_with_earlier_voters_is_moved_away() {
 }
 
 /// The controller was restored from a backup, and the broker that has stopped was not named.
-///
-/// Follows the row "requested truncation to offset".
 #[test]
 fn the_longer_log_of_a_broker_replaces_a_restored_backup() {
     let place = lost_controller();
@@ -242,9 +226,7 @@ fn the_longer_log_of_a_broker_replaces_a_restored_backup() {
     assert!(log_of(&place, "d1")["lastEpoch"].as_i64() > before);
 }
 
-/// The command of the row left `.lock` to root.
-///
-/// Follows the row "Permission denied".
+/// The command of the manual left `.lock` to root.
 #[test]
 fn the_command_of_the_manual_gives_every_new_file_to_the_user_of_kafka() {
     if !rustix::process::geteuid().is_root() {
@@ -252,7 +234,8 @@ fn the_command_of_the_manual_gives_every_new_file_to_the_user_of_kafka() {
     }
     let place = lost_controller();
     assert!(restore(&place, &["--from", "broker", "--yes"]).out.contains("belong to root"));
-    let manual = manual();
+    let read = |page| std::fs::read_to_string(format!("{}/../{page}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let manual = read("docs/restore.md") + &read("docs/restore-reference.md");
     let command = manual.split('`').find(|part| part.starts_with("chown ")).unwrap();
     does(&place, &command.replace("USER:GROUP", "12345:54321").replace("/var/lib/kafka", "d1"));
     for name in place.tree().keys().filter(|name| name.starts_with("d1")) {

@@ -45,9 +45,6 @@ fn files_with(place: &Place, content: &[u8]) -> Vec<String> {
 }
 
 /// The plan said to move them into the place of new partitions. With two replicas, the brokers removed all their records.
-///
-/// Follows the step `find_stray_partitions`.
-/// Follows the step `copy_stray_partitions`.
 #[test]
 fn stray_partitions_are_copied_and_stay_where_they_are() {
     let place = lost_controller();
@@ -96,8 +93,6 @@ fn assert_log_is_set_aside(place: &Place, step: &Value, variables: &str, dir: &s
 }
 
 /// The step deleted the log of the broker, which was the only one with the newest records.
-///
-/// Follows the step `empty_brokers`.
 #[test]
 fn the_longer_log_of_a_broker_is_kept_as_a_copy() {
     let place = survivor();
@@ -131,7 +126,6 @@ fn a_longer_log_is_also_kept_if_its_snapshot_is_old() {
     assert_log_is_set_aside(&place, step(&plan, "Empty __cluster_metadata-0 of broker 9"), "", "broker");
 }
 
-/// Follows the step `add_controllers`.
 #[test]
 fn an_old_controller_keeps_its_log_and_its_configuration_when_it_is_added_again() {
     let place = lost_controller();
@@ -168,7 +162,6 @@ fn the_configuration_is_copied_before_it_is_changed() {
     }
 }
 
-/// Follows the step `configure`.
 #[test]
 fn a_missing_bootstrap_server_is_shown_and_added() {
     let place = lost_controller();
@@ -182,7 +175,6 @@ fn a_missing_bootstrap_server_is_shown_and_added() {
     }
 }
 
-/// Follows the step `discard_old_files`.
 #[test]
 fn the_old_files_of_the_restored_node_are_discarded_only_after_a_copy() {
     let place = survivor();

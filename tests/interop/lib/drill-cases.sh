@@ -1,7 +1,6 @@
 # Sourced by ../drill: the seeded drill, and other ways to lose and restore a cluster.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
-# Follows the step `start_joined_brokers`.
 seeded() { # SEED
     seed_random "$1"
     # With the long delay, the disks still have *-delete directories at the loss.
@@ -43,7 +42,6 @@ second_loss() { # the producers between the two losses have ids and epochs that 
     restore_with_surveys --from "$cluster/backup" && start_restored 12 11 13 && check_restored && conclude "one backup was restored twice"
 }
 
-# Follows the step `add_combined_nodes`.
 combined() { # combined|combined-static
     start_cluster "$1" "$1" && play_history 1 && lose_metadata all || return 1
     restore_with_surveys --from "$cluster/backup" && start_restored && check_restored || return 1
@@ -165,9 +163,6 @@ save_deleted_payments() {
     (cd "$cluster" && cp -a --parents 1?/?/payments-*-delete saved/) || { why="the brokers have no *-delete directories" where=$cluster; return 1; }
 }
 
-# Follows the row "saved directories of a deleted topic".
-# Follows the step `reset_offsets`.
-# Follows the step `remove_guard`.
 undelete() { # "Bring the records back" of docs/undo.md, after a retention was raised
     start_cluster undelete separate log.segment.delete.delay.ms=600000 && first_topics && use_coordinators || return 1
     add_topic payments 11:13,13:12 retention.ms=2592000000 && ask age payments 20 && produce || return 1

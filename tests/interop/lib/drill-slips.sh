@@ -1,7 +1,6 @@
 # Sourced by ../drill: the operator makes one mistake while a deleted topic comes back. A command must refuse, or its advice must lead back.
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are those of the other files in this folder
 
-# Follows the step `close_topics`.
 slip() { # SEED
     local slips=(forgotten_broker early_broker steps_twice old_file as_root deletion_in_transactions)
     local users=(owner reader culprit stranger) features=() node_prefix=() is_repeated='' is_rebuilt='' is_open=false slipped=''

@@ -1,10 +1,5 @@
-# Sourced by ../restore: the cases. cli/tests/behaviour/restore_coverage.rs reads the comments that begin with "Follows".
+# Sourced by ../restore: the cases.
 
-# Follows the step `find_leader`.
-# Follows the step `start`.
-# Follows the step `start_brokers`.
-# Follows the step `add_controllers`.
-# Follows the row "changed while it was copied".
 all_lost() { # three of three controllers; the disk of the third is found again after the restore
     start_cluster all-lost 3 dynamic || return 1
     no_faults old || return 1
@@ -199,9 +194,6 @@ delete_old_segments() { # [dry-run]: Kafka does this once in a minute; sets log_
     return 0
 }
 
-# Follows the step `find_leader`.
-# Follows the step `check`.
-# Follows the row "requested truncation to offset".
 longer_broker() { # a backup is restored, and the running broker, whose log is longer, is not named
     need_cluster || return 1
     local backup=$cluster/backup error='requested truncation to offset .* below the current high watermark'
@@ -220,12 +212,6 @@ longer_broker() { # a backup is restored, and the running broker, whose log is l
     said="the broker stopped with the error of the manual; a restore from its log brought back every topic and record, epoch $epoch"
 }
 
-# Follows the step `stop_brokers`.
-# Follows the step `empty_brokers`.
-# Follows the step `find_stray_partitions`.
-# Follows the step `copy_stray_partitions`.
-# Follows the row "topics, partitions".
-# Follows the row "the metadata logs of brokers".
 older_copy() { # the newest copy is not used; the broker still has the records of producers whose ids the older copy does not know
     need_cluster || return 1
     local saved=$cluster/saved records=() writer

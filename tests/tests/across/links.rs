@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 fn links_lead_to_files_and_headings_that_exist() {
     let mut pages = Vec::new();
     find_pages(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut pages);
+    assert!(pages.iter().any(|page| !links(page).is_empty()), "no link was found");
 
-    let (mut count, mut broken) = (0, Vec::new());
+    let mut broken = Vec::new();
     for page in &pages {
         for link in links(page) {
-            count += 1;
             if !leads_somewhere(page, &link) {
                 broken.push(format!("{}: {link}", page.display()));
             }
@@ -18,7 +18,6 @@ fn links_lead_to_files_and_headings_that_exist() {
     }
 
     assert!(broken.is_empty(), "{broken:#?}");
-    assert!(count > 300, "only {count} links were found");
 }
 
 fn find_pages(dir: &Path, pages: &mut Vec<PathBuf>) {

@@ -49,8 +49,6 @@ fn restore_and_join(cluster: &Cluster, words: &str) -> Value {
     fit
 }
 
-/// Follows the row "must be compared".
-/// Follows the row "they have different batches".
 #[test]
 fn the_comparison_finds_other_records_that_the_ends_do_not_show() {
     let (ours, in_the_middle, at_the_end) =
@@ -99,7 +97,6 @@ fn parts_of_one_log_follow_it_without_a_question_whatever_their_segments_are() {
     );
 }
 
-/// Follows the row "all batches are equal".
 #[test]
 fn a_compared_leader_must_have_every_offset_of_the_others() {
     for (what, start, ours, theirs) in [
@@ -129,7 +126,6 @@ fn replicas_with_the_same_damage_are_not_known_to_be_equal() {
     assert_eq!(cluster.refusal("").matches("DAMAGED").count(), 2);
 }
 
-/// Follows the row "DAMAGED".
 #[test]
 fn a_damaged_replica_is_marked_and_not_chosen_with_its_broker() {
     let cluster = written_again(&[(0, &[run(0, 20)]), (0, &[run(0, 20)])]);

@@ -4,7 +4,6 @@ use super::cluster::*;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use serde_json::json;
 
-/// Follows the row "has no survey".
 #[test]
 fn a_broker_without_a_survey_must_be_declared_lost_and_is_then_replaced() {
     let mut cluster = Cluster::new();
@@ -33,7 +32,6 @@ fn a_broker_without_a_survey_must_be_declared_lost_and_is_then_replaced() {
     assert!(join.code == 5 && join.err.contains("no survey of broker 13"), "{}", join.err);
 }
 
-/// Follows the row "is not in its survey".
 #[test]
 fn a_log_directory_that_no_survey_has_must_be_declared_lost() {
     let mut cluster = Cluster::new();
@@ -44,7 +42,6 @@ fn a_log_directory_that_no_survey_has_must_be_declared_lost() {
     assert_eq!(json!([fit["partitionsAtRisk"], fit["deletedTopics"]]), json!([["orders-0"], []]));
 }
 
-/// Follows the row "topics have the name".
 #[test]
 fn of_two_topics_with_one_name_the_operator_chooses_and_the_other_is_kept() {
     for (successor, side, id, moved) in [
@@ -98,7 +95,6 @@ fn a_deleted_topic_in_use_is_a_doubt_on_request_or_if_its_successor_is_set_aside
     }
 }
 
-/// Follows the row "the replicas of".
 #[test]
 fn of_replicas_that_may_both_have_committed_records_the_operator_chooses() {
     let stray = format!("12a/orders-0{STRAY}");
@@ -170,7 +166,6 @@ fn each_of_two_replicas_with_one_name_on_a_broker_can_be_chosen() {
     }
 }
 
-/// Follows the row "uses tiered storage".
 #[test]
 fn tiered_storage_is_refused() {
     let signs: [fn(&mut Cluster); 3] = [
@@ -186,7 +181,6 @@ fn tiered_storage_is_refused() {
     }
 }
 
-/// Follows the row "the brokers are configured for".
 #[test]
 fn the_number_of_partitions_of_an_internal_topic_is_not_guessed() {
     let cluster = Cluster::new();

@@ -223,7 +223,6 @@ fn a_point_before_the_newest_log_is_taken_from_an_older_copy() {
     assert!(plan.starts_with(&format!("Chosen: backup, up to offset {at}")), "{plan}");
 }
 
-/// Follows the row "belongs to cluster".
 #[test]
 fn a_controller_with_a_new_cluster_id_is_told_how_to_set_its_directory_aside() {
     let cluster = Cluster::new();

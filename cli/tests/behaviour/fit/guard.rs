@@ -86,7 +86,6 @@ fn the_files_of_another_restore_are_refused_and_do_not_pass_the_guard() {
     assert!(!barred(&cluster).contains(&id_on_disk(&cluster, "11a")));
 }
 
-/// Follows the row "has run since".
 #[test]
 fn a_broker_needs_only_its_own_file_and_refuses_it_after_it_has_run() {
     let cluster = with_strays(Cluster::new());
@@ -108,7 +107,6 @@ fn a_broker_needs_only_its_own_file_and_refuses_it_after_it_has_run() {
     assert!(!refused.out.contains("Start it"));
 }
 
-/// Follows the row "would no longer do what the plan".
 #[test]
 fn the_printed_command_restores_only_the_plan_that_was_read() {
     let cluster = with_strays(Cluster::new());

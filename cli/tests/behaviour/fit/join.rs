@@ -79,7 +79,6 @@ fn a_join_keeps_the_old_log_can_be_repeated_and_its_undo_gives_back_every_byte()
     assert!(refusal(&cluster, 11, "--undo --yes", 5).contains("no join"));
 }
 
-/// Follows the row "is not as its survey says".
 #[test]
 fn a_broker_that_has_changed_runs_or_has_no_tasks_is_refused() {
     let cluster = with_stray();

@@ -44,10 +44,6 @@ fn the_first_screen_says_what_comes_back_and_what_does_not() {
     assert!(last.unwrap().contains("Remove the guard"), "{plan}");
 }
 
-/// Follows the step `survey`.
-/// Follows the step `survey_step`.
-/// Follows the step `join_brokers`.
-/// Follows the row "brokers that you cannot survey".
 #[test]
 fn the_plan_of_an_old_copy_begins_with_the_survey_and_its_steps_lead_to_joined_brokers() {
     let cluster = history();
@@ -77,8 +73,6 @@ fn the_plan_of_an_old_copy_begins_with_the_survey_and_its_steps_lead_to_joined_b
 }
 
 /// The same ten lines were printed for a copy that lost nothing, and readers learned to skip them.
-///
-/// Follows the row "the metadata logs of the brokers".
 #[test]
 fn the_newest_log_of_all_brokers_gets_no_warning_about_its_age_and_no_broker_is_stopped() {
     let plan = crate::restore::restore(&lost_controller(), &["--from", "broker"]).out;
@@ -88,7 +82,6 @@ fn the_newest_log_of_all_brokers_gets_no_warning_about_its_age_and_no_broker_is_
     }
 }
 
-/// Follows the step `compare_ends`.
 #[test]
 fn the_last_step_finds_a_partition_that_is_shorter_or_missing() {
     let cluster = history();
@@ -110,7 +103,6 @@ fn the_last_step_finds_a_partition_that_is_shorter_or_missing() {
     }
 }
 
-/// Follows the step `end_suspension`.
 #[test]
 fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
     let cluster = history();

@@ -14,8 +14,6 @@ fn orders(replicas: &[i32]) -> Cluster {
 }
 
 /// A consumer found 500 of 1,300 records: the replica that was behind led, and newer partitions were set aside.
-///
-/// Follows the row "a backup, and the partitions".
 #[test]
 fn new_grown_moved_and_lagging_partitions_are_expected_where_their_records_are() {
     let mut cluster = orders(&[11, 12, 13]);
@@ -127,7 +125,6 @@ fn the_longest_file_does_not_lead_if_kafka_will_cut_it_or_it_has_a_gap() {
     assert_eq!(cluster.partition("orders", 0).0, 12);
 }
 
-/// Follows the row "renamed to `*-stray` after a restore".
 #[test]
 fn after_a_restore_without_surveys_the_same_commands_bring_stray_partitions_back() {
     let cluster = orders(&[11]);

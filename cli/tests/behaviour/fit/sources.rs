@@ -6,7 +6,6 @@ use kraftlog_codecs::metadata::{NoOpRecord, RemoveTopicRecord};
 use serde_json::{Value, json};
 use twox_hash::XxHash64;
 
-/// Follows the row "only the partitions on the brokers".
 #[test]
 fn a_rebuild_takes_the_cluster_from_the_surveys_and_prints_no_password() {
     let cluster = Cluster::new();
@@ -37,7 +36,6 @@ fn a_rebuild_takes_the_cluster_from_the_surveys_and_prints_no_password() {
     }
 }
 
-/// Follows the row "a log with a record on which every controller dies".
 #[test]
 fn a_point_before_a_fatal_record_is_restored_and_newer_topics_are_adopted() {
     let mut cluster = Cluster::new();

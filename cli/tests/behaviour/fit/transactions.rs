@@ -217,7 +217,6 @@ fn a_replica_of_a_coordinator_needs_no_offsets_for_markers() {
     assert_eq!((replica.end, replica.transactions.as_ref().unwrap().coordinated.len()), (i64::MAX, 1));
 }
 
-/// Follows the row "has an open transaction".
 #[test]
 fn the_operator_chooses_an_outcome_that_no_survey_has() {
     let mut story = Story::new(1);

@@ -4,7 +4,7 @@
 //! both outputs can be compared.
 //!
 //! No step removes or overwrites a file of which it has not kept a copy; `keep` has the commands for that. Each function that returns a
-//! step needs a test that follows it: see `cli/tests/behaviour/restore_coverage.rs`.
+//! step needs a test that follows it.
 
 use super::join::SET_CONFIG;
 use super::keep::{ABOUT_SAVE_IN, SET_SAVE_IN, copy_beside, save};
