@@ -1,4 +1,7 @@
 //! The open copy: does the [`Operation`]s of the protocol with the engine. Each one is durable when it ends.
+//!
+//! No leader can make a log truncate records below the offset that the log knows as committed. Whenever that offset has risen,
+//! the observer makes it durable before its next Fetch request. On a full disk, that step may store nothing.
 
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};

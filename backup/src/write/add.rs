@@ -3,6 +3,12 @@
 //! Order: find the line; pack and check the archive; upload it; download it and compare the hash; upload the manifest; read that back; see
 //! that the archive is still there. Only the manifest makes a backup count, so an interruption leaves the store as it was, with an
 //! unfinished file. Nothing is overwritten with other bytes, and no request depends on a condition.
+//!
+//! In a folder, each of the two files is written under a temporary name, synced, and renamed, and then the folder is synced. In
+//! S3, the order is the same, and an object becomes durable and visible in one step. Different archives never get the same
+//! name, so two writers need no lock and no conditional write.
+//!
+//! If the archive is gone at the end, the backup begins again, at most twice. `removal.rs` says how that can happen.
 
 use super::inventory::Inventory;
 use super::previous::{Previous, Search};

@@ -2,6 +2,18 @@
 //!
 //! A line loses only backups that are older than one which was intact when it was written, and whose hash was compared just now. So the
 //! rest has no new gap, and two programs that remove at the same time leave the newer one of their two.
+//!
+//! The retention removes a manifest durably before it removes the archive. In each backup line, it removes the oldest backups
+//! first. So with one writer, after a power cut, each manifest has its complete archive, an acknowledged backup exists until
+//! the retention removes it, and no backup line has a new gap.
+//!
+//! If the store is too full for a new backup, the retention runs first, and relies on the newest intact backup that the backup
+//! line already has. If it has removed something, the writer tries again.
+//!
+//! An old archive without a manifest may belong to a writer that still runs, and that is about to write the manifest. For such
+//! an archive, the retention removes the archive first, and then the manifest if there is one by then. The writer works in the
+//! opposite order: it writes the manifest, and then checks for the archive (`add.rs`). So one of them sees what the other has
+//! done. Only if that one then fails or crashes can a manifest stay without its archive.
 
 use super::inventory::Inventory;
 use super::retention::{RetentionStop, Rule, StopCause};

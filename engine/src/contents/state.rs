@@ -9,6 +9,15 @@
 //!
 //! The file is text. Its last line has the CRC-32C of all lines before it. It is replaced in one step and
 //! never removed, and Kafka ignores it. A damaged file counts as missing, and the open report says so.
+//!
+//! `docs/format.md` lists the keys. With the keys `control` and `marks`, open need not search the log. Below the offset
+//! `control-from`, they can be incomplete. If `control-from` or `marks` is missing, or if open must start from an older
+//! snapshot, open searches the log after the snapshot that it uses.
+//!
+//! The kinds of marks are `begin`, `end`, and `abort` of a metadata transaction, `metadata-version`, and `cluster-id`. When old
+//! records are removed from the log, their transaction marks go, too. Of the last two kinds, one mark each stays, with the
+//! offsets `0:0`. The marks of the remaining records do not change. If no marks are known, the line `marks` has no value. With
+//! more than 1,000 marks, the line is left out. A file without this line says nothing about the marks.
 
 use crate::contents::epochs::epoch_at;
 use crate::contents::marks::Marks;

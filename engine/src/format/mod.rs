@@ -4,15 +4,35 @@
 //! first write: [`FormatPlan::make`] reads the directories and decides, and [`FormatPlan::execute`] writes. The files
 //! have Kafka's bytes, except for ids and times.
 //!
-//! Each step is done for all directories before the next one begins:
+//! A node can have several log directories. If only some of them are formatted, the cause can be an interrupted format, which
+//! must be easy to complete. It can also be a new disk, which needs the operator's decision (`--ignore-formatted`). To tell the
+//! two apart, `format` does each step for all directories before it begins the next step.
 //!
 //! 1. Create and lock the directory.
 //! 2. Write its future `meta.properties` with the name `kraftlog.format`.
-//! 3. Write the checkpoints.
+//! 3. With the layout of Kafka 4.3 and earlier, write `bootstrap.checkpoint`. If the directory gets a zero checkpoint: create
+//!    the partition directory durably; write the snapshot. With the layout of 4.4, remove an old `bootstrap.checkpoint`; sync
+//!    the directory.
 //! 4. Rename `kraftlog.format` to `meta.properties`. Now the directory is formatted. The metadata directory is last.
 //!
-//! A failure before the fourth step removes all new files; an old `bootstrap.checkpoint` may be gone. A crash leaves directories with `kraftlog.format`, which no node
-//! uses. The same format continues them, and one with other ids is refused. `docs/write-order.md` has the details.
+//! A failure before the fourth step removes all new files; an old `bootstrap.checkpoint` may be gone.
+//!
+//! A crash leaves one of these states:
+//!
+//! | state | a start, also of Kafka | the same format | a format with other ids |
+//! | --- | --- | --- | --- |
+//! | empty directories | as without a format | begins again | is accepted |
+//! | some `kraftlog.format`, no `meta.properties` | refused | writes everything again, with the stored ids | refused until you delete that file |
+//! | some `meta.properties`, otherwise `kraftlog.format` | refused | completes the others | refused |
+//! | all `meta.properties` | starts | refused; with `--ignore-formatted` it does nothing | refused |
+//!
+//! If one directory is formatted and another has neither `kraftlog.format` nor `meta.properties`, the second is a new disk or
+//! has lost its `meta.properties`. A power cut during a rename can also leave this state, on a file system whose renames are
+//! not atomic. The same `format` command then refuses, unless you add `--ignore-formatted`. With data in the second directory,
+//! it refuses even then.
+//!
+//! A `kraftlog.format` beside a `meta.properties` has no effect. Both exist, for example, if `kafka-storage format` ran after
+//! an interrupted format.
 //!
 //! This module refuses some cases that Kafka accepts: a cluster id with blanks at its ends or control
 //! characters, a `meta.properties` without content, a metadata directory that cannot be used, and a directory

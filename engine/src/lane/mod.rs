@@ -7,6 +7,8 @@
 //! - `snapshot_reader` has one lane for each reader.
 //!
 //! They lock what is in `shared`: a queue first, then the contents. No lock is held during I/O.
+//!
+//! Each writing lane keeps its directory open, so a sync of the directory needs no new file handle.
 
 pub(crate) mod bulk_lane;
 pub(crate) mod cleaning_lane;

@@ -5,6 +5,11 @@
 //! The lane ends at the end of the file, at the first fault, or when the reader is dropped.
 //!
 //! A reader keeps its file open: it can read a snapshot to the end that is deleted in the meantime.
+//!
+//! When a reader that decodes a snapshot, such as the loader, finds it damaged, the log stops listing it and serving it to
+//! followers. The same snapshot can then be written or fetched again. The damaged file stays on the disk, and the next open
+//! lists it again if its header and footer are valid. A damaged zero checkpoint stays listed, because a replay must not begin
+//! without the bootstrap records.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::files::snapshot::batches::{BATCHES_AHEAD, Batches, Next, SnapshotBatch};

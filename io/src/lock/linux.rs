@@ -1,9 +1,9 @@
 //! The system calls of a lock on Linux.
 //!
 //! A lock has two parts, and each conflicts with a JVM's lock on the complete file:
-//! - The first byte has a lock of the process. It tells others the process id, but it ends when the process closes
+//! - The first byte has a lock of the process (`F_SETLK`). It tells others the process id, but it ends when the process closes
 //!   any descriptor of the file.
-//! - The rest has a lock of the open file description (OFD). It has no process id, and stays after such a close.
+//! - The rest has a lock of the open file description (OFD, `F_OFD_SETLK`). It has no process id, and stays after such a close.
 //!
 //! The parts must not overlap, because the two kinds conflict also within one process.
 

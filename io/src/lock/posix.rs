@@ -1,4 +1,6 @@
 //! The system calls of a lock, on systems other than Linux.
+//!
+//! On macOS and FreeBSD, a debug build can panic if a third program holds `.lock` with `flock`.
 
 use super::program::ProgramLock;
 use rustix::fs::FlockOperation;

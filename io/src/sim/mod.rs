@@ -26,6 +26,14 @@
 //! without the other half, and a third write without the first. [`Ext4`](FileSystem::Ext4) is stricter. A
 //! program that passes on the weak file system does not depend on the rules of ext4.
 //!
+//! # What the disk assumes
+//!
+//! - A failed sync can lose content, but no names or truncated lengths, because a file system stops if it cannot write its
+//!   journal.
+//! - New space in a file reads as zeros. If a real disk shows old content there, a voter may refuse it as corruption.
+//! - A rename, removal, or truncation that returns an error has not happened.
+//! - A misdirected write leaves zeros, so within one group it looks like a torn write.
+//!
 //! # Example: a node that loses power
 //!
 //! ```

@@ -2,6 +2,13 @@
 //!
 //! A large append is divided into pieces, so that the disk writes the first ones while the next ones are copied to the page cache.
 //! Otherwise, the disk begins only with the sync after the write. In a measurement on ext4, write and sync of 8 MiB then took 10 % longer.
+//!
+//! A small append over prepared zeros can be written and synced in one call. If its error suggests that the system refuses this
+//! kind of call, the call is repeated without any bytes. If that fails too, nothing was synced, and a separate write and sync
+//! replace it.
+//!
+//! With a ring, an append of up to 64 KiB over prepared zeros is submitted twice if its caller wants to know when the bytes can
+//! be read. The answer waits for both writes, and an error of either counts as a failed sync.
 
 use super::handle::Handle;
 use super::route::Kind;

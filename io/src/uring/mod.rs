@@ -5,6 +5,18 @@
 //! locked memory except its own.
 //!
 //! A `call` waits in `queue`, and `drive` moves it into the ring. `entry` owns its buffers until the completion.
+//!
+//! When a call or a ring fails:
+//!
+//! - A short write continues, and a full disk fails as in a plain write.
+//! - The ring owns the file and the buffers of a call until the call ends. If the future of a write or another change is
+//!   dropped, the drop waits for the call. It cannot wait on the ring's own thread, so the engine drops no such future there.
+//! - If the submission fails, as with `EAGAIN`, `EINTR`, or `EBUSY`, it is repeated every 10 ms.
+//! - If a call ends with `ECANCELED`, it has not begun, so kraftlog makes a plain system call instead. It does the same after
+//!   `EAGAIN` or `EINTR`, but not for a sync: each other error of `fsync` or `fdatasync` is final.
+//! - A panic in a waker is only reported. The ring stops after any other panic on its thread, or after five seconds in which
+//!   the kernel takes no entry. The changes that were in the ring then count as failed syncs. Its reads and its later calls
+//!   become plain calls. The kernel may still complete such a change later, so restart the process.
 
 #![expect(unsafe_code, reason = "the kernel uses buffers without the knowledge of the compiler")]
 

@@ -3,6 +3,9 @@
 //! These are the mistakes that a node can make in its use of the disk: a step left out, done too late, or
 //! believed although it failed. A layer between the node and its disk makes them (`wrong_disk.rs`), so the
 //! product code has none. Mistakes of another kind are patches of the source: see `tests/mistakes/`.
+//!
+//! The layer makes one mistake at a time. A run fails unless each mistake causes a violation, and the layer without a mistake
+//! causes none.
 
 use super::report::{Tally, Violation};
 use super::wrong_disk::{names, wrong_rt};

@@ -17,6 +17,16 @@
 //!
 //! To add an operation: add an `Action` in `node.rs`, execute it in `Node::act`, record what it promises in
 //! `Expect`, and compare that with what is found in `check::look`. All explorations of one node then include it.
+//!
+//! The explorations cut the power before every change and at the end of every sync. In a sample, they cut it again during or
+//! after recovery. They run each operation of the log alone, in pairs, and in triples, and they write a small group at every
+//! position in a sector. In single operations, they also make every step fail: with EIO, ENOSPC, syncs that lose data, short
+//! writes, flipped bits, and misdirected reads and writes. Random histories have many clients, and no flipped bits or
+//! misdirected calls.
+//!
+//! After each such run, acknowledged data must exist, and refused data must not, except after `Fenced`. Only flipped bits and
+//! misdirected calls may cost data: the log may then refuse to open or to read, but must not return a wrong batch. A group must
+//! be complete or a prefix, votes must never go back, and identities must never change.
 
 mod check;
 pub mod exhaustive;

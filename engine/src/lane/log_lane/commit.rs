@@ -9,6 +9,12 @@
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
 //!   continues when a caller has received the failure (`lane/shared/failure.rs`).
 //! - A sync that fails fences the directory: this log never writes again.
+//!
+//! A failed write is noted in the same step that takes the offsets back, so no append of the leader gets them before a caller
+//! knows of it.
+//!
+//! A call that both writes and syncs does not tell which of the two has failed, so each error fences the log, even `ENOSPC`.
+//! The call needs new space only if the file shares blocks, as after `cp --reflink` on xfs.
 
 use crate::lane::log_lane::roll::must_roll;
 use crate::lane::patience::Expected;

@@ -14,6 +14,11 @@
 //! written.
 //!
 //! From the call until the answer, no append is accepted, and appends that wait fail.
+//!
+//! After a crash between steps 3 and 6, the old log may be partly removed, or end before the snapshot. Without the intent, a
+//! voter would refuse such a log as too short. After a crash before step 3, the received snapshot does not have its final name.
+//! Open then keeps the old log, and replaces `kraftlog.state` with one that has no intent. On a full disk, the next append does
+//! that before it writes.
 
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::removal::replace;

@@ -3,8 +3,8 @@
 //! The lane waits until nothing was appended during a short pause. Then it writes zeros to the disk in steps, so that an append that
 //! comes meanwhile waits for one step at most. At the end it syncs them, and sleeps until there is something to do.
 //!
-//! - An error while writing is not an error of an append: the zeros are truncated, and the log continues without them.
-//! - A sync that fails fences the log, as every sync of this file.
+//! - An error while writing is not an error of an append: the zeros are truncated, and the log continues without zeros in this segment.
+//! - A sync that fails fences the log, as every sync of this file. An error of the wait for a step is a failed sync, too.
 
 use crate::contents::log::Contents;
 use crate::lane::shared::state::LogLane;

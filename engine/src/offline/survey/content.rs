@@ -1,4 +1,7 @@
 //! A survey, and its JSON form. It may come from any machine, so [`Survey::check`] knows every rule that its users rely on.
+//!
+//! The keys are the names of the fields in camel case. The values -1 and null mean "none" or "not known". kraftlog refuses
+//! another version, and ignores unknown keys. In the output of `info --partitions`, a survey is the value of the key `survey`.
 
 use super::settings::BrokerSettings;
 use super::transactions::{OpenTransaction, ReplicaTransactions};
@@ -103,17 +106,22 @@ pub struct Replica {
 }
 
 /// A checksum of the batches from the log start to an offset. The difference of two is that of the batches between them.
+///
+/// It adds up, modulo 2^32, all batches with `log_start <= last offset < offset`. Each batch counts as the low 32 bits of XXH64
+/// (seed 0) of its base offset, leader epoch, and CRC, each in 8 bytes, big-endian.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct ReplicaSum {
-    /// Its log start, or where another replica of the partition begins or ends.
+    /// Its log start, or where another replica of the partition begins or ends. It is at most the end of this replica.
     pub offset: i64,
     /// `None` if there are invalid bytes before that offset.
     pub sum: Option<u32>,
 }
 
 /// Where a leader epoch begins in a replica.
+///
+/// A survey reads the batches for `crc`, `crc_before`, and `is_first` only for the last four epochs that have records.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]

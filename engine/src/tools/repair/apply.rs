@@ -1,8 +1,18 @@
 //! From the edits of a view to the writes of a repair.
 //!
-//! Order: all old bytes and then the journal are durable before a file of the node changes. Then each change is durable before the
-//! next one: removals that depend on nothing, cuts, new contents, the other removals. So a crash leaves each file old or new, and all
-//! records that the directory had. Only a cut can leave the old length with zeros after the new end.
+//! Each step is durable before the next.
+//!
+//! 1. If there was an earlier repair, sync the directories, because it may have been interrupted. Lock; compare all files with
+//!    the plan.
+//! 2. Save the old bytes in a new folder; write the journal of that folder.
+//! 3. Remove the files on which nothing depends. Cut the ends off the files that get shorter.
+//! 4. Replace files, the newest segment first.
+//! 5. Remove the other files, the oldest segment first and snapshots last.
+//!
+//! After a crash during a repair or an undo, each file has its old or its new content. The exception is a file whose end was
+//! being cut off or put back: it can have zeros or a part of the old end. A crash leaves all records that the directory had.
+//! The repair's folder has the old bytes of each changed file. From each such state, the same repair can run again, or be
+//! undone to get the old bytes.
 
 use super::change::{Action, Change};
 use super::error::RepairError;

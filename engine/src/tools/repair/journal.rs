@@ -1,4 +1,15 @@
-//! The journal of one repair: each file of the node before and after it. `docs/format.md` has its lines.
+//! The journal of one repair: each file of the node before and after it.
+//!
+//! Inside the folder of a repair, a file of the node is called `D-NAME`, where D says which directory has it. D is 0 for
+//! `__cluster_metadata-0`, 1 for the metadata directory, and from 2 on one of the sorted log directories. The file
+//! `D-NAME.bytes` has the old bytes. If the repair only cut off the end of a file, `D-NAME.bytes` has only the removed bytes.
+//!
+//! | line of `journal` | meaning |
+//! | --- | --- |
+//! | `kraftlog.repair 1` | first line, with the version |
+//! | `file D-NAME CONTENT` | each file before the repair; CONTENT is `length:XXH64:space` in decimal, where space is the disk space that is needed to save the file |
+//! | `step D-NAME BEFORE AFTER KEPT user:group:mode` | each change, in order: the CONTENT before, the CONTENT after, and that of the saved bytes; `-` means no file |
+//! | `crc` | as in `kraftlog.state` |
 
 use super::change::Action;
 use super::transfer::{Fingerprint, Transfer};

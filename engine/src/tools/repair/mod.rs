@@ -3,7 +3,7 @@
 //! The code runs on the caller's thread, and blocks it as [`verify`](crate::verify) does. Plans only ask who has `.lock` of each directory; their `apply` holds these locks.
 //!
 //! A plan is made on a view of the disk that shows the files as they would be. That view is verified, with a replay, before anything is
-//! written. If damage remains, the plan has no changes. `docs/write-order.md` has the order of the writes.
+//! written. If damage remains, the plan has no changes. `apply.rs` has the order of the writes.
 //!
 //! ```no_run
 //! use kraftlog::io::{BackendChoice, PortableDisk, ThreadRt, rt::block_on};

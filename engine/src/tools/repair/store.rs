@@ -2,6 +2,11 @@
 //!
 //! The journal is written last and removed first. So a folder without one belongs to a repair that has changed nothing, or that
 //! was undone.
+//!
+//! A folder is named `kraftlog.repair-N`. N counts from 1, and is one more than the highest number among the existing folders.
+//! With `--keep-in DIR`, the folder is in DIR, and its name is `kraftlog.repair-PATH-NODE.CLUSTER.DIRECTORY-N`. PATH is the
+//! CRC-32C of the metadata directory's path, and CLUSTER is the CRC-32C of the cluster id. NODE and DIRECTORY are the node id
+//! and the directory id. An id that is not known is empty. kraftlog also reads names without the three ids.
 
 use super::error::RepairError;
 use super::journal::{Journal, NodeFiles, Step, node_files, short_name};

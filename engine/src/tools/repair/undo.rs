@@ -3,7 +3,7 @@
 //! An undo takes the steps of a repair in reverse, each durably, and then removes the journal. It accepts every state that an
 //! interrupted repair or undo leaves, and no other.
 //!
-//! An undo of several repairs first leaves its id in their folders, as the name of an empty file. After an interruption, some journals
+//! An undo of several repairs first leaves its id in their folders, as an empty file `undo-ID`. After an interruption, some journals
 //! are gone, and only these marks show that the others belong to the same plan.
 
 use super::apply::stored;

@@ -1,5 +1,20 @@
 //! Writes the new log beside the files of the node: a copy of the chosen log, and after it the records of a new
-//! epoch. Until it is complete and durable, nothing else is changed.
+//! epoch. Until it is complete and durable, the old metadata log is not changed.
+//!
+//! 1. Lock the metadata directory. The plan has already checked everything, and replayed the copy.
+//! 2. Copy the segments and the newest snapshot to `kraftlog.new/`, fsync each; sync the directory. `--at` and `--rebuild`
+//!    write one snapshot instead.
+//! 3. Open that folder as a log. Unless this is a controller join, append the voters of a dynamic quorum, the abort of an open
+//!    metadata transaction, the records of a fit, and the next producer id.
+//! 4. Write `quorum-state`; close the log. If the fit has records, write a snapshot with them. Read every byte again.
+//! 5. With surveys, write the files `kraftlog.fit*`. Last, in each restore, write the new `meta.properties` into
+//!    `kraftlog.new/`.
+//! 6. Move the new log into place (`install.rs`).
+//!
+//! A crash before `kraftlog.new/` has its `meta.properties` leaves the old log in place, and the next restore begins again.
+//!
+//! In a restore with surveys, a node that is also a broker does its broker join before these steps. If it started with the new
+//! log and the old names of its partition directories, it would lose records.
 
 use super::copy::LogCopy;
 use super::dirs::{RestoreDirs, is_interrupted};

@@ -20,7 +20,7 @@ pub struct FitSummary {
     pub epoch: i32,
     /// True if the restored quorum is static.
     pub is_static: bool,
-    /// A hash of the options of the restore.
+    /// A hash of the options of the restore. With the hashes of the surveys, it shows whether a restore repeats an earlier one.
     pub(super) options_hash: u64,
     /// The ids of the topics whose removal was in the copy. The snapshot of the fit hides these records.
     pub(super) removed_topics: Vec<String>,
@@ -55,6 +55,7 @@ pub struct FittedBroker {
     pub is_controller: bool,
     /// Where clients reach it, if its configuration says that.
     pub address: Option<String>,
+    /// A hash of its survey.
     pub(super) survey_hash: u64,
 }
 

@@ -7,6 +7,21 @@
 //! - `node`: tasks and messages. `election`, `replication`, and `snapshots` have the tasks.
 //! - `ledger`: what the leaders have appended and committed, and the invariants of Raft.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
+//!
+//! A task can be delayed by up to half a second. For three simulated seconds, nodes close, die, lose power or network, and
+//! begin elections; answers arrive twice; snapshots are damaged. The invariants are:
+//!
+//! - A node votes once in an epoch, and a restart takes no epoch back. After a vote, no leader of an older epoch extends the
+//!   voter's log beyond the candidate's log.
+//! - An epoch has one leader, which has all committed records and only appends. Two logs always have each committed record.
+//! - A fetch continues the follower's log, and never tells it a lower high watermark. All records below a high watermark are
+//!   committed.
+//! - A replay returns exactly the committed records. Voters and `kraft.version` are those of the log.
+//! - Every open and close succeeds, and every call returns after `close`. After the faults, each node replays a new commit.
+//!
+//! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at
+//! awaits; the loom models of the engine cover threads. No disk call fails, new voter sets change only endpoints, and a
+//! snapshot is damaged only if the node can do without it.
 
 mod cluster;
 mod delay;

@@ -1,4 +1,9 @@
 //! What a restore tells one broker, and how far the broker has come with it.
+//!
+//! `kraftlog.fit-ID` and `kraftlog.join` are JSON objects with version 1.
+//! They have version 2 if they ask for transaction markers, for saved replicas, or
+//! for new directory ids. A program that does not know these tasks must refuse the file. kraftlog refuses other versions, and
+//! ignores unknown keys.
 
 use super::closing::Closing;
 use crate::node::JOIN_JOURNAL;
@@ -25,9 +30,12 @@ pub(crate) struct Instructions {
     pub(crate) version: u32,
     /// The epoch of the restore.
     pub(crate) epoch: i32,
+    /// True for a static quorum.
     pub(crate) is_static: bool,
+    /// The survey of this broker that the restore has used.
     pub(crate) survey: Survey,
     pub(crate) tasks: Vec<BrokerTask>,
+    /// The id of the plan of the restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) plan: Option<PlanId>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -43,6 +51,7 @@ pub(super) struct Journal {
     pub(super) is_done: bool,
     /// False for a controller that gets the restored log.
     pub(super) moves_log: bool,
+    /// The content of `kraftlog.fit-ID`.
     pub(super) instructions: Instructions,
     /// For the replicas that get their names back or get markers, by the place of their task.
     pub(super) closings: BTreeMap<usize, Vec<Closing>>,

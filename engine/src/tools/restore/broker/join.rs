@@ -1,4 +1,7 @@
 //! A broker joins a restored cluster. Everything that can be refused is refused here, before the first write.
+//!
+//! A join makes a new survey of the broker, and compares it with the survey that the restore used. Then it locks all
+//! directories, and compares the names and sizes of the replicas again. `moves.rs` has the writes that follow.
 
 use super::instructions::{Instructions, Journal};
 use super::kept::{Kept, old_log};

@@ -4,6 +4,7 @@
 //! the files: without an entry in the `.txnindex`, consumers would read the records of an aborted transaction.
 //!
 //! They also get a leader epoch of their own. A follower that has other records at their offsets would keep these under the same epoch.
+//! The epoch of the markers is the newest one of the replica plus 500,000.
 
 use super::closing::{AddedFile, Closing};
 use crate::offline::history::EPOCH_DISTANCE;

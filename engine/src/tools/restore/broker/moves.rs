@@ -8,6 +8,26 @@
 //!
 //! Each part is durable before the next one begins. Each move of step 3 can be repeated or taken back, because the names show whether it
 //! was done. So after a crash between 2 and 4, the join can be finished or undone. No segment is opened for writing.
+//!
+//! Step 1 saves the files of offsets, which are Kafka's `*-offset-checkpoint` files. It also saves the records that Kafka will
+//! cut at the end of a replica or, without `--drop-expired`, at its start. If no guard is possible, as before metadata.version
+//! 3.7, it saves the revived replicas too, unless the restore had `--skip-copies`.
+//!
+//! Step 3 has these parts:
+//!
+//! - Move away the replicas that the broker must not use; sync the directory.
+//! - If the broker had stopped cleanly, prepare each revived replica: write an empty producer snapshot if it has none; cut the
+//!   zeros off its last indexes; fsync. After any kind of stop, add the markers that end open transactions: replace
+//!   `leader-epoch-checkpoint`, add the indexes of the markers, and then their segment. Each new file is written under another
+//!   name, synced, and renamed.
+//! - Give the revived replicas, including the `*-future` ones, the names of their partitions; sync the directory. Replace the
+//!   files of offsets, without the entries of two kinds of partitions: those with a replica revived from `*-delete` or
+//!   `*-stray`, and those whose current or `*-future` replica was moved out of this log directory.
+//! - Move the metadata log away, unless the node is a controller that gets or has the restored log; sync the directory. Replace
+//!   each `meta.properties` that gets a new `directory.id`.
+//!
+//! An undo also renames `meta.properties` to `kraftlog.joining` while it works. At its end, it removes the saved files of step
+//! 1, and then the journal.
 
 use super::closing::Closing;
 use super::instructions::Journal;
