@@ -2,7 +2,7 @@
 
 use super::cluster_id::{ClusterIdError, cluster_id_record, same_cluster};
 use super::error::FileFault;
-use super::writes::Sizes;
+use super::writes::{Sizes, VersionRecord};
 use kraftlog_codecs::features::{METADATA_VERSION, MetadataVersion};
 use kraftlog_codecs::metadata::{MetadataRecord, NotKnown, examine};
 
@@ -12,8 +12,7 @@ pub(super) const ELIGIBLE_LEADER_REPLICAS: &str = "eligible.leader.replicas.vers
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Summary {
     pub(super) metadata_version: MetadataVersion,
-    /// The index and the length of the record that sets it.
-    pub(super) version_record: (usize, usize),
+    pub(super) version_record: VersionRecord,
     pub(super) cluster_id: Option<String>,
     pub(super) has_eligible_leaders: bool,
     pub(super) sizes: Sizes,
@@ -41,8 +40,7 @@ impl Summary {
 /// Collects a [`Summary`].
 #[derive(Default)]
 pub(super) struct Tally {
-    /// The metadata.version, and the index and the length of its record.
-    version: Option<(MetadataVersion, (usize, usize))>,
+    version: Option<(MetadataVersion, VersionRecord)>,
     cluster_id: Option<String>,
     has_eligible_leaders: bool,
     sizes: Sizes,
@@ -87,7 +85,8 @@ impl Tally {
         match framed.record {
             // If a feature has several records, the last one counts, as in Kafka.
             MetadataRecord::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
-                self.version = Some((MetadataVersion(feature.feature_level), (number, value.len())));
+                let record = VersionRecord { index: number, len: value.len() };
+                self.version = Some((MetadataVersion(feature.feature_level), record));
             }
             MetadataRecord::FeatureLevel(feature) if feature.name == ELIGIBLE_LEADER_REPLICAS => {
                 self.has_eligible_leaders = feature.feature_level > 0;

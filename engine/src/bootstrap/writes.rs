@@ -120,7 +120,7 @@ pub fn bootstrap_writes(
 
     // If there are several, the last one counts, as in Kafka.
     let version_at = records.iter().rposition(|record| sets_version(record));
-    let version_record = version_at.map(|at| (at, records[at].len()));
+    let version_record = version_at.map(|index| VersionRecord { index, len: records[index].len() });
     Ok(Packer::new(sizes, version, version_record, Limits::KAFKA)?.pack_all(records))
 }
 
@@ -233,6 +233,13 @@ impl RecordList {
     }
 }
 
+/// The bootstrap record that sets the metadata.version.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct VersionRecord {
+    pub(super) index: usize,
+    pub(super) len: usize,
+}
+
 /// Fills one batch after the other. It must get exactly the records whose sizes it was given.
 pub(super) struct Packer {
     limits: Limits,
@@ -250,11 +257,10 @@ pub(super) struct Packer {
 }
 
 impl Packer {
-    /// `version_record` has the index and the length of the record that sets `version`.
     pub(super) fn new(
         sizes: Sizes,
         version: MetadataVersion,
-        version_record: Option<(usize, usize)>,
+        version_record: Option<VersionRecord>,
         limits: Limits,
     ) -> Result<Packer, BootstrapTooLarge> {
         let Sizes { records, bytes, bytes_after_begin, largest_bytes, too_large } = sizes;
@@ -285,7 +291,7 @@ impl Packer {
         limits.check(1, largest_bytes.max(record_bytes(0, &abort_record())))?;
         let bytes = record_bytes(0, &begin()) + bytes_after_begin + record_bytes(records + 1, &end());
         if !limits.allow(records + 2, bytes)
-            && let Some((index, len)) = version_record
+            && let Some(VersionRecord { index, len }) = version_record
         {
             limits.check(2, data_record_bytes(0, len) + record_bytes(1, &end()))?;
             packer.moved = Some(index);

@@ -192,9 +192,8 @@ pub(crate) async fn look_at_all(
     found.indexes.sort();
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
-    let has_preallocated_index = !found.preallocated_indexes.is_empty();
-    found.kafka_sign = kafka_signs::find(entries, &found.catalog, found.state.as_ref())
-        .or(has_preallocated_index.then_some(KafkaSign::PreallocatedIndex));
+    found.kafka_sign =
+        kafka_signs::find(entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
     let results = [
         read_quorum(disk, part_dir, config, &mut found).await,
         read_epochs(disk, part_dir, &mut found).await,

@@ -5,6 +5,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_FILE, State};
+use crate::values::ids::Offset;
 use kraftlog_codecs::names::Name;
 use kraftlog_io::{Entry, EntryKind};
 
@@ -21,8 +22,13 @@ pub(crate) enum KafkaSign {
     PreallocatedIndex,
 }
 
-/// The first sign in a listing of the partition directory, except for [`KafkaSign::PreallocatedIndex`].
-pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) -> Option<KafkaSign> {
+/// The first sign in a listing of the partition directory.
+pub(super) fn find(
+    entries: &[Entry],
+    catalog: &Catalog,
+    state: Option<&State>,
+    preallocated_indexes: &[Offset],
+) -> Option<KafkaSign> {
     let mut segments = Vec::new();
     for entry in entries.iter().filter(|entry| entry.kind == EntryKind::File) {
         match Name::parse(&entry.name) {
@@ -36,7 +42,10 @@ pub(super) fn find(entries: &[Entry], catalog: &Catalog, state: Option<&State>) 
         return Some(KafkaSign::ReplacedLog);
     }
     let has_state_file = entries.iter().any(|entry| entry.name == STATE_FILE);
-    (!has_state_file && is_new(&segments, catalog)).then_some(KafkaSign::NewLog)
+    if !has_state_file && is_new(&segments, catalog) {
+        return Some(KafkaSign::NewLog);
+    }
+    (!preallocated_indexes.is_empty()).then_some(KafkaSign::PreallocatedIndex)
 }
 
 /// An empty segment at the end of the newest snapshot is no sign: a restore leaves that, too.

@@ -2,7 +2,8 @@
 
 #![cfg(target_os = "linux")]
 
-use kraftlog::node::{Node, NodeConfig};
+use crate::support::broker_config;
+use kraftlog::node::Node;
 use kraftlog::{ErrorKind, MetadataDir};
 use kraftlog_io::lock::LOCK_FILE;
 use kraftlog_io::{BackendChoice, DirLock, LockError, ThreadRt};
@@ -59,17 +60,7 @@ fn a_start_is_refused_for_the_metadata_directory_and_for_a_data_directory() {
     for locked in ["metadata", "data"] {
         let home = tempfile::tempdir().unwrap();
         let path = |name| home.path().join(name).display().to_string();
-        let (metadata, data) = (path("metadata"), path("data"));
-        let properties = [
-            ("process.roles", "broker"),
-            ("node.id", "1"),
-            ("listeners", "PLAINTEXT://h:9092"),
-            ("controller.listener.names", "CONTROLLER"),
-            ("controller.quorum.bootstrap.servers", "h:9093"),
-            ("metadata.log.dir", &metadata),
-            ("log.dirs", &data),
-        ];
-        let config = NodeConfig::from_properties(&properties.into_iter().collect()).unwrap();
+        let config = broker_config(&path("data"), &path("metadata"));
         let start = || Node::start_blocking(config.clone()).map(drop).map_err(|error| error.kind());
 
         let dir = home.path().join(locked);

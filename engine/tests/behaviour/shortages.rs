@@ -1,79 +1,45 @@
 //! File handles, threads, or memory are short for a moment. The call says `Retry`, and works later.
 
 use crate::support::sim_node::{DIR, machine};
+use crate::support::wrapped::wrap_lanes;
 use kraftlog::node::{Node, NodeConfig, StartError, StartOptions};
 use kraftlog::{DirError, ErrorKind, LogConfig, MetadataDir, MetadataLog, Offset};
 use kraftlog_io::sim::{Fault, Latency, Machine};
-use kraftlog_io::{
-    BackendError, BoxFuture, DirId, HeldLock, IoError, LaneFn, LockError, Op, Rt, UringRefusal,
-};
+use kraftlog_io::{BackendError, IoError, Op, Rt, UringRefusal};
 use rustix::io::Errno;
 use std::path::Path;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 /// A runtime that has no threads while `is_short` is set.
-struct ShortOfThreads {
-    inner: Arc<dyn Rt>,
-    is_short: AtomicBool,
-}
-
-impl Rt for ShortOfThreads {
-    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<(), IoError> {
-        if self.is_short.load(Ordering::SeqCst) {
-            return Err(IoError::new(Op::StartLane, dir, Errno::AGAIN));
+fn short_of_threads(inner: Arc<dyn Rt>, is_short: Arc<AtomicBool>) -> Arc<dyn Rt> {
+    wrap_lanes(inner, move |_, lane| {
+        if is_short.load(Ordering::SeqCst) {
+            Err(IoError::new(Op::StartLane, DIR, Errno::AGAIN))
+        } else {
+            Ok(lane)
         }
-        self.inner.spawn_lane(name, dir, lane)
-    }
-
-    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
-        self.inner.sleep(time)
-    }
-
-    fn now(&self) -> Duration {
-        self.inner.now()
-    }
-
-    fn monotonic(&self) -> Duration {
-        self.inner.monotonic()
-    }
-
-    fn random(&self) -> u64 {
-        self.inner.random()
-    }
-
-    fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {
-        self.inner.block_on(future);
-    }
-
-    fn dir_id(&self, dir: &Path) -> Result<DirId, IoError> {
-        self.inner.dir_id(dir)
-    }
-
-    fn lock_dir(&self, dir: &Path) -> Result<Box<dyn HeldLock>, LockError> {
-        self.inner.lock_dir(dir)
-    }
+    })
 }
 
 /// It said "an old file could not be removed".
 #[test]
 fn a_cleaning_without_a_thread_names_that_cause_and_works_later() {
     let machine = machine(Latency::None);
-    let rt = Arc::new(ShortOfThreads { inner: machine.rt(), is_short: AtomicBool::new(false) });
+    let is_short = Arc::new(AtomicBool::new(false));
+    let rt = short_of_threads(machine.rt(), Arc::clone(&is_short));
 
     machine.block_on(async {
-        let dir = MetadataDir::with_rt(Path::new(DIR), rt.clone(), machine.backend()).await.unwrap();
+        let dir = MetadataDir::with_rt(Path::new(DIR), rt, machine.backend()).await.unwrap();
         let (log, _) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
 
-        rt.is_short.store(true, Ordering::SeqCst);
+        is_short.store(true, Ordering::SeqCst);
         let error = log.clean().await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::Retry);
         assert!(error.to_string().starts_with("no thread could start for the cleaning"), "{error}");
         assert_eq!(log.cleaning_failure().map(|failure| failure.count), Some(1));
 
-        rt.is_short.store(false, Ordering::SeqCst);
+        is_short.store(false, Ordering::SeqCst);
         assert_eq!(log.clean().await.unwrap(), Offset::ZERO);
         assert!(log.cleaning_failure().is_none());
     });

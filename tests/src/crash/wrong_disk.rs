@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(super) fn wrong_rt(inner: Arc<dyn Rt>, mistake: &'static Mistake) -> Arc<dyn Rt> {
     wrap_lanes(inner, move |_, lane| {
         let (unsynced, late, written) = Default::default();
-        with_layer(lane, Arc::new(WrongDisk { mistake, unsynced, late, written }))
+        Ok(with_layer(lane, Arc::new(WrongDisk { mistake, unsynced, late, written })))
     })
 }
 

@@ -70,6 +70,6 @@ impl LogLane {
     }
 
     fn not_begun(&self, cause: IoError) -> EpochError {
-        self.shared.fenced().map_or(EpochError::Io(cause), |fenced| fenced.clone().into())
+        self.shared.fenced_or(EpochError::Io(cause))
     }
 }

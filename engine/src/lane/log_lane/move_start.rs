@@ -21,7 +21,7 @@ impl LogLane {
             return Err(DeleteError::Conflict(conflict.clone()));
         }
         if let Err(cause) = self.fence_if_segment_changed().await {
-            return Err(self.shared.fenced().map_or(DeleteError::Io(cause), |fenced| fenced.clone().into()));
+            return Err(self.shared.fenced_or(DeleteError::Io(cause)));
         }
         let snapshots = &self.shared.snapshots;
         let now = self.shared.rt.monotonic();

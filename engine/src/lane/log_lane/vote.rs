@@ -128,7 +128,7 @@ impl LogLane {
     }
 
     fn vote_failed(&self, cause: IoError) -> QuorumWriteError {
-        self.shared.fenced().map_or(QuorumWriteError::Io(cause), |fenced| fenced.clone().into())
+        self.shared.fenced_or(QuorumWriteError::Io(cause))
     }
 }
 

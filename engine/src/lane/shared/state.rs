@@ -105,6 +105,11 @@ impl Shared {
         self.fence.get()
     }
 
+    /// The error of a step that has failed: the fence, if the step has raised it, or else `error`.
+    pub(crate) fn fenced_or<E: From<Fenced>>(&self, error: E) -> E {
+        self.fenced().map_or(error, |fenced| fenced.clone().into())
+    }
+
     /// Refuses a call after the close, if no queue does that. The directory may belong to another log by now.
     pub(crate) fn check_open(&self) -> Result<(), QueueClosed> {
         if self.contents.is_closed() { Err(QueueClosed) } else { Ok(()) }

@@ -89,7 +89,7 @@ impl super::Place {
         let faults = Arc::new(Faults::default());
         let mut place = self.another();
         let layer = Arc::clone(&faults);
-        place.rt = wrap_lanes(Arc::clone(&self.rt), move |_, lane| with_layer(lane, Arc::clone(&layer)));
+        place.rt = wrap_lanes(Arc::clone(&self.rt), move |_, lane| Ok(with_layer(lane, Arc::clone(&layer))));
         (place, faults)
     }
 }

@@ -10,7 +10,7 @@ pub(crate) mod records;
 pub(crate) mod sim_node;
 pub(crate) mod snapshots;
 pub(crate) mod traced;
-mod wrapped;
+pub(crate) mod wrapped;
 
 pub(crate) use batches::{
     NO_OP, append, append_from_leader, batch, batch_at, big_batch, case, lead, voters, voters_batch,

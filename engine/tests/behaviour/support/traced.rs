@@ -44,10 +44,9 @@ impl Trace {
 }
 
 pub(crate) fn traced_rt(inner: Arc<dyn Rt>, trace: Arc<Trace>) -> Arc<dyn Rt> {
-    wrap_lanes(
-        inner,
-        move |name, lane| if name == "kraftlog-bulk" { with_layer(lane, Arc::clone(&trace)) } else { lane },
-    )
+    wrap_lanes(inner, move |name, lane| {
+        Ok(if name == "kraftlog-bulk" { with_layer(lane, Arc::clone(&trace)) } else { lane })
+    })
 }
 
 /// `part` for a snapshot file that is being written, or else the file name.

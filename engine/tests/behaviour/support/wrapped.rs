@@ -101,10 +101,10 @@ impl Step {
     }
 }
 
-/// A runtime that gives each lane, with its name, to `wrap` and starts the result.
+/// A runtime that gives each lane, with its name, to `wrap` and starts the result. After an error, the lane does not start.
 pub(crate) fn wrap_lanes(
     inner: Arc<dyn Rt>,
-    wrap: impl Fn(&str, LaneFn) -> LaneFn + Send + Sync + 'static,
+    wrap: impl Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync + 'static,
 ) -> Arc<dyn Rt> {
     Arc::new(WrappedRt { inner, wrap })
 }
@@ -119,15 +119,15 @@ struct WrappedRt<W> {
     wrap: W,
 }
 
-impl<W: Fn(&str, LaneFn) -> LaneFn + Send + Sync> Rt for WrappedRt<W> {
+impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
     fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_lane(name, dir, (self.wrap)(name, lane))
+        self.inner.spawn_lane(name, dir, (self.wrap)(name, lane)?)
     }
     fn spawn_shared_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_shared_lane(name, dir, (self.wrap)(name, lane))
+        self.inner.spawn_shared_lane(name, dir, (self.wrap)(name, lane)?)
     }
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
-        self.inner.spawn_busy_lane(name, dir, (self.wrap)(name, lane))
+        self.inner.spawn_busy_lane(name, dir, (self.wrap)(name, lane)?)
     }
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         self.inner.sleep(time)

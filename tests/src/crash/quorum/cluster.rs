@@ -165,7 +165,7 @@ impl Cluster {
         let of_lanes = delays.clone();
         let rt = wrap_lanes(machine.rt(), move |_, lane| {
             let delays = of_lanes.clone();
-            Box::new(move |disk| Box::pin(delays.run(1000, lane(disk))))
+            Ok(Box::new(move |disk| Box::pin(delays.run(1000, lane(disk)))))
         });
         let (config, slow) = (config(id, rng), [Task::any(rng), Task::any(rng)]);
         let (world, weak, backend) = (Rc::clone(&self.world), Rc::downgrade(&machine), machine.backend());
