@@ -159,6 +159,10 @@ pub mod format;
 #[cfg(fuzzing)]
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod inspect;
+#[doc(hidden)]
+#[allow(missing_docs, reason = "it is no part of the API")]
+pub mod internal;
 mod lane;
 #[cfg(feature = "loader")]
 pub mod loader;

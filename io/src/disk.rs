@@ -280,6 +280,54 @@ pub async fn read_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Optio
     }
 }
 
+/// Lists a directory. A link has the type and the length of its target. One that cannot be followed stays
+/// [`EntryKind::Other`].
+///
+/// # Errors
+/// Those of the disk.
+pub async fn list_through_links(disk: &dyn Disk, dir: &Path) -> Result<Vec<Entry>> {
+    let mut entries = disk.list(dir).await?;
+    for entry in entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other) {
+        if let Ok(Some(target)) = disk.stat(&dir.join(&entry.name)).await {
+            (entry.kind, entry.len) = (target.kind, target.len);
+        }
+    }
+    Ok(entries)
+}
+
+/// Removes a file, without a sync. It may be missing.
+///
+/// # Errors
+/// Those of the disk.
+pub async fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<()> {
+    match disk.remove(path).await {
+        Err(error) if error.kind() != IoErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Removes a directory with everything in it. It may be missing. A crash leaves a part of it. Links are removed, not
+/// followed.
+///
+/// # Errors
+/// Those of the disk.
+pub fn remove_tree<'a>(disk: &'a dyn Disk, dir: &'a Path) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        let entries = match disk.list(dir).await {
+            Err(error) if error.kind() == IoErrorKind::NotFound => return Ok(()),
+            listed => listed?,
+        };
+        for entry in entries {
+            let path = dir.join(&entry.name);
+            match entry.kind {
+                EntryKind::Dir => remove_tree(disk, &path).await?,
+                EntryKind::File | EntryKind::Other => disk.remove(&path).await?,
+            }
+        }
+        disk.remove_dir(dir).await
+    })
+}
+
 /// The parent directory of a path; the current directory for a name without one.
 pub fn parent(path: &Path) -> PathBuf {
     match path.parent() {

@@ -217,7 +217,7 @@ fn abort_open_transaction(replayed: &ReplayedState) -> Result<Activation, Activa
 
 /// Returns the bootstrap records with those that the first leader adds: the default of `min.insync.replicas`, if the
 /// cluster has eligible leader replicas.
-pub(crate) fn records_of_leader(bootstrap: &[Vec<u8>], min_insync_replicas: i32) -> Vec<Vec<u8>> {
+pub fn records_of_leader(bootstrap: &[Vec<u8>], min_insync_replicas: i32) -> Vec<Vec<u8>> {
     let mut records = bootstrap.to_vec();
     if feature_level(bootstrap, ELIGIBLE_LEADER_REPLICAS) > 0 {
         records.push(min_insync_replicas_record(min_insync_replicas));

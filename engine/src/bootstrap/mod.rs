@@ -12,12 +12,12 @@
 //!
 //! Memory stays bounded because the file is read twice. `file` and `summary` check it; then `stream` reads it again, and `writes` packs the batches.
 
-mod activate;
+pub(crate) mod activate;
 mod cluster_id;
 mod error;
 mod file;
 mod find;
-mod kafka_split;
+pub(crate) mod kafka_split;
 mod replayed;
 mod stream;
 mod summary;

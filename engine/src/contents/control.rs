@@ -263,7 +263,8 @@ impl ControlHistory {
     }
 }
 
-pub(crate) fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlError> {
+/// Refuses a kraft.version that this build does not know.
+pub fn check_kraft_version(offset: Offset, found: i16) -> Result<(), ControlError> {
     if (0..=KRAFT_VERSION_MAX).contains(&found) {
         return Ok(());
     }

@@ -147,7 +147,7 @@ impl EpochCache {
 }
 
 /// The epoch of `offset`, in entries that ascend.
-pub(crate) fn epoch_at(entries: &[EpochEntry], offset: Offset) -> Option<Epoch> {
+pub fn epoch_at(entries: &[EpochEntry], offset: Offset) -> Option<Epoch> {
     let above = entries.partition_point(|entry| entry.start_offset <= offset.0);
     above.checked_sub(1).map(|at| Epoch(entries[at].epoch))
 }

@@ -28,7 +28,7 @@ use kraftlog_codecs::epochs::EpochEntry;
 use std::fmt::Write as _;
 
 /// Name of the file.
-pub(crate) const STATE_FILE: &str = "kraftlog.state";
+pub const STATE_FILE: &str = "kraftlog.state";
 /// More than the largest that we write: 100,000 epochs and segments.
 pub(crate) const STATE_BYTES_MAX: usize = 16 << 20;
 /// The size of the largest group if the file does not have it.

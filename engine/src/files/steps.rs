@@ -3,18 +3,19 @@
 use crate::values::ids::Offset;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::{names, properties};
-use kraftlog_io::{BoxFuture, Disk, Entry, EntryKind, File, IoError, IoErrorKind, Op, Rt, atomic, together};
+use kraftlog_io::{Disk, File, IoError, IoErrorKind, Op, Rt, atomic, together};
 use std::path::Path;
 
 pub(crate) use kraftlog_io::access::FILE_MODE;
+pub(crate) use kraftlog_io::disk::{list_through_links, remove_if_exists, remove_tree};
 
 /// The mode of a file with secrets that is still written, such as an incomplete snapshot.
-pub(crate) const PRIVATE_MODE: u32 = 0o600;
+pub const PRIVATE_MODE: u32 = 0o600;
 /// The mode of a complete snapshot, as in Kafka.
-pub(crate) const SNAPSHOT_MODE: u32 = 0o400;
+pub const SNAPSHOT_MODE: u32 = 0o400;
 
 /// Wall clock in milliseconds, as in batches and `meta.properties`.
-pub(crate) fn now_ms(rt: &dyn Rt) -> i64 {
+pub fn now_ms(rt: &dyn Rt) -> i64 {
     i64::try_from(rt.now().as_millis()).unwrap_or(i64::MAX)
 }
 
@@ -35,18 +36,6 @@ where
     results
 }
 
-/// Lists a directory as Kafka sees it: a link has the type and the length of its target. One that cannot be followed stays
-/// [`EntryKind::Other`].
-pub(crate) async fn list_through_links(disk: &dyn Disk, dir: &Path) -> Result<Vec<Entry>, IoError> {
-    let mut entries = disk.list(dir).await?;
-    for entry in entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other) {
-        if let Ok(Some(target)) = disk.stat(&dir.join(&entry.name)).await {
-            (entry.kind, entry.len) = (target.kind, target.len);
-        }
-    }
-    Ok(entries)
-}
-
 /// Refuses a write up to `end` that would end the process with `SIGXFSZ`. Returns the limit.
 pub(crate) fn check_len_max(file: &dyn File, end: u64) -> Result<u64, IoError> {
     let len_max = file.len_max();
@@ -57,14 +46,6 @@ pub(crate) fn check_len_max(file: &dyn File, end: u64) -> Result<u64, IoError> {
     let text =
         format!("this process may write only files of up to {len_max} bytes; raise that limit (`ulimit -f`)");
     Err(IoError::new(Op::Write, file.path(), std::io::Error::new(std::io::ErrorKind::FileTooLarge, text)))
-}
-
-/// Removes a file. It may be missing.
-pub(crate) async fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<(), IoError> {
-    match disk.remove(path).await {
-        Err(error) if error.kind() != IoErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
 }
 
 /// Removes the files of a segment, durably. The log is first: a crash may leave index files without a log, but not a log
@@ -82,7 +63,7 @@ pub(crate) async fn remove_segment(disk: &dyn Disk, part_dir: &Path, base: Offse
 ///
 /// # Panics
 /// With a cluster id in a file of version 2, which released Kafkas cannot read.
-pub(crate) async fn write_meta_properties(
+pub async fn write_meta_properties(
     disk: &dyn Disk,
     rt: &dyn Rt,
     dir: &Path,
@@ -95,25 +76,6 @@ pub(crate) async fn write_meta_properties(
     );
     let bytes = props.encode(&properties::java_date_utc(now_ms(rt)));
     atomic::replace(disk, &dir.join(names::META_PROPERTIES), &bytes, FILE_MODE).await
-}
-
-/// Removes a directory with everything in it. It may be missing. A crash leaves a part of it. Links are removed, not
-/// followed.
-pub(crate) fn remove_tree<'a>(disk: &'a dyn Disk, dir: &'a Path) -> BoxFuture<'a, Result<(), IoError>> {
-    Box::pin(async move {
-        let entries = match disk.list(dir).await {
-            Err(error) if error.kind() == IoErrorKind::NotFound => return Ok(()),
-            listed => listed?,
-        };
-        for entry in entries {
-            let path = dir.join(&entry.name);
-            match entry.kind {
-                EntryKind::Dir => remove_tree(disk, &path).await?,
-                EntryKind::File | EntryKind::Other => disk.remove(&path).await?,
-            }
-        }
-        disk.remove_dir(dir).await
-    })
 }
 
 /// What a disk writes completely or not at all.

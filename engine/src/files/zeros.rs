@@ -4,7 +4,7 @@
 const ZEROS: [u8; 256] = [0; _];
 
 /// The number of bytes up to the last one that is not zero.
-pub(crate) fn len_before_zeros(bytes: &[u8]) -> usize {
+pub fn len_before_zeros(bytes: &[u8]) -> usize {
     let Some(block) = bytes.chunks(ZEROS.len()).rposition(|block| !ZEROS.starts_with(block)) else {
         return 0;
     };
@@ -12,7 +12,8 @@ pub(crate) fn len_before_zeros(bytes: &[u8]) -> usize {
     data.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
 }
 
-pub(crate) fn is_zero(bytes: &[u8]) -> bool {
+/// True if there is no other byte.
+pub fn is_zero(bytes: &[u8]) -> bool {
     len_before_zeros(bytes) == 0
 }
 

@@ -44,7 +44,7 @@ mod checkpoint;
 mod error;
 mod execute;
 mod levels;
-mod options;
+pub(crate) mod options;
 mod plan;
 mod request;
 mod voters;

@@ -149,8 +149,7 @@ fn check_cluster_id(id: &str, warnings: &mut Vec<FormatWarning>) -> Result<(), F
 }
 
 /// The bootstrap records that a format would write.
-#[cfg(feature = "image")]
-pub(crate) fn first_records(
+pub fn first_records(
     request: &FormatRequest,
     random: &mut dyn FnMut() -> u64,
 ) -> Result<Vec<Vec<u8>>, FormatError> {

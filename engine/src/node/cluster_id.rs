@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Poll, Waker};
 
 /// Returns what is wrong with an id that can only be a mistake, for example one with a line end from a shell script.
-pub(crate) fn fault(id: &str) -> Option<&'static str> {
+pub fn fault(id: &str) -> Option<&'static str> {
     if id.is_empty() {
         Some("it is empty")
     } else if id.chars().any(char::is_control) {

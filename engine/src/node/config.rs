@@ -268,8 +268,8 @@ impl NodeConfig {
         remarks.filter(|remark| remark.mistake != Mistake::StrayBlank).collect()
     }
 
-    /// Returns the options of the metadata log that follow from this configuration.
-    pub(crate) fn log_config(&self) -> LogConfig {
+    /// Returns the options of the metadata log that follow from this configuration. They have no cluster id.
+    pub fn log_config(&self) -> LogConfig {
         LogConfig {
             role: if self.roles.iter().eq([&ProcessRole::Broker]) { Role::Observer } else { Role::Voter },
             node_id: Some(self.node_id),

@@ -12,14 +12,14 @@ use kraftlog_io::{Disk, EntryKind, IoError, Op};
 use std::path::{Path, PathBuf};
 
 /// Larger files are not read. A real one has less than 1 KiB.
-pub(crate) const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
+pub const META_PROPERTIES_BYTES_MAX: usize = 1 << 20;
 
 /// The `meta.properties` of a directory that is being formatted. Format renames it when everything else is complete.
 pub(crate) const FORMAT_MARKER: &str = "kraftlog.format";
 /// The name of `meta.properties` while a broker joins a restored cluster.
 pub const JOINING_IDENTITY: &str = "kraftlog.joining";
 /// The journal of its last join.
-pub(crate) const JOIN_JOURNAL: &str = "kraftlog.join";
+pub const JOIN_JOURNAL: &str = "kraftlog.join";
 pub(crate) const JOIN_INTERRUPTED: &str = "a `kraftlog restore --join` has not ended; run the same command again, and do not give this directory another meta.properties";
 
 /// All log directories of a node, sorted by path. The name is that of Kafka's `MetaPropertiesEnsemble`.
@@ -77,7 +77,7 @@ impl LogDir {
 }
 
 /// See [`LogDir::is_legacy`].
-pub(crate) fn is_legacy(props: &MetaProperties) -> bool {
+pub fn is_legacy(props: &MetaProperties) -> bool {
     props.version == MetaVersion::V0 && (props.node_id.is_none_or(|id| id < 0) || props.cluster_id.is_none())
 }
 

@@ -95,7 +95,7 @@ fn parse_all(text: &str, known: &[String]) -> Result<Vec<Listener>, ConfigError>
 }
 
 /// Parses `NAME://host:port`. The host may be empty or in brackets.
-pub(crate) fn parse(entry: &str) -> Option<Listener> {
+pub fn parse(entry: &str) -> Option<Listener> {
     let (name, address) = entry.split_once("://")?;
     let (host, port) = address.rsplit_once(':')?;
     let port: i32 = port.parse().ok()?;
@@ -110,7 +110,7 @@ pub(crate) fn parse(entry: &str) -> Option<Listener> {
 }
 
 /// Reads a list like Kafka: split at commas, elements trimmed, and no element for an empty text.
-pub(crate) fn list(text: Option<&str>) -> Option<Vec<String>> {
+pub fn list(text: Option<&str>) -> Option<Vec<String>> {
     let text = trim(text?);
     if text.is_empty() {
         return Some(Vec::new());

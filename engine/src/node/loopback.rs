@@ -41,7 +41,6 @@ impl LoopbackVoter {
     }
 
     /// True if this is the configured node, and it advertises another host now. Kafka stores that one after its start.
-    #[cfg(feature = "image")]
     pub(crate) fn is_corrected(&self, config: &NodeConfig) -> bool {
         let advertised = config.controller_listeners().first().and_then(|at| at.host.as_deref());
         self.id == config.node_id() && advertised.is_some_and(|host| !is_local(host))

@@ -30,16 +30,16 @@
 //! The caller's thread decides, and a short lane, `kraftlog-files`, reads and writes. Their locks guard the identity files and
 //! the cluster id; they take no lock of a log.
 
-mod cluster_id;
+pub(crate) mod cluster_id;
 mod config;
 mod config_error;
 mod config_refusal;
-mod ensemble;
+pub(crate) mod ensemble;
 mod error;
-mod findings;
+pub(crate) mod findings;
 mod identity_files;
 mod learned;
-mod listeners;
+pub(crate) mod listeners;
 mod log_properties;
 mod loopback;
 mod plan;

@@ -4,8 +4,9 @@ use super::kind::Kind;
 use super::log_map::Run;
 use super::progress::OnProgress;
 use super::report::NodeReport;
-use super::walk::{Walk, changed, snapshot_batches};
+use super::walk::Walk;
 use crate::contents::catalog::checkpoint_path;
+use crate::internal::{changed, snapshot_batches};
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::position::EpochEnd;
@@ -184,9 +185,12 @@ impl Chain {
             }
         };
         if let Some((_, path)) = &self.snapshot {
-            let read = snapshot_batches(disk, path, &|_| {}, |_, batch| {
-                with_decompressed(batch, |batch| visit_batch(batch, false))
-            });
+            let read = snapshot_batches(
+                disk,
+                path,
+                |_| {},
+                |_, batch| with_decompressed(batch, |batch| visit_batch(batch, false)),
+            );
             read.await?.map_err(|fault| Stop::<()>::Snapshot(fault).into_io(self))?;
         }
         let read = self.read_log::<()>(disk, &|_| {}, |_, _, batch| {

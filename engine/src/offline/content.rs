@@ -2,9 +2,10 @@
 
 use super::unknown::Unknown;
 use crate::bootstrap::{HistoryError, ReplayedState};
-use crate::files::snapshot::in_order::BatchPlace;
+use crate::internal::{check_replayed, replay_record};
 use crate::values::ids::Offset;
 use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::replaces_metadata_version;
 use kraftlog_codecs::metadata::MetadataRecord;
@@ -107,10 +108,10 @@ impl Content {
     pub(crate) fn add_snapshot_batch(
         &mut self,
         loader: &mut SnapshotLoader,
-        placed: &BatchPlace,
+        header: &BatchHeader,
         batch: PackedBatch,
     ) -> Result<(), RecordFault> {
-        let base = Offset(placed.header.base_offset);
+        let base = Offset(header.base_offset);
         // The history needs none of the records that are packed.
         let history =
             batch.other_records().try_for_each(|(offset, value)| self.add_value(base, Offset(offset), value));
@@ -133,7 +134,7 @@ impl Content {
         if needs_version && self.image().metadata_version().is_none() {
             return Err(RecordFault::NoMetadataVersion);
         }
-        self.state.check(end).map_err(|error| self.explained(error.into()))
+        check_replayed(&self.state, end).map_err(|error| self.explained(error.into()))
     }
 
     /// Records that the snapshot contains are ignored.
@@ -143,7 +144,7 @@ impl Content {
 
     fn apply_log_batch(&mut self, batch: &Batch<'_>) -> Result<(), RecordFault> {
         self.add_history(batch)?;
-        self.state.check(Offset(batch.header().base_offset))?;
+        check_replayed(&self.state, Offset(batch.header().base_offset))?;
         self.replayer.apply_batch(batch).map_err(conflict)
     }
 
@@ -209,7 +210,7 @@ impl Content {
             }
             _ => {}
         }
-        Ok(self.state.apply_record(at, record)?)
+        Ok(replay_record(&mut self.state, at, record)?)
     }
 }
 

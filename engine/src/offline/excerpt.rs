@@ -2,10 +2,11 @@
 
 use super::chain::Chain;
 use super::directory::Directory;
-use super::walk::{Walk, changed};
+use super::walk::Walk;
 use crate::contents::catalog::checkpoint_path;
+use crate::internal::changed;
+use crate::internal::epochs_from;
 use crate::node::META_PROPERTIES_BYTES_MAX;
-use crate::recover::derived_files::starting_at;
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
@@ -162,7 +163,7 @@ impl Directory {
         let files = [
             (
                 names::LEADER_EPOCH_CHECKPOINT,
-                Some(epochs::format(&starting_at(entries, offsets.start)).into()),
+                Some(epochs::format(&epochs_from(entries, offsets.start)).into()),
             ),
             (names::PARTITION_METADATA, Some(PartitionMetadata::CLUSTER_METADATA.format().into())),
             (names::QUORUM_STATE, vote),

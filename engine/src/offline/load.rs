@@ -2,16 +2,13 @@
 
 use super::chain::Stop;
 use super::progress::{OnProgress, Progress};
-use super::walk::changed;
-use crate::files::snapshot::in_order::{BatchPlace, InOrder, Outline, on_threads};
-use crate::values::decompress::with_decompressed;
+use crate::internal::{changed, pack_snapshot};
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::fault::SnapshotError;
-use kraftlog_image::{BatchPacker, Image, PackedBatch, ReplayError, SnapshotLoader};
-use kraftlog_io::rt::block_on;
+use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_image::{Image, PackedBatch, ReplayError, SnapshotLoader};
 use kraftlog_io::{Disk, OpenHow, heap};
 use std::num::NonZeroUsize;
-use std::ops::ControlFlow;
 use std::path::Path;
 
 /// How a snapshot is read.
@@ -30,13 +27,13 @@ impl<'a> Load<'a> {
         Load { disk, threads: NonZeroUsize::MIN, progress: &|_| {} }
     }
 
-    /// Gives each batch to `apply`, in the order of the file, until that returns an error. A fault anywhere in the file comes before
+    /// Gives each batch with its position to `apply`, in the order of the file, until that returns an error. A fault anywhere in the file comes before
     /// this error. The inner result is that of [`SnapshotLoader::finish`].
     pub(crate) async fn snapshot<E: Send>(
         self,
         id: SnapshotId,
         path: &Path,
-        apply: impl FnMut(&mut SnapshotLoader, &BatchPlace, PackedBatch) -> Result<(), E> + Send,
+        mut apply: impl FnMut(&mut SnapshotLoader, u64, &BatchHeader, PackedBatch) -> Result<(), E> + Send,
     ) -> Result<Result<Image, ReplayError>, Stop<E>> {
         let stop = |error| match error {
             SnapshotError::Invalid { fault, .. } => Stop::Snapshot(fault),
@@ -44,32 +41,16 @@ impl<'a> Load<'a> {
             _ => Stop::Io(changed(path)),
         };
         let file = self.disk.open(path, OpenHow::Read).await.map_err(Stop::Io)?;
-        let outline = Outline::read(&*file, file.len().await.map_err(Stop::Io)?).await.map_err(stop)?;
-        let workers = outline.workers(|| self.threads);
-        let loader = SnapshotLoader::new(id.end_offset.0, id.epoch.0);
-        let packer = loader.packer();
-        let reading = InOrder::new(outline, workers, (loader, apply, Ok(())));
-        let serve = async |mut packer: BatchPacker| {
-            let serving = reading.serve(
-                &*file,
-                |batch| with_decompressed(batch, |batch| packer.pack(batch)),
-                |(loader, apply, applied), placed, packed| {
-                    if applied.is_ok() {
-                        *applied = apply(loader, placed, packed);
-                    }
-                    (self.progress)(Progress::Bytes(placed.header.size() as u64));
-                    ControlFlow::Continue(())
-                },
-            );
-            serving.await
-        };
-        if workers > NonZeroUsize::MIN {
-            // This thread is inside an executor, where `block_on` is refused. So it only waits.
-            on_threads(workers.get(), || block_on(serve(packer.clone())), || ());
-        }
-        // Nothing is left if a thread could be started.
-        serve(packer).await;
-        let (loader, _, applied) = reading.finish().map_err(stop)?;
+        let mut loader = SnapshotLoader::new(id.end_offset.0, id.epoch.0);
+
+        let mut applied = Ok(());
+        let packing = pack_snapshot(&*file, loader.packer(), self.threads, |position, header, packed| {
+            if applied.is_ok() {
+                applied = apply(&mut loader, position, header, packed);
+            }
+            (self.progress)(Progress::Bytes(header.size() as u64));
+        });
+        let workers = packing.await.map_err(stop)?;
         let image = applied.map(|()| loader.finish_with_threads(workers)).map_err(Stop::Visitor);
 
         // Earlier images have left free memory in the heaps of many threads.

@@ -46,9 +46,9 @@ pub(crate) async fn replay(load: Load<'_>, chain: &Chain) -> Result<Content, Sto
     };
     let mut content = Content::default();
     if let Some((id, path)) = &chain.snapshot {
-        let loading = load.snapshot(*id, path, |loader, placed, batch| {
-            let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, placed, batch));
-            added.map_err(|fault| of_snapshot(placed.position, fault))
+        let loading = load.snapshot(*id, path, |loader, position, header, batch| {
+            let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, header, batch));
+            added.map_err(|fault| of_snapshot(position, fault))
         });
         let loaded = loading.await?;
         let ended = snapshot.map_or(Ok(()), |_| content.end_snapshot(loaded, id.end_offset));

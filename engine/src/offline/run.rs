@@ -7,7 +7,7 @@ use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress};
 use super::report::Report;
 use super::request::{Job, VerifyError, VerifyOptions};
-use super::walk::changed;
+use crate::internal::changed;
 use kraftlog_io::{Disk, IoError, IoErrorKind, Rt};
 use std::collections::HashSet;
 use std::time::Duration;

@@ -148,9 +148,9 @@ pub async fn snapshot_image(
 pub(super) async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Result<Image, StateError> {
     let refused = |source| StateError::Replay { path: path.to_path_buf(), source };
     let mut next = 0;
-    let loading = load.snapshot(id, path, |loader, placed, batch| {
-        if std::mem::replace(&mut next, placed.header.next_offset()) != placed.header.base_offset {
-            return Err(StateError::SnapshotGap { path: path.to_path_buf(), position: placed.position });
+    let loading = load.snapshot(id, path, |loader, position, header, batch| {
+        if std::mem::replace(&mut next, header.next_offset()) != header.base_offset {
+            return Err(StateError::SnapshotGap { path: path.to_path_buf(), position });
         }
         loader.apply_packed(batch).map_err(refused)
     });

@@ -10,7 +10,7 @@ use super::progress::{OnProgress, Progress, Task};
 use super::report::NodeReport;
 use super::request::{Job, VerifyOptions};
 use crate::files::steps::list_through_links;
-use crate::recover::found::{FoundDir, FoundSegment};
+use crate::inspect::{FoundSegment, LogFiles};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
@@ -69,7 +69,7 @@ impl StateFiles {
                 Task::Read,
                 listed.segments.iter().map(|segment| segment.len).fold(0, u64::saturating_add),
             ));
-            let found = FoundDir { segments: listed.segments, ..FoundDir::empty() };
+            let found = LogFiles::of_segments(&dir, listed.segments);
             let log = segments::read(
                 Job { disk, place: &Place::of_folder(&dir), options, progress },
                 &found,
@@ -99,7 +99,7 @@ impl Listed {
         {
             let path = dir.join(&entry.name);
             if let Some(base) = entry.name.strip_suffix(".log").and_then(number) {
-                self.segments.push(FoundSegment { base: Offset(base), path, len: entry.len });
+                self.segments.push(FoundSegment::new(Offset(base), path, entry.len));
             } else if let Some(id) = snapshot_id(&entry.name) {
                 // The records of the zero checkpoint become state only when a leader appends them to the log.
                 self.snapshots.extend((id.end_offset > Offset::ZERO).then_some((id, path)));
@@ -111,7 +111,6 @@ impl Listed {
             self.has_files = true;
         }
         self.snapshots.sort();
-        self.segments.sort_by_key(|segment| segment.base);
         Ok(())
     }
 
@@ -131,7 +130,7 @@ impl Listed {
 
         if is_segment {
             let base = Offset(BatchHeader::parse(&first).map_or(0, |header| header.base_offset.max(0)));
-            self.segments.push(FoundSegment { base, path: path.to_path_buf(), len });
+            self.segments.push(FoundSegment::new(base, path.to_path_buf(), len));
         } else {
             let zero = SnapshotId { end_offset: Offset::ZERO, epoch: Epoch::ZERO };
             self.snapshots.push((snapshot_id(name).unwrap_or(zero), path.to_path_buf()));

@@ -1,17 +1,11 @@
-//! Reads the batches of a snapshot, and the sound batches of a log, in their order. Every CRC is checked.
+//! Reads the sound batches of a log in their order. Every CRC is checked.
 
 use super::log_map::Run;
 use super::progress::{OnProgress, Progress};
-use crate::files::snapshot::complete::{BatchScan, Step};
-use crate::recover::batch_reader::BatchReader;
-use crate::values::snapshot::fault::SnapshotFault;
-use crate::values::snapshot::head::SnapshotHead;
-use bytes::{Buf, BytesMut};
+use crate::internal::{BatchReader, changed};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
-use kraftlog_io::{Disk, File, IoError, Op, OpenHow};
+use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::collections::VecDeque;
-use std::io;
-use std::path::Path;
 use std::sync::Arc;
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -89,47 +83,4 @@ impl<'a> Walk<'a> {
         self.header = header.filter(|header| Batch::check(reader.bytes(header)).is_ok());
         self.header.map(drop).ok_or_else(|| changed(&run.path))
     }
-}
-
-/// Visits the batches of a snapshot up to its first fault, each with its position. The visitor judges the control records.
-pub(super) async fn snapshot_batches(
-    disk: &dyn Disk,
-    path: &Path,
-    progress: OnProgress<'_>,
-    mut visit: impl FnMut(u64, &Batch<'_>),
-) -> Result<Result<SnapshotHead, SnapshotFault>, IoError> {
-    let file = disk.open(path, OpenHow::Read).await?;
-    let len = file.len().await?;
-    let (mut scan, mut buf) = (BatchScan::of_any_quorum(len), BytesMut::new());
-    loop {
-        let (position, had) = (scan.position(), buf.len());
-        match scan.step(&buf) {
-            Err(fault) => return Ok(Err(fault)),
-            Ok(Step::End(_)) => return Ok(scan.head().cloned().ok_or(SnapshotFault::NoHeader { len })),
-            Ok(Step::Batch(header)) => {
-                visit(position, &Batch::parse(&buf).expect("the scan has checked this batch"));
-                buf.advance(header.size());
-            }
-            Ok(Step::More) => {
-                let at = position + had as u64;
-                buf.reserve(scan.missing(had) + CHUNK_BYTES);
-                buf = file
-                    .read_at(at, CHUNK_BYTES.min(usize::try_from(len - at).unwrap_or(usize::MAX)), buf)
-                    .await?;
-                if buf.len() == had {
-                    return Err(changed(path));
-                }
-                progress(Progress::Bytes((buf.len() - had) as u64));
-            }
-        }
-    }
-}
-
-/// The error for bytes that were there a moment ago. Its kind is that of a file that has vanished.
-pub(crate) fn changed(path: &Path) -> IoError {
-    IoError::new(
-        Op::Read,
-        path,
-        io::Error::new(io::ErrorKind::NotFound, "the file has changed while it was read; try again"),
-    )
 }

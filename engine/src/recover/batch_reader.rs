@@ -23,10 +23,10 @@ pub(crate) struct Crcs {
 }
 
 /// Reads one file batch by batch.
-pub(crate) struct BatchReader {
+pub struct BatchReader {
     file_len: u64,
     /// Where the next batch begins.
-    pub(crate) position: u64,
+    pub position: u64,
     chunk_bytes: u64,
     /// The bytes of the file from `position` on, as far as they were read.
     buf: BytesMut,
@@ -36,13 +36,13 @@ pub(crate) struct BatchReader {
 
 impl BatchReader {
     /// Begins at `position` and reads `chunk_bytes` at once, or a larger batch.
-    pub(crate) fn new(file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader {
+    pub fn new(file_len: u64, position: u64, chunk_bytes: u64) -> BatchReader {
         BatchReader { file_len, position, chunk_bytes, buf: BytesMut::new(), bad_crcs: None }
     }
 
     /// The header of the batch at `position`, whose bytes are all in `buf` then; `None` at the end of the
     /// file.
-    pub(crate) async fn next(
+    pub async fn next(
         &mut self,
         file: &dyn File,
     ) -> Result<Option<Result<BatchHeader, DecodeError>>, IoError> {
@@ -90,12 +90,12 @@ impl BatchReader {
     }
 
     /// The bytes of the batch at `position`.
-    pub(crate) fn bytes(&self, header: &BatchHeader) -> &[u8] {
+    pub fn bytes(&self, header: &BatchHeader) -> &[u8] {
         &self.buf[..header.size()]
     }
 
     /// Continues after the batch at `position`.
-    pub(crate) fn advance(&mut self, header: &BatchHeader) {
+    pub fn advance(&mut self, header: &BatchHeader) {
         self.position += header.size() as u64;
         let _ = self.buf.split_to(header.size());
     }

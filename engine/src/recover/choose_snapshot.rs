@@ -21,7 +21,7 @@ pub struct LogExtent {
 
 impl LogExtent {
     /// True if the log can continue this snapshot.
-    pub(crate) fn reaches(self, id: SnapshotId) -> bool {
+    pub fn reaches(self, id: SnapshotId) -> bool {
         (self.first_base..=self.end).contains(&id.end_offset)
     }
 }
@@ -167,7 +167,7 @@ fn unusable(
 }
 
 /// True if the log can start without the snapshot `id`. `latest` is the newest other one that is usable and that the log reaches.
-pub(crate) fn is_redundant(
+pub fn is_redundant(
     id: SnapshotId,
     fault: Option<&SnapshotFault>,
     log: LogExtent,

@@ -3,10 +3,11 @@
 //! No acknowledged record is missing then, and the directory must open. But a log that was cut later can have the same files. So each
 //! rule here is as narrow as the files allow, and `signs` keeps what it explains as a hint.
 
+use crate::contents::state::LastBatch;
+use crate::recover::choose_snapshot::LogExtent;
 use crate::recover::found::FoundDir;
 use crate::recover::index_files::IndexFiles;
 use crate::recover::membership::Membership;
-use crate::recover::scan::Gathered;
 use crate::values::ids::Offset;
 use kraftlog_codecs::quorum::QuorumState;
 
@@ -14,7 +15,8 @@ use kraftlog_codecs::quorum::QuorumState;
 #[derive(Clone, Copy)]
 pub(crate) struct LogEnd<'a> {
     pub(crate) found: &'a FoundDir,
-    pub(crate) gathered: &'a Gathered,
+    pub(crate) extent: LogExtent,
+    pub(crate) last: Option<LastBatch>,
     /// A part of a batch, or a segment without a valid batch, follows the last batch.
     pub(crate) is_torn: bool,
     /// See [`IndexFiles::end_beyond`], for the last segment.
@@ -38,7 +40,7 @@ impl LogEnd<'_> {
     /// This log creates a segment and its indexes with one sync of the directory, so a power cut can keep only the indexes. If it cannot
     /// create all three, it removes the segment first.
     pub(super) fn may_be_in_own_creation(&self, base: Offset, indexes: &IndexFiles) -> bool {
-        base == self.gathered.end && indexes.are_empty() && !self.found.kafka_was_here()
+        base == self.extent.end && indexes.are_empty() && !self.found.kafka_was_here()
     }
 
     /// Kafka shortens or replaces its segments first, and then removes producer snapshots and epochs.
@@ -53,7 +55,7 @@ impl LogEnd<'_> {
             return false;
         }
 
-        let newest = epochs.last().map_or(0, |entry| entry.epoch).max(self.gathered.last_epoch.0);
+        let newest = epochs.last().map_or(0, |entry| entry.epoch).max(self.extent.last_epoch.0);
         let has_elected = vote.voted.is_some_and(|voted| Some(voted.id) == vote.leader_id);
         let leader_has_all = has_elected && vote.leader_epoch.saturating_sub(newest) == 1;
         vote.leader_epoch > newest && !leader_has_all

@@ -26,6 +26,13 @@ pub(crate) struct Decision {
     pub(crate) lost_end: Option<LostEnd>,
 }
 
+/// A log whose segments and snapshots can be used. Its other files and the configuration can still contradict them.
+pub(crate) struct Reading {
+    pub(crate) found: FoundDir,
+    pub(crate) survey: Survey,
+    pub(crate) control: ControlHistory,
+}
+
 /// Reads the partition directory, and decides.
 pub(crate) async fn decide(
     disk: &dyn Disk,
@@ -33,21 +40,11 @@ pub(crate) async fn decide(
     config: &LogConfig,
 ) -> Result<Decision, OpenError> {
     let found = found::look(disk, part_dir, config).await?;
-    let survey = survey(disk, part_dir, config, &found).await?;
-    let control = control_history(config, &survey)?;
-    check_static_voters(config, part_dir, &found, control.last_kraft_version())?;
+    let reading = Reading::of(disk, part_dir, config, found).await?;
+    let lost_end = reading.accept(disk, part_dir, config).await?;
 
-    let voters = recorded(&control).cloned();
-    let Conclusion { end, proof, hint, .. } =
-        judge_end(disk, part_dir, config, &found, &survey, voters.as_ref()).await?;
-    if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
-        return Err(lost_records(proof, part_dir, &survey.segments, survey.gathered.end));
-    }
-
-    let is_proved = proof.is_some();
-    let lost_end =
-        proof.or(hint).map(|sign| LostEnd { end, reached: sign.reached, evidence: sign.evidence, is_proved });
-    Ok(Decision { found, survey, voters, lost_end })
+    let voters = reading.recorded_voters().cloned();
+    Ok(Decision { found: reading.found, survey: reading.survey, voters, lost_end })
 }
 
 /// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses each log that an open would
@@ -64,34 +61,72 @@ pub(crate) async fn recorded_voters(
     Ok(decide(disk, &part_dir, config).await?.voters)
 }
 
-fn recorded(control: &ControlHistory) -> Option<&VoterSet> {
-    // The static voters have no offset.
-    control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters))
-}
+impl Reading {
+    pub(crate) async fn of(
+        disk: &dyn Disk,
+        part_dir: &Path,
+        config: &LogConfig,
+        found: FoundDir,
+    ) -> Result<Reading, OpenError> {
+        let survey = survey(disk, part_dir, config, &found).await?;
+        let control = control_history(config, &survey)?;
+        Ok(Reading { found, survey, control })
+    }
 
-async fn judge_end(
-    disk: &dyn Disk,
-    part_dir: &Path,
-    config: &LogConfig,
-    found: &FoundDir,
-    survey: &Survey,
-    recorded: Option<&VoterSet>,
-) -> Result<Conclusion, IoError> {
-    let voters = voter_ids(recorded, config, found.quorum.as_ref());
-    let log = LogEnd {
-        found,
-        gathered: &survey.gathered,
-        is_torn: survey.is_torn(),
-        indexed_end: survey.segments.last().map_or(Offset::ZERO, |last| last.indexed_end),
-        membership: Membership { node_id: config.node_id.or(found.node_id.known()), voters: &voters },
-        is_live: false,
-    };
+    /// Refuses other static voters, and a voter that has lost records. Returns the loss with which the log opens.
+    pub(crate) async fn accept(
+        &self,
+        disk: &dyn Disk,
+        part_dir: &Path,
+        config: &LogConfig,
+    ) -> Result<Option<LostEnd>, OpenError> {
+        let Reading { found, survey, control } = self;
+        check_static_voters(config, part_dir, found.quorum.as_ref(), control.last_kraft_version())?;
 
-    let replacement = survey.plan.truncate_fully_to;
-    let is_sound = match replacement {
-        // The survey has checked its CRCs.
-        Some(id) => snapshot_places::are_right(disk, part_dir, id).await?,
-        None => true,
-    };
-    Ok(Signs::gather(disk, part_dir, log).await?.conclude(log, replacement, is_sound))
+        let Conclusion { end, proof, hint, .. } = self.judge_end(disk, part_dir, config).await?;
+        if let Some(proof) = proof.as_ref().filter(|_| config.role == Role::Voter) {
+            return Err(lost_records(proof, part_dir, &survey.segments, survey.gathered.end));
+        }
+
+        let is_proved = proof.is_some();
+        Ok(proof.or(hint).map(|sign| LostEnd {
+            end,
+            reached: sign.reached,
+            evidence: sign.evidence,
+            is_proved,
+        }))
+    }
+
+    /// The newest voter set in the log or in a snapshot.
+    pub(crate) fn recorded_voters(&self) -> Option<&VoterSet> {
+        // The static voters have no offset.
+        self.control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters))
+    }
+
+    async fn judge_end(
+        &self,
+        disk: &dyn Disk,
+        part_dir: &Path,
+        config: &LogConfig,
+    ) -> Result<Conclusion, IoError> {
+        let Reading { found, survey, .. } = self;
+        let voters = voter_ids(self.recorded_voters(), config, found.quorum.as_ref());
+        let log = LogEnd {
+            found,
+            extent: survey.extent(),
+            last: survey.gathered.last,
+            is_torn: survey.is_torn(),
+            indexed_end: survey.segments.last().map_or(Offset::ZERO, |last| last.indexed_end),
+            membership: Membership { node_id: config.node_id.or(found.node_id.known()), voters: &voters },
+            is_live: false,
+        };
+
+        let replacement = survey.plan.truncate_fully_to;
+        let is_sound = match replacement {
+            // The survey has checked its CRCs.
+            Some(id) => snapshot_places::are_right(disk, part_dir, id).await?,
+            None => true,
+        };
+        Ok(Signs::gather(disk, part_dir, log).await?.conclude(log, replacement, is_sound))
+    }
 }

@@ -137,7 +137,7 @@ async fn write_new_file(disk: &dyn Disk, path: &Path, bytes: Vec<u8>) -> Result<
 }
 
 /// True if the entries of the file are those of the batches.
-pub(crate) fn agrees(
+pub fn agrees(
     log: Range<Offset>,
     snapshots: &[Inspected],
     derived: &[EpochEntry],
@@ -160,7 +160,7 @@ pub(crate) fn agrees(
 }
 
 /// The entries of a log that starts at `start`.
-pub(crate) fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochEntry> {
+pub fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochEntry> {
     let mut cache = EpochCache::new(entries);
     cache.cut_before(start);
     cache.entries().to_vec()
@@ -168,7 +168,7 @@ pub(crate) fn starting_at(entries: Vec<EpochEntry>, start: Offset) -> Vec<EpochE
 
 /// The first offset for which file and batches have different epochs. One of them is damaged: neither has a
 /// checksum for the epoch.
-pub(crate) fn difference(file: &[EpochEntry], derived: &[EpochEntry]) -> String {
+pub fn difference(file: &[EpochEntry], derived: &[EpochEntry]) -> String {
     let mut offsets: Vec<i64> = file.iter().chain(derived).map(|entry| entry.start_offset).collect();
     offsets.sort_unstable();
     let text = |epoch: Option<Epoch>| epoch.map_or("no epoch".to_string(), |epoch| epoch.to_string());

@@ -154,9 +154,9 @@ pub(crate) async fn sector_is_zero_from(file: &dyn File, position: u64) -> Resul
 
 /// Where the data of a segment ends after a bad batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct DataEnd {
+pub struct DataEnd {
     /// End of the last byte that is not zero.
-    pub(crate) last_byte: u64,
+    pub last_byte: u64,
     /// End of the last sector that is not all zero. The rest of the file was reserved in advance.
     pub(crate) last_sector: u64,
 }
@@ -167,7 +167,7 @@ pub(crate) struct DataEnd {
 /// without a copy. Reserved space ends at the end of a sector. A file that has only zeros after `from` and
 /// ends elsewhere ends with the beginning of a torn batch, because every batch begins with zeros, and these
 /// zeros count as data.
-pub(crate) async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Result<DataEnd, IoError> {
+pub async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Result<DataEnd, IoError> {
     let mut written = Vec::new();
     let mut at = from;
     while let Some(data) = next_written(file, file_len, at).await? {

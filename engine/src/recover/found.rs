@@ -4,13 +4,16 @@ use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
 use crate::contents::vote::OwnId;
 use crate::files::steps::list_through_links;
+use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
 use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
-use crate::values::config::LogConfig;
+use crate::values::config::{LogConfig, Role};
 use crate::values::error::not_a_file;
 use crate::values::ids::{NodeId, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
+use crate::values::snapshot::head::Inspected;
+use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
 use kraftlog_codecs::index::INDEX_BYTES_MAX;
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -23,33 +26,44 @@ use kraftlog_io::{Disk, Entry, EntryKind, IoError, IoErrorKind, Op, disk};
 use std::path::{Path, PathBuf};
 
 /// A restore writes the new log here until it is complete.
-pub(crate) const RESTORE_STAGE_DIR: &str = "kraftlog.new";
+pub const RESTORE_STAGE_DIR: &str = "kraftlog.new";
 /// This file exists while a restore moves the old files away.
-pub(crate) const RESTORE_MOVES_OLD: &str = "kraftlog.restore-old";
+pub const RESTORE_MOVES_OLD: &str = "kraftlog.restore-old";
 /// This file exists while a restore moves the new files in.
-pub(crate) const RESTORE_MOVES_NEW: &str = "kraftlog.restore-new";
+pub const RESTORE_MOVES_NEW: &str = "kraftlog.restore-new";
 /// One of these files exists while a restore moves files.
-pub(crate) const RESTORE_MARKS: [&str; 2] = [RESTORE_MOVES_OLD, RESTORE_MOVES_NEW];
+pub const RESTORE_MARKS: [&str; 2] = [RESTORE_MOVES_OLD, RESTORE_MOVES_NEW];
 
 const SMALL_BYTES_MAX: usize = 16 << 20;
 
-/// One segment file of the listing.
-#[derive(Debug, Clone)]
-pub(crate) struct FoundSegment {
-    pub(crate) base: Offset,
-    pub(crate) path: PathBuf,
-    pub(crate) len: u64,
+/// One segment file of a listing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FoundSegment {
+    /// The offset in its name.
+    pub base: Offset,
+    /// The file.
+    pub path: PathBuf,
+    /// Its length in bytes, when it was listed.
+    pub len: u64,
 }
 
 impl FoundSegment {
+    /// A file of `len` bytes whose first batch must have the offset `base`.
+    pub fn new(base: Offset, path: PathBuf, len: u64) -> FoundSegment {
+        FoundSegment { base, path, len }
+    }
+
     /// True if it is empty and begins inside of the log that ends at `end`: a roll failed, and the log continued.
-    pub(crate) fn is_failed_roll(&self, end: Offset) -> bool {
+    pub fn is_failed_roll(&self, end: Offset) -> bool {
         self.len == 0 && self.base < end
     }
 }
 
 /// The directory as it was found.
+#[derive(Debug)]
 pub(crate) struct FoundDir {
+    pub(crate) entries: Vec<Entry>,
     pub(crate) segments: Vec<FoundSegment>,
     pub(crate) catalog: Catalog,
     pub(crate) state: Option<State>,
@@ -70,7 +84,7 @@ pub(crate) struct FoundDir {
     pub(crate) temporary: Vec<String>,
     /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
     pub(crate) malformed: Vec<String>,
-    /// From `meta.properties` in the directory above. Only [`look`] reads it.
+    /// From `meta.properties` in the directory above. [`look_at_all`] does not read it.
     pub(crate) node_id: OwnId,
 }
 
@@ -78,6 +92,7 @@ impl FoundDir {
     /// A directory without files.
     pub(crate) fn empty() -> FoundDir {
         FoundDir {
+            entries: Vec::new(),
             segments: Vec::new(),
             catalog: Catalog::default(),
             state: None,
@@ -106,6 +121,23 @@ impl FoundDir {
         self.state.as_ref()?.intent.filter(|id| self.catalog.len_of(*id).is_some())
     }
 
+    /// Decides how a log with this extent starts. An observer can fetch its records again, so any newer snapshot may replace them.
+    pub(crate) fn choose_start(
+        &self,
+        extent: LogExtent,
+        snapshots: &[Inspected],
+        role: Role,
+    ) -> Result<SnapshotPlan, SnapshotRefusal> {
+        let kafka_was_here = self.kafka_was_here() || role == Role::Observer;
+        let truncation = Truncation { intent: self.intent(), kafka_was_here };
+
+        let mut plan = choose(extent, snapshots, self.catalog.deleted(), truncation)?;
+        if let Some(state) = self.current_state() {
+            plan.start_at(state.start, snapshots);
+        }
+        Ok(plan)
+    }
+
     pub(crate) fn kafka_was_here(&self) -> bool {
         self.kafka_sign.is_some()
     }
@@ -130,8 +162,17 @@ pub(crate) async fn look(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<FoundDir, OpenError> {
-    let entries = list_through_links(disk, part_dir).await?;
-    let (found, refusals) = look_at_all(disk, part_dir, &entries, config).await?;
+    look_at(disk, part_dir, list_through_links(disk, part_dir).await?, config).await
+}
+
+/// As [`look`], with this listing.
+pub(crate) async fn look_at(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    entries: Vec<Entry>,
+    config: &LogConfig,
+) -> Result<FoundDir, OpenError> {
+    let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
     if let Some(refusal) = refusals.into_iter().next() {
         return Err(refusal);
     }
@@ -144,14 +185,14 @@ pub(crate) async fn look(
     Ok(FoundDir { node_id, ..found })
 }
 
-/// As [`look`], but continues after a small file that cannot be used.
+/// As [`look_at`], but continues after a small file that cannot be used.
 pub(crate) async fn look_at_all(
     disk: &dyn Disk,
     part_dir: &Path,
-    entries: &[Entry],
+    entries: Vec<Entry>,
     config: &LogConfig,
 ) -> Result<(FoundDir, Vec<OpenError>), OpenError> {
-    let mut found = FoundDir { catalog: Catalog::from_listing(part_dir, entries)?, ..FoundDir::empty() };
+    let mut found = FoundDir { catalog: Catalog::from_listing(part_dir, &entries)?, ..FoundDir::empty() };
     for entry in entries.iter().cloned() {
         let is_file = entry.kind == EntryKind::File;
         match Name::parse(&entry.name) {
@@ -193,13 +234,13 @@ pub(crate) async fn look_at_all(
     found.temporary.sort();
     read_state(disk, part_dir, &mut found).await?;
     found.kafka_sign =
-        kafka_signs::find(entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
+        kafka_signs::find(&entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
     let results = [
         read_quorum(disk, part_dir, config, &mut found).await,
         read_epochs(disk, part_dir, &mut found).await,
         check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
     ];
-    Ok((found, results.into_iter().filter_map(Result::err).collect()))
+    Ok((FoundDir { entries, ..found }, results.into_iter().filter_map(Result::err).collect()))
 }
 
 /// The start of a node checks this file. A log can be opened without it.
@@ -271,7 +312,7 @@ async fn check_partition_metadata(disk: &dyn Disk, part_dir: &Path) -> Result<bo
 }
 
 /// The content of a small file. A file of more than `max` bytes is returned as one byte that no reader accepts.
-pub(crate) async fn small_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Option<Vec<u8>>, IoError> {
+pub async fn small_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Option<Vec<u8>>, IoError> {
     match disk::read_file(disk, path, max).await {
         Err(error) if error.kind() == IoErrorKind::Failed && is_too_long(&error) => Ok(Some(vec![0xff])),
         read => read,

@@ -10,7 +10,7 @@ use kraftlog_io::{IoError, IoErrorKind};
 use std::path::Path;
 
 /// The smallest unit in which file systems allocate space.
-pub(crate) const BLOCK_BYTES: u64 = 4096;
+pub const BLOCK_BYTES: u64 = 4096;
 
 /// Turns "no space left" into an error that says how much space open needs.
 pub(super) fn needs_space(bytes: u64) -> impl Fn(IoError) -> OpenError {

@@ -9,21 +9,23 @@ use std::collections::BTreeMap;
 /// The ids of voters, with the ids of their directories. Static voters have none.
 pub(crate) type VoterIds = BTreeMap<NodeId, Option<Uuid>>;
 
+/// A node, and the voters of its quorum.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Membership<'a> {
-    pub(crate) node_id: Option<NodeId>,
+pub struct Membership<'a> {
+    /// `None` if it is not known.
+    pub node_id: Option<NodeId>,
     /// Empty if they are not known.
-    pub(crate) voters: &'a VoterIds,
+    pub voters: &'a VoterIds,
 }
 
 impl Membership<'_> {
     /// `None` if that is not known.
-    pub(crate) fn is_voter(self) -> Option<bool> {
+    pub fn is_voter(self) -> Option<bool> {
         self.node_id.filter(|_| !self.voters.is_empty()).map(|id| self.voters.contains_key(&id))
     }
 
     /// True if no leader can bring records that its log lacks.
-    pub(crate) fn is_only_voter(self) -> bool {
+    pub fn is_only_voter(self) -> bool {
         self.is_voter() == Some(true) && self.voters.len() == 1
     }
 
@@ -39,11 +41,7 @@ impl Membership<'_> {
 }
 
 /// The newest voters: those `recorded` in the log or a snapshot, or else the configured ones, or else those in `quorum-state`.
-pub(crate) fn voter_ids(
-    recorded: Option<&VoterSet>,
-    config: &LogConfig,
-    vote: Option<&QuorumState>,
-) -> VoterIds {
+pub fn voter_ids(recorded: Option<&VoterSet>, config: &LogConfig, vote: Option<&QuorumState>) -> VoterIds {
     let stored = vote.map(|state| &state.version_data);
     match (recorded.or(config.static_voters.as_ref()), stored) {
         (Some(set), _) => set

@@ -13,7 +13,7 @@ use kraftlog_codecs::names;
 use std::path::Path;
 
 /// The configured id, or else that of the directory, unless its node is alone. `recorded` are the voters in the log or in a snapshot.
-pub(super) fn own_id(
+pub(crate) fn own_id(
     dir: &Path,
     config: &LogConfig,
     found: &FoundDir,

@@ -8,7 +8,7 @@ use crate::values::outcome::open_report::OutdatedVote;
 use kraftlog_codecs::quorum::QuorumState;
 
 /// Compares the vote with records that end at `end` in `epoch`. They may be in the log or in its newest snapshot.
-pub(crate) fn outdated_vote(vote: Option<&QuorumState>, epoch: Epoch, end: Offset) -> Option<OutdatedVote> {
+pub fn outdated_vote(vote: Option<&QuorumState>, epoch: Epoch, end: Offset) -> Option<OutdatedVote> {
     let stored = vote.map(|vote| Epoch(vote.leader_epoch));
     let is_outdated = end > Offset::ZERO && stored.is_none_or(|stored| stored < epoch);
     is_outdated.then_some(OutdatedVote { stored, of_log: epoch })

@@ -7,6 +7,7 @@ use crate::contents::marks::{Mark, Marks};
 use crate::contents::segment::Indexer;
 use crate::contents::state::{LastBatch, State};
 use crate::recover::batch_reader::{BatchReader, Crcs};
+use crate::recover::choose_snapshot::LogExtent;
 use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
@@ -73,6 +74,15 @@ impl Gathered {
             newer: None,
             migration: None,
             evidence_differs: None,
+        }
+    }
+
+    /// The valid part of the log. `first_base` is the base offset of its first segment.
+    pub(crate) fn extent(&self, first_base: Option<Offset>) -> LogExtent {
+        LogExtent {
+            first_base: first_base.unwrap_or(Offset::ZERO),
+            end: self.end,
+            last_epoch: self.last_epoch,
         }
     }
 

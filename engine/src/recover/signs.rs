@@ -26,10 +26,12 @@ use std::path::Path;
 
 /// A file which says that the log has reached an offset.
 #[derive(Debug, Clone)]
-pub(crate) struct Sign {
+pub struct Sign {
     pub(crate) evidence: Evidence,
-    pub(crate) reached: Offset,
-    pub(crate) file: String,
+    /// The log end offset that the file names.
+    pub reached: Offset,
+    /// Its name, for messages.
+    pub file: String,
 }
 
 impl Sign {
@@ -89,7 +91,7 @@ impl Signs {
             return Ok(signs);
         }
 
-        signs.proofs.extend(Sign::of_state(found, log.gathered.end));
+        signs.proofs.extend(Sign::of_state(found, log.extent.end));
         for id in found.catalog.deleted() {
             let file = Sign::of_snapshot(*id).file + ".deleted";
             signs.proofs.push(Sign::new(Evidence::DeletedSnapshot, id.end_offset, file));
@@ -130,7 +132,7 @@ impl Signs {
         mut replacement: Option<SnapshotId>,
         is_sound: bool,
     ) -> Conclusion {
-        let log_end = log.gathered.end;
+        let log_end = log.extent.end;
         if log.found.intent().is_none() && !log.is_live {
             // A damaged one cannot replace the log either. Its records are lost, and those of the log still count.
             let is_own = self.excludes_fetch(log);
@@ -150,7 +152,7 @@ impl Signs {
     ///
     /// A node that fetches a snapshot is not appending, and an only voter fetches none.
     fn excludes_fetch(&self, log: LogEnd<'_>) -> bool {
-        let is_ahead = |signs: &[Sign]| signs.iter().any(|sign| sign.reached > log.gathered.end);
+        let is_ahead = |signs: &[Sign]| signs.iter().any(|sign| sign.reached > log.extent.end);
         // A follower may get a snapshot directly after a truncation.
         let was_longer =
             is_ahead(&self.proofs) || (is_ahead(&self.hints) && !log.may_be_in_truncation_of_kafka());
@@ -183,13 +185,12 @@ impl Signs {
 
     /// A node has a segment before it takes part in an election, and a leader appends at once.
     fn add_vote(&mut self, log: LogEnd<'_>) {
-        let LogEnd { found, gathered, .. } = log;
-        let Some(vote) = found.quorum.as_ref().filter(|vote| vote.leader_epoch > gathered.last_epoch.0)
-        else {
+        let LogEnd { found, extent, .. } = log;
+        let Some(vote) = found.quorum.as_ref().filter(|vote| vote.leader_epoch > extent.last_epoch.0) else {
             return;
         };
 
-        let sign = Sign::new(Evidence::Vote, Offset(gathered.end.0.saturating_add(1)), names::QUORUM_STATE);
+        let sign = Sign::new(Evidence::Vote, Offset(extent.end.0.saturating_add(1)), names::QUORUM_STATE);
         let is_in_snapshot = found.catalog.known().any(|(id, _)| id.epoch.0 >= vote.leader_epoch);
         if found.segments.is_empty() {
             self.proofs.push(sign);
@@ -209,10 +210,8 @@ impl Conclusion {
 /// The start of the last epoch in the checkpoint. A file that contradicts the last batch is damaged, and says nothing.
 fn later_epoch(log: LogEnd<'_>) -> Option<Sign> {
     let entries = log.found.epochs.as_deref().ok()?;
-    let is_wrong = log
-        .gathered
-        .last
-        .is_some_and(|last| epoch_at(entries, last.base).is_some_and(|epoch| epoch != last.epoch));
+    let is_wrong =
+        log.last.is_some_and(|last| epoch_at(entries, last.base).is_some_and(|epoch| epoch != last.epoch));
 
     let entry = entries.last().filter(|_| !is_wrong)?;
     Some(Sign::new(Evidence::EpochCheckpoint, Offset(entry.start_offset), names::LEADER_EPOCH_CHECKPOINT))

@@ -9,7 +9,7 @@ use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::Path;
 
 /// True if this batch can be the one with the base offset `next` in the snapshot `id`.
-pub(crate) fn is_in_place(header: &BatchHeader, id: SnapshotId, next: i64) -> bool {
+pub fn is_in_place(header: &BatchHeader, id: SnapshotId, next: i64) -> bool {
     (header.base_offset, header.leader_epoch) == (next, id.epoch.0)
 }
 

@@ -1,14 +1,13 @@
 //! The voters and kraft.version that a directory has recorded.
 
 use crate::contents::control::ControlHistory;
-use crate::recover::found::FoundDir;
 use crate::recover::survey::Survey;
 use crate::values::config::{LogConfig, Role};
 use crate::values::decompress::with_decompressed;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::names;
-use kraftlog_codecs::quorum::VersionData;
+use kraftlog_codecs::quorum::{QuorumState, VersionData};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -31,13 +30,13 @@ pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<Con
 
 /// Refuses another static voter set than the one in `quorum-state`. The old and the new set may have no common majority, and
 /// could elect two leaders.
-pub(crate) fn check_static_voters(
+pub fn check_static_voters(
     config: &LogConfig,
     part_dir: &Path,
-    found: &FoundDir,
+    vote: Option<&QuorumState>,
     kraft_version: i16,
 ) -> Result<(), OpenError> {
-    let recorded = found.quorum.as_ref().map(|state| &state.version_data);
+    let recorded = vote.map(|state| &state.version_data);
     let (Some(set), Some(VersionData::V0 { current_voters, .. })) = (&config.static_voters, recorded) else {
         return Ok(());
     };

@@ -20,7 +20,7 @@ mod file;
 mod placeholder;
 mod providers;
 mod remark;
-mod values;
+pub(crate) mod values;
 
 pub use file::{FileError, FileFault, read_file, read_text};
 pub use providers::{ProviderError, ProviderFault, Unresolved};

@@ -172,6 +172,6 @@ impl fmt::Debug for Settings {
 }
 
 /// Trims like Java. `str::trim` would also remove a no-break space, which Kafka keeps.
-pub(crate) fn trim(text: &str) -> &str {
+pub fn trim(text: &str) -> &str {
     text.trim_matches(|c| c <= ' ')
 }

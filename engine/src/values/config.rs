@@ -162,7 +162,7 @@ pub struct LogConfigError {
 }
 
 /// Positions and lengths have 31 bits in Kafka's files.
-pub(crate) const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
+pub const SEGMENT_BYTES_MAX: u64 = i32::MAX as u64;
 
 /// The most bytes that one read returns, unless a single batch is larger. A caller's own limit may come from the network.
 pub(crate) const ANSWER_BYTES_MAX: usize = 8 << 20;

@@ -25,7 +25,7 @@ pub(crate) fn decompressed(batch: &Batch<'_>) -> Result<Option<Vec<u8>>, DecodeE
 }
 
 /// Gives the batch to `read`, without compression if that is possible. Otherwise its records are an error.
-pub(crate) fn with_decompressed<T>(batch: &Batch<'_>, read: impl FnOnce(&Batch<'_>) -> T) -> T {
+pub fn with_decompressed<T>(batch: &Batch<'_>, read: impl FnOnce(&Batch<'_>) -> T) -> T {
     match decompressed(batch) {
         Ok(Some(bytes)) => read(&Batch::parse(&bytes).unwrap_or(*batch)),
         Ok(None) | Err(_) => read(batch),

@@ -39,7 +39,7 @@ pub struct Fenced {
 }
 
 /// The kind of an I/O error that did not fence the directory.
-pub(crate) fn io_kind(error: &IoError) -> ErrorKind {
+pub fn io_kind(error: &IoError) -> ErrorKind {
     match error.kind() {
         _ if error.is_shortage() => ErrorKind::Retry,
         IoErrorKind::NoSpace => ErrorKind::Retry,

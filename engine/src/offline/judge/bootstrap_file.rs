@@ -1,6 +1,7 @@
 //! `bootstrap.checkpoint`, in which `format` of a Kafka before 4.4 leaves the first records of a cluster.
 
-use crate::bootstrap::{Bootstrap, BootstrapError, FileFault};
+use crate::bootstrap::FileFault;
+use crate::internal::{bootstrap_fault, visit_legacy_bootstrap};
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::Kind;
 use crate::offline::report::NodeReport;
@@ -22,16 +23,11 @@ pub(super) async fn check(
     let path = job.place.home.join(names::BOOTSTRAP_CHECKPOINT);
 
     let mut unknowns: Vec<Unknown> = Vec::new();
-    let read = Bootstrap::visit_legacy(job.disk, &job.place.home, |value| {
+    let read = visit_legacy_bootstrap(job.disk, &job.place.home, |value| {
         let unknown = Unknown::of_value(value);
         unknowns.extend(unknown.filter(|new| unknowns.iter().all(|known| known.kind() != new.kind())));
     });
-    let fault = match read.await {
-        Ok(()) => None,
-        Err(BootstrapError::Invalid { fault, .. }) => Some(fault),
-        Err(BootstrapError::Io(error)) => return Err(error),
-        Err(BootstrapError::LaneGone) => unreachable!("the file is read without a lane"),
-    };
+    let fault = read.await.err().map(bootstrap_fault).transpose()?;
 
     if let Some(fault) = fault.filter(|fault| !unknowns.iter().any(|unknown| explains(unknown, *fault))) {
         let finding = Finding::new(Kind::BootstrapInvalid, path, "the bootstrap records", fault);

@@ -6,16 +6,16 @@
 //! witnesses are `kraftlog.state` and the vote.
 
 use crate::contents::epochs::epoch_at;
+use crate::inspect::LogFiles;
+use crate::inspect::SegmentsRead;
+use crate::internal::{epochs_agree, epochs_difference, epochs_from};
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::kind::{Kind, Verdict};
 use crate::offline::log_map::Gap;
 use crate::offline::request::Job;
 use crate::recover::choose_snapshot::SnapshotPlan;
-use crate::recover::derived_files::{agrees, difference, starting_at};
-use crate::recover::found::FoundDir;
 use crate::recover::outdated_vote::outdated_vote;
-use crate::recover::scan::Gathered;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::snapshot::head::Inspected;
 use kraftlog_codecs::batch::BatchHeader;
@@ -44,7 +44,7 @@ impl Seen {
 /// Follows batches that come directly after each other.
 pub(super) struct EpochCheck<'a> {
     part_dir: &'a Path,
-    found: &'a FoundDir,
+    found: &'a LogFiles,
     pub(super) last: Option<Seen>,
     /// The last batch is suspect unless the next one has its epoch.
     is_unconfirmed: bool,
@@ -53,7 +53,7 @@ pub(super) struct EpochCheck<'a> {
 }
 
 impl<'a> EpochCheck<'a> {
-    pub(super) fn new(part_dir: &'a Path, found: &'a FoundDir) -> EpochCheck<'a> {
+    pub(super) fn new(part_dir: &'a Path, found: &'a LogFiles) -> EpochCheck<'a> {
         EpochCheck { part_dir, found, last: None, is_unconfirmed: false, suspect: None }
     }
 
@@ -85,7 +85,7 @@ impl<'a> EpochCheck<'a> {
             epoch.saturating_sub(last) >= EPOCH_DISTANCE && (epoch ^ last).count_ones() > 1
         });
         if continues == Some(batch.has_leader_change)
-            && differs.unwrap_or(self.found.state.is_none() && !may_be_restore)
+            && differs.unwrap_or(self.found.state().is_none() && !may_be_restore)
         {
             self.blame(batch, before.filter(|_| recorded.is_none()));
         }
@@ -98,7 +98,7 @@ impl<'a> EpochCheck<'a> {
     /// before the first batch of an epoch, and the epoch checkpoint some time after it.
     fn contradiction(&self, batch: &Seen, before: Option<Seen>) -> Option<String> {
         let (base, epoch) = (batch.header.base_offset, batch.header.leader_epoch);
-        match self.found.epochs.iter().flatten().find(|entry| entry.epoch == epoch) {
+        match self.found.epoch_checkpoint().into_iter().flatten().find(|entry| entry.epoch == epoch) {
             Some(entry) => (entry.start_offset > base).then(|| {
                 format!(
                     "a lower epoch, because {} begins it at offset {}",
@@ -113,7 +113,11 @@ impl<'a> EpochCheck<'a> {
 
     /// True if the epoch checkpoint begins an epoch at this batch.
     fn file_has_start(&self, batch: &Seen) -> bool {
-        self.found.epochs.iter().flatten().any(|entry| entry.start_offset == batch.header.base_offset)
+        self.found
+            .epoch_checkpoint()
+            .into_iter()
+            .flatten()
+            .any(|entry| entry.start_offset == batch.header.base_offset)
     }
 
     /// What the vote expects, if the batch has a higher epoch. Each node stores an epoch before it writes a batch of it.
@@ -121,7 +125,7 @@ impl<'a> EpochCheck<'a> {
     /// A copy of a running node can have a vote from before the leader change in this batch. That vote says nothing of its epoch.
     fn limit_of_vote(&self, batch: &Seen, before: Option<Seen>) -> Option<String> {
         let (epoch, end) = (Epoch(batch.header.leader_epoch), Offset(batch.header.next_offset()));
-        let stored = outdated_vote(self.found.quorum.as_ref(), epoch, end)?.stored?;
+        let stored = outdated_vote(self.found.vote(), epoch, end)?.stored?;
         let is_of_copy =
             batch.has_leader_change && before.is_some_and(|before| stored.0 <= before.header.leader_epoch);
         (!is_of_copy).then(|| format!("at most leader epoch {stored}, as in {}", names::QUORUM_STATE))
@@ -135,7 +139,7 @@ impl<'a> EpochCheck<'a> {
     }
 
     fn recorded(&self, batch: &Seen) -> Option<Epoch> {
-        epoch_at(self.found.epochs.as_deref().ok()?, Offset(batch.header.base_offset))
+        epoch_at(self.found.epoch_checkpoint().ok()?, Offset(batch.header.base_offset))
     }
 
     /// What the best witness expects instead of the epoch of a suspect.
@@ -166,18 +170,18 @@ impl<'a> EpochCheck<'a> {
 /// Compares `leader-epoch-checkpoint` with a log that has no damage.
 pub(super) fn check_file(
     job: Job<'_>,
-    found: &FoundDir,
+    found: &LogFiles,
     snapshots: &[Inspected],
-    log: &Gathered,
+    log: &SegmentsRead,
     plan: &SnapshotPlan,
 ) -> Option<Finding> {
-    let derived = starting_at(log.epochs.clone(), plan.start);
+    let derived = epochs_from(log.epochs.clone(), plan.start);
     let path = job.place.part_dir.join(names::LEADER_EPOCH_CHECKPOINT);
     let finding = |kind, found: String| {
         Finding::new(kind, path, "the leader epochs of the batches", found)
             .fixed_by(Fix::Write(epochs::format(&derived).into()))
     };
-    let entries = match &found.epochs {
+    let entries = match found.epoch_checkpoint() {
         Ok(entries) => entries,
         Err(fault @ EpochsError::UnknownVersion { .. }) => {
             return Some(Finding {
@@ -189,27 +193,28 @@ pub(super) fn check_file(
     };
     let agrees_below = |end: i64| {
         let known = derived.partition_point(|entry| entry.start_offset < end);
-        agrees(plan.start..Offset(end), snapshots, &derived[..known], entries)
+        epochs_agree(plan.start..Offset(end), snapshots, &derived[..known], entries)
     };
     let last_start = entries.last().map_or(-1, |entry| entry.start_offset);
     // A start forgets the epochs before the log start, and all of a log that it replaces.
-    let is_unused = plan.truncate_fully_to.is_some() || (plan.start == log.end && last_start <= log.end.0);
-    if is_unused || (last_start <= log.end.0 && agrees_below(log.end.0)) {
+    let is_unused =
+        plan.truncate_fully_to.is_some() || (plan.start == log.extent.end && last_start <= log.extent.end.0);
+    if is_unused || (last_start <= log.extent.end.0 && agrees_below(log.extent.end.0)) {
         return None;
     }
-    if !found.epochs_exist {
+    if !found.has_epoch_checkpoint() {
         return Some(finding(Kind::DerivedFileOutdated, "no file".to_owned()));
     }
-    if let Some(entry) = entries.last().filter(|_| last_start > log.end.0) {
-        let (line, end) = (entries.len() + 2, log.end);
+    if let Some(entry) = entries.last().filter(|_| last_start > log.extent.end.0) {
+        let (line, end) = (entries.len() + 2, log.extent.end);
         let text =
             format!("line {line} is \"{} {last_start}\", but the log ends at offset {end}", entry.epoch);
         return Some(finding(Kind::EpochCacheInvalid, text));
     }
     // This log adds an epoch to the file some time after its first batch, and both servers add what is missing.
-    let may_lag = job.options.live || found.current_state().is_some_and(|state| !state.clean);
+    let may_lag = job.options.live || found.current_state().is_some_and(|state| !state.is_clean);
     let only_lags =
         may_lag && (entries.is_empty() || agrees_below(last_start.max(plan.start.0).saturating_add(1)));
-    let text = difference(&starting_at(entries.clone(), plan.start), &derived);
+    let text = epochs_difference(&epochs_from(entries.to_vec(), plan.start), &derived);
     Some(finding(if only_lags { Kind::DerivedFileOutdated } else { Kind::EpochCacheInvalid }, text))
 }

@@ -5,7 +5,7 @@
 //! A broker that was migrated from ZooKeeper keeps version 0 and `broker.id` for ever, and Kafka starts on that. A log that a
 //! migration has left when it was rolled back is recognized by its records (`MigrationUnfinished`).
 
-use crate::node::JOIN_INTERRUPTED;
+use crate::internal::{DirFault, IdentityFault};
 use crate::node::{
     DirState, Ensemble, IdentityError, LogDir, LogDirError, META_PROPERTIES_BYTES_MAX, NodeConfig,
     cluster_id_fault, is_legacy, misplaced_log,
@@ -168,21 +168,27 @@ fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Opt
         }
         DirState::Blank if has_log => orphan(),
         DirState::Blank => finding(Kind::NotFormatted, "no file"),
-        DirState::Missing | DirState::Error(LogDirError::NotADirectory { .. }) => {
-            finding(Kind::NotFormatted, "no directory")
-        }
+        DirState::Missing => finding(Kind::NotFormatted, "no directory"),
         DirState::Interrupted(_) => finding(Kind::Interrupted, "a `kraftlog format` that has not ended"),
-        DirState::Error(LogDirError::JoinInterrupted { path }) => {
+        DirState::Error(error) => unusable_dir(dir, error)?,
+    }))
+}
+
+fn unusable_dir(dir: &LogDir, error: &LogDirError) -> Result<Finding, IoError> {
+    let finding = |kind, found: &str| Finding::new(kind, dir.meta_path(), EXPECTED, found);
+    Ok(match DirFault::from(error) {
+        DirFault::NotADirectory => finding(Kind::NotFormatted, "no directory"),
+        DirFault::JoinInterrupted { path, advice } => {
             let finding = Finding::new(
                 Kind::Interrupted,
                 path,
                 "no such file",
                 "the identity of a broker in the middle of a join",
             );
-            Finding { remedy: Remedy::Advice(JOIN_INTERRUPTED), ..finding }
+            Finding { remedy: Remedy::Advice(advice), ..finding }
         }
-        DirState::Error(LogDirError::Io { error }) => return Err(error.clone()),
-        DirState::Error(LogDirError::Malformed { cause, .. }) => {
+        DirFault::Io(error) => return Err(error.clone()),
+        DirFault::Malformed(cause) => {
             let kind = match cause {
                 MetaPropertiesError::EmptyMetaProperties => Kind::EmptyMetaProperties,
                 MetaPropertiesError::UnsupportedMetaVersion { .. } => Kind::UnsupportedMetaVersion,
@@ -190,7 +196,7 @@ fn check_dir(job: Job<'_>, dir: &LogDir, ids: &Ids, has_log: bool) -> Result<Opt
             };
             finding(kind, &cause.to_string())
         }
-    }))
+    })
 }
 
 /// A node starts with any cluster id.
@@ -215,15 +221,15 @@ fn maybe_not_migrated(dir: &LogDir) -> Option<Finding> {
 }
 
 pub(crate) fn disagreement(error: IdentityError) -> Finding {
-    match &error {
-        IdentityError::ClusterIdMismatch { path, expected, found } => other_cluster(path, expected, found),
-        IdentityError::NodeIdMismatch { path, expected, found } => Finding::new(
+    match IdentityFault::from(&error) {
+        IdentityFault::ClusterIdMismatch { path, expected, found } => other_cluster(path, expected, found),
+        IdentityFault::NodeIdMismatch { path, expected, found } => Finding::new(
             Kind::NodeIdMismatch,
             path,
             format!("node.id {expected}"),
             format!("node.id {found}"),
         ),
-        IdentityError::DuplicateDirectoryId { id, first, second } => {
+        IdentityFault::DuplicateDirectoryId { id, first, second } => {
             let found = format!("{id}, which is also the id of {}", first.display());
             Finding::new(
                 Kind::DuplicateDirectoryId,
@@ -232,11 +238,11 @@ pub(crate) fn disagreement(error: IdentityError) -> Finding {
                 found,
             )
         }
-        IdentityError::ReservedDirectoryId { dir, id } => {
+        IdentityFault::ReservedDirectoryId { dir, id } => {
             let found = format!("the reserved directory.id {id}");
             Finding::new(Kind::MetaPropertiesInvalid, dir.join(names::META_PROPERTIES), EXPECTED, found)
         }
-        IdentityError::ClusterIdMissing { path } | IdentityError::NodeIdMissing { path } => {
+        IdentityFault::IdMissing { path } => {
             Finding::new(Kind::MetaPropertiesInvalid, path, EXPECTED, &error)
         }
     }

@@ -6,11 +6,12 @@ use super::kafka_files::{
 };
 use super::refusal::partition_metadata;
 use crate::contents::state::STATE_FILE;
+use crate::inspect::LogFiles;
+use crate::internal::small_file;
 use crate::offline::finding::{Finding, Fix};
 use crate::offline::kind::{Kind, Verdict};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use crate::recover::found::{FoundDir, small_file};
 use crate::values::config::LogConfig;
 use crate::values::outcome::open_report::StateFault;
 use bytes::BytesMut;
@@ -25,13 +26,12 @@ const PRODUCER_STATE_BYTES_MAX: usize = 1 << 20;
 
 pub(super) async fn check_partition(
     job: Job<'_>,
-    entries: &[Entry],
-    found: &FoundDir,
+    found: &LogFiles,
     config: &LogConfig,
     report: &mut NodeReport,
 ) -> Result<(), IoError> {
-    let part_dir = &job.place.part_dir;
-    if let Some(fault) = &found.state_fault {
+    let (part_dir, entries) = (&job.place.part_dir, found.entries());
+    if let Some(fault) = found.state_fault() {
         let finding = Finding::new(
             Kind::StateInvalid,
             part_dir.join(STATE_FILE),
@@ -43,14 +43,14 @@ pub(super) async fn check_partition(
             _ => finding.fixed_by(Fix::Remove),
         });
     }
-    if !found.segments.is_empty() && entries.iter().all(|entry| entry.name != names::PARTITION_METADATA) {
+    if !found.segments().is_empty() && entries.iter().all(|entry| entry.name != names::PARTITION_METADATA) {
         let path = part_dir.join(names::PARTITION_METADATA);
         report.add(
             Finding::new(Kind::DerivedFileOutdated, path, "a topic id", "no file")
                 .fixed_by(partition_metadata()),
         );
     }
-    for name in &found.producer_snapshots {
+    for name in found.producer_snapshots() {
         let path = part_dir.join(name);
         let Some(bytes) = small_file(job.disk, &path, PRODUCER_STATE_BYTES_MAX).await? else { continue };
         // Kafka replaces a damaged one. It stays, because its name says how long the log was.
@@ -70,7 +70,7 @@ pub(super) async fn check_partition(
     }
     let left_over =
         |name: &str, what| Finding::new(Kind::LeftOver, part_dir.join(name), "no such file", what);
-    for name in found.temporary.iter().chain(found.catalog.left_overs()) {
+    for name in found.left_overs() {
         report.add(
             left_over(name, "a temporary or deleted file, which the next start removes")
                 .fixed_by(Fix::Remove),

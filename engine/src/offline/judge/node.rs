@@ -5,7 +5,7 @@ use super::records::Records;
 use super::segments::Log;
 use super::snapshots::Snapshots;
 use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
-use crate::files::steps::list_through_links;
+use crate::inspect::LogFiles;
 use crate::node::NodeConfig;
 use crate::offline::finding::Finding;
 use crate::offline::history::History;
@@ -13,7 +13,6 @@ use crate::offline::kind::{Kind, Remedy};
 use crate::offline::progress::{Progress, Task};
 use crate::offline::report::{LogSummary, NodeReport};
 use crate::offline::request::Job;
-use crate::recover::found::{FoundDir, look_at_all};
 use crate::recover::voters::check_static_voters;
 use crate::values::config::LogConfig;
 use crate::values::error::ErrorKind;
@@ -64,10 +63,9 @@ pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError>
     let has_log = place.has_log(disk).await?;
     identity::check(job, has_log, &mut report).await?;
     if has_log {
-        let config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
-        let config = LogConfig { cluster_id: report.cluster_id.clone(), ..config };
-        let entries = list_through_links(disk, &place.part_dir).await?;
-        match look_at_all(disk, &place.part_dir, &entries, &config).await {
+        let mut config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
+        config.cluster_id = report.cluster_id.clone();
+        match LogFiles::read(disk, &place.part_dir, &config).await {
             Ok((found, refusals)) => {
                 let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
                 let newer = refusals.iter().find(is_newer).cloned();
@@ -75,10 +73,10 @@ pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError>
                 for error in refusals {
                     report.add_all(refusal::finding(&place.part_dir, error)?);
                 }
-                listing::check_partition(job, &entries, &found, &config, &mut report).await?;
+                listing::check_partition(job, &found, &config, &mut report).await?;
                 details = check_log(job, &found, &config, &mut report).await?;
                 details.cannot_continue = newer.or(details.cannot_continue);
-                (details.unusable, details.files) = (unusable, log_files(&entries));
+                (details.unusable, details.files) = (unusable, log_files(found.entries()));
             }
             // Everything else is a result of the interrupted restore.
             Err(error) => {
@@ -131,13 +129,16 @@ pub(crate) fn log_files(entries: &[Entry]) -> Vec<(String, u64)> {
 
 async fn check_log(
     job: Job<'_>,
-    found: &FoundDir,
+    found: &LogFiles,
     config: &LogConfig,
     report: &mut NodeReport,
 ) -> Result<Details, IoError> {
     let part_dir = &job.place.part_dir;
-    let lengths =
-        found.segments.iter().map(|segment| segment.len).chain(found.catalog.known().map(|(_, len)| len));
+    let lengths = found
+        .segments()
+        .iter()
+        .map(|segment| segment.len)
+        .chain(found.snapshots().known().map(|(_, len)| len));
     let bytes = lengths.fold(0, u64::saturating_add);
     (job.progress)(Progress::Begin(Task::Read, bytes));
     let (mut log, read) = read_files(job, found, report).await?;
@@ -151,8 +152,8 @@ async fn check_log(
     let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
     let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
     if let (true, Some(plan)) = (log.is_whole, &plan) {
-        log.derived.extend(epochs::check_file(job, found, &snapshots, &log.gathered, plan));
-        if found.intent().is_none() {
+        log.derived.extend(epochs::check_file(job, found, &snapshots, &log.read, plan));
+        if found.unfinished_replacement().is_none() {
             snapshots::compare_heads(part_dir, &snapshots, &log, report);
         }
     } else {
@@ -164,7 +165,7 @@ async fn check_log(
 
     summarize(found, &log, replacement, bytes, report);
     voters::check(found, voter_set.as_ref(), &log.records, report);
-    if let Err(error) = check_static_voters(config, part_dir, found, log.records.kraft_version) {
+    if let Err(error) = check_static_voters(config, part_dir, found.vote(), log.records.kraft_version) {
         report.add_all(refusal::finding(part_dir, error)?);
     }
     report.add_all(log.records.unfinished_migration());
@@ -175,7 +176,7 @@ async fn check_log(
         super::deep::check(job, &log, replacement, report).await?;
     }
     if log.is_whole {
-        snapshots::offer_redundant(part_dir, found, log.extent(found), report);
+        snapshots::offer_redundant(part_dir, found, log.extent, report);
     } else {
         offer_start_at_snapshot(&log, report);
     }
@@ -184,7 +185,7 @@ async fn check_log(
         cannot_continue,
         damage: log.refusal,
         undecodable: log.records.undecodable.map(|bad| (bad.path, bad.position, bad.value)),
-        vote: found.quorum.clone(),
+        vote: found.vote().cloned(),
         voters: voter_set.map(|set| set.value),
         kraft_version: log.records.kraft_version,
         start: plan.map(|plan| plan.start),
@@ -197,7 +198,7 @@ async fn check_log(
 /// Reads all segments and snapshots.
 async fn read_files(
     job: Job<'_>,
-    found: &FoundDir,
+    found: &LogFiles,
     report: &mut NodeReport,
 ) -> Result<(Log, Snapshots), IoError> {
     // Beside a running node, partitions come and go.
@@ -231,21 +232,21 @@ fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
 }
 
 fn summarize(
-    found: &FoundDir,
+    found: &LogFiles,
     log: &Log,
     replacement: Option<SnapshotId>,
     bytes: u64,
     report: &mut NodeReport,
 ) {
     let newest = report.map.snapshots.last().copied();
-    let last = SnapshotId { end_offset: log.gathered.end, epoch: log.gathered.last_epoch };
-    let last = replacement.or(newest.filter(|_| log.gathered.last.is_none())).unwrap_or(last);
+    let last = SnapshotId { end_offset: log.extent.end, epoch: log.extent.last_epoch };
+    let last = replacement.or(newest.filter(|_| log.batches_end.is_none())).unwrap_or(last);
     report.log = Some(LogSummary {
-        start: log.extent(found).first_base,
+        start: log.extent.first_base,
         end: last.end_offset,
         last_epoch: last.epoch,
-        segments: found.segments.len(),
-        snapshots: found.catalog.known().map(|(id, _)| id).collect(),
+        segments: found.segments().len(),
+        snapshots: found.snapshots().known().map(|(id, _)| id).collect(),
         bytes,
     });
     report.is_replaced = replacement.is_some();
@@ -253,12 +254,12 @@ fn summarize(
     let of_records = log.batches_end.max(newest.map(|id| id.end_offset));
     let end = of_records.map_or(last.end_offset, |end| end.min(last.end_offset));
     report.history = History::new(starts, end, newest);
-    report.map.epochs = log.gathered.epochs.clone();
+    report.map.epochs = log.read.epochs.clone();
     report.map.recorded = match found.current_state() {
-        Some(state) => (state.epochs.clone(), state.durable_end),
-        None => (found.epochs.clone().unwrap_or_default(), Offset(i64::MAX)),
+        Some(state) => (state.epochs.to_vec(), state.durable_end),
+        None => (found.epoch_checkpoint().unwrap_or_default().to_vec(), Offset(i64::MAX)),
     };
-    let committed = found.state.as_ref().map(|state| state.committed).max(newest.map(|id| id.end_offset));
+    let committed = found.state().map(|state| state.committed).max(newest.map(|id| id.end_offset));
     // A log that a snapshot replaces may have diverged before the end of that snapshot.
     report.map.committed = committed.filter(|_| replacement.is_none()).unwrap_or_default();
     let registered = log.records.registered_dirs.iter().flat_map(|dirs| &dirs.value);
@@ -267,7 +268,8 @@ fn summarize(
 
 /// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
 fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
-    let sound = log.whole_from..=log.gathered.end;
+    let Some(whole_from) = log.read.whole_from else { return };
+    let sound = whole_from..=log.extent.end;
     if report.reached.is_none()
         && report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset))
     {

@@ -4,7 +4,9 @@ use super::identity::other_cluster;
 use crate::contents::state::STATE_FILE;
 use crate::offline::finding::{Finding, Fix, with_causes};
 use crate::offline::kind::{Kind, Remedy};
+use crate::values::ids::SnapshotId;
 use crate::values::outcome::open_error::{OpenError, ValidAfter};
+use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::quorum::{QuorumStateError, QuorumStateFault};
 use kraftlog_codecs::uuid::Uuid;
@@ -49,6 +51,11 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         OpenError::OtherBatch { offset, epoch, crc } => {
             let expected = format!("a batch of epoch {epoch} with CRC {crc:08x} in the log");
             Finding::new(Kind::OtherBatch, part_dir.join(STATE_FILE), expected, "another batch").at(0, offset)
+        }
+        OpenError::Snapshot(SnapshotRefusal::MissingSnapshot { log_start, log_end, newest, deleted }) => {
+            let expected =
+                format!("a snapshot that ends between the log start {log_start} and the log end {log_end}");
+            Finding::new(Kind::MissingSnapshot, part_dir, expected, other_snapshots(newest, deleted))
         }
         OpenError::RestoreInterrupted { path } => {
             Finding::new(Kind::Interrupted, path, "no such file", "a `kraftlog restore` that has not ended")
@@ -95,4 +102,13 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
 
 pub(super) fn partition_metadata() -> Fix {
     Fix::Write(PartitionMetadata::CLUSTER_METADATA.format().into())
+}
+
+/// What a directory has instead of the snapshot that its log needs.
+fn other_snapshots(newest: Option<SnapshotId>, deleted: Option<SnapshotId>) -> String {
+    let mut found = newest.map_or("none".to_owned(), |id| format!("none; the newest usable one is {id}"));
+    if let Some(id) = deleted {
+        found += &format!("; {id}.checkpoint.deleted would fit without its last suffix");
+    }
+    found
 }

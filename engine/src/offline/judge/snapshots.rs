@@ -4,13 +4,14 @@ use super::records::{Records, Source};
 use super::segments::Log;
 use crate::contents::catalog::checkpoint_path;
 use crate::contents::epochs::epoch_at;
+use crate::inspect::LogFiles;
+use crate::internal::snapshot_batches;
 use crate::offline::finding::{Finding, Fix, with_causes};
 use crate::offline::kind::{Kind, Remedy};
+use crate::offline::progress::Progress;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use crate::offline::walk::snapshot_batches;
 use crate::recover::choose_snapshot::{LogExtent, is_redundant};
-use crate::recover::found::FoundDir;
 use crate::recover::snapshot_places::is_in_place;
 use crate::values::ids::{SnapshotId, VoterSet};
 use crate::values::snapshot::fault::SnapshotFault;
@@ -29,13 +30,14 @@ pub(super) struct Snapshots {
 }
 
 /// One file is open at a time.
-pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -> Result<Snapshots, IoError> {
+pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -> Result<Snapshots, IoError> {
     let mut all = Snapshots { inspected: Vec::new(), sound: Vec::new(), findings: Vec::new(), records };
     let records = &mut all.records;
-    for (id, len) in Vec::from_iter(found.catalog.known()) {
+    for (id, len) in Vec::from_iter(found.snapshots().known()) {
         let path = &checkpoint_path(&job.place.part_dir, id);
         let (mut next, mut misplaced) = (0, None);
-        let content = snapshot_batches(job.disk, path, job.progress, |position, batch| {
+        let progress = |bytes| (job.progress)(Progress::Bytes(bytes));
+        let content = snapshot_batches(job.disk, path, progress, |position, batch| {
             records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
             if !is_in_place(batch.header(), id, next) && misplaced.is_none() {
                 let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
@@ -60,30 +62,17 @@ pub(super) async fn read_all(job: Job<'_>, found: &FoundDir, records: Records) -
 }
 
 pub(crate) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
-    let position = match fault {
-        SnapshotFault::NoHeader { .. }
-        | SnapshotFault::UnsupportedKRaftVersion { .. }
-        | SnapshotFault::Removed => 0,
-        SnapshotFault::NoFooter { len: position }
-        | SnapshotFault::BatchTooLarge { position, .. }
-        | SnapshotFault::Truncated { position, .. }
-        | SnapshotFault::BytesAfterFooter { position, .. }
-        | SnapshotFault::BadCrc { position, .. }
-        | SnapshotFault::BadBatch { position, .. }
-        | SnapshotFault::BadRecord { position, .. } => *position,
-    };
     Finding::new(Kind::SnapshotInvalid, path, "a header, valid batches, and a footer", with_causes(fault))
-        .at(position, None)
+        .at(fault.position(), None)
 }
 
 /// Compares the epoch and the voters of each snapshot with those of the log at its end.
 pub(super) fn compare_heads(part_dir: &Path, snapshots: &[Inspected], log: &Log, report: &mut NodeReport) {
     let ids = |set: &VoterSet| BTreeSet::from_iter(set.voters.iter().map(|voter| voter.id));
-    for Inspected { id, content, .. } in snapshots.iter().filter(|one| one.id.end_offset <= log.gathered.end)
-    {
+    for Inspected { id, content, .. } in snapshots.iter().filter(|one| one.id.end_offset <= log.extent.end) {
         let (Ok(head), true) = (content, report.map.snapshots.contains(id)) else { continue };
-        let epoch = epoch_at(&log.gathered.epochs, id.end_offset - 1).unwrap_or(id.epoch);
-        let next_epoch = epoch_at(&log.gathered.epochs, id.end_offset).unwrap_or(id.epoch);
+        let epoch = epoch_at(&log.read.epochs, id.end_offset - 1).unwrap_or(id.epoch);
+        let next_epoch = epoch_at(&log.read.epochs, id.end_offset).unwrap_or(id.epoch);
         let voters =
             log.records.voters.iter().rfind(|set| set.offset < id.end_offset).map(|set| ids(&set.value));
         let own = head.voters.as_ref().map(ids).unwrap_or_default();
@@ -111,13 +100,15 @@ pub(super) fn reject(report: &mut NodeReport, id: SnapshotId, finding: Finding) 
 }
 
 /// Lets a repair set aside each unusable snapshot whose state the other snapshots and the log have.
-pub(super) fn offer_redundant(part_dir: &Path, found: &FoundDir, log: LogExtent, report: &mut NodeReport) {
+pub(super) fn offer_redundant(part_dir: &Path, found: &LogFiles, log: LogExtent, report: &mut NodeReport) {
     let latest = report.map.snapshots.iter().rfind(|id| log.reaches(**id)).copied();
     // A snapshot of another epoch was fetched because the log has diverged. The log does not have its state.
     let fits = |id: SnapshotId| {
         latest > Some(id) || epoch_at(&report.map.epochs, id.end_offset - 1) == Some(id.epoch)
     };
-    for (id, _) in found.catalog.known().filter(|(id, _)| is_redundant(*id, None, log, latest) && fits(*id)) {
+    for (id, _) in
+        found.snapshots().known().filter(|(id, _)| is_redundant(*id, None, log, latest) && fits(*id))
+    {
         let path = checkpoint_path(part_dir, id);
         let of_file = |finding: &Finding| finding.path == path && !finding.is_not_understood();
         let is_unusable = |finding: &Finding| finding.remedy == Remedy::Copy;

@@ -2,10 +2,10 @@
 
 use super::records::{Located, Records};
 use crate::contents::catalog::checkpoint_path;
+use crate::inspect::LogFiles;
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Verdict};
 use crate::offline::report::NodeReport;
-use crate::recover::found::FoundDir;
 use crate::recover::membership::voter_ids;
 use crate::recover::outdated_vote::outdated_vote;
 use crate::values::config::LogConfig;
@@ -19,7 +19,7 @@ use std::path::Path;
 /// Sets the voters of the report. Returns the newest set of the log and the snapshots.
 pub(super) fn find(
     part_dir: &Path,
-    found: &FoundDir,
+    found: &LogFiles,
     config: &LogConfig,
     snapshots: &[Inspected],
     records: &Records,
@@ -35,12 +35,12 @@ pub(super) fn find(
         })
     });
     let newest = of_snapshot.iter().chain(records.voters.last()).max_by_key(|set| set.offset);
-    report.voters = voter_ids(newest.map(|set| &set.value), config, found.quorum.as_ref());
+    report.voters = voter_ids(newest.map(|set| &set.value), config, found.vote());
     newest.cloned()
 }
 
 pub(super) fn check(
-    found: &FoundDir,
+    found: &LogFiles,
     newest: Option<&Located<VoterSet>>,
     records: &Records,
     report: &mut NodeReport,
@@ -114,9 +114,9 @@ fn other_directory(report: &NodeReport) -> Option<Finding> {
     Some(if may_be_new { Finding { verdict: Verdict::Sound, ..finding } } else { finding })
 }
 
-fn vote(found: &FoundDir, report: &NodeReport) -> Option<Finding> {
+fn vote(found: &LogFiles, report: &NodeReport) -> Option<Finding> {
     let (epoch, end) = report.position()?;
-    let outdated = outdated_vote(found.quorum.as_ref(), epoch, end)?;
+    let outdated = outdated_vote(found.vote(), epoch, end)?;
     let path = report.part_dir.join(names::QUORUM_STATE);
     if report.findings.iter().any(|finding| finding.path == path || finding.kind == Kind::WrongEpoch) {
         return None;

@@ -3,6 +3,7 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use crate::bootstrap::{Bootstrap, BootstrapError, FileFault, check_kafka_limits, records_of_leader};
+use crate::internal::{read_bootstrap, visit_legacy_bootstrap};
 use crate::node::{NodeConfig, ProcessRole};
 use crate::offline::content::Content;
 use crate::offline::{Kind, NodeReport};
@@ -38,7 +39,7 @@ pub(super) async fn check(
         && !content.is_of_other_distribution()
         && old_cluster.is_none();
     if config.has_role(ProcessRole::Controller) && is_new {
-        match Bootstrap::read(disk, dir).await {
+        match read_bootstrap(disk, dir).await {
             Ok(bootstrap) => findings.extend(first_leader(config, content, &bootstrap)),
             Err(error) => {
                 return findings
@@ -47,7 +48,7 @@ pub(super) async fn check(
         }
     }
     // Every Kafka node reads the legacy file at every start, but without its CRCs.
-    if let Err(error) = Bootstrap::visit_legacy(disk, dir, |_| {}).await {
+    if let Err(error) = visit_legacy_bootstrap(disk, dir, |_| {}).await {
         let is_certain = matches!(error, BootstrapError::Invalid { fault: FileFault::NoMetadataVersion, .. });
         let effect = if is_certain { Effect::Stops } else { Effect::Unsafe };
         findings.push(Finding::kafka(effect, Cause::BootstrapInvalid { error, is_needed: false }));

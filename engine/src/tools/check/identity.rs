@@ -2,11 +2,11 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
+use crate::internal::doubled_values;
 use crate::node::{
     Ensemble, META_PROPERTIES_BYTES_MAX, NodeConfig, OfflineDir, PlannedFile, ProcessRole, StartError,
     StartPlan, cluster_id_fault,
 };
-use crate::settings::Settings;
 use kraftlog_codecs::meta_properties::MetaVersion;
 use kraftlog_io::Disk;
 use kraftlog_io::disk::read_file;
@@ -23,11 +23,9 @@ pub fn odd_cluster_id(ensemble: &Ensemble) -> Option<Finding> {
 pub(super) async fn doubled_keys(disk: &dyn Disk, ensemble: &Ensemble) -> Vec<Finding> {
     let mut remarks = Vec::new();
     for path in Vec::from_iter(ensemble.formatted().map(|(dir, _)| dir.meta_path())) {
-        if let Ok(Some(bytes)) = read_file(disk, &path, META_PROPERTIES_BYTES_MAX).await
-            && let Ok(file) = Settings::parse(&path, &bytes)
-        {
+        if let Ok(Some(bytes)) = read_file(disk, &path, META_PROPERTIES_BYTES_MAX).await {
             let keys = ["version", "cluster.id", "node.id", "broker.id", "directory.id"];
-            remarks.extend(keys.into_iter().flat_map(|key| file.doubled(key)));
+            remarks.extend(doubled_values(&path, &bytes, &keys));
         }
     }
     remarks.into_iter().map(|remark| Finding::both(Effect::Warning, Cause::DoubledIdentity(remark))).collect()

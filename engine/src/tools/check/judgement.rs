@@ -2,14 +2,14 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding, Server};
-use super::snapshots::{can_start_without, effect_on_kafka};
+use super::snapshots::effect_on_kafka;
 use crate::contents::catalog::checkpoint_path;
+use crate::inspect::OpenPlan;
 use crate::offline::chain::{Chain, Stop};
 use crate::offline::content::{Content, RecordFault};
 use crate::offline::load::Load;
 use crate::offline::replay::{Refused, replay};
 use crate::offline::{Directory, Kind, NodeReport};
-use crate::recover::survey::Survey;
 use crate::values::config::Role;
 use crate::values::ids::SnapshotId;
 use kraftlog_io::{Disk, IoError};
@@ -18,7 +18,7 @@ pub(super) struct Judged<'a> {
     pub(super) disk: &'a dyn Disk,
     pub(super) directory: &'a Directory,
     /// What an open would do.
-    pub(super) survey: &'a Survey,
+    pub(super) open: &'a OpenPlan,
     pub(super) is_controller: bool,
 }
 
@@ -33,7 +33,7 @@ impl Judged<'_> {
                 details.damage.clone().map_or_else(|| Cause::Judged(Box::new(damage.clone())), Cause::Log);
             return Err(Box::new(Finding::both(Effect::Unsafe, cause)));
         }
-        let plan = &self.survey.plan;
+        let plan = &self.open.snapshots;
         let snapshot = plan.latest.map(|id| (id, checkpoint_path(&place.part_dir, id)));
         let chain = Chain::new(
             snapshot,
@@ -44,7 +44,7 @@ impl Judged<'_> {
                 (Stop::Visitor(refused), _) => self.refused(plan.latest, refused),
                 (Stop::Snapshot(fault), Some((id, path))) => {
                     let (kafka, is_redundant) =
-                        (effect_on_kafka(&fault), can_start_without(self.survey, id, Some(&fault)));
+                        (effect_on_kafka(&fault), self.open.can_start_without(id, Some(&fault)));
                     Box::new(Finding {
                         cause: Cause::SnapshotDamaged { path, fault, is_redundant },
                         kafka,
@@ -74,7 +74,7 @@ impl Judged<'_> {
         let kraftlog = if fault == RecordFault::BeforeTransaction { Effect::None } else { Effect::Unsafe };
         let cause = match snapshot.filter(|_| offset.is_none()) {
             Some(id) => {
-                Cause::SnapshotContent { path, fault, is_redundant: can_start_without(self.survey, id, None) }
+                Cause::SnapshotContent { path, fault, is_redundant: self.open.can_start_without(id, None) }
             }
             None => Cause::LogContent { path, position, fault },
         };

@@ -5,14 +5,11 @@ use super::finding::{Effect, Finding};
 use super::judgement::{Judged, lost_end, unreadable};
 use super::{access, bootstrap, partition_files, snapshots};
 use crate::contents::epochs::epoch_at;
+use crate::inspect::{OpenPlan, Refusal, would_open};
+use crate::internal::intact_batch;
 use crate::node::{NodeConfig, ProcessRole};
 use crate::offline::Directory;
 use crate::offline::content::Content;
-use crate::offline::judge::resume::intact_batch;
-use crate::recover::found::{self, FoundDir};
-use crate::recover::survey::{Survey, survey};
-use crate::recover::voters::{check_static_voters, control_history};
-use crate::values::config::LogConfig;
 use crate::values::ids::{NodeId, Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::snapshot::refusal::SnapshotRefusal;
@@ -65,7 +62,8 @@ async fn read(
     directory: Result<&Directory, &IoError>,
     findings: &mut Vec<Finding>,
 ) -> Result<LogFacts, Box<Finding>> {
-    let options = LogConfig { cluster_id: cluster_id.map(str::to_owned), ..config.log_config() };
+    let mut options = config.log_config();
+    options.cluster_id = cluster_id.map(str::to_owned);
     let part_dir = &config.metadata_dir().join(names::METADATA_PARTITION_DIR);
     if disk.stat(part_dir).await.map_err(refusal)?.is_none() {
         directory.map_err(|error| unreadable(error.clone()))?;
@@ -76,37 +74,34 @@ async fn read(
             content: Content::default(),
         });
     }
+
     let entries = disk.list(part_dir).await.map_err(refusal)?;
     partition_files::check_names(part_dir, &entries, findings);
     let denied = access::check_partition(part_dir, &entries, findings);
-    let found = found::look(disk, part_dir, &options).await.map_err(refusal)?;
-    let survey = &survey(disk, part_dir, &options, &found).await.map_err(refusal)?;
-    let control = control_history(&options, survey).map_err(refusal)?;
+
+    let (plan, refused) = match would_open(disk, config.metadata_dir(), &options).await {
+        Ok(plan) => (plan, None),
+        Err(Refusal { error, plan: Some(plan), .. }) => (*plan, Some(error)),
+        Err(Refusal { error, plan: None, .. }) => return Err(refusal(error)),
+    };
     findings.extend(denied.map(|cause| Finding::both(Effect::Stops, cause)));
-    findings.extend(
-        check_static_voters(&options, part_dir, &found, control.last_kraft_version())
-            .err()
-            .map(|error| *refusal(error)),
-    );
-    findings.extend(snapshots::set_aside(part_dir, survey));
-    findings.extend(wrong_epochs(part_dir, &found, survey));
-    let failed_rolls = found.segments.iter().filter(|segment| segment.is_failed_roll(survey.gathered.end));
-    findings.extend(
-        failed_rolls.map(|segment| {
-            Finding::kafka(Effect::Unsafe, Cause::EmptySegment { path: segment.path.clone() })
-        }),
-    );
-    findings.extend(torn_end(disk, survey).await.map_err(refusal)?);
+    findings.extend(refused.filter(|error| !has_own_finding(error)).map(|error| *refusal(error)));
+    findings.extend(snapshots::set_aside(part_dir, &plan.snapshots));
+    findings.extend(wrong_epochs(part_dir, &plan));
+    findings.extend(failed_rolls(&plan));
+    findings.extend(torn_end(disk, &plan).await.map_err(refusal)?);
+
     let is_controller = config.has_role(ProcessRole::Controller);
     let directory = directory.map_err(|error| unreadable(error.clone()))?;
-    let content = Judged { disk, directory, survey, is_controller }.replay(findings).await?;
+    let content = Judged { disk, directory, open: &plan, is_controller }.replay(findings).await?;
     findings.extend(lost_end(&directory.report, options.role));
-    Ok(LogFacts {
-        content,
-        voters: control.last_voters().map(|(_, voters)| voters.clone()),
-        vote: found.quorum.clone(),
-        end: survey.plan.truncate_fully_to.map_or(survey.gathered.end, |id| id.end_offset),
-    })
+
+    Ok(LogFacts { content, vote: plan.files.vote().cloned(), end: plan.end(), voters: plan.voters })
+}
+
+/// True for a refusal of a readable log that the judgement reports, too.
+fn has_own_finding(error: &OpenError) -> bool {
+    matches!(error, OpenError::LostRecords { .. } | OpenError::Io(_))
 }
 
 /// Kafka refuses fewer logs than recovery. It truncates at any damage, and does not notice what is missing.
@@ -128,27 +123,27 @@ fn refusal(error: impl Into<OpenError>) -> Box<Finding> {
 }
 
 /// Recovery rebuilds `leader-epoch-checkpoint` from the log. Kafka believes the file, and only adds newer epochs.
-fn wrong_epochs(part_dir: &Path, dir: &FoundDir, survey: &Survey) -> Option<Finding> {
-    let entries = match &dir.epochs {
+fn wrong_epochs(part_dir: &Path, plan: &OpenPlan) -> Option<Finding> {
+    let entries = match plan.files.epoch_checkpoint() {
         Ok(entries) => entries,
         Err(fault) => return Some(partition_files::damaged_epochs(part_dir, fault.clone(), Effect::Stops)),
     };
-    let last = survey.gathered.last?;
-    let found = epoch_at(entries, last.base).filter(|found| *found > last.epoch)?;
+    let (offset, expected) = (plan.last_batch?, plan.extent.last_epoch);
+    let found = epoch_at(entries, offset).filter(|found| *found > expected)?;
     let path = part_dir.join(names::LEADER_EPOCH_CHECKPOINT);
-    Some(Finding::kafka(
-        Effect::Unsafe,
-        Cause::EpochsWrong { path, offset: last.base, found, expected: last.epoch },
-    ))
+    Some(Finding::kafka(Effect::Unsafe, Cause::EpochsWrong { path, offset, found, expected }))
 }
 
-async fn torn_end(disk: &dyn Disk, survey: &Survey) -> Result<Option<Finding>, IoError> {
+fn failed_rolls(plan: &OpenPlan) -> impl Iterator<Item = Finding> {
+    let failed = plan.files.segments().iter().filter(|segment| segment.is_failed_roll(plan.extent.end));
+    failed.map(|segment| Finding::kafka(Effect::Unsafe, Cause::EmptySegment { path: segment.path.clone() }))
+}
+
+async fn torn_end(disk: &dyn Disk, plan: &OpenPlan) -> Result<Option<Finding>, IoError> {
     // Zeros after the last batch are prepared space.
-    let Some(at) = survey.truncate_at.as_ref().filter(|at| at.data_end > at.position) else {
-        return Ok(None);
-    };
-    let segment = &survey.segments[at.segment];
-    let (path, position) = (segment.path.clone(), at.position);
+    let Some(tail) = plan.tail.as_ref().filter(|tail| tail.data_bytes > 0) else { return Ok(None) };
+
+    let (path, position) = (tail.path.clone(), tail.position);
     let file = disk.open(&path, OpenHow::Read).await?;
     Ok(Some(match intact_batch(&*file, position).await? {
         Some(_) => Finding {
@@ -157,7 +152,7 @@ async fn torn_end(disk: &dyn Disk, survey: &Survey) -> Result<Option<Finding>, I
             kraftlog: Effect::Warning,
         },
         _ => {
-            let (offset, reason) = (survey.gathered.end, at.reason.clone());
+            let (offset, reason) = (plan.extent.end, tail.reason.clone());
             Finding::both(Effect::Warning, Cause::TornEnd { path, position, offset, reason })
         }
     }))

@@ -3,7 +3,8 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
 use super::log::LogFacts;
-use crate::node::{Ensemble, LoopbackVoter, NodeConfig, ProcessRole};
+use crate::internal::{is_loopback_corrected, loopback_voters};
+use crate::node::{Ensemble, NodeConfig, ProcessRole};
 use crate::offline::NodeReport;
 use crate::values::ids::{Offset, Voter, VoterSet};
 use kraftlog_codecs::names;
@@ -39,7 +40,8 @@ pub(super) fn check(
     }
     // Each node has its own list of static voters, which may name the node itself as localhost.
     if set.voters.iter().any(|voter| voter.directory_id != Uuid::ZERO) {
-        let found = LoopbackVoter::find(config, set).into_iter().filter(|voter| !voter.is_corrected(config));
+        let found =
+            loopback_voters(config, set).into_iter().filter(|voter| !is_loopback_corrected(voter, config));
         findings.extend(found.map(|voter| Finding::both(Effect::Warning, Cause::LoopbackVoter(voter))));
     }
     let Some(own) = set.voters.iter().find(|voter| voter.id == config.node_id().0) else { return false };
@@ -72,8 +74,8 @@ fn other_address(config: &NodeConfig, set: &VoterSet, own: &Voter) -> Option<Cau
     let stored = config.controller_endpoint(&own.endpoints)?;
 
     // The operator has followed the advice for a loopback address.
-    let loopback = LoopbackVoter::find(config, set);
-    let is_corrected = matches!(&loopback[..], [voter] if voter.is_corrected(config));
+    let loopback = loopback_voters(config, set);
+    let is_corrected = matches!(&loopback[..], [voter] if is_loopback_corrected(voter, config));
     let has_host = listener.host.as_ref().is_none_or(|host| is_same_host(host, &stored.host));
     if (has_host || is_corrected) && listener.port == i32::from(stored.port) {
         return None;

@@ -1,6 +1,6 @@
 //! Planned contents of files. They consist of parts of real files, so a plan needs little memory.
 
-use crate::offline::walk::changed;
+use crate::internal::changed;
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::collections::BTreeMap;

@@ -7,10 +7,10 @@
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
 use crate::files::steps::list_through_links;
+use crate::internal::intact_batch;
 use crate::node::META_PROPERTIES_BYTES_MAX;
 use crate::offline::chain::Chain;
 use crate::offline::judge::node::log_files;
-use crate::offline::judge::resume::intact_batch;
 use crate::offline::{
     Age, Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };

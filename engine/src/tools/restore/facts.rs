@@ -1,6 +1,7 @@
 //! What the records of a copy say about its cluster and its owner.
 
 use crate::bootstrap::ReplayedState;
+use crate::internal::replay_record;
 use crate::values::ids::{Endpoint, NodeId, Offset, VoterSet};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::features::Feature;
@@ -84,7 +85,7 @@ impl Facts {
         let offset = place.map(|(offset, _)| offset);
         self.newest_ms = self.newest_ms.max(place.map(|(_, batch)| batch.header().max_timestamp));
         // A record that contradicts earlier ones changes nothing, and the copy may still be the best one.
-        let _ = self.state.apply_record(offset.unwrap_or_default(), &record);
+        let _ = replay_record(&mut self.state, offset.unwrap_or_default(), &record);
         let api_key = record.api_key();
         let is_without_effect = matches!(api_key, AbortTransactionRecord::API_KEY | NoOpRecord::API_KEY);
         let own = |id: i32| self.node_id == Some(NodeId(id));

@@ -18,6 +18,7 @@ use super::event::RestoreEvent;
 use super::old_files::{new_old_dir, newest_old_dir};
 use super::transfer::move_files;
 use crate::files::steps::{remove_tree, write_meta_properties};
+use crate::internal::new_directory_id;
 use crate::node::{DirState, Ensemble, META_PROPERTIES_BYTES_MAX, NodeConfig};
 use crate::recover::found::{RESTORE_MOVES_NEW, RESTORE_MOVES_OLD};
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -169,6 +170,6 @@ pub(super) async fn identify(
     mut props: MetaProperties,
 ) -> Result<(), IoError> {
     create_dir_all_durably(disk, dir).await?;
-    props.directory_id = Some(ensemble.new_directory_id(props.directory_id.as_slice(), &mut || rt.random()));
+    props.directory_id = Some(new_directory_id(ensemble, props.directory_id.as_slice(), rt));
     write_meta_properties(disk, rt, dir, &props).await
 }

@@ -98,8 +98,24 @@ pub enum SnapshotFault {
 }
 
 impl SnapshotFault {
+    /// The byte of the file at which the fault is; 0 if it is about the whole file.
+    pub fn position(&self) -> u64 {
+        match self {
+            SnapshotFault::NoHeader { .. }
+            | SnapshotFault::UnsupportedKRaftVersion { .. }
+            | SnapshotFault::Removed => 0,
+            SnapshotFault::NoFooter { len: position }
+            | SnapshotFault::BatchTooLarge { position, .. }
+            | SnapshotFault::Truncated { position, .. }
+            | SnapshotFault::BytesAfterFooter { position, .. }
+            | SnapshotFault::BadCrc { position, .. }
+            | SnapshotFault::BadBatch { position, .. }
+            | SnapshotFault::BadRecord { position, .. } => *position,
+        }
+    }
+
     /// True if the file is intact, and only a newer build can read it.
-    pub(crate) fn is_not_understood(&self) -> bool {
+    pub fn is_not_understood(&self) -> bool {
         self.kind() == ErrorKind::Unsupported
     }
 

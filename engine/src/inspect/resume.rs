@@ -53,7 +53,7 @@ pub(super) async fn search(
 }
 
 /// The header at `position`, if its batch has a right CRC.
-pub(crate) async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
+pub async fn intact_batch(file: &dyn File, position: u64) -> Result<Option<BatchHeader>, IoError> {
     let mut reader = BatchReader::new(file.len().await?, position, 0);
     let header = reader.next(file).await?.and_then(Result::ok);
     Ok(header.filter(|header| Batch::check(reader.bytes(header)).is_ok()))

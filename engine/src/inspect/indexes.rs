@@ -3,8 +3,6 @@
 //! Recovery replaces every index that it would have written in another way. Here only a wrong entry counts.
 
 use crate::contents::segment::encode_time_index;
-use crate::offline::finding::{Finding, Fix};
-use crate::offline::kind::Kind;
 use crate::recover::index_files::IndexFiles;
 use crate::recover::scan::Scanned;
 use crate::values::ids::Offset;
@@ -12,6 +10,22 @@ use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::index::{INDEX_BYTES_MAX, OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
 use kraftlog_codecs::names;
 use std::path::{Path, PathBuf};
+
+/// An index file that does not fit its segment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BadIndex {
+    /// The file.
+    pub path: PathBuf,
+    /// The position after the entries that are right.
+    pub position: u64,
+    /// It has a wrong entry, or is damaged. Otherwise it is missing, or has zeros after its entries.
+    pub is_wrong: bool,
+    /// What is there, for people.
+    pub found: String,
+    /// The content that fits the segment.
+    pub rebuilt: Vec<u8>,
+}
 
 pub(super) struct IndexCheck {
     base: Offset,
@@ -72,7 +86,7 @@ impl IndexCheck {
         part_dir: &Path,
         mut scanned: Scanned,
         is_active: bool,
-    ) -> impl Iterator<Item = Finding> + use<> {
+    ) -> impl Iterator<Item = BadIndex> + use<> {
         let IndexCheck { base, files, offsets, times, .. } = self;
         let offset = |relative: i32| base.0.saturating_add(relative.into());
         scanned.indexer.add_time();
@@ -100,21 +114,27 @@ impl IndexCheck {
             right_bytes: times * TIME_ENTRY_BYTES,
             rebuilt: encode_time_index(&scanned.indexer.time),
         };
-        [offsets, times].into_iter().filter_map(move |checked| checked.finding(is_active))
+        [offsets, times].into_iter().filter_map(move |checked| checked.into_bad(is_active))
     }
 }
 
 impl Checked {
-    fn finding(self, is_active: bool) -> Option<Finding> {
-        let (kind, found) = match (&self.fault, self.file_bytes) {
-            (Some(fault), _) => (Kind::IndexInvalid, fault.as_str()),
-            (None, None) => (Kind::DerivedFileOutdated, "no file"),
+    fn into_bad(self, is_active: bool) -> Option<BadIndex> {
+        let is_wrong = self.fault.is_some();
+        let found = match (self.fault, self.file_bytes) {
+            (Some(fault), _) => fault,
+            (None, None) => "no file".to_owned(),
             (None, Some(bytes)) if bytes > self.right_bytes && !is_active => {
-                (Kind::DerivedFileOutdated, "zeros after the entries")
+                "zeros after the entries".to_owned()
             }
             (None, Some(_)) => return None,
         };
-        let finding = Finding::new(kind, self.path, "entries that point to batches", found);
-        Some(finding.at(self.right_bytes as u64, None).fixed_by(Fix::Write(self.rebuilt.into())))
+        Some(BadIndex {
+            path: self.path,
+            position: self.right_bytes as u64,
+            is_wrong,
+            found,
+            rebuilt: self.rebuilt,
+        })
     }
 }

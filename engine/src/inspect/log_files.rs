@@ -1,0 +1,136 @@
+//! The public view of what recovery finds in a partition directory.
+
+use crate::contents::catalog::Catalog;
+use crate::contents::state::State;
+use crate::recover::found::{FoundDir, FoundSegment, look_at_all};
+use crate::values::config::LogConfig;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::StateFault;
+use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
+use kraftlog_codecs::quorum::QuorumState;
+use kraftlog_io::disk::list_through_links;
+use kraftlog_io::{Disk, Entry};
+use std::path::{Path, PathBuf};
+
+/// One listing of `__cluster_metadata-0`, and the content of its small files.
+#[derive(Debug)]
+pub struct LogFiles {
+    pub(crate) part_dir: PathBuf,
+    pub(crate) found: FoundDir,
+}
+
+/// What `kraftlog.state` says about the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RecordedState<'a> {
+    /// The log was closed.
+    pub is_clean: bool,
+    /// Everything below was on stable storage.
+    pub durable_end: Offset,
+    /// Everything below was committed.
+    pub committed: Offset,
+    /// The leader epochs below the durable end, ascending.
+    pub epochs: &'a [EpochEntry],
+}
+
+impl LogFiles {
+    /// Lists `part_dir`, and reads its small files. Also returns why an open would refuse these files. A refused vote counts as missing.
+    ///
+    /// # Errors
+    /// [`OpenError::Io`], or [`OpenError::RestoreInterrupted`].
+    pub async fn read(
+        disk: &dyn Disk,
+        part_dir: &Path,
+        config: &LogConfig,
+    ) -> Result<(LogFiles, Vec<OpenError>), OpenError> {
+        let entries = list_through_links(disk, part_dir).await?;
+        let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
+        Ok((LogFiles { part_dir: part_dir.to_path_buf(), found }, refusals))
+    }
+
+    /// A log that consists only of these segments, which may have any names. Their indexes are expected in `dir`.
+    pub fn of_segments(dir: &Path, mut segments: Vec<FoundSegment>) -> LogFiles {
+        segments.sort_by_key(|segment| segment.base);
+        LogFiles { part_dir: dir.to_path_buf(), found: FoundDir { segments, ..FoundDir::empty() } }
+    }
+
+    /// The listing. A link has the type and the length of its target.
+    pub fn entries(&self) -> &[Entry] {
+        &self.found.entries
+    }
+
+    /// The segments, oldest first.
+    pub fn segments(&self) -> &[FoundSegment] {
+        &self.found.segments
+    }
+
+    /// The snapshots.
+    pub fn snapshots(&self) -> &Catalog {
+        &self.found.catalog
+    }
+
+    /// The base offsets and names of the index files, sorted. Their segments may be missing.
+    pub fn indexes(&self) -> &[(Offset, String)] {
+        &self.found.indexes
+    }
+
+    /// The names of Kafka's producer snapshots.
+    pub fn producer_snapshots(&self) -> &[String] {
+        &self.found.producer_snapshots
+    }
+
+    /// The names of temporary files, and of files that are marked as deleted. An open removes them.
+    pub fn left_overs(&self) -> impl Iterator<Item = &String> {
+        self.found.temporary.iter().chain(self.found.catalog.left_overs())
+    }
+
+    /// The content of `quorum-state`.
+    pub fn vote(&self) -> Option<&QuorumState> {
+        self.found.quorum.as_ref()
+    }
+
+    /// The entries of `leader-epoch-checkpoint`. A missing file has none.
+    ///
+    /// # Errors
+    /// The file is damaged, or has an unknown version.
+    pub fn epoch_checkpoint(&self) -> Result<&[EpochEntry], &EpochsError> {
+        self.found.epochs.as_deref()
+    }
+
+    /// True if `leader-epoch-checkpoint` exists.
+    pub fn has_epoch_checkpoint(&self) -> bool {
+        self.found.epochs_exist
+    }
+
+    /// The content of `kraftlog.state`, if that exists and can be used.
+    pub fn state(&self) -> Option<RecordedState<'_>> {
+        self.found.state.as_ref().map(RecordedState::of)
+    }
+
+    /// As [`state`](LogFiles::state), but `None` if Kafka has used the directory since the file was written.
+    pub fn current_state(&self) -> Option<RecordedState<'_>> {
+        self.found.current_state().map(RecordedState::of)
+    }
+
+    /// Why `kraftlog.state` cannot be used. An open then reads the complete log.
+    pub fn state_fault(&self) -> Option<&StateFault> {
+        self.found.state_fault.as_ref()
+    }
+
+    /// The snapshot that was replacing the log when the node stopped. Any segment may be missing then, and an open removes the others.
+    pub fn unfinished_replacement(&self) -> Option<SnapshotId> {
+        self.found.intent()
+    }
+}
+
+impl RecordedState<'_> {
+    fn of(state: &State) -> RecordedState<'_> {
+        RecordedState {
+            is_clean: state.clean,
+            durable_end: state.durable_end,
+            committed: state.committed,
+            epochs: &state.epochs,
+        }
+    }
+}

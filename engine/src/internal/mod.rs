@@ -1,0 +1,64 @@
+//! What `kraftlog-tools` needs beyond the public API. It can change in any release, so that crate asks for exactly this version.
+//!
+//! Each item is a rule or a name that must exist only once. Before you add one, see whether [`inspect`](crate::inspect) has the answer.
+
+mod faults;
+#[cfg(feature = "loader")]
+mod image_load;
+mod log_end;
+mod methods;
+mod snapshots;
+
+// Names, limits, and modes of files.
+pub use crate::contents::state::STATE_FILE;
+pub use crate::files::steps::{PRIVATE_MODE, SNAPSHOT_MODE};
+pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
+pub use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD, RESTORE_STAGE_DIR};
+pub use crate::recover::full_disk::BLOCK_BYTES;
+pub use crate::values::config::SEGMENT_BYTES_MAX;
+
+// Readers.
+pub use crate::files::zeros::{is_zero, len_before_zeros};
+pub use crate::inspect::resume::intact_batch;
+pub use crate::recover::batch_reader::BatchReader;
+pub use crate::recover::following::{DataEnd, data_end};
+pub use crate::recover::found::small_file;
+pub use crate::values::decompress::with_decompressed;
+#[cfg(feature = "loader")]
+pub use image_load::pack_snapshot;
+pub use snapshots::{changed, plan_if_snapshot_unusable, snapshot_batches};
+
+// Rules of recovery.
+pub use crate::contents::control::check_kraft_version;
+pub use crate::contents::epochs::epoch_at;
+pub use crate::recover::choose_snapshot::is_redundant;
+pub use crate::recover::derived_files::{
+    agrees as epochs_agree, difference as epochs_difference, starting_at as epochs_from,
+};
+pub use crate::recover::membership::{Membership, voter_ids};
+pub use crate::recover::outdated_vote::outdated_vote;
+pub use crate::recover::signs::Sign;
+pub use crate::recover::snapshot_places::is_in_place;
+pub use crate::recover::survey::refuse_migration;
+pub use crate::recover::voters::check_static_voters;
+pub use crate::values::snapshot::head::Inspected;
+pub use log_end::{EndVerdict, judge_end};
+
+// The identity and the settings of a node.
+pub use crate::files::steps::{now_ms, write_meta_properties};
+pub use crate::node::cluster_id::fault as cluster_id_fault;
+pub use crate::node::ensemble::is_legacy;
+pub use crate::node::findings::misplaced_log;
+pub use crate::node::listeners::{list, parse as parse_listener};
+pub use crate::settings::values::trim;
+pub use methods::{doubled_values, is_loopback_corrected, loopback_voters, new_directory_id};
+
+// The first records of a cluster.
+pub use crate::bootstrap::activate::records_of_leader;
+pub use crate::bootstrap::kafka_split::check_kafka_limits;
+pub use crate::format::options::first_records;
+pub use methods::{check_replayed, read_bootstrap, replay_record, visit_legacy_bootstrap};
+
+// Errors.
+pub use crate::values::error::io_kind;
+pub use faults::{DirFault, IdentityFault, bootstrap_fault};
