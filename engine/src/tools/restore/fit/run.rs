@@ -1,12 +1,15 @@
 //! The fit of a cluster.
 //!
+//! `fit_with` has the phases in their order. A doubt about the brokers or about the comparison of replicas ends the fit at once. The
+//! doubts about topics are collected, so that the operator can decide them together.
+//!
 //! Invariant: a directory has at most one task.
 
-use super::brokers;
+use super::brokers::{self, Surveyed};
 use super::cautions;
 use super::comparison;
 use super::directories::Unused;
-use super::disks::{all_logs, by_topic};
+use super::disks::{OnDisks, all_logs, by_topic};
 use super::doubt::{Doubt, FitError};
 use super::fitter::{Fitter, Transactions};
 use super::guard::{self, Guard};
@@ -107,67 +110,15 @@ fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
     let (leader_epoch, next_producer_id) =
         leader_epoch(input).zip(next_producer_id(input)).ok_or(Doubt::NoNumbersLeft)?;
 
-    let load = |(id, survey): (&i32, &&Survey)| {
-        (*id, (survey.replicas().count(), image.brokers().get(id).and_then(|broker| broker.rack.as_deref())))
-    };
-    let mut fitter = Fitter {
-        input,
-        surveyed: &surveyed,
-        spare: Spare { brokers: surveyed.iter().map(load).collect() },
-        records: Records::new(version),
-        tasks: BTreeMap::new(),
-        report: FitReport {
-            brokers: surveyed.keys().copied().collect(),
-            lost_brokers: input.choices.lost_brokers.iter().copied().collect(),
-            brokers_with_moved_replicas: surveyed
-                .values()
-                .filter(|survey| survey.directories.iter().any(|dir| dir.moved_replicas > 0))
-                .map(|survey| survey.node_id)
-                .collect(),
-            leader_epoch,
-            partitions_at_risk,
-            guarded_brokers: BTreeSet::from_iter(guard.new_ids.iter().map(|one| one.broker))
-                .into_iter()
-                .collect(),
-            ..FitReport::default()
-        },
-        doubts: Vec::new(),
-        gaps: 0,
-        states: input.later.map(|later| TwoStates::new(image, later)),
-        guard: &guard,
-        lacks_guard: input.guard.is_some() && !guard::is_possible(input) && surveyed.len() > 1,
-        transactions: Transactions::default(),
-    };
-
-    // The registration of a lost broker would block upgrades.
-    for broker in image.brokers().values() {
-        if input.choices.lost_brokers.contains(&broker.id) || guard.replaces(broker) {
-            fitter.records.unregister(broker);
-        }
-    }
-    guard.register(image, &mut fitter.records);
-
+    let report =
+        FitReport { leader_epoch, partitions_at_risk, ..report_of_brokers(input, &surveyed, &guard) };
+    let mut fitter = new_fitter(input, &surveyed, &guard, Records::new(version), report);
     let mut disks = by_topic(input.surveys);
-    for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
-        fitter.leave_out(&found, Unused::Records(found.log.records()));
-    }
 
-    if comparison::is_needed(input) {
-        let brokers = comparison::brokers_without_sums(disks.values());
-        if !brokers.is_empty() {
-            return Err(Doubt::NotCompared { brokers }.into());
-        }
-        fitter.report.is_compared = true;
-    }
-
-    let names = identity::by_name(input, disks);
-    fitter.doubts.extend(unknown_choices(input, &names));
-    let namesakes = names_of_several_topics(input, &names);
-    for (name, all) in names {
-        if let Err(doubt) = add_name(&mut fitter, name, &all, namesakes.contains(name)) {
-            fitter.doubts.push(doubt);
-        }
-    }
+    change_registrations(&mut fitter);
+    leave_out_replicas_without_topic_id(&mut fitter, &mut disks);
+    require_comparison(&mut fitter, &disks)?;
+    add_topics(&mut fitter, disks);
     // Another doubt may hide the coordinator.
     if fitter.doubts.is_empty() {
         fitter.end_transactions();
@@ -181,6 +132,98 @@ fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
     check_tasks(&tasks);
     cautions::add(input, &mut report);
     Ok(Fit { records, tasks, report, next_producer_id, guard })
+}
+
+/// A report that has only its lists of brokers.
+fn report_of_brokers(input: &FitInput<'_>, surveyed: &Surveyed<'_>, guard: &Guard) -> FitReport {
+    let with_moved_replicas =
+        surveyed.values().filter(|survey| survey.directories.iter().any(|dir| dir.moved_replicas > 0));
+    let guarded: BTreeSet<i32> = guard.new_ids.iter().map(|one| one.broker).collect();
+
+    FitReport {
+        brokers: surveyed.keys().copied().collect(),
+        lost_brokers: input.choices.lost_brokers.iter().copied().collect(),
+        brokers_with_moved_replicas: with_moved_replicas.map(|survey| survey.node_id).collect(),
+        guarded_brokers: guarded.into_iter().collect(),
+        ..FitReport::default()
+    }
+}
+
+fn new_fitter<'a>(
+    input: &'a FitInput<'a>,
+    surveyed: &'a Surveyed<'a>,
+    guard: &'a Guard,
+    records: Records,
+    report: FitReport,
+) -> Fitter<'a> {
+    let image = input.image;
+    let load = |(id, survey): (&i32, &&Survey)| {
+        let rack = image.brokers().get(id).and_then(|broker| broker.rack.as_deref());
+        (*id, (survey.replicas().count(), rack))
+    };
+
+    Fitter {
+        input,
+        surveyed,
+        spare: Spare { brokers: surveyed.iter().map(load).collect() },
+        records,
+        tasks: BTreeMap::new(),
+        report,
+        doubts: Vec::new(),
+        gaps: 0,
+        states: input.later.map(|later| TwoStates::new(image, later)),
+        guard,
+        lacks_guard: input.guard.is_some() && !guard::is_possible(input) && surveyed.len() > 1,
+        transactions: Transactions::default(),
+    }
+}
+
+/// Unregisters the brokers that are lost or that the guard replaces, and registers the guard.
+fn change_registrations(fitter: &mut Fitter<'_>) {
+    let Fitter { input, guard, records, .. } = fitter;
+
+    // The registration of a lost broker would block upgrades.
+    for broker in input.image.brokers().values() {
+        if input.choices.lost_brokers.contains(&broker.id) || guard.replaces(broker) {
+            records.unregister(broker);
+        }
+    }
+    guard.register(input.image, records);
+}
+
+fn leave_out_replicas_without_topic_id<'a>(fitter: &mut Fitter<'a>, disks: &mut BTreeMap<Uuid, OnDisks<'a>>) {
+    for found in disks.remove(&Uuid::ZERO).unwrap_or_default().replicas {
+        fitter.leave_out(&found, Unused::Records(found.log.records()));
+    }
+}
+
+/// If the replicas must be compared by all their batches, it refuses surveys that lack the sums for that.
+fn require_comparison(fitter: &mut Fitter<'_>, disks: &BTreeMap<Uuid, OnDisks<'_>>) -> Result<(), FitError> {
+    if !comparison::is_needed(fitter.input) {
+        return Ok(());
+    }
+
+    let brokers = comparison::brokers_without_sums(disks.values());
+    if !brokers.is_empty() {
+        return Err(Doubt::NotCompared { brokers }.into());
+    }
+
+    fitter.report.is_compared = true;
+    Ok(())
+}
+
+/// Fits the topics of the image and of the disks, name by name.
+fn add_topics<'a>(fitter: &mut Fitter<'a>, disks: BTreeMap<Uuid, OnDisks<'a>>) {
+    let input = fitter.input;
+    let names = identity::by_name(input, disks);
+    fitter.doubts.extend(unknown_choices(input, &names));
+
+    let namesakes = names_of_several_topics(input, &names);
+    for (name, all) in names {
+        if let Err(doubt) = add_name(fitter, name, &all, namesakes.contains(name)) {
+            fitter.doubts.push(doubt);
+        }
+    }
 }
 
 fn names_of_several_topics<'a>(
