@@ -4,17 +4,17 @@
 //! [`offline`](crate::offline): a copy can be used if nothing is damaged before the end of its log. Metadata records that are not
 //! understood are copied as they are.
 
+use super::copy_parts::{CopiedSnapshot, Owner, TornEnd, UsableLog, read_identity};
 use super::error::CopyError;
 use super::facts::{CopyRole, Facts};
 use crate::files::steps::list_through_links;
 use crate::internal::intact_batch;
-use crate::node::META_PROPERTIES_BYTES_MAX;
 use crate::offline::chain::Chain;
 use crate::offline::judge::node::log_files;
 use crate::offline::{
     Age, Directory, Finding, Kind, LastRestore, NodeReport, Place, Remedy, Target, VerifyOptions,
 };
-use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, SnapshotId, VoterSet};
+use crate::values::ids::{Endpoint, Epoch, NodeId, Offset, VoterSet};
 use crate::values::outcome::control::ControlError;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::meta_properties::MetaProperties;
@@ -26,44 +26,31 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// An empty file beside `meta.properties`. It marks the directory of a node that only keeps a copy, such as `kraftlog observe`.
-pub const OBSERVER_MARKER: &str = "kraftlog.observer";
-
-/// A torn write at the end of a copy. It is not copied.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TornEnd {
-    /// The segment.
-    pub path: PathBuf,
-    /// Where the last complete batch ends.
-    pub position: u64,
-    /// Why the bytes there are not a batch.
-    pub reason: String,
-}
-
-/// The newest snapshot of a copy.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CopiedSnapshot {
-    /// Its id.
-    pub id: SnapshotId,
-    /// Append time of the last log batch that it covers, in milliseconds.
-    pub last_contained_log_timestamp: i64,
-    pub(super) len: u64,
-}
-
 /// A copy of the metadata log that can be used.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct LogCopy {
+    // The directory.
     /// The directory as the caller named it.
     pub path: PathBuf,
+    /// The judgement of its directory.
+    pub report: NodeReport,
+    /// Names and lengths of segments and snapshots before they were read.
+    files: Vec<(String, u64)>,
+
+    // Its owner.
     /// The `meta.properties` beside the log.
     pub identity: Option<MetaProperties>,
     /// What its owner does.
     pub role: CopyRole,
-    /// True if its owner only keeps a copy: the directory has the [`OBSERVER_MARKER`], and the records name no `role`.
+    /// True if its owner only keeps a copy: the directory has the [`OBSERVER_MARKER`](super::OBSERVER_MARKER), and the records name no `role`.
     pub is_observer: bool,
     /// The process that uses the directory now.
     pub running: Option<LockHolder>,
+    /// False if it is certain that no process has locked the directory.
+    pub(super) may_be_in_use: bool,
+
+    // How far the log reaches.
     /// First offset.
     pub start: Offset,
     /// The offset after the last record.
@@ -72,12 +59,27 @@ pub struct LogCopy {
     pub last_epoch: Epoch,
     /// Time of the last record, in milliseconds.
     pub newest_record_ms: Option<i64>,
+    /// A torn write at the end.
+    pub torn: Option<TornEnd>,
+    /// Other files say that the log reached this offset. What is missing was lost by the disk, or on the way of the copy.
+    pub lost_end: Option<Offset>,
+    /// The newest snapshot, and the batches after it.
+    pub(super) chain: Chain,
+    snapshot: Option<CopiedSnapshot>,
+
+    // The quorum.
     /// `quorum-state`.
     pub vote: Option<QuorumState>,
     /// The newest voter set. `None` for a static quorum.
     pub voters: Option<VoterSet>,
     /// kraft.version.
     pub kraft_version: i16,
+    /// The nodes whose registration does not offer a dynamic quorum, as that of a Kafka before 3.9.
+    pub static_only_nodes: BTreeSet<NodeId>,
+    /// True if a restore of a static quorum wrote the last record: no controller has led this log since.
+    pub(super) ends_with_static_restore: bool,
+
+    // What the records say about the cluster.
     /// Level of metadata.version; `None` if no record sets it. Open and aborted transactions do not count.
     pub metadata_version: Option<i16>,
     /// The registered brokers, with their listeners.
@@ -88,25 +90,8 @@ pub struct LogCopy {
     pub next_producer_id: i64,
     /// Where an unfinished metadata transaction begins. Controllers abort it.
     pub open_transaction: Option<Offset>,
-    /// A torn write at the end.
-    pub torn: Option<TornEnd>,
-    /// Other files say that the log reached this offset. What is missing was lost by the disk, or on the way of the copy.
-    pub lost_end: Option<Offset>,
-    /// The nodes whose registration does not offer a dynamic quorum, as that of a Kafka before 3.9.
-    pub static_only_nodes: BTreeSet<NodeId>,
-    /// The judgement of its directory.
-    pub report: NodeReport,
-    /// True if a restore of a static quorum wrote the last record: no controller has led this log since.
-    pub(super) ends_with_static_restore: bool,
     /// False if it ends before its bootstrap does. The records of the zero checkpoint count only when a leader has written them to the log.
     pub(super) has_metadata: bool,
-    /// False if it is certain that no process has locked the directory.
-    pub(super) may_be_in_use: bool,
-    /// The newest snapshot, and the batches after it.
-    pub(super) chain: Chain,
-    snapshot: Option<CopiedSnapshot>,
-    /// Names and lengths of segments and snapshots before they were read.
-    files: Vec<(String, u64)>,
 }
 
 impl LogCopy {
@@ -168,90 +153,55 @@ impl LogCopy {
     }
 
     async fn first_part(disk: &dyn Disk, path: &Path, directory: &Directory) -> Result<LogCopy, CopyError> {
-        let Directory { place, report, details } = directory;
-        let identity_path = place.home.join(names::META_PROPERTIES);
-        let identity = read_file(disk, &identity_path, META_PROPERTIES_BYTES_MAX)
-            .await?
-            .map(|bytes| MetaProperties::parse(&bytes));
-        let identity =
-            identity.transpose().map_err(|cause| CopyError::Identity { path: identity_path, cause })?;
-        if let Some(error) = &details.unusable {
-            return Err(error.clone().into());
-        }
-        if report.log.is_none() {
-            return Err(CopyError::NoLog { path: path.to_path_buf() });
-        }
-        let chain = Chain::newest(disk, report).await?;
-        if chain.runs.is_empty() && chain.snapshot.is_none() {
-            return Err(CopyError::Empty { path: place.part_dir.clone() });
-        }
-        let snapshot = details
-            .snapshots
-            .iter()
-            .find(|one| Some(&one.id) == report.map.snapshots.last())
-            .and_then(|one| {
-                let last_contained_log_timestamp = one.content.as_ref().ok()?.last_contained_log_timestamp;
-                Some(CopiedSnapshot { id: one.id, last_contained_log_timestamp, len: one.len })
-            });
-        let of_snapshot =
-            (snapshot.as_ref().map_or(Epoch::ZERO, |snapshot| snapshot.id.epoch), chain.start());
-        let (last_epoch, end) = chain.log_end.map_or(of_snapshot, |end| (end.epoch, end.end_offset));
+        let identity = read_identity(disk, &directory.place.home).await?;
+        let log = UsableLog::read(disk, path, directory).await?;
+
         let mut facts = Facts::new(identity.as_ref().and_then(|props| props.node_id).map(NodeId));
-        chain.records(disk, |place, record| facts.add(place, record)).await?;
-        let role = facts.role(details.voters.as_ref(), details.vote.as_ref());
-        let is_observer =
-            role == CopyRole::Unknown && disk.stat(&place.home.join(OBSERVER_MARKER)).await?.is_some();
-        // The time in the snapshot of format is not that of a record.
-        let snapshot_ms = snapshot
-            .as_ref()
-            .filter(|_| chain.start() > Offset::ZERO)
-            .map(|one| one.last_contained_log_timestamp);
-        let damaged_end = report
-            .log
-            .as_ref()
-            .map(|log| log.end)
-            .max(report.reached)
-            .filter(|_| !report.map.gaps.is_empty());
-        let torn = report
-            .findings
-            .iter()
-            .chain(&report.notes)
-            .find(|one| one.kind == Kind::TornTail && one.offset.is_some());
-        let holder = disk.lock_holder(&place.home);
-        Ok(LogCopy {
+        log.chain.records(disk, |place, record| facts.add(place, record)).await?;
+
+        let owner = Owner::read(disk, directory, identity, &facts).await?;
+        Ok(LogCopy::from_parts(path, directory, owner, log, facts))
+    }
+
+    fn from_parts(path: &Path, directory: &Directory, owner: Owner, log: UsableLog, facts: Facts) -> LogCopy {
+        let Directory { report, details, .. } = directory;
+        let newest_record_ms = facts.newest_ms.or(log.snapshot_ms());
+        let ends_with_static_restore = details.kraft_version == 0 && facts.restore_end == Some(log.end);
+        let has_metadata = log.has_records_in_snapshot() || facts.has_applied_record;
+
+        LogCopy {
             path: path.to_path_buf(),
-            identity,
-            role,
-            is_observer,
-            // If the lock cannot be checked, a node may use the directory.
-            may_be_in_use: !matches!(holder, Ok(None)),
-            running: holder.ok().flatten(),
-            start: details.start.unwrap_or(chain.start()),
-            end,
-            last_epoch,
-            newest_record_ms: facts.newest_ms.or(snapshot_ms),
-            has_metadata: chain.start() > Offset::ZERO || facts.has_applied_record,
-            static_only_nodes: facts.static_only_nodes(),
-            ends_with_static_restore: details.kraft_version == 0 && facts.restore_end == Some(end),
+            report: report.clone(),
+            files: details.files.clone(),
+
+            identity: owner.identity,
+            role: owner.role,
+            is_observer: owner.is_observer,
+            running: owner.running,
+            may_be_in_use: owner.may_be_in_use,
+
+            start: log.start,
+            end: log.end,
+            last_epoch: log.last_epoch,
+            newest_record_ms,
+            torn: log.torn,
+            lost_end: log.lost_end,
+            chain: log.chain,
+            snapshot: log.snapshot,
+
             vote: details.vote.clone(),
             voters: details.voters.clone(),
             kraft_version: details.kraft_version,
+            static_only_nodes: facts.static_only_nodes(),
+            ends_with_static_restore,
+
             metadata_version: facts.state.metadata_version().map(|version| version.0),
             brokers: facts.brokers,
             controllers: facts.controllers,
             next_producer_id: facts.next_producer_id,
             open_transaction: facts.open_transaction,
-            torn: torn.map(|torn| TornEnd {
-                path: torn.path.clone(),
-                position: torn.position,
-                reason: torn.found.clone(),
-            }),
-            lost_end: report.lost_end().and(report.reached).max(damaged_end).filter(|reached| *reached > end),
-            report: report.clone(),
-            files: details.files.clone(),
-            chain,
-            snapshot,
-        })
+            has_metadata,
+        }
     }
 
     /// The last restore of this log. `None` if there was none, or if its records are in a snapshot by now.
@@ -287,32 +237,36 @@ impl LogCopy {
     pub(super) fn none() -> LogCopy {
         LogCopy {
             path: PathBuf::new(),
+            report: NodeReport::default(),
+            files: Vec::new(),
+
             identity: None,
             role: CopyRole::Unknown,
             is_observer: false,
             running: None,
+            may_be_in_use: false,
+
             start: Offset::ZERO,
             end: Offset::ZERO,
             last_epoch: Epoch::ZERO,
             newest_record_ms: None,
+            torn: None,
+            lost_end: None,
+            chain: Chain::default(),
+            snapshot: None,
+
             vote: None,
             voters: None,
             kraft_version: 0,
+            static_only_nodes: BTreeSet::new(),
+            ends_with_static_restore: false,
+
             metadata_version: None,
             brokers: BTreeMap::new(),
             controllers: BTreeMap::new(),
             next_producer_id: 0,
             open_transaction: None,
-            torn: None,
-            lost_end: None,
-            static_only_nodes: BTreeSet::new(),
-            report: NodeReport::default(),
-            ends_with_static_restore: false,
             has_metadata: false,
-            may_be_in_use: false,
-            chain: Chain::default(),
-            snapshot: None,
-            files: Vec::new(),
         }
     }
 
@@ -324,19 +278,18 @@ impl LogCopy {
         last_epoch: Epoch,
         metadata_version: Option<i16>,
     ) -> LogCopy {
-        let has_metadata = metadata_version.is_some();
-        let (chain, snapshot, open_transaction, torn, lost_end) = Default::default();
         LogCopy {
             start: end,
             end,
             last_epoch,
+            torn: None,
+            lost_end: None,
+            chain: Chain::default(),
+            snapshot: None,
+
             metadata_version,
-            has_metadata,
-            chain,
-            snapshot,
-            open_transaction,
-            torn,
-            lost_end,
+            open_transaction: None,
+            has_metadata: metadata_version.is_some(),
             ..self.clone()
         }
     }

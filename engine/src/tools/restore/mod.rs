@@ -4,7 +4,7 @@
 //! only voter, and it leads as soon as it starts. Others then join it with Kafka's own tools. Before Kafka 3.9 the voters cannot
 //! change: there, every controller gets the same restored log ([`QuorumKind`]).
 //!
-//! - `copy`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
+//! - `copy`, `copy_parts`, `facts`: what a copy contains ([`LogCopy`]), by the judgement of [`offline`](crate::offline);
 //! - `choice`: which copy is used; `difference/`, `missing`: what an older one lacks ([`Missing`]);
 //! - `request`: what the caller wants; `target`: whether the directories of the node may be written;
 //! - `inputs`: a request from the paths that an operator names; `info_report/`: the copies on other machines;
@@ -57,6 +57,7 @@
 mod broker;
 mod choice;
 mod copy;
+mod copy_parts;
 mod difference;
 mod dirs;
 mod distance;
@@ -109,7 +110,8 @@ mod ways;
 use no_fitting as fitting;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
-pub use copy::{CopiedSnapshot, LogCopy, OBSERVER_MARKER, TornEnd};
+pub use copy::LogCopy;
+pub use copy_parts::{CopiedSnapshot, OBSERVER_MARKER, TornEnd};
 pub use dirs::{BROKER_FILE_PREFIX, is_incomplete, is_interrupted, is_join_interrupted};
 pub use error::{CopyError, RestoreError};
 pub use event::RestoreEvent;
