@@ -3,9 +3,9 @@
 use super::copy::{LogCopy, read_directory};
 use super::difference::difference;
 use super::error::RestoreError;
-use super::fitting::Fitting;
 use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
+use super::state::RestoredState;
 use crate::offline::judge::partitions::UnknownTopics;
 use crate::offline::{Comparison, Finding, NodeReport, Relation, relation};
 use kraftlog_io::Disk;
@@ -236,11 +236,11 @@ fn refuse_newer_elsewhere(request: &RestoreRequest, newest: &LogCopy) -> Result<
     }
 }
 
-/// What the chosen copy lacks. `fitting` has replayed it.
+/// What the chosen copy lacks. `state` is that of this copy.
 pub(super) async fn missing(
     disk: &dyn Disk,
     chosen: &LogCopy,
-    fitting: &Fitting,
+    state: &RestoredState,
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<Option<Missing>, RestoreError> {
     let has_more = |(other, both): &&(&LogCopy, Comparison)| {
@@ -248,5 +248,5 @@ pub(super) async fn missing(
     };
     let Some((newer, both)) = compared.iter().find(has_more) else { return Ok(None) };
 
-    Ok(Some(difference(disk, newer, chosen, fitting, both.relation).await?))
+    Ok(Some(difference(disk, newer, chosen, state, both.relation).await?))
 }

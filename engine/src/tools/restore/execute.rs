@@ -116,7 +116,7 @@ impl RestorePlan {
         on_event: &mut impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
         let staged = dirs.stage.join(names::METADATA_PARTITION_DIR);
-        if !self.fitting.write_state(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
+        if !self.state.write(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
             copy_files(disk, &self.chosen, &staged, on_event).await?;
         }
         if self.chosen.may_be_in_use {
@@ -147,7 +147,7 @@ impl RestorePlan {
             )
             .await?;
         check_written(disk, &staged).await?;
-        self.fitting.write_files(disk, self.is_join.then_some(&self.chosen.report.part_dir), &staged).await?;
+        self.fitting.write_files(disk, &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 

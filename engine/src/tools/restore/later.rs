@@ -13,12 +13,49 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 /// How far a copy can be replayed.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct LastState {
     /// The state at its end, or before `unknown_from`.
     pub(super) image: Option<Image>,
     /// Its first record that cannot be replayed, or is damaged or lost.
     pub(super) unknown_from: Option<Offset>,
+}
+
+/// The last state that a copy has of the same cluster, if it is later than the restored one.
+#[derive(Debug, Clone)]
+pub(super) enum LaterState {
+    /// No copy goes on after the restored state.
+    Absent,
+    /// The restore takes back what differs in this state.
+    TakenBack(LastState),
+    /// The result of a fit that no controller has run on. That fit may have known later configs that no other log has.
+    UnusedFit(LastState),
+}
+
+impl LaterState {
+    /// The state from which a fit takes later configs.
+    pub(super) fn image(&self) -> Option<&Image> {
+        self.last()?.image.as_ref()
+    }
+
+    /// The same, unless the cluster never had it.
+    pub(super) fn taken_back(&self) -> Option<&Image> {
+        match self {
+            LaterState::TakenBack(last) => last.image.as_ref(),
+            LaterState::Absent | LaterState::UnusedFit(_) => None,
+        }
+    }
+
+    pub(super) fn unknown_from(&self) -> Option<Offset> {
+        self.last()?.unknown_from
+    }
+
+    fn last(&self) -> Option<&LastState> {
+        match self {
+            LaterState::Absent => None,
+            LaterState::TakenBack(last) | LaterState::UnusedFit(last) => Some(last),
+        }
+    }
 }
 
 /// `restored_end` is the end of the state that is restored. If the copy gives no state, nothing is known from there on.

@@ -10,14 +10,15 @@
 //! - `inputs`: a request from the paths that an operator names; `info_report/`: the copies on other machines;
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
 //! - `ways`: one function for each way from a request to a `plan` ([`RestorePlan::make`]), with the steps of `planner`. It refuses all
-//!   that can be refused, and writes nothing; `result`: judges the new log;
+//!   that can be refused, and writes nothing; `state`: what it restores; `result`: judges the new log;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
 //!
 //! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
 //!
-//! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`: its place in a plan;
+//! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
+//! - `repetition`: whether the node has the result of this fit already;
 //! - `source`, `snapshot_state`: an earlier point, or no copy at all; `later`: what the logs show beyond that state;
 //! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
@@ -72,6 +73,7 @@ mod fit;
 #[cfg(feature = "image")]
 mod fit_input;
 #[cfg(feature = "image")]
+mod fitted;
 mod fitting;
 #[cfg(feature = "image")]
 mod info_report;
@@ -83,14 +85,14 @@ mod json_file;
 #[cfg(feature = "image")]
 mod later;
 mod missing;
-#[cfg(not(feature = "image"))]
-mod no_fitting;
 #[cfg(feature = "image")]
 mod not_understood;
 mod old_files;
 mod plan;
 mod planner;
 mod quorum;
+#[cfg(feature = "image")]
+mod repetition;
 mod request;
 mod result;
 #[cfg(feature = "image")]
@@ -99,15 +101,13 @@ pub mod settings_script;
 mod snapshot_state;
 #[cfg(feature = "image")]
 mod source;
+mod state;
 mod static_join;
 #[cfg(feature = "image")]
 mod summary;
 mod target;
 mod transfer;
 mod ways;
-
-#[cfg(not(feature = "image"))]
-use no_fitting as fitting;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
 pub use copy::LogCopy;

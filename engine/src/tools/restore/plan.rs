@@ -4,6 +4,7 @@ use super::copy::LogCopy;
 use super::fitting::Fitting;
 use super::missing::Missing;
 use super::quorum::QuorumKind;
+use super::state::RestoredState;
 use crate::node::NodeConfig;
 use crate::offline::Finding;
 use crate::values::ids::{Epoch, Voter};
@@ -23,6 +24,7 @@ pub struct RestorePlan {
     pub(super) next_producer_id: i64,
     pub(super) quorum: QuorumKind,
     pub(super) is_join: bool,
+    pub(super) state: RestoredState,
     pub(super) fitting: Fitting,
     pub(super) missing: Option<Missing>,
     pub(super) doubts: Vec<Finding>,
@@ -97,18 +99,18 @@ impl RestorePlan {
 impl RestorePlan {
     /// The state of the chosen copy, before the records of the restore. `None` if its records could not be replayed.
     pub fn image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.image.as_ref()
+        self.state.image()
     }
 
     /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
     pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.later.image.as_ref().filter(|_| !self.fitting.is_later_unused)
+        self.fitting.fitted()?.later.taken_back()
     }
 
     /// The record at which [`later_image`](Self::later_image) stops, because it is damaged, lost, or cannot be replayed. The plan knows no
     /// change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<crate::values::ids::Offset> {
-        self.fitting.later.unknown_from
+        self.fitting.fitted()?.later.unknown_from()
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.
@@ -123,16 +125,16 @@ impl RestorePlan {
 
     /// What the surveys add. `None` without them, and for a controller that joins.
     pub fn fit(&self) -> Option<&super::fit::Fit> {
-        self.fitting.fitted.as_ref().map(|fitted| &fitted.fit)
+        self.fitting.fitted().map(|fitted| &fitted.fit)
     }
 
     /// What the restored log will say about that fit.
     pub fn fit_summary(&self) -> Option<&super::summary::FitSummary> {
-        self.fitting.fitted.as_ref().map(|fitted| &fitted.summary)
+        self.fitting.fitted().map(|fitted| &fitted.summary)
     }
 
     /// What this node does first, if it is a broker with a survey.
     pub fn broker_join(&self) -> Option<&super::broker::BrokerJoin> {
-        self.fitting.broker.as_ref()
+        self.fitting.broker()
     }
 }

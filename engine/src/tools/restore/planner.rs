@@ -9,6 +9,7 @@ use super::plan::RestorePlan;
 use super::quorum::{self, QuorumKind};
 use super::request::RestoreRequest;
 use super::result::Replayed;
+use super::state::RestoredState;
 use super::target::{check_other_dirs, target};
 use super::{choice, install};
 use crate::node::{Ensemble, ProcessRole, misplaced_log};
@@ -26,6 +27,7 @@ pub(super) struct Planner<'a, R> {
     pub(super) request: &'a RestoreRequest,
     pub(super) random: R,
     pub(super) progress: OnProgress<'a>,
+    pub(super) state: RestoredState,
     pub(super) fitting: Fitting,
     /// The identity in the metadata directory, if that belongs to this node already.
     own: Option<MetaProperties>,
@@ -88,7 +90,16 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
 
         let own = target(disk, config).await?;
         let ensemble = Ensemble::load(disk, &config.all_dirs(), config.metadata_dir()).await;
-        Ok(Planner { disk, request, random, progress, fitting: Fitting::default(), own, ensemble })
+        Ok(Planner {
+            disk,
+            request,
+            random,
+            progress,
+            state: RestoredState::NotReplayed,
+            fitting: Fitting::Plain,
+            own,
+            ensemble,
+        })
     }
 
     /// The kind of the restored quorum. It also refuses a log in a wrong directory, beside which Kafka does not start. That must come
@@ -185,6 +196,7 @@ impl<'a, R: FnMut() -> u64> Planner<'a, R> {
             epoch: numbers.epoch,
             voter,
             next_producer_id: numbers.next_producer_id.max(self.fitting.next_producer_id().unwrap_or(0)),
+            state: self.state,
             fitting: self.fitting,
             quorum: decision.quorum,
             is_join: false,

@@ -11,10 +11,10 @@ use super::copy::{LogCopy, voted_epoch};
 use super::difference::difference;
 use super::error::RestoreError;
 use super::facts::recorded_voters;
-use super::fitting::Fitting;
 use super::missing::Missing;
 use super::quorum::QuorumKind;
 use super::request::RestoreRequest;
+use super::state::RestoredState;
 use crate::offline::Relation;
 use crate::values::ids::{Epoch, Offset};
 use kraftlog_io::Disk;
@@ -84,17 +84,17 @@ pub(super) async fn check_join(
     Ok(false)
 }
 
-/// What a joining node loses of its own log. Refuses that, unless the caller accepts it. `fitting` has replayed `restored`.
+/// What a joining node loses of its own log. Refuses that, unless the caller accepts it. `state` is that of `restored`.
 pub(super) async fn own_loss(
     disk: &dyn Disk,
     request: &RestoreRequest,
     restored: &LogCopy,
-    fitting: &Fitting,
+    state: &RestoredState,
 ) -> Result<Option<Missing>, RestoreError> {
     let Some(own) = request.own_copy().filter(|own| is_newer_than_copy(own, restored)) else {
         return Ok(None);
     };
-    let missing = difference(disk, own, restored, fitting, Relation::Unknown).await?;
+    let missing = difference(disk, own, restored, state, Relation::Unknown).await?;
 
     if !request.accept_loss {
         return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });

@@ -2,6 +2,7 @@
 
 use super::choice::{self, Extent};
 use super::error::RestoreError;
+use super::fitting::Fitting;
 use super::plan::RestorePlan;
 use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
 use super::quorum::QuorumKind;
@@ -12,8 +13,10 @@ use kraftlog_io::Disk;
 #[cfg(feature = "image")]
 use {
     super::copy::LogCopy,
-    super::fitting::{FitRequest, Fitting, before_unused_fit},
+    super::fitted::FitRequest,
+    super::later::{LaterState, last_state},
     super::not_understood::refuse_incomplete_state,
+    super::repetition::{before_unused_fit, check_repetition},
     super::result::Replayed,
     super::source::{Rebuild, RestoreSource},
     crate::node::ProcessRole,
@@ -123,7 +126,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(request, &copy, &compared, Extent::Whole)?;
 
         let cluster_id = self.cluster_id(&copy)?;
-        let replayed = self.fitting.replay(disk, &copy).await?;
+        let replayed = self.state.replay(disk, &copy).await?;
         if is_restored {
             refuse_needless(request)?;
         } else if self.is_only_voter(&copy) {
@@ -132,7 +135,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let mut decision = Decision::new(copy, quorum, cluster_id, replayed);
         self.refuse_unusable(&decision).await?;
-        decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
         let may_begin_again = request.older_copy.is_some();
@@ -156,20 +159,20 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         }
 
         let cluster_id = self.cluster_id(restored)?;
-        let replayed = self.fitting.replay(disk, restored).await?;
+        let replayed = self.state.replay(disk, restored).await?;
         if has_joined {
             refuse_needless(request)?;
         }
 
         let mut decision = Decision::new(restored.clone(), quorum, cluster_id, replayed);
         self.refuse_unusable(&decision).await?;
-        decision.missing = static_join::own_loss(disk, request, restored, &self.fitting).await?;
+        decision.missing = static_join::own_loss(disk, request, restored, &self.state).await?;
         decision.add_doubts_about_end(request);
         decision.doubts.extend(choice::unknown_partitions(disk, request, restored, true).await?);
 
         let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
         let directory_id = self.directory_id(false).await?;
-        self.fitting.join(disk, request, restored, progress).await?;
+        self.fitting = Fitting::of_join(disk, request, restored, progress).await?;
 
         let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
         Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
@@ -188,24 +191,28 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(request, &whole, &compared, Extent::Whole)?;
 
         let cluster_id = self.cluster_id(&whole)?;
+        let mut later = LaterState::Absent;
         let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
-            Some(point) => (self.fitting.go_before_fit(disk, &whole, point).await?, Replayed::COMPLETE),
-            None => (whole.clone(), self.fitting.replay(disk, &whole).await?),
+            Some(point) => {
+                later = LaterState::UnusedFit(last_state(disk, &whole, None).await?);
+                (self.state.go_back(disk, &whole, point).await?, Replayed::COMPLETE)
+            }
+            None => (whole.clone(), self.state.replay(disk, &whole).await?),
         };
         if is_fitted {
             refuse_needless(request)?;
         }
 
-        refuse_incomplete_state(disk, &whole, self.fitting.image.as_ref()).await?;
+        refuse_incomplete_state(disk, &whole, self.state.image()).await?;
         let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
         self.refuse_unusable(&decision).await?;
-        decision.missing = choice::missing(disk, &decision.chosen, &self.fitting, &compared).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
         if let Some(newer) = same_history(&compared).find(|other| is_newer(other, &whole)) {
-            self.fitting.look_ahead(disk, newer).await?;
+            later = LaterState::TakenBack(last_state(disk, newer, self.state.end()).await?);
         }
-        self.fit(decision, &whole).await
+        self.fit(decision, &whole, later).await
     }
 
     async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
@@ -220,50 +227,56 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        let mut chosen = self.fitting.go_back(disk, &whole, point).await;
+        let mut chosen = self.state.go_back(disk, &whole, point).await;
         let mut source = &whole;
         // The newest log may begin after the point.
         for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
             if matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
-                chosen = self.fitting.go_back(disk, older, point).await.or(chosen);
+                chosen = self.state.go_back(disk, older, point).await.or(chosen);
                 source = if chosen.is_ok() { older } else { source };
             }
         }
         // An empty state is before the first records, and a later point helps.
         let has_records = match &chosen {
-            Ok(_) => self.fitting.image.as_ref().is_some_and(|image| *image != Image::default()),
+            Ok(_) => self.state.image().is_some_and(|image| *image != Image::default()),
             Err(RestoreError::NoSuchPoint { cause, .. }) => matches!(**cause, StateError::Replay { .. }),
             Err(_) => false,
         };
         if has_records {
-            refuse_incomplete_state(disk, source, self.fitting.image.as_ref()).await?;
+            refuse_incomplete_state(disk, source, self.state.image()).await?;
         }
         let chosen = chosen?;
 
         let newest = same_history(&compared).find(|other| is_newer(other, &whole));
-        self.fitting.look_ahead(disk, newest.unwrap_or(&whole)).await?;
+        let later =
+            LaterState::TakenBack(last_state(disk, newest.unwrap_or(&whole), self.state.end()).await?);
 
         let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &whole).await
+        self.fit(decision, &whole, later).await
     }
 
     async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, .. } = self;
-        let new = self.fitting.rebuild(request, rebuild, &mut self.random)?;
+        let new = self.state.rebuild(request, rebuild, &mut self.random)?;
         let quorum = self.quorum(&new, request.quorum).await?;
 
-        if Fitting::check_repetition(disk, request).await? {
+        if check_repetition(disk, request).await? {
             refuse_needless(request)?;
         }
 
         let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &new).await
+        self.fit(decision, &new, LaterState::Absent).await
     }
 
     /// The end of each way with surveys. `whole` is the chosen copy up to its end.
-    async fn fit(mut self, decision: Decision, whole: &LogCopy) -> Result<RestorePlan, RestoreError> {
+    async fn fit(
+        mut self,
+        decision: Decision,
+        whole: &LogCopy,
+        later: LaterState,
+    ) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, progress, .. } = self;
         let numbers = self.new_numbers(whole)?;
         let directory_id = self.directory_id(request.config.has_role(ProcessRole::Broker)).await?;
@@ -271,12 +284,14 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let wanted = FitRequest {
             whole,
             chosen: &decision.chosen,
+            state: &self.state,
+            later,
             cluster_id: &decision.cluster_id,
             epoch: numbers.epoch,
             quorum: decision.quorum,
             random: (self.random)(),
         };
-        self.fitting.fit(disk, request, wanted, progress).await?;
+        self.fitting = Fitting::of_surveys(disk, request, wanted, progress).await?;
         self.finish(decision, numbers, directory_id)
     }
 }
@@ -300,7 +315,7 @@ async fn check_fit(
     copy: &LogCopy,
     quorum: QuorumKind,
 ) -> Result<bool, RestoreError> {
-    if Fitting::check_repetition(disk, request).await? {
+    if check_repetition(disk, request).await? {
         return Ok(true);
     }
 

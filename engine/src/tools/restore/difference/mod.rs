@@ -12,19 +12,19 @@ mod tests;
 
 use super::copy::LogCopy;
 use super::error::CopyError;
-use super::fitting::Fitting;
 use super::missing::Missing;
+use super::state::RestoredState;
 use crate::offline::Relation;
 use crate::values::ids::Offset;
 use changes::Changes;
 use kraftlog_io::Disk;
 
-/// Compares two copies. `fitting` has replayed the older one.
+/// Compares two copies. `state` is that of the older one.
 pub(super) async fn difference(
     disk: &dyn Disk,
     newer: &LogCopy,
     older: &LogCopy,
-    fitting: &Fitting,
+    state: &RestoredState,
     relation: Relation,
 ) -> Result<Missing, CopyError> {
     // A log that was restored from an older copy has nothing of its own but what came after the restore.
@@ -35,7 +35,7 @@ pub(super) async fn difference(
     });
     let own_start = restore.map(|restore| restore.copy_end);
 
-    let mut changes = match from_images(disk, newer, own_start, fitting).await {
+    let mut changes = match from_images(disk, newer, own_start, state).await {
         Some(changes) => changes,
         None => by_records::compare(disk, newer, own_start, older).await?,
     };
@@ -68,12 +68,12 @@ async fn from_images(
     disk: &dyn Disk,
     newer: &LogCopy,
     own_start: Option<Offset>,
-    fitting: &Fitting,
+    state: &RestoredState,
 ) -> Option<Changes> {
-    by_image::compare(disk, newer, own_start, fitting.image.as_ref()).await
+    by_image::compare(disk, newer, own_start, state.image()).await
 }
 
 #[cfg(not(feature = "image"))]
-async fn from_images(_: &dyn Disk, _: &LogCopy, _: Option<Offset>, _: &Fitting) -> Option<Changes> {
+async fn from_images(_: &dyn Disk, _: &LogCopy, _: Option<Offset>, _: &RestoredState) -> Option<Changes> {
     None
 }
