@@ -4,14 +4,11 @@ use super::args::{replica_text, transaction_text};
 use crate::base::quoting::quote;
 use crate::views::lists::nodes;
 use crate::views::lists::{count, list};
-use kraftlog::restore::{Doubt, ReplicaSide, TopicSide};
+use kraftlog::restore::{Doubt, ReplicaSide, SURVEY_COMMAND, TopicSide};
 use kraftlog_codecs::properties::java_date_utc;
 
 /// More would push the first ones off the screen.
 const DOUBTS_MAX: usize = 20;
-
-pub(super) const SURVEY: &str =
-    "kraftlog info -c server.properties --partitions --output json > broker-ID.json";
 
 /// The first surveys are in the folder `surveys`.
 const COMPARE: &str = "kraftlog info -c server.properties --partitions --output json --compare-with surveys/*.json > compared-ID.json";
@@ -38,7 +35,7 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
 
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
         lines.push(format!(
-            "to survey a broker, stop it and run there: {SURVEY}; then add here: --from broker-ID.json"
+            "to survey a broker, stop it and run there: {SURVEY_COMMAND}; then add here: --from broker-ID.json"
         ));
     }
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::TwoTopics { .. } | Doubt::Diverged { .. })) {

@@ -110,7 +110,7 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
         failure.details.extend(set_own_dir_aside(own));
     }
     if args.action() == Action::Restore && args.older_copy.is_none() {
-        for (what, dir) in offers(error, own, args) {
+        for (what, dir) in error.older_copies(own, args.at.is_some()) {
             failure.details.push(format!("{what} {}:", dir.display()));
             failure.details.push(args.command(is_json, &["--older-copy", &quote_absolute(dir)]));
         }
@@ -130,41 +130,4 @@ fn set_own_dir_aside(own: &Path) -> [String; 2] {
             r#"TO=$(mktemp -d "${{SAVE_IN:?}}/other-cluster-XXXXXX") && find {dir}/ -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$TO" {{}} +"#
         ),
     ]
-}
-
-/// The copies that `--older-copy` can name after this error, each after the words that introduce it.
-fn offers<'a>(error: &'a RestoreError, own: &Path, args: &RestoreArgs) -> Vec<(&'static str, &'a Path)> {
-    match error {
-        RestoreError::UnusableCopy { next: Some(next), .. } => {
-            vec![("the newest good copy on this machine is", next)]
-        }
-        RestoreError::UnusableCopy { dir, cause, .. }
-            if (dir == own || args.at.is_some()) && !cause.is_limit_of_build() =>
-        {
-            vec![("if there is no better copy, see what is left before the damage in", dir)]
-        }
-        RestoreError::NewerElsewhere { here, .. } => {
-            vec![("to see what is missing in the newest copy on this machine, which is", here)]
-        }
-        RestoreError::Incomplete { dir, .. }
-        | RestoreError::LostElsewhere { dir, .. }
-        | RestoreError::Unsound { dir, lacks_records: true, .. } => {
-            vec![("if there is no better copy, see what is missing in", dir)]
-        }
-        RestoreError::RestoredFromOlder { other: Some(other), .. } => {
-            vec![("to keep them, stop the restored controller, and restore again from", other)]
-        }
-        RestoreError::AlreadyRestored { dir } if dir == own => {
-            vec![(
-                "only if no controller has started yet, and you give the new log to all of them again, you can correct the restore in",
-                dir,
-            )]
-        }
-        RestoreError::OtherHistory { here, other, own_topics, .. } => {
-            let mut both: Vec<_> = [here].into_iter().chain(other).zip(own_topics.iter()).collect();
-            both.sort_by_key(|(_, topics)| std::cmp::Reverse(topics.len()));
-            both.into_iter().map(|(dir, _)| ("to see the plan that keeps", dir.as_path())).collect()
-        }
-        _ => Vec::new(),
-    }
 }

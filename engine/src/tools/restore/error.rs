@@ -1,4 +1,4 @@
-//! Why a copy cannot be used, and why a restore was refused or failed.
+//! Why a copy cannot be used, and why a restore was refused or failed. `advice` has what an operator can do about each error.
 
 use super::missing::Missing;
 use crate::files::dir::DirError;

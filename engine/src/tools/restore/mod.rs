@@ -11,6 +11,7 @@
 //! - `quorum`: dynamic or static voters; `static_join`: the other controllers of a static quorum;
 //! - `ways`: one function for each way from a request to a `plan` ([`RestorePlan::make`]), with the steps of `planner`. It refuses all
 //!   that can be refused, and writes nothing; `state`: what it restores; `result`: judges the new log;
+//! - `error`: why a restore is refused or fails; `advice`: what the operator can do then;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
@@ -54,6 +55,7 @@
 //! # }
 //! ```
 
+mod advice;
 #[cfg(feature = "image")]
 mod broker;
 mod choice;
@@ -110,6 +112,7 @@ mod transfer;
 mod ways;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
+pub use advice::SURVEY_COMMAND;
 pub use copy::LogCopy;
 pub use copy_parts::{CopiedSnapshot, OBSERVER_MARKER, TornEnd};
 pub use dirs::{BROKER_FILE_PREFIX, is_incomplete, is_interrupted, is_join_interrupted};
