@@ -97,6 +97,8 @@ mod restore;
 mod restore_evidence;
 mod restore_faults;
 mod restore_join;
+#[cfg(feature = "image")]
+mod restore_risks;
 mod restore_static;
 mod shortages;
 mod snapshot_beside_log;

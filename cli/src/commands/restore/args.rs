@@ -156,11 +156,6 @@ impl RestoreArgs {
         inputs
     }
 
-    /// True if the restore takes something back. A start of the old controllers would not do that.
-    pub(super) fn takes_back(&self) -> bool {
-        self.at.is_some() || !self.undelete.is_empty()
-    }
-
     /// Refuses choices that contradict each other.
     pub(super) fn check(&self) -> Result<(), Failure> {
         if let Some(topic) = self.undelete.iter().find(|topic| self.leave_out.contains(topic)) {

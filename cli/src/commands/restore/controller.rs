@@ -15,7 +15,8 @@ use crate::views::sentences::values::Name;
 use kraftlog::restore::{QuorumKind, RestorePlan};
 
 pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
-    let (request, copies) = planning::request(node)?;
+    let (request, files) = planning::request(node)?;
+    let copies = Copies::new(&request, &files);
     // The plan can take minutes, and the copies do not become older by that.
     let now_ms = now_ms();
     let plan = match planning::plan(node, &request, &copies, out)? {
@@ -26,7 +27,8 @@ pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     node.check_plan(&plan, out)?;
 
     let about = situation(node, &plan, &copies, out);
-    let report = Report::new(&plan, &copies, &about, &node.args, now_ms);
+    let risks = plan.risks(&request, &files, now_ms);
+    let report = Report::new(&plan, risks, &copies, &about, &node.args, now_ms);
     if node.args.yes { execute(node, &report, out) } else { print_plan(&report, out) }
 }
 

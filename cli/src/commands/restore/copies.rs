@@ -6,7 +6,6 @@ use crate::base::table::table;
 use kraftlog::Epoch;
 use kraftlog::restore::{LogReport, OwnerRole, ReportFile, RestoreRequest};
 use serde::Serialize;
-use std::collections::BTreeSet;
 use std::path::Path;
 
 /// All copies.
@@ -44,18 +43,18 @@ pub(crate) struct BadCopy {
 
 impl Copies {
     /// Those of a request, and the reports of other machines.
-    pub(crate) fn new(request: &RestoreRequest, files: Vec<ReportFile>) -> Copies {
+    pub(crate) fn new(request: &RestoreRequest, files: &[ReportFile]) -> Copies {
         let unread = files.iter().filter_map(|file| {
             Some(BadCopy { name: file.path.display().to_string(), problem: file.log_problem.clone()? })
         });
         let unread = unread.collect();
 
-        let elsewhere = files.into_iter().filter_map(|file| {
+        let elsewhere = files.iter().filter_map(|file| {
             Some(KnownCopy {
                 name: file.path.display().to_string(),
                 is_here: false,
                 is_used: true,
-                report: file.log?,
+                report: file.log.clone()?,
             })
         });
         let mut copies = Copies { good: elsewhere.collect(), bad: Vec::new(), unread };
@@ -77,12 +76,6 @@ impl Copies {
 
         copies.good.sort_by_key(|copy| std::cmp::Reverse(copy.report.position()));
         copies
-    }
-
-    /// Those of `nodes` whose copy is not here. One of them may have a newer log.
-    pub(crate) fn not_compared(&self, nodes: impl Iterator<Item = i32>) -> BTreeSet<i32> {
-        let known: BTreeSet<i32> = self.good.iter().filter_map(|copy| copy.report.node_id).collect();
-        nodes.filter(|id| !known.contains(id)).collect()
     }
 
     /// The copies that end before this epoch.

@@ -77,23 +77,6 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     lines.into_iter().flatten().collect()
 }
 
-/// What stops a join, or stops the cluster from working as before.
-pub(super) fn warnings(report: &FitReport) -> Vec<String> {
-    let lines = [
-        about(&report.partitions_below_min_isr, "partition", |which| {
-            format!(
-                "Too few brokers are left for min.insync.replicas of {which}. To read their newest records, format an empty broker with the id of a lost one, and start it without --join."
-            )
-        }),
-        about(&report.partitions_with_expired_records, "partition", |which| {
-            format!(
-                "In {which}, a follower has records that retention has probably removed from the leader. Its join copies them. If its disk has no room for that, restore with --drop-expired."
-            )
-        }),
-    ];
-    lines.into_iter().flatten().collect()
-}
-
 fn of_disks(report: &FitReport) -> Vec<String> {
     let (internal, of_users): (Vec<&FittedTopic>, Vec<_>) =
         report.topics.iter().partition(|topic| topic.is_internal);

@@ -81,7 +81,7 @@ fn finish_restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
 
     // The restore is complete, also if a copy is gone by now.
     let copies = match node.with_sources().and_then(|node| planning::request(&node)) {
-        Ok((_, copies)) => copies,
+        Ok((request, files)) => Copies::new(&request, &files),
         Err(failure) => {
             say(format_args!(
                 "warning: {}; steps for the node of that copy may be missing",

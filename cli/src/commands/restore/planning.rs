@@ -13,7 +13,7 @@ use crate::base::output::Output;
 use crate::base::progress::with_bar;
 use crate::base::quoting::{absolute, quote_absolute};
 use crate::views::report_file::warn_if_running;
-use kraftlog::restore::{RestoreError, RestorePlan, RestoreRequest};
+use kraftlog::restore::{ReportFile, RestoreError, RestorePlan, RestoreRequest};
 use kraftlog_io::rt;
 use serde::Serialize;
 use std::path::Path;
@@ -35,7 +35,7 @@ struct RefusedView<'a> {
 }
 
 /// Reads all copies, reports, and surveys.
-pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Copies), Failure> {
+pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Vec<ReportFile>), Failure> {
     let args = &node.args;
     let read =
         rt::block_on(RestoreRequest::read(&*node.disk, node.config.clone(), &args.inputs(), host_name()));
@@ -50,8 +50,7 @@ pub(super) fn request(node: &Node) -> Result<(RestoreRequest, Copies), Failure> 
     request.config_file = Some(absolute(&args.config));
     request.program = std::env::current_exe().ok();
 
-    let copies = Copies::new(&request, files);
-    Ok((request, copies))
+    Ok((request, files))
 }
 
 /// Before a refusal, it prints the copies.

@@ -1,8 +1,7 @@
-//! The plan of a restore and its result, as text and as JSON.
+//! The plan of a restore and its result, as text and as JSON. [`RestoreRisks`] says what to warn about.
 
 use super::args::RestoreArgs;
 use super::copies::{BadCopy, Copies, KnownCopy};
-use super::effects;
 use super::first_screen;
 use super::loss::{MissingView, missing_lines};
 use super::new_dir;
@@ -11,22 +10,18 @@ use super::steps::Situation;
 use super::steps::Step;
 use super::steps::steps;
 use super::taken_back::TakenBack;
+use super::warnings;
 use super::wrap::{print_section, print_with_paths, print_wrapped};
 use crate::base::clock::time_and_age;
 use crate::base::exit::Failure;
 use crate::base::output::Output;
-use crate::views::findings::{fact, first_of_each_kind, first_ones};
+use crate::views::findings::{fact, first_ones};
 use crate::views::lists::nodes;
 use crate::views::lists::{counted, list};
 use crate::views::sentences::values::Name;
 use kraftlog::PlanId;
-use kraftlog::offline::Kind;
-use kraftlog::restore::{Fit, FitReport, RestorePlan, SETTINGS_SCRIPT};
+use kraftlog::restore::{CopyPosition, Fit, FitReport, RestorePlan, RestoreRisks};
 use serde::Serialize;
-use std::collections::BTreeSet;
-
-/// A leader writes records all the time, so a newer one than this means that it may still run.
-const RECENT_MS: i64 = 60_000;
 
 /// Everything that an operator must know.
 pub(crate) struct Report<'a> {
@@ -34,6 +29,7 @@ pub(crate) struct Report<'a> {
     pub(crate) about: &'a Situation<'a>,
     copies: &'a Copies,
     args: &'a RestoreArgs,
+    risks: RestoreRisks,
     steps: Vec<Step>,
     /// The warning about a missing log directory, from the time of the plan.
     new_dir: Option<String>,
@@ -75,17 +71,27 @@ pub(super) struct PlanView<'a> {
 impl<'a> Report<'a> {
     pub(crate) fn new(
         plan: &'a RestorePlan,
+        risks: RestoreRisks,
         copies: &'a Copies,
         about: &'a Situation<'a>,
         args: &'a RestoreArgs,
         now_ms: i64,
     ) -> Report<'a> {
-        Report { plan, about, copies, args, steps: steps(about), new_dir: new_dir::warning(plan), now_ms }
+        Report {
+            plan,
+            about,
+            copies,
+            args,
+            risks,
+            steps: steps(about),
+            new_dir: new_dir::warning(plan),
+            now_ms,
+        }
     }
 
     /// It has the number 0, and a key of its own in JSON, because the other steps work without it.
     fn survey_step(&self, is_json: bool) -> Option<Step> {
-        (self.is_old() && self.plan.chosen().may_be_fitted()).then(|| Step {
+        (self.risks.may_be_outdated && self.plan.chosen().may_be_fitted()).then(|| Step {
             is_done_after_restore: true,
             ..self.about.survey(&self.args.command(is_json, &[]))
         })
@@ -97,13 +103,13 @@ impl<'a> Report<'a> {
             Some(fit) => self.print_fit(fit.report(), out)?,
             None => self.print_copy(out)?,
         }
-        let warnings = self.warnings();
+        let warnings = self.warnings(is_final);
         if !is_final && !warnings.is_empty() {
             print_section("Before you continue:", &warnings, &self.paths(), out)?;
             return Ok(());
         }
 
-        for warning in self.effects().iter().chain(&self.new_dir) {
+        for warning in &warnings {
             print_wrapped("Warning: ", warning, out)?;
             out.line("")?;
         }
@@ -128,10 +134,10 @@ impl<'a> Report<'a> {
         } else {
             format!(" Lost: {}.", nodes("broker", &fit.lost_brokers))
         };
-        let uncompared = if fit.is_compared || self.args.accept_uncompared {
-            ""
-        } else {
+        let uncompared = if self.risks.assumes_no_later_writes {
             " You also confirm that no producer wrote after an earlier restore without surveys. If one did, survey again, and add --compare-with and the files of all these surveys."
+        } else {
+            ""
         };
         print_wrapped(
             "Surveys: ",
@@ -171,18 +177,12 @@ impl<'a> Report<'a> {
         print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
 
         let chosen = self.plan.chosen();
-        // Without --older-copy, all of these are refused.
-        let is_wanted = self.plan.missing().is_some()
-            || self.newer_elsewhere().is_some()
-            || chosen.lost_end.is_some()
-            || self.plan.doubts().iter().any(|doubt| doubt.kind == Kind::LostRecords)
-            || !self.copies.bad.is_empty();
-        let why = if is_wanted { "as --older-copy says" } else { "the newest one" };
+        let why = if self.risks.needs_older_copy { "as --older-copy says" } else { "the newest one" };
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;
 
-        if self.is_old() {
+        if self.risks.may_be_outdated {
             let help = if chosen.may_be_fitted() {
                 "Step 0, the survey, prevents that."
             } else {
@@ -198,7 +198,7 @@ impl<'a> Report<'a> {
         print_section("What may be lost:", &self.lost(), &self.paths(), out)?;
 
         if let Some(time) = chosen.newest_record_ms
-            && self.is_old()
+            && self.risks.may_be_outdated
         {
             out.line(format_args!("The metadata goes back to {}.", time_and_age(time, self.now_ms)))?;
             let head =
@@ -212,27 +212,6 @@ impl<'a> Report<'a> {
     fn paths(&self) -> Vec<&str> {
         let good = self.copies.good.iter().map(|copy| copy.name.as_str());
         good.chain(self.copies.bad.iter().map(|copy| copy.name.as_str())).collect()
-    }
-
-    /// The time since the newest record of the chosen copy.
-    fn age_ms(&self) -> Option<i64> {
-        self.plan.chosen().newest_record_ms.map(|time| self.now_ms.saturating_sub(time))
-    }
-
-    /// True if the partitions on the brokers may have changed since the copy was made, and no surveys say how.
-    fn is_old(&self) -> bool {
-        let chosen = self.plan.chosen();
-        // If the clocks differ, the age is not known.
-        let is_recent = self.age_ms().is_some_and(|age| (0..RECENT_MS).contains(&age));
-        let all_are_compared = !chosen.brokers.is_empty()
-            && self.brokers_not_compared().is_empty()
-            && self.plan.doubts().is_empty();
-        let has_newer = self.plan.missing().is_some() || self.newer_elsewhere().is_some();
-        self.plan.fit().is_none() && (has_newer || !(is_recent || all_are_compared))
-    }
-
-    fn brokers_not_compared(&self) -> BTreeSet<i32> {
-        self.copies.not_compared(self.plan.chosen().brokers.keys().map(|broker| broker.0))
     }
 
     /// What the cluster forgets.
@@ -272,14 +251,13 @@ impl<'a> Report<'a> {
         }
 
         let better = if self.args.rebuild {
-            self.copies.good.first()
+            self.copies.good.first().map(|copy| &copy.name)
         } else {
-            self.newer_elsewhere().filter(|_| self.args.at.is_none())
+            self.risks.newer_elsewhere.as_ref().filter(|_| self.args.at.is_none()).map(|copy| &copy.name)
         };
-        lost.extend(better.map(|copy| {
+        lost.extend(better.map(|name| {
             format!(
-                "The metadata log in {} may have newer configs, users, and ACLs. To keep them, restore from it.",
-                copy.name
+                "The metadata log in {name} may have newer configs, users, and ACLs. To keep them, restore from it."
             )
         }));
         lost
@@ -292,10 +270,10 @@ impl<'a> Report<'a> {
         if let Some(missing) = self.plan.missing() {
             lost.extend(missing_lines(missing));
         }
-        if let Some(KnownCopy { name, report, .. }) = self.newer_elsewhere() {
+        if let Some(newer @ CopyPosition { name, .. }) = &self.risks.newer_elsewhere {
             lost.push(format!(
                 "Records that only the copy in {name} has; what they are is not known. It ends at offset {} in epoch {}, and the chosen copy at offset {} in epoch {}.",
-                report.end_offset, report.last_epoch, chosen.end, chosen.last_epoch
+                newer.end, newer.last_epoch, chosen.end, chosen.last_epoch
             ));
         }
 
@@ -330,92 +308,12 @@ impl<'a> Report<'a> {
         lost
     }
 
-    /// The newest copy, if it is on another machine and newer than the chosen one.
-    fn newer_elsewhere(&self) -> Option<&KnownCopy> {
-        let chosen = self.plan.chosen();
-        let is_newer = |copy: &&KnownCopy| copy.report.position() > (chosen.last_epoch, chosen.end);
-        self.copies.good.first().filter(|copy| !copy.is_here).filter(is_newer)
-    }
+    /// The sentences of all warnings, or of those that still count if the choice is final.
+    fn warnings(&self, is_final: bool) -> Vec<String> {
+        let shown = self.risks.warnings.iter().filter(|warning| !is_final || warning.outlasts_restore());
+        let sentences = shown.map(|warning| warnings::sentence(warning, &self.about.address));
 
-    /// What can make the restore worse than it must be.
-    fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        let id = self.plan.voter().id;
-        let old = self.about.old_controllers();
-        let chosen = self.plan.chosen();
-
-        if !old.is_empty() && !self.args.takes_back() {
-            let all = old.len() + 1;
-            warnings.push(format!(
-                "If {} of the {all} controllers can still be started, start them instead: then nothing is lost.",
-                all / 2 + 1
-            ));
-        }
-
-        if self.age_ms().is_some_and(|age| age < RECENT_MS) {
-            warnings.push(
-                "The newest record is less than a minute old, so a controller may still lead. Do not skip step 1."
-                    .to_owned(),
-            );
-        }
-        warnings.extend(self.plan.fit().iter().flat_map(|fit| first_screen::warnings(fit.report())));
-        warnings.extend(self.effects());
-        warnings.extend(self.plan.later_changes_unknown_from().map(|offset| {
-            format!(
-                "The record at offset {offset} cannot be replayed, so this plan knows no change after it. Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
-            )
-        }));
-
-        let brokers = self.brokers_not_compared();
-        if !brokers.is_empty() && self.plan.fit().is_none() {
-            warnings.push(format!(
-                "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
-                nodes("broker", &brokers)
-            ));
-        }
-
-        let controllers = self.copies.not_compared(old.keys().copied());
-        if !controllers.is_empty() {
-            warnings.push(format!(
-                "If the disk of {} can still be read, compare it, too: a controller often has the newest log.",
-                nodes("controller", &controllers)
-            ));
-        }
-
-        if !self.plan.is_replayed() {
-            warnings.push("Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.".to_owned());
-        }
-        if self.plan.is_host_guessed() {
-            warnings.push(format!(
-                "The controller listener has no host name. Other nodes will use {}: check that they can connect to it, or set advertised.listeners.",
-                self.about.address
-            ));
-        }
-
-        let was_controller = chosen.controllers.keys().any(|known| known.0 == id)
-            || chosen.voters.iter().flat_map(|set| &set.voters).any(|voter| voter.id == id)
-            || self.about.config.static_voters().iter().any(|voter| voter.id.0 == id);
-        if !old.is_empty() && !was_controller {
-            warnings.push(format!(
-                "Node {id} was not a controller of this cluster. Better use the node.id and the address of {}: brokers find it there without a restart, and no old registration stays.",
-                nodes("controller", old.keys())
-            ));
-        }
-        warnings.extend(self.new_dir.clone());
-        warnings
-    }
-
-    /// The warnings that still count when the restore is done.
-    fn effects(&self) -> Vec<String> {
-        // A fit begins with a state that is understood.
-        if let Some(fit) = self.plan.fit() {
-            return effects::warnings(fit.report(), self.args.skip_copies);
-        }
-
-        let kept = |limit| {
-            format!("This build does not understand all of the copy, and keeps its bytes: {}.", fact(limit))
-        };
-        first_of_each_kind(self.plan.chosen().report.not_understood()).into_iter().map(kept).collect()
+        sentences.chain(self.new_dir.clone()).collect()
     }
 
     /// Files cannot show that a quorum is lost: the backup of a healthy cluster looks the same.
@@ -442,7 +340,7 @@ impl<'a> Report<'a> {
     /// The complete report for programs.
     pub(super) fn view(&self, is_done: bool) -> PlanView<'_> {
         let plan = self.plan;
-        let mut warnings = self.warnings();
+        let mut warnings = self.warnings(false);
         warnings.push(format!("{} {}", self.leader_warning(is_done), self.about.leader_command()));
         let (later_steps, steps) = self.steps.iter().partition(|step| step.is_later);
 
@@ -454,8 +352,8 @@ impl<'a> Report<'a> {
             missing: plan.missing().map(MissingView::of),
             replayed: plan.is_replayed(),
             quorum: plan.quorum().name(),
-            age_ms: self.age_ms(),
-            costs_of_age: if self.is_old() { &COSTS_OF_AGE } else { &[] },
+            age_ms: self.risks.age_ms,
+            costs_of_age: if self.risks.may_be_outdated { &COSTS_OF_AGE } else { &[] },
             lost: self.lost(),
             warnings,
             cluster_id: plan.cluster_id(),

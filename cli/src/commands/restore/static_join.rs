@@ -24,7 +24,8 @@ struct PlanView<'a> {
 }
 
 pub(super) fn join(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
-    let (request, copies) = planning::request(node)?;
+    let (request, files) = planning::request(node)?;
+    let copies = Copies::new(&request, &files);
     let plan = match planning::plan(node, &request, &copies, out)? {
         Planned::Plan(plan) => plan,
         Planned::NotNeeded(sentence) => return print_steps_left(node, &copies, &sentence, out),

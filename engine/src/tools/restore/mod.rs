@@ -12,6 +12,7 @@
 //! - `ways`: one function for each way from a request to a `plan` ([`RestorePlan::make`]), with the steps of `planner`. It refuses all
 //!   that can be refused, and writes nothing; `state`: what it restores; `result`: judges the new log;
 //! - `error`: why a restore is refused or fails; `advice`: what the operator can do then;
+//! - `risks`, `warning`: what the operator must know about a plan that is not refused;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
 //! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
@@ -98,6 +99,8 @@ mod repetition;
 mod request;
 mod result;
 #[cfg(feature = "image")]
+mod risks;
+#[cfg(feature = "image")]
 pub mod settings_script;
 #[cfg(feature = "image")]
 mod snapshot_state;
@@ -109,6 +112,8 @@ mod static_join;
 mod summary;
 mod target;
 mod transfer;
+#[cfg(feature = "image")]
+mod warning;
 mod ways;
 
 pub use crate::offline::history::{EPOCH_DISTANCE, LastRestore};
@@ -138,7 +143,9 @@ pub use {
     info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
     info_report::read::ReportFile,
     inputs::RestoreInputs,
+    risks::RestoreRisks,
     settings_script::SETTINGS_SCRIPT,
     source::{Rebuild, RestoreSource},
     summary::{FitSummary, FittedBroker},
+    warning::RestoreWarning,
 };

@@ -1,0 +1,89 @@
+//! The words for each warning about a plan. The library decides which warnings apply.
+
+use super::effects::{open_topics, open_transactions};
+use crate::views::findings::fact;
+use crate::views::lists::{counted, nodes};
+use indicatif::HumanBytes;
+use kraftlog::restore::{RestoreWarning, SETTINGS_SCRIPT};
+
+/// `address` is where other nodes reach the restored controller.
+#[deny(clippy::wildcard_enum_match_arm, reason = "each warning of the library needs its words")]
+pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
+    match warning {
+        RestoreWarning::MajorityMayStart { majority, controllers, .. } => format!(
+            "If {majority} of the {controllers} controllers can still be started, start them instead: then nothing is lost."
+        ),
+        RestoreWarning::RecentRecord => String::from(
+            "The newest record is less than a minute old, so a controller may still lead. Do not skip step 1.",
+        ),
+        RestoreWarning::BelowMinIsr { partitions, .. } => format!(
+            "Too few brokers are left for min.insync.replicas of {}. To read their newest records, format an empty broker with the id of a lost one, and start it without --join.",
+            counted(partitions, "partition")
+        ),
+        RestoreWarning::ExpiredRecords { partitions, .. } => format!(
+            "In {}, a follower has records that retention has probably removed from the leader. Its join copies them. If its disk has no room for that, restore with --drop-expired.",
+            counted(partitions, "partition")
+        ),
+        RestoreWarning::OpenTopics { open, .. } => open_topics(open),
+        RestoreWarning::EndlessTransactions { transactions, .. } => format!(
+            "Nothing ends {}: no coordinator has the outcome, or the replica has a torn end. Consumers with read_committed stop there. If you know the outcome, add --commit-transaction or --abort-transaction PRODUCER. After a torn end, only `kafka-transactions.sh abort` helps, which is wrong for a committed one.",
+            open_transactions(transactions)
+        ),
+        RestoreWarning::ShorterThanBefore { partitions, .. } => format!(
+            "RECORDS ARE MISSING in {}: the last restore had more. A broker that started without its join may have removed them. Copy the saved directories back, survey that broker again, and restore again.",
+            counted(partitions, "partition")
+        ),
+        RestoreWarning::UnseenTransactions { partitions, .. } => format!(
+            "An older kraftlog has made the survey of {}, so open transactions there are not found or ended. If producers used transactions, survey again with this release.",
+            counted(partitions, "partition")
+        ),
+        RestoreWarning::TooFewSurveys { expected, surveyed, .. } => format!(
+            "The replication factors and min.insync.replicas in the surveys need {expected} brokers, but there is a survey only of {}. The others may have newer records: survey them, too.",
+            nodes("broker", surveyed)
+        ),
+        RestoreWarning::MissingFeature { feature, .. } => format!(
+            "The disks show that clients have used {feature}, which the restored cluster lacks. With --rebuild, name a later --release-version, or add --feature {feature}. Otherwise upgrade it with kafka-features.sh."
+        ),
+        RestoreWarning::UnguardedWithCopies { partitions, broker, bytes, .. } => format!(
+            "{} So each join copies its replicas of them, at most {} (on broker {broker}). If a disk has no room for that, restore with --skip-copies.",
+            unguarded(partitions),
+            HumanBytes(*bytes)
+        ),
+        RestoreWarning::UnguardedWithoutCopies { partitions, .. } => {
+            format!("{} With --skip-copies, nothing brings them back then.", unguarded(partitions))
+        }
+        RestoreWarning::NotUnderstood { finding, .. } => {
+            format!("This build does not understand all of the copy, and keeps its bytes: {}.", fact(finding))
+        }
+        RestoreWarning::LaterChangesUnknown { offset, .. } => format!(
+            "The record at offset {offset} cannot be replayed, so this plan knows no change after it. Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+        ),
+        RestoreWarning::BrokersNotCompared { brokers, .. } => format!(
+            "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
+            nodes("broker", brokers)
+        ),
+        RestoreWarning::ControllersNotCompared { controllers, .. } => format!(
+            "If the disk of {} can still be read, compare it, too: a controller often has the newest log.",
+            nodes("controller", controllers)
+        ),
+        RestoreWarning::NotReplayed => String::from(
+            "Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.",
+        ),
+        RestoreWarning::HostGuessed => format!(
+            "The controller listener has no host name. Other nodes will use {address}: check that they can connect to it, or set advertised.listeners."
+        ),
+        RestoreWarning::NewController { id, controllers, .. } => format!(
+            "Node {id} was not a controller of this cluster. Better use the node.id and the address of {}: brokers find it there without a restart, and no old registration stays.",
+            nodes("controller", controllers)
+        ),
+        // Only a newer library has other warnings. The operator must see them, too.
+        _ => format!("This program has no text for a warning of its library: {warning:?}."),
+    }
+}
+
+fn unguarded(partitions: &[String]) -> String {
+    format!(
+        "At this metadata.version, a broker that starts without its join can empty {}.",
+        counted(partitions, "partition")
+    )
+}
