@@ -2,7 +2,9 @@
 
 use crate::base::clock::{local_zone, utc};
 use crate::base::output::say;
-use jiff::{Span, SpanRelativeTo, Timestamp, Zoned, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone};
+use jiff::{
+    Span, SpanRelativeTo, Timestamp, ZonedDateTime, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone,
+};
 use kraftlog::{Offset, offline};
 use regex_lite::Regex;
 use std::fmt;
@@ -139,18 +141,21 @@ fn unit_ms(text: &str) -> i64 {
     }
 }
 
-fn time(text: &str, pieces: &Pieces<'_>) -> Result<Zoned, String> {
+fn time(text: &str, pieces: &Pieces<'_>) -> Result<ZonedDateTime, String> {
     let has_zone = pieces.time_zone_annotation().is_some();
     // The form that we print needs no database of zones.
     if pieces.offset().is_some() && (!has_zone || text.ends_with("Z[UTC]")) {
-        return text.parse().map(|time: Timestamp| time.to_zoned(TimeZone::UTC)).map_err(|_| HELP.to_owned());
+        return text
+            .parse()
+            .map(|time: Timestamp| time.to_zoned_datetime(TimeZone::UTC))
+            .map_err(|_| HELP.to_owned());
     }
 
     let zoned = if has_zone {
-        text.parse::<Zoned>().map_err(|error| format!("{error}; {WITH_OFFSET}"))?
+        text.parse::<ZonedDateTime>().map_err(|error| format!("{error}; {WITH_OFFSET}"))?
     } else {
         let zone = local_zone().map_err(|unknown| format!("{unknown}; {WITH_OFFSET}"))?;
-        zone.to_zoned(typed(pieces)).map_err(|_| HELP)?
+        zone.to_zoned_datetime(typed(pieces)).map_err(|_| HELP)?
     };
 
     if pieces.offset().is_none() && zoned.time_zone().to_ambiguous_timestamp(typed(pieces)).is_ambiguous() {
@@ -177,6 +182,6 @@ fn age(text: &str) -> Result<Timestamp, String> {
         };
         return Err(format!("{why}. {HELP}"));
     }
-    let time = text.parse::<Span>().and_then(|span| Zoned::now().checked_sub(span.abs()));
+    let time = text.parse::<Span>().and_then(|span| ZonedDateTime::now().checked_sub(span.abs()));
     time.map(|time| time.timestamp()).map_err(|_| HELP.to_owned())
 }
