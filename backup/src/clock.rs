@@ -4,7 +4,7 @@
 //! been wrong.
 
 use crate::name::BackupName;
-use kraftlog::Offset;
+use kraftlog_core::Offset;
 use std::cmp::Reverse;
 
 /// The clocks of two machines may differ by this much.

@@ -1,9 +1,9 @@
 //! Why a backup was not written or read.
 
-use kraftlog::ErrorKind;
-use kraftlog::io::{IoError, IoErrorKind, Op};
-use kraftlog::offline::Finding;
-use kraftlog::restore::CopyError;
+use kraftlog_core::ErrorKind;
+use kraftlog_core::io::{IoError, IoErrorKind, Op};
+use kraftlog_tools::offline::Finding;
+use kraftlog_tools::restore::CopyError;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -46,7 +46,7 @@ pub enum BackupError {
     #[error("{}{} is no key that begins with AGE-SECRET-KEY-1; name the file that `age-keygen` has written", path.display(), line.map_or(String::new(), |line| format!(", line {line}")))]
     InvalidIdentity { path: PathBuf, line: Option<usize> },
     #[error(transparent)]
-    KeyFile(#[from] kraftlog::settings::FileError),
+    KeyFile(#[from] kraftlog_core::settings::FileError),
     #[error("{} has no {what}, so there is nothing to back up; name the metadata directory of a node that has run", dir.display())]
     NothingToBackUp { dir: PathBuf, what: &'static str },
     #[error("{} cannot be backed up", dir.display())]

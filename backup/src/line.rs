@@ -2,8 +2,8 @@
 
 use crate::clock::{TimeJump, place_of};
 use crate::name::{BackupName, MANIFEST_SUFFIX, is_line_name, owner};
-use kraftlog::Offset;
-use kraftlog::offline::Point;
+use kraftlog_core::Offset;
+use kraftlog_tools::offline::Point;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

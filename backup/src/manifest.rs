@@ -4,8 +4,8 @@
 use crate::error::BackupError;
 use crate::hash::{Sum, is_hex};
 use crate::name::{BackupName, cluster_word};
-use kraftlog::offline::{EpochStart, History};
-use kraftlog::{Epoch, Offset, SnapshotId};
+use kraftlog_core::{Epoch, Offset, SnapshotId};
+use kraftlog_tools::offline::{EpochStart, History};
 use serde::{Deserialize, Serialize};
 
 /// The version of archives and manifests.

@@ -2,8 +2,8 @@
 
 use crate::hash::{Sum, is_hex, short_hash};
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
-use kraftlog::offline::Excerpt;
-use kraftlog::{Epoch, Offset};
+use kraftlog_core::{Epoch, Offset};
+use kraftlog_tools::offline::Excerpt;
 use std::fmt;
 
 pub(crate) const MANIFEST_SUFFIX: &str = ".json";

@@ -148,83 +148,61 @@
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.
+//!
+//! # Tools for operators
+//!
+//! A node needs none of these modules. To build without them, depend on [`kraftlog-core`](kraftlog_core), which has all other paths of
+//! this crate.
+//!
+//! | path | use | feature |
+//! | --- | --- | --- |
+//! | [`kraftlog::offline`](kraftlog_tools::offline) | Reads a directory without opening it, and judges it. | |
+//! | [`kraftlog::restore`](kraftlog_tools::restore) | Restores a lost quorum from a copy of its log. | |
+//! | [`kraftlog::check`](kraftlog_tools::check) | Says whether a node would start. | `image` |
+//! | [`kraftlog::verify`](kraftlog_tools::verify) | Checks each byte of one or several nodes. | `image` |
+//! | [`kraftlog::repair`](kraftlog_tools::repair) | Plans a repair, applies it, and undoes it. | `image` |
+//! | [`kraftlog::PlanId`](kraftlog_tools::PlanId) | Binds a run to the plan that a person has read. | `image` |
 #![forbid(unsafe_code)]
 
-pub mod bootstrap;
-mod contents;
-pub mod control;
-mod deprecated;
-mod files;
-pub mod format;
+#[doc(inline)]
+pub use kraftlog_core::{bootstrap, control, format, inspect, node, scram, settings, snapshot};
+
+#[doc(inline)]
+pub use kraftlog_core::{
+    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, Endpoint, Ends,
+    Epoch, EpochEnd, EpochError, ErrorKind, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched,
+    FollowerAppend, Isolation, LatencyHistogram, LeadError, Leader, LeaderChangeError, LogConfig,
+    LogConfigError, LostEnd, MetadataDir, MetadataLog, Metrics, NoSpace, NodeId, Offset, OpenError,
+    OpenReport, OutdatedVote, Permit, Preallocation, QuorumStateFile, QuorumWriteError, ReadError, Replay,
+    ReplayBatch, ReplayConflict, ReplayError, Replayed, RetentionHold, Role, Scanned, SnapshotId, StateFault,
+    Ticket, TornTail, TruncateError, ValidAfter, Validity, VoteOutcome, Voter, VoterSet, WaitError, Watch,
+};
+
+#[allow(deprecated, reason = "for programs of earlier releases")]
+#[doc(inline)]
+pub use kraftlog_core::{Cut, FlushError, HighWatermarkError, ValidBehind};
+
+#[doc(no_inline)]
+pub use kraftlog_core::{Bytes, bytes, codecs, io};
+
 #[cfg(fuzzing)]
 #[doc(hidden)]
-pub mod fuzzing;
-pub mod inspect;
+pub use kraftlog_core::fuzzing;
+
+// A program that also uses `kraftlog-backup` or `kraftlog-replica` has these paths without asking for their features. So the features
+// of `kraftlog-tools` decide, and not those of this crate.
+kraftlog_tools::with_loader! {
+    #[doc(inline)]
+    pub use kraftlog_core::loader;
+    #[doc(no_inline)]
+    pub use kraftlog_core::image;
+}
+
+// The paths of the tools are as stable as the others. They are hidden only from the lists of this page, which has a section for them.
 #[doc(hidden)]
-#[allow(missing_docs, reason = "it is no part of the API")]
-pub mod internal;
-mod lane;
-#[cfg(feature = "loader")]
-pub mod loader;
-mod log;
-#[cfg(all(test, loom))]
-mod loom_models;
-mod metrics;
-pub mod node;
-pub mod offline;
-mod recover;
-pub mod scram;
-pub mod settings;
-pub mod snapshot;
-mod sync;
-mod tools;
-mod values;
+pub use kraftlog_tools::{offline, restore};
 
-pub use contents::log::Ends;
-pub use contents::observed::Watch;
-#[allow(deprecated, reason = "for programs of earlier releases")]
-pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
-pub use files::dir::{DirError, MetadataDir};
-pub use log::append::Permit;
-pub use log::append_as_follower::FollowerAppend;
-pub use log::fetch::{FetchAnswer, FetchError, FetchOutcome};
-pub use log::handle::MetadataLog;
-pub use log::replay::{Replay, ReplayBatch, ReplayError, Replayed};
-pub use log::ticket::Ticket;
-pub use log::vote::QuorumStateFile;
-pub use metrics::{Metrics, latency::LatencyHistogram};
-pub use tools::restore;
-#[cfg(feature = "image")]
-pub use tools::{check, repair, verify};
-pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
-pub use values::conflict::ReplayConflict;
-pub use values::error::{ErrorKind, Fenced};
-pub use values::hold::RetentionHold;
-pub use values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
-pub use values::outcome::append::{AppendError, Appended};
-pub use values::outcome::close::{CloseError, CloseReport, WaitError};
-pub use values::outcome::delete::{CleaningFailure, DeleteError};
-pub use values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
-pub use values::outcome::open_error::{Evidence, OpenError, ValidAfter};
-pub use values::outcome::open_report::{
-    LostEnd, NoSpace, OpenReport, OutdatedVote, Scanned, StateFault, TornTail,
-};
-pub use values::outcome::read::{Fetched, Isolation, ReadError};
-pub use values::outcome::truncate::TruncateError;
-pub use values::outcome::vote::{QuorumWriteError, VoteOutcome};
-#[cfg(feature = "image")]
-pub use values::plan_id::{ParsePlanIdError, PlanId};
-pub use values::position::{EpochEnd, Validity};
-
-/// The crate of [`Bytes`], and of the buffers of [`io::File`].
-pub use bytes;
-/// Shared bytes, as reads return them.
-#[doc(no_inline)]
-pub use bytes::Bytes;
-/// Bytes and values of Kafka's files, for callers that encode and decode records.
-pub use kraftlog_codecs as codecs;
-/// The state of a cluster.
-#[cfg(feature = "loader")]
-pub use kraftlog_image as image;
-/// Disks, back ends and the runtime of lanes.
-pub use kraftlog_io as io;
+kraftlog_tools::with_image! {
+    #[doc(hidden)]
+    pub use kraftlog_tools::{ParsePlanIdError, PlanId, check, repair, verify};
+}

@@ -1,7 +1,7 @@
 //! The single steps in a [`Notice::Changed`](crate::Notice::Changed), from its batches.
 
-use kraftlog::codecs::batch::{Batch, Batches};
-use kraftlog::image::{Event, Image, Journal, Replayer};
+use kraftlog_core::codecs::batch::{Batch, Batches};
+use kraftlog_core::image::{Event, Image, Journal, Replayer};
 
 /// The fields of a [`Notice::Changed`](crate::Notice::Changed), which may have been copied for another thread.
 #[derive(Debug, Clone, Copy)]

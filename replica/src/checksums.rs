@@ -2,9 +2,9 @@
 
 use crate::directory::io_failed;
 use crate::error::ObserveError;
-use kraftlog::io::Disk;
-use kraftlog::offline::{Directory, Kind, Target, VerifyOptions};
-use kraftlog::{ErrorKind, Isolation, MetadataLog};
+use kraftlog_core::io::Disk;
+use kraftlog_core::{ErrorKind, Isolation, MetadataLog};
+use kraftlog_tools::offline::{Directory, Kind, Target, VerifyOptions};
 use std::path::Path;
 
 /// Records that this build cannot decode are no damage of the copy: it stores what the leader sends.

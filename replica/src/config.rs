@@ -1,7 +1,7 @@
 //! The options of an observer.
 
 use crate::security::ConnectionConfig;
-use kraftlog::{LogConfig, NodeId};
+use kraftlog_core::{LogConfig, NodeId};
 use std::path::PathBuf;
 
 /// Options of [`Observer::new`](crate::Observer::new).

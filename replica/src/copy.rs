@@ -6,13 +6,13 @@
 use crate::error::{ControllerFault, ObserveError};
 use crate::protocol::{CopyState, Event, Operation};
 use crate::wire::Replica;
-use kraftlog::codecs::batch::{BatchHeader, Batches};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::control::ControlError;
-use kraftlog::image::Image;
-use kraftlog::node::Node;
-use kraftlog::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
-use kraftlog::{
+use kraftlog_core::codecs::batch::{BatchHeader, Batches};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::control::ControlError;
+use kraftlog_core::image::Image;
+use kraftlog_core::node::Node;
+use kraftlog_core::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
+use kraftlog_core::{
     AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
     LogConfig, MetadataLog, NodeId, Offset, OpenReport, TruncateError,
 };

@@ -5,15 +5,15 @@
 
 use crate::config::ObserverConfig;
 use crate::error::ObserveError;
-use kraftlog::codecs::meta_properties::MetaProperties;
-use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
-use kraftlog::io::access::FILE_MODE;
-use kraftlog::io::{
+use kraftlog_core::codecs::meta_properties::MetaProperties;
+use kraftlog_core::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, Name};
+use kraftlog_core::io::access::FILE_MODE;
+use kraftlog_core::io::{
     BackendChoice, BackendError, BackendReport, Disk, IoError, IoErrorKind, Op, Rt, ThreadRt, atomic, disk,
 };
-use kraftlog::node::{Node, NodeConfig, StartOptions};
-use kraftlog::restore::OBSERVER_MARKER;
-use kraftlog::{ErrorKind, NodeId};
+use kraftlog_core::node::{Node, NodeConfig, StartOptions};
+use kraftlog_core::{ErrorKind, NodeId};
+use kraftlog_tools::restore::OBSERVER_MARKER;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};

@@ -12,7 +12,7 @@ use crate::protocol::{Action, Event, Operation, Protocol, Session, Wishes};
 use crate::status::{Ended, Notice, Status, Transfer};
 use crate::{checksums, earlier};
 use futures_util::future::{Either, select};
-use kraftlog::node::Node;
+use kraftlog_core::node::Node;
 use std::pin::pin;
 use std::time::Duration;
 

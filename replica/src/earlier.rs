@@ -7,11 +7,11 @@
 use crate::directory::{SMALL_FILE_BYTES_MAX, io_failed};
 use crate::error::ObserveError;
 use bytes::BytesMut;
-use kraftlog::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
-use kraftlog::io::access::FILE_MODE;
-use kraftlog::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
-use kraftlog::restore::OBSERVER_MARKER;
-use kraftlog::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
+use kraftlog_core::codecs::names::{self, META_PROPERTIES, METADATA_PARTITION_DIR, QUORUM_STATE};
+use kraftlog_core::io::access::FILE_MODE;
+use kraftlog_core::io::{Disk, EntryKind, IoError, IoErrorKind, OpenHow, atomic, disk};
+use kraftlog_core::{EpochEnd, ErrorKind, Isolation, MetadataLog, Offset, ReadError};
+use kraftlog_tools::restore::OBSERVER_MARKER;
 use std::path::{Path, PathBuf};
 
 /// The folder of a copy that has its [saved states](crate::Notice::Saved).

@@ -1,8 +1,8 @@
 //! What can go wrong. The same error may be a reason to try again, or to stop: `protocol/retry.rs` decides.
 
 use crate::wire::Address;
-use kraftlog::codecs::quoted::Quoted;
-use kraftlog::{Epoch, ErrorKind, Leader, NodeId, Offset};
+use kraftlog_core::codecs::quoted::Quoted;
+use kraftlog_core::{Epoch, ErrorKind, Leader, NodeId, Offset};
 use std::error::Error;
 use std::path::PathBuf;
 use std::sync::Arc;

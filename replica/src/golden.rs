@@ -2,10 +2,10 @@
 
 use crate::wire::{Address, Api, Header, Member, Quorum, Replica, Request, Response, Sender, decode, encode};
 use bytes::Bytes;
-use kraftlog::codecs::batch::Batches;
-use kraftlog::codecs::cursor::Reader;
-use kraftlog::codecs::error::DecodeError;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::batch::Batches;
+use kraftlog_core::codecs::cursor::Reader;
+use kraftlog_core::codecs::error::DecodeError;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use serde_json::Value;
 
 struct Exchange {

@@ -4,11 +4,11 @@
 
 use crate::error::ObserveError;
 use crate::status::Notice;
-use kraftlog::codecs::features::MetadataVersion;
-use kraftlog::image::Image;
-use kraftlog::loader::{LoadError, Loader};
-use kraftlog::node::Node;
-use kraftlog::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
+use kraftlog_core::codecs::features::MetadataVersion;
+use kraftlog_core::image::Image;
+use kraftlog_core::loader::{LoadError, Loader};
+use kraftlog_core::node::Node;
+use kraftlog_core::{ErrorKind, Isolation, MetadataLog, NodeId, Offset};
 use std::error::Error;
 
 const REPORTED_BYTES_MAX: usize = 16 << 20;

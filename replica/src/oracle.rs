@@ -4,9 +4,9 @@ use crate::wire::{self, Address, Api, Header, Member, Quorum, Replica, Request, 
 use bytes::Bytes;
 use kafka_protocol::messages::{self as theirs, RequestHeader, ResponseHeader, TopicName};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::snapshot::SnapshotBytes;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 
 const METADATA_TOPIC: &str = "00000000000000000000000000000001";
 const DIRECTORY: &str = "07070707070707070707070707070707";

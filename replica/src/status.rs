@@ -3,9 +3,9 @@
 use crate::error::ObserveError;
 use crate::security::SettingError;
 use crate::wire::Address;
-use kraftlog::codecs::features::MetadataVersion;
-use kraftlog::image::Image;
-use kraftlog::{Leader, NodeId, Offset, OpenReport, SnapshotId};
+use kraftlog_core::codecs::features::MetadataVersion;
+use kraftlog_core::image::Image;
+use kraftlog_core::{Leader, NodeId, Offset, OpenReport, SnapshotId};
 use std::error::Error;
 use std::path::Path;
 

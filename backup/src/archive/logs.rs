@@ -4,7 +4,7 @@
 //! folders that kraftlog makes inside a log directory are passed over.
 
 use crate::error::ArchiveFault;
-use kraftlog::codecs::names::{METADATA_PARTITION_DIR, Name, PartitionDir, QUORUM_STATE};
+use kraftlog_core::codecs::names::{METADATA_PARTITION_DIR, Name, PartitionDir, QUORUM_STATE};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

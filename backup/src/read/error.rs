@@ -3,8 +3,8 @@
 use super::event::StoredArchive;
 use super::summary::LineSummary;
 use crate::error::BackupError;
-use kraftlog::ErrorKind;
-use kraftlog::offline::VerifyError;
+use kraftlog_core::ErrorKind;
+use kraftlog_tools::offline::VerifyError;
 
 /// Why a [`Reader`](crate::Reader) has failed. `store` is a path or a URL.
 #[derive(Debug, thiserror::Error)]

@@ -2,8 +2,8 @@
 
 use crate::clock::TimeJump;
 use crate::error::BackupError;
-use kraftlog::Offset;
-use kraftlog::offline::Progress;
+use kraftlog_core::Offset;
+use kraftlog_tools::offline::Progress;
 
 /// Gets the events of a [`Reader`](crate::Reader).
 pub type OnRead<'a> = &'a (dyn Fn(ReadEvent<'_>) + Sync);

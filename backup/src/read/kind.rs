@@ -5,7 +5,7 @@ use crate::archive::is_archive;
 use crate::error::BackupError;
 use crate::name::BackupName;
 use crate::store::{Location, Store, has_archive_ending};
-use kraftlog::codecs::names::Name;
+use kraftlog_core::codecs::names::Name;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -13,8 +13,8 @@ use crate::error::{ArchiveFault, BackupError, Obstacle, at};
 use crate::line::Line;
 use crate::source::{Source, WeakSource};
 use crate::store::Store;
-use kraftlog::io::Op;
-use kraftlog::offline::{Point, Progress, Task};
+use kraftlog_core::io::Op;
+use kraftlog_tools::offline::{Point, Progress, Task};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const STANDARD_INPUT: &str = "standard input";
 /// Reads directories, archives, and stores by their names, as the commands of `kraftlog` do. All calls block.
 ///
 /// ```no_run
-/// use kraftlog::offline::Point;
+/// use kraftlog_tools::offline::Point;
 /// use kraftlog_backup::{ReadOptions, Reader};
 /// use std::num::NonZeroUsize;
 ///

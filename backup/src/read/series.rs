@@ -13,8 +13,8 @@ use crate::line::Line;
 use crate::name::BackupName;
 use crate::source::Source;
 use crate::store::Store;
-use kraftlog::Offset;
-use kraftlog::offline::Point;
+use kraftlog_core::Offset;
+use kraftlog_tools::offline::Point;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -29,7 +29,7 @@ pub struct Series<'a> {
     failure: Option<BackupError>,
 }
 
-/// One log of a [`Series`]. These are the arguments of [`ChangeReader::read`](kraftlog::offline::ChangeReader::read).
+/// One log of a [`Series`]. These are the arguments of [`ChangeReader::read`](kraftlog_tools::offline::ChangeReader::read).
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct SeriesPart {

@@ -3,7 +3,7 @@
 use crate::line::Line;
 use crate::name::BackupName;
 use crate::store::Store;
-use kraftlog::Offset;
+use kraftlog_core::Offset;
 
 /// A line with at least one finished backup.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use crate::line::Line;
 use crate::manifest::Manifest;
 use crate::name::BackupName;
 use crate::source::Source;
-use kraftlog::Offset;
-use kraftlog::io::rt::block_on;
-use kraftlog::offline::{Directory, Point, Target, VerifyOptions};
+use kraftlog_core::Offset;
+use kraftlog_core::io::rt::block_on;
+use kraftlog_tools::offline::{Directory, Point, Target, VerifyOptions};
 
 /// Tells the caller if the times in one log go back. One that cannot be read is left to the caller's own reading.
 pub(super) fn tell_of_log(source: &Source, point: Option<Point>, on: OnRead<'_>) {

@@ -7,8 +7,9 @@ mod named_disk;
 
 use crate::error::{BackupError, at};
 use crate::progress::OnProgress;
-use kraftlog::io::{Disk, Op, PortableDisk, rt::block_on};
-use kraftlog::offline::{Point, State, StateError, state_at_with_threads};
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::io::{Disk, Op, PortableDisk};
+use kraftlog_tools::offline::{Point, State, StateError, state_at_with_threads};
 use named_disk::{NamedDir, NamedDisk};
 use std::fs::Permissions;
 use std::num::NonZeroUsize;

@@ -1,10 +1,10 @@
 //! A disk that shows temporary directories under other names. It only reads them. All other paths are those of the disk below it.
 
-use kraftlog::Bytes;
-use kraftlog::bytes::BytesMut;
-use kraftlog::io::access::Ownership;
-use kraftlog::io::error::Result;
-use kraftlog::io::{
+use kraftlog_core::Bytes;
+use kraftlog_core::bytes::BytesMut;
+use kraftlog_core::io::access::Ownership;
+use kraftlog_core::io::error::Result;
+use kraftlog_core::io::{
     Allocate, AppendSyncError, BoxFuture, Disk, Entry, File, IoError, LockHolder, Op, OpenHow,
 };
 use std::future::ready;

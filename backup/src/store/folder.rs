@@ -7,11 +7,11 @@
 use super::objects::{Existing, Found, OBJECTS_MAX, Objects, Sink};
 use crate::error::{BackupError, at};
 use crate::name::{is_line_name, owner};
-use kraftlog::bytes::BytesMut;
-use kraftlog::io::access::{Ownership, is_root};
-use kraftlog::io::disk::{Entry, EntryKind};
-use kraftlog::io::rt::block_on;
-use kraftlog::io::{Disk, IoError, IoErrorKind, Op, OpenHow, atomic, disk};
+use kraftlog_core::bytes::BytesMut;
+use kraftlog_core::io::access::{Ownership, is_root};
+use kraftlog_core::io::disk::{Entry, EntryKind};
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::io::{Disk, IoError, IoErrorKind, Op, OpenHow, atomic, disk};
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 use super::remote_form::{looks_remote, may_have_secret};
 use crate::error::BackupError;
 use crate::name::{is_line_name, owner};
-use kraftlog::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use kraftlog_core::codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -82,7 +82,7 @@ impl Location {
                     .file_name()?
                     .to_str()
                     .filter(|name| path.is_file() || (has_archive_ending(name) && !path.is_dir()))?;
-                Some((Location::Local(kraftlog::io::disk::parent(path)), name.to_owned()))
+                Some((Location::Local(kraftlog_core::io::disk::parent(path)), name.to_owned()))
             }
             Location::S3 { bucket, prefix } => {
                 let (prefix, name) = prefix.rsplit_once('/').unwrap_or(("", prefix));

@@ -21,9 +21,9 @@ use crate::options::BackupOptions;
 use crate::origin::Origin;
 use crate::progress::OnProgress;
 use crate::store::{Existing, Store};
-use kraftlog::io::IoErrorKind;
-use kraftlog::offline::Finding;
-use kraftlog::{ErrorKind, Offset};
+use kraftlog_core::io::IoErrorKind;
+use kraftlog_core::{ErrorKind, Offset};
+use kraftlog_tools::offline::Finding;
 use std::ops::Range;
 
 /// A running node is not so far behind the others.

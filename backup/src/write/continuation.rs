@@ -4,8 +4,8 @@ use crate::error::BackupError;
 use crate::manifest::Manifest;
 use crate::name::BackupName;
 use crate::origin::Origin;
-use kraftlog::Offset;
-use kraftlog::offline::{EPOCH_DISTANCE, Relation};
+use kraftlog_core::Offset;
+use kraftlog_tools::offline::{EPOCH_DISTANCE, Relation};
 
 /// A leader without a majority soon resigns. If more than this is lost, the controllers were set back to old disks.
 const UNCOMMITTED_MS_MAX: i64 = 5 * 60 * 1000;

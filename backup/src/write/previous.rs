@@ -8,8 +8,8 @@ use crate::manifest::Manifest;
 use crate::name::{BackupName, cluster_word};
 use crate::origin::Origin;
 use crate::store::Store;
-use kraftlog::io::IoErrorKind;
-use kraftlog::{ErrorKind, Offset};
+use kraftlog_core::io::IoErrorKind;
+use kraftlog_core::{ErrorKind, Offset};
 use std::sync::Arc;
 
 /// If this many manifests at the end of a line cannot be read, the line is not continued.

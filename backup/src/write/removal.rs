@@ -22,7 +22,7 @@ use crate::line::Line;
 use crate::name::{BackupName, MANIFEST_SUFFIX, owner};
 use crate::progress::OnProgress;
 use crate::store::Store;
-use kraftlog::ErrorKind;
+use kraftlog_core::ErrorKind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

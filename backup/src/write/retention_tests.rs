@@ -1,7 +1,7 @@
 //! The rule with lines of realistic length and rates. Only their names exist.
 
 use super::*;
-use kraftlog::Offset;
+use kraftlog_core::Offset;
 
 const HOUR: i64 = 3600;
 const DAY: i64 = 24 * HOUR;

@@ -1,10 +1,11 @@
 //! Archives of real directories, and archives that nobody should trust.
 
 use crate::support::{Node, options};
-use kraftlog::io::{PortableDisk, rt::block_on};
-use kraftlog::offline::{Directory, Point, Target, VerifyOptions, state_at};
 use kraftlog_backup::{Archive, ArchiveFault, BackupError, Identities, unpack};
+use kraftlog_core::io::PortableDisk;
+use kraftlog_core::io::rt::block_on;
 use kraftlog_tests::fixtures::captures_with_image;
+use kraftlog_tools::offline::{Directory, Point, Target, VerifyOptions, state_at};
 use std::io::Read;
 use std::path::PathBuf;
 use tar::{EntryType, Header};

@@ -1,8 +1,8 @@
 //! A store in a folder, with a power cut before each step, and with each step failed. The source and the temporary files are on the real disk.
 
 use crate::support::{Node, options, store_on};
-use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use kraftlog_backup::{Backup, BackupError, BackupName};
+use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 

@@ -1,11 +1,11 @@
 //! Lines have every offset of one history, and nothing of another one.
 
 use crate::support::{Folder, Node, seeds};
-use kraftlog::codecs::metadata::RemoveTopicRecord;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::offline::Point;
-use kraftlog::{Offset, RetentionHold};
+use kraftlog_core::codecs::metadata::RemoveTopicRecord;
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{Offset, RetentionHold};
 use kraftlog_tests::fixtures::capture;
+use kraftlog_tools::offline::Point;
 
 /// Appends, snapshots, cleaning, and elections that replace records of a backup.
 fn play(node: &mut Node, folder: &Folder, random: &mut fastrand::Rng) {

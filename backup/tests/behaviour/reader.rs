@@ -5,10 +5,11 @@
 mod example;
 
 use crate::support::{Folder, Node};
-use kraftlog::Offset;
-use kraftlog::io::{IoErrorKind, OpenHow, rt::block_on};
-use kraftlog::offline::Point;
 use kraftlog_backup::{Backup, ReadError, ReadOptions, Reader};
+use kraftlog_core::Offset;
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::io::{IoErrorKind, OpenHow};
+use kraftlog_tools::offline::Point;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 

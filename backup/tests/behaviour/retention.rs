@@ -1,9 +1,9 @@
 //! What the retention removes.
 
 use crate::support::{Folder, Node};
-use kraftlog::codecs::metadata::RemoveTopicRecord;
-use kraftlog::codecs::uuid::Uuid;
 use kraftlog_backup::Backup;
+use kraftlog_core::codecs::metadata::RemoveTopicRecord;
+use kraftlog_core::codecs::uuid::Uuid;
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_secs(86_400);

@@ -1,8 +1,8 @@
 //! A shortage of the machine passes, and is no full store.
 
-use kraftlog::ErrorKind;
-use kraftlog::io::{IoError, Op};
 use kraftlog_backup::BackupError;
+use kraftlog_core::ErrorKind;
+use kraftlog_core::io::{IoError, Op};
 use std::io;
 
 #[test]

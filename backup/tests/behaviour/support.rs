@@ -1,15 +1,16 @@
 //! A node whose history is known, and a store in a temporary directory.
 
-use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::io::sim::{Latency, Machine, SimDisk};
-use kraftlog::io::{BackendChoice, PortableDisk, rt::block_on};
-use kraftlog::offline::{Point, state_at};
-use kraftlog::{
+use kraftlog_backup::{Backup, BackupOptions, Identities, Line, Store};
+use kraftlog_core::codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_core::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::io::sim::{Latency, Machine, SimDisk};
+use kraftlog_core::io::{BackendChoice, PortableDisk};
+use kraftlog_core::{
     Epoch, LogConfig, MetadataDir, MetadataLog, Offset, Preallocation, RetentionHold, SnapshotId,
 };
-use kraftlog_backup::{Backup, BackupOptions, Identities, Line, Store};
+use kraftlog_tools::offline::{Point, state_at};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -135,7 +136,7 @@ impl Node {
     /// A new leader replaces the last records.
     pub(crate) fn lose(&mut self, records: usize) {
         self.entries.truncate(self.entries.len() - records);
-        block_on(self.log.follow(Epoch(self.epoch.0 + 1), kraftlog::NodeId(8))).unwrap();
+        block_on(self.log.follow(Epoch(self.epoch.0 + 1), kraftlog_core::NodeId(8))).unwrap();
         self.log.truncate_to_blocking(self.end()).unwrap();
         self.elect(2);
         self.add_topics(1);

@@ -1,15 +1,15 @@
 //! A writer with a retention: wrong clocks, a full store, faults in other lines, and a second writer.
 
 use crate::support::{Folder, Node, SIMULATED_STORE, START_MS, options, store_on};
-use kraftlog::codecs::metadata::{FeatureLevelRecord, RemoveTopicRecord};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
-use kraftlog::io::{Op, PortableDisk};
-use kraftlog::offline::Point;
-use kraftlog::{Epoch, Offset};
 use kraftlog_backup::{
     BackupError, ReadEvent, ReadOptions, Reader, Retention, StopCause, Store, Writer, Written,
 };
+use kraftlog_core::codecs::metadata::{FeatureLevelRecord, RemoveTopicRecord};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
+use kraftlog_core::io::{Op, PortableDisk};
+use kraftlog_core::{Epoch, Offset};
+use kraftlog_tools::offline::Point;
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Mutex;

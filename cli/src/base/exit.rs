@@ -106,7 +106,7 @@ impl From<io::Error> for Failure {
 
 /// A failure for a file that the user has named. `what` is a verb.
 pub(crate) fn io_failure(path: &Path, what: &str, error: &io::Error) -> Failure {
-    let cause = kraftlog::settings::FileFault::dangling_link(path).map(|fault| fault.to_string());
+    let cause = kraftlog_core::settings::FileFault::dangling_link(path).map(|fault| fault.to_string());
     Failure::new(Exit::IO, "IoError", format!("could not {what} {}: {error}", path.display())).with(cause)
 }
 

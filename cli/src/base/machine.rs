@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, Failure};
 use super::output::say;
-use kraftlog::node::NodeConfig;
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::{BackendChoice, BackendReport, Rt, ThreadRt};
 use std::path::Path;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Progress bars on standard error.
 
 use indicatif::{ProgressBar, ProgressStyle};
-use kraftlog::verify::{Progress, Task};
+use kraftlog_tools::verify::{Progress, Task};
 
 /// Shows one bar for the tasks of `work` while it runs, if standard error is a terminal.
 pub(crate) fn with_bar<T>(work: impl FnOnce(&(dyn Fn(Progress) + Sync)) -> T) -> T {

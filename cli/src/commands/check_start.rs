@@ -1,6 +1,6 @@
 //! `check-start`: prints what a start of the node would find and do in each log directory, and whether it would succeed.
 //!
-//! The decisions are those of `kraftlog::check`. Nothing is written, not even a lock file.
+//! The decisions are those of `kraftlog_tools::check`. Nothing is written, not even a lock file.
 
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::machine::machine_for;
@@ -10,10 +10,10 @@ use crate::views::log_dir::LogDirView;
 use clap::builder::ValueParser;
 use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressStyle};
-use kraftlog::NodeId;
-use kraftlog::check::{Cause, Effect, Finding, Server, StartCheck};
-use kraftlog::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, StartRole};
+use kraftlog_core::NodeId;
+use kraftlog_core::node::{DirState, LogDir, OfflineDir, PlannedFile, StartPlan, StartRole};
 use kraftlog_io::{PortableDisk, rt};
+use kraftlog_tools::check::{Cause, Effect, Finding, Server, StartCheck};
 use serde::Serialize;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};

@@ -3,8 +3,8 @@
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use clap::Args;
-use kraftlog::format::ReleaseVersion;
 use kraftlog_codecs::features::{Feature, METADATA_VERSION, MetadataVersion};
+use kraftlog_core::format::ReleaseVersion;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

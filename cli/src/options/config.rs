@@ -2,10 +2,10 @@
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::say;
-use kraftlog::node::NodeConfig;
-use kraftlog::settings::{FileFault, Mistake, Remark, Settings};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names::META_PROPERTIES;
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::settings::{FileFault, Mistake, Remark, Settings};
 use std::path::{Path, PathBuf};
 
 /// Reads a properties file.

@@ -5,7 +5,7 @@ use crate::base::output::say;
 use crate::base::quoting::{absolute, option};
 use crate::options::config::read_settings;
 use clap::Args;
-use kraftlog::settings::Settings;
+use kraftlog_core::settings::Settings;
 use kraftlog_replica::{Address, ConnectionConfig, JavaProperties, SettingError};
 use std::path::PathBuf;
 

@@ -2,7 +2,7 @@
 
 use crate::base::exit::{Exit, Failure};
 use clap::Args;
-use kraftlog::PlanId;
+use kraftlog_tools::PlanId;
 
 #[derive(Args, Clone, Copy)]
 pub(crate) struct PlanArg {

@@ -5,7 +5,8 @@ use crate::base::output::say;
 use jiff::{
     Span, SpanRelativeTo, Timestamp, ZonedDateTime, civil::DateTime, fmt::temporal::Pieces, tz::TimeZone,
 };
-use kraftlog::{Offset, offline};
+use kraftlog_core::Offset;
+use kraftlog_tools::offline;
 use regex_lite::Regex;
 use std::fmt;
 use std::str::FromStr;

@@ -5,8 +5,8 @@ use crate::base::exit::{Exit, Failure, chain, io_cause, next_step};
 use crate::base::output::say;
 use crate::base::quoting::{absolute, printable, program, quote_absolute};
 use clap::Args;
-use kraftlog::ErrorKind;
 use kraftlog_backup::{ArchiveFault, BackupError, Location, Store, StoreOptions, unused_settings};
+use kraftlog_core::ErrorKind;
 use std::io;
 use std::sync::Once;
 

@@ -6,10 +6,10 @@ use crate::base::exit::chain;
 use crate::base::quoting::{printable, quote, quote_path};
 use crate::options::source::lines::time_jump;
 use indicatif::HumanBytes;
-use kraftlog::verify::Finding;
 use kraftlog_backup::{
     Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
 };
+use kraftlog_tools::verify::Finding;
 use serde::Serialize;
 use std::fmt;
 

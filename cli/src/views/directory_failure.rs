@@ -1,10 +1,10 @@
 //! The exit status and the advice for each error of `verify` and `repair`.
 
 use crate::base::exit::{Exit, Failure, next_step};
-use kraftlog::repair::RepairError;
-use kraftlog::verify::VerifyError;
 use kraftlog_codecs::names;
 use kraftlog_io::{IoError, IoErrorKind, LockError, Op};
+use kraftlog_tools::repair::RepairError;
+use kraftlog_tools::verify::VerifyError;
 use rustix::process::{Resource, getrlimit};
 
 pub(crate) fn of_verify(error: VerifyError) -> Failure {

@@ -5,7 +5,7 @@ use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::views::sentences::values::Name;
 use indicatif::HumanBytes;
-use kraftlog::verify::{Finding, NodeReport, Remedy};
+use kraftlog_tools::verify::{Finding, NodeReport, Remedy};
 use serde::Serialize;
 use std::fmt::Display;
 
@@ -207,7 +207,7 @@ fn place(finding: &Finding) -> String {
 /// As [`fact`], for a finding in a backup. It adds what the reader must know before the day of a restore.
 #[cfg(feature = "backup")]
 pub(crate) fn fact_in_backup(finding: &Finding) -> String {
-    let is_migrating = finding.kind == kraftlog::offline::Kind::MigrationUnfinished;
+    let is_migrating = finding.kind == kraftlog_tools::offline::Kind::MigrationUnfinished;
     let limit = if is_migrating {
         ". A backup from the time of a migration is refused by `restore`, so back up ZooKeeper, too"
     } else {

@@ -2,7 +2,7 @@
 
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::say;
-use kraftlog::restore::{ReportError, ReportFile};
+use kraftlog_tools::restore::{ReportError, ReportFile};
 use std::fmt::Display;
 use std::path::Path;
 

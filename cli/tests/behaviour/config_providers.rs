@@ -1,9 +1,9 @@
 //! Placeholders in a configuration are resolved as in Kafka, by every command.
 
 use super::support::{DYNAMIC, ID, Place, Ran, STATIC};
-use kraftlog::LogConfig;
-use kraftlog::node::NodeConfig;
-use kraftlog::settings::Settings;
+use kraftlog_core::LogConfig;
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::settings::Settings;
 use serde_json::Value;
 use std::path::PathBuf;
 

@@ -6,14 +6,14 @@ use super::backup::{RECIPIENT, SECRET, back_up, run};
 use super::earlier_versions::{files, unpacked};
 use super::observe::quorum::resume;
 use super::support::{Place, STATIC, binary, control_batch};
-use kraftlog::offline::{Point, state_at};
-use kraftlog::restore::GUARD_BROKER;
 use kraftlog_backup::Manifest;
 use kraftlog_codecs::batch::Batches;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_image::ConfigResource;
 use kraftlog_io::{PortableDisk, rt};
 use kraftlog_tests::fixtures::PART_DIR;
+use kraftlog_tools::offline::{Point, state_at};
+use kraftlog_tools::restore::GUARD_BROKER;
 use serde_json::Value;
 use std::path::Path;
 

@@ -2,9 +2,9 @@
 
 use super::support::{DYNAMIC, Place};
 use super::verify::unchanged_json;
-use kraftlog::io::BackendChoice;
-use kraftlog::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_codecs::crc::crc32c;
+use kraftlog_core::io::BackendChoice;
+use kraftlog_core::{LogConfig, MetadataDir, MetadataLog, Offset, Role};
 use kraftlog_tests::fixtures;
 
 /// The releases that have written the fixtures of this file.

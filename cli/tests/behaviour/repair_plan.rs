@@ -4,9 +4,10 @@ use super::check_start_table::prepared;
 use super::repair::printed_command;
 use super::support::Place;
 use super::verify::{node_tree, unchanged_json};
-use kraftlog::io::{BackendChoice, PortableDisk, ThreadRt, rt::block_on};
-use kraftlog::repair::{Kept, RepairError};
-use kraftlog::verify::Target;
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::io::{BackendChoice, PortableDisk, ThreadRt};
+use kraftlog_tools::repair::{Kept, RepairError};
+use kraftlog_tools::verify::Target;
 
 const PART_DIR: &str = "d/__cluster_metadata-0";
 const TWO_REPAIRS: &str =

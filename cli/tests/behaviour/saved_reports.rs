@@ -2,8 +2,8 @@
 
 use super::check_start_table::prepared;
 use super::support::{Place, Ran};
-use kraftlog::offline::SurveyPool;
-use kraftlog::restore::{ReportError, ReportFile};
+use kraftlog_tools::offline::SurveyPool;
+use kraftlog_tools::restore::{ReportError, ReportFile};
 
 fn survey(place: &Place, more: &[&str]) -> Ran {
     place.run(&[&["info", "-c", "c", "--partitions", "--output", "json"], more].concat())

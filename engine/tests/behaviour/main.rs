@@ -35,6 +35,7 @@ mod format_interrupted;
 mod format_kafka_bytes;
 mod format_size;
 mod in_flight;
+mod inspect;
 mod kafka_log_tests;
 mod leadership;
 mod leadership_races;
@@ -90,16 +91,14 @@ mod other_process;
 mod power_cut_in_sync;
 mod prepared_space;
 mod quorum;
+#[cfg(target_os = "linux")]
+#[path = "../../../tests/released-api/paths.rs"]
+#[rustfmt::skip]
+mod released_paths;
 mod removed_files;
 mod replay;
 mod reported_faults;
-mod restore;
-mod restore_evidence;
-mod restore_faults;
-mod restore_join;
 #[cfg(feature = "image")]
-mod restore_risks;
-mod restore_static;
 mod shortages;
 mod snapshot_beside_log;
 mod snapshot_content;
@@ -112,6 +111,4 @@ mod snapshot_order;
 mod snapshot_receive;
 mod snapshot_received_content;
 mod snapshot_streams;
-#[cfg(feature = "image")]
-mod start_check;
 mod unseen_failure;

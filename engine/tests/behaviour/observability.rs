@@ -194,6 +194,10 @@ fn index(span: &Id) -> usize {
 
 impl Subscriber for Spans {
     fn enabled(&self, metadata: &tracing::Metadata<'_>) -> bool {
+        // The filters of programs name these targets. Other threads can ask, too, with events of other crates.
+        if let Some(module) = metadata.module_path().and_then(|path| path.strip_prefix("kraftlog_core::")) {
+            assert_eq!(metadata.target(), format!("kraftlog::{module}"));
+        }
         metadata.is_span()
     }
     fn new_span(&self, span: &Attributes<'_>) -> Id {
@@ -278,6 +282,6 @@ fn every_span_has_the_name_and_the_fields_in_the_documentation() {
     assert_eq!((truncated.1.0["was"].as_str(), truncated.1.0["end"].as_str()), ("4", "3"));
 
     let mut in_source = BTreeSet::new();
-    spans_in_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &mut in_source);
+    spans_in_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join("core/src"), &mut in_source);
     assert_eq!(in_source, listed("Spans").into_keys().collect());
 }

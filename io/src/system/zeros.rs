@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The zeros of one file. A file has one writer, so no order between threads is needed.
 #[derive(Debug, Default)]
 pub(super) struct ZerosEnd {
-    /// The engine keeps it too, as `zeroed` in `engine/src/files/active_segment.rs`, to know when zeros are missing.
+    /// The engine keeps it too, as `zeroed` in `engine/core/src/files/active_segment.rs`, to know when zeros are missing.
     written: AtomicU64,
     durable: AtomicU64,
 }

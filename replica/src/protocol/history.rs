@@ -7,10 +7,10 @@
 use super::steps::CopyState;
 use crate::error::Evidence;
 use crate::wire::Quorum;
-use kraftlog::codecs::batch::BatchHeader;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::restore::EPOCH_DISTANCE;
-use kraftlog::{FetchAnswer, Leader, Offset};
+use kraftlog_core::codecs::batch::BatchHeader;
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{FetchAnswer, Leader, Offset};
+use kraftlog_tools::restore::EPOCH_DISTANCE;
 
 /// A restore counts its distance from the copy that it uses, which may be many elections older than ours. But without pre-votes, a voter that
 /// is cut off also skips tens of thousands of epochs in a day.

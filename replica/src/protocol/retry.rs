@@ -5,7 +5,7 @@
 
 use crate::error::{ControllerFault, ObserveError};
 use crate::wire::{Address, Quorum};
-use kraftlog::ErrorKind;
+use kraftlog_core::ErrorKind;
 use std::time::Duration;
 
 /// The pause doubles between Kafka's limits for a reconnect.

@@ -3,8 +3,8 @@
 use super::steps::{Action, CopyState, Event};
 use crate::error::ObserveError;
 use crate::wire::{Address, Api, Member, Quorum, Request, Response, Sender, code};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, NodeId, Offset};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, NodeId, Offset};
 
 /// Chosen ids are between this and twice this, far from those that people give to their nodes.
 const CHOSEN_ID_MIN: i32 = 1_000_000_000;

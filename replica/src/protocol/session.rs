@@ -5,9 +5,9 @@ use super::search::EMPTY_LOG;
 use super::steps::{Action, CopyState, Event, Operation};
 use crate::error::{ControllerFault, Evidence, ObserveError};
 use crate::wire::{Address, FETCH_BYTES, Quorum, Request, Response, Sender};
-use kraftlog::codecs::batch::BatchHeader;
-use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, Offset, SnapshotId};
+use kraftlog_core::codecs::batch::BatchHeader;
+use kraftlog_core::snapshot::SnapshotBytes;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, Offset, SnapshotId};
 
 pub(crate) struct Session {
     address: Address,

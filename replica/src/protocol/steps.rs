@@ -2,11 +2,11 @@
 
 use crate::error::{ControllerFault, ObserveError};
 use crate::wire::{Address, Api, Replica, Request, Response, code};
-use kraftlog::codecs::batch::BatchHeader;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::image::Image;
-use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::batch::BatchHeader;
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::image::Image;
+use kraftlog_core::snapshot::SnapshotBytes;
+use kraftlog_core::{EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::time::Duration;
 
 pub(crate) enum Action {

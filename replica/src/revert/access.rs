@@ -11,8 +11,8 @@ use super::examples::Examples;
 use super::plan::Item;
 use super::stage::Stage;
 use crate::wire::Alteration;
-use kraftlog::image::effects::{Access, AccessRequest, access};
-use kraftlog::image::{Acl, Image};
+use kraftlog_core::image::effects::{Access, AccessRequest, access};
+use kraftlog_core::image::{Acl, Image};
 use std::collections::{BTreeSet, HashSet};
 
 /// The ACLs of a state, and the same as an index.

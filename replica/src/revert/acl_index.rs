@@ -1,6 +1,6 @@
 //! Finds the ACLs that concern a resource or a principal, without a look at all others.
 
-use kraftlog::image::Acl;
+use kraftlog_core::image::Acl;
 use std::collections::{BTreeMap, BTreeSet};
 
 const ANY_NAME: &str = "*";

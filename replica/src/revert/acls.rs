@@ -2,7 +2,7 @@
 
 use super::target::Indexed;
 use crate::wire::Alteration;
-use kraftlog::image::{Acl, Image};
+use kraftlog_core::image::{Acl, Image};
 
 /// The highest code of a filter among resource types, operations, and permissions.
 const ANY: i8 = 1;

@@ -2,8 +2,8 @@
 
 use super::plan::Item;
 use crate::wire::Alteration;
-use kraftlog::image::effects::{Origin, broker_config_of};
-use kraftlog::image::{ConfigResource, Image};
+use kraftlog_core::image::effects::{Origin, broker_config_of};
+use kraftlog_core::image::{ConfigResource, Image};
 
 /// Sets [`Item::defaults`].
 pub(super) fn add(items: &mut [Item], live: &Image) {

@@ -1,7 +1,7 @@
 //! What an item means for the clients and the brokers of a cluster, beside the change that it names.
 
-use kraftlog::image::effects::{AccessRequest, Origin};
-use kraftlog::image::{ConfigResource, ConfigValue};
+use kraftlog_core::image::effects::{AccessRequest, Origin};
+use kraftlog_core::image::{ConfigResource, ConfigValue};
 
 /// An effect of an item, with an example. An item has at most one of each kind.
 ///

@@ -4,8 +4,8 @@
 //! with a name and a principal that no ACL has meets the fewest others. So only hosts and operations must be tried one by one.
 
 use super::acl_index::{AclIndex, Scope};
-use kraftlog::image::effects::{AccessRequest, HostRange};
-use kraftlog::image::{Acl, Image, Topic};
+use kraftlog_core::image::effects::{AccessRequest, HostRange};
+use kraftlog_core::image::{Acl, Image, Topic};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::ops::RangeInclusive;

@@ -1,7 +1,7 @@
 //! Which changes of configs can make brokers delete records.
 
 use crate::wire::Alteration;
-use kraftlog::image::{Change, ConfigValue, effects};
+use kraftlog_core::image::{Change, ConfigValue, effects};
 
 pub(super) fn may_delete_records(name: &str, change: &Change<ConfigValue>) -> bool {
     let [before, after] =

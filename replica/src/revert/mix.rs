@@ -6,11 +6,11 @@
 use super::effect::Effect;
 use super::plan::Item;
 use crate::wire::Alteration;
-use kraftlog::image::effects::{
+use kraftlog_core::image::effects::{
     CLEANUP_POLICY, Origin, RETENTION_SETTINGS, broker_config_of, brokers_with_configs, may_keep_less,
     topic_config_of,
 };
-use kraftlog::image::{ConfigResource, ConfigValue, Image, Topic};
+use kraftlog_core::image::{ConfigResource, ConfigValue, Image, Topic};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A value for each of [`RETENTION_SETTINGS`].

@@ -1,7 +1,7 @@
 //! Brings topics, configs, quotas, and ACLs of a running cluster back to an earlier state, with Kafka's own requests.
 //!
 //! An observer tells the present state, and reads the result back. Its copy keeps the state before the revert, so a revert to that is the undo.
-//! The functions need a tokio runtime with I/O and time. `kraftlog::offline::state_at` gives the earlier state, and for a backup, a `Reader` of
+//! The functions need a tokio runtime with I/O and time. `kraftlog_tools::offline::state_at` gives the earlier state, and for a backup, a `Reader` of
 //! `kraftlog-backup` does.
 //!
 //! `source` checks that state and the cluster. `plan` finds the alterations, with `acls`, and with `loss` for those that may delete records.
@@ -12,7 +12,7 @@
 //! or use [`Revert::plan_within`]; both are in `binding`.
 //!
 //! ```no_run
-//! use kraftlog::offline::State;
+//! use kraftlog_tools::offline::State;
 //! use kraftlog_replica::revert::{Destination, Revert, Standing, Subject, live_state};
 //! use kraftlog_replica::{ConnectionConfig, ObserverConfig};
 //! use std::time::Duration;

@@ -4,7 +4,7 @@ use super::live::RevertError;
 use super::plan::Item;
 use crate::error::ControllerFault;
 use crate::wire::{Verdict, code};
-use kraftlog::image::Image;
+use kraftlog_core::image::Image;
 use std::fmt;
 
 /// The result of [`Revert::apply`](super::Revert::apply).

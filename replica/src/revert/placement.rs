@@ -1,7 +1,7 @@
 //! The number and the place of the replicas of partitions that are created again.
 
 use crate::wire::NewPartitions;
-use kraftlog::image::{Broker, Image, Topic};
+use kraftlog_core::image::{Broker, Image, Topic};
 
 /// A controller takes at most 10,000 records for one request. A larger topic grows in several.
 pub(super) const PARTITIONS_MAX: usize = 4000;

@@ -2,7 +2,7 @@
 
 use super::effect::Effect;
 use crate::wire::Alteration;
-use kraftlog::image::{Acl, Change, ConfigResource, ConfigValue, ScramUser};
+use kraftlog_core::image::{Acl, Change, ConfigResource, ConfigValue, ScramUser};
 
 /// What an alteration takes away. The default is nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -9,9 +9,9 @@ use super::plan::{Item, Plan, Remark, Risks};
 use super::stage::Stage;
 use super::{access, acls, defaults, mix, placement, validation};
 use crate::wire::Alteration;
-use kraftlog::codecs::features::MetadataVersion;
-use kraftlog::codecs::names;
-use kraftlog::image::{Acl, Change, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
+use kraftlog_core::codecs::features::MetadataVersion;
+use kraftlog_core::codecs::names;
+use kraftlog_core::image::{Acl, Change, ConfigResource, Difference, Image, QuotaEntity, ScramUser, Topic};
 
 /// Brokers, or their plugin for tiered storage, create these. The number of their partitions decides where the state of each group or transaction is.
 const INTERNAL_TOPICS: [&str; 4] = [

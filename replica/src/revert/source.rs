@@ -1,9 +1,9 @@
 //! Which state a revert may take as its source, and to which cluster it may go. No I/O.
 
 use super::planner::{Revert, Subject};
-use kraftlog::Offset;
-use kraftlog::codecs::features::replaces_metadata_version;
-use kraftlog::offline::{Point, State};
+use kraftlog_core::Offset;
+use kraftlog_core::codecs::features::replaces_metadata_version;
+use kraftlog_tools::offline::{Point, State};
 use std::ops::Range;
 
 /// The cluster that a revert changes.

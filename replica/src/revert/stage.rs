@@ -1,7 +1,7 @@
 //! The order in which a revert sends its alterations.
 
 use crate::wire::Alteration;
-use kraftlog::image::Acl;
+use kraftlog_core::image::Acl;
 
 /// Configs come first, because a wrong retention deletes records until then. Quotas and ACLs come last, because they may hinder the revert.
 /// The ACLs go from those that close access to those that open it.

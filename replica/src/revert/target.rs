@@ -1,7 +1,7 @@
 //! What an alteration is about, and whether a state has its result.
 
 use crate::wire::Alteration;
-use kraftlog::image::{Acl, ConfigResource, Image, QuotaEntity};
+use kraftlog_core::image::{Acl, ConfigResource, Image, QuotaEntity};
 use std::collections::HashSet;
 use std::sync::Arc;
 

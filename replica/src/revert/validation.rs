@@ -5,8 +5,8 @@
 use super::effect::Effect;
 use super::plan::Item;
 use crate::wire::Alteration;
-use kraftlog::image::effects::Origin;
-use kraftlog::image::{ConfigResource, ConfigValue, Image};
+use kraftlog_core::image::effects::Origin;
+use kraftlog_core::image::{ConfigResource, ConfigValue, Image};
 use std::collections::{BTreeSet, HashMap};
 
 /// A listener can have its own value.

@@ -5,7 +5,7 @@ use super::keys::{Keys, SettingError};
 use super::sasl::Sasl;
 use super::tls::Tls;
 use crate::wire::Address;
-use kraftlog::settings::Settings;
+use kraftlog_core::settings::Settings;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;

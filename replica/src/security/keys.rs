@@ -1,7 +1,7 @@
 //! Finds the value of a key. In a `server.properties`, the key of a listener comes before the general one.
 
 use crate::error::Cause;
-use kraftlog::settings::{Location, ProviderFault, Settings};
+use kraftlog_core::settings::{Location, ProviderFault, Settings};
 use std::error::Error;
 
 const STRIMZI: &str = "io.strimzi.kafka.Kubernetes";

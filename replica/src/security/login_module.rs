@@ -3,7 +3,7 @@
 use super::jaas::{self, Options};
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
-use kraftlog::settings::read_text;
+use kraftlog_core::settings::read_text;
 use std::path::Path;
 
 const JAAS: &str = "sasl.jaas.config";

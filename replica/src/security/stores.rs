@@ -3,7 +3,7 @@
 use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
 use super::store::{self, Budget, Identity, Store, StoreError, pem};
-use kraftlog::settings::read_file;
+use kraftlog_core::settings::read_file;
 use openssl::x509::X509;
 use std::fmt::Display;
 use std::path::Path;

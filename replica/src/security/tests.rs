@@ -1,8 +1,8 @@
 //! Real certificates are in `tests/clients`.
 
 use super::{ConnectionConfig, Credentials, JavaProperties, Sasl};
-use kraftlog::codecs::properties::Properties;
-use kraftlog::settings::Settings;
+use kraftlog_core::codecs::properties::Properties;
+use kraftlog_core::settings::Settings;
 use std::error::Error;
 use std::io::Write;
 

@@ -3,7 +3,7 @@
 use super::quorum::Model;
 use super::world::{MINUTE, World, honest};
 use crate::wire::Request;
-use kraftlog::io::sim::SimDisk;
+use kraftlog_core::io::sim::SimDisk;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 

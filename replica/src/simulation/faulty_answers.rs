@@ -3,9 +3,9 @@
 use super::quorum::{address, batch};
 use super::world::{World, honest};
 use crate::wire::{Api, Request, Response};
-use kraftlog::codecs::batch::{BatchHeader, CRC_FROM};
-use kraftlog::codecs::crc::crc32c;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::batch::{BatchHeader, CRC_FROM};
+use kraftlog_core::codecs::crc::crc32c;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 
 const OWN_ID: i32 = 77;
 

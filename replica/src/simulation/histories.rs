@@ -4,7 +4,7 @@ use super::quorum::{Model, address};
 use super::world::{Answer, Asked, World, check};
 use crate::error::ControllerFault;
 use crate::wire::{Request, Response};
-use kraftlog::{ErrorKind, FetchAnswer};
+use kraftlog_core::{ErrorKind, FetchAnswer};
 use std::ops::Range;
 use std::time::Duration;
 

@@ -4,9 +4,9 @@ use super::quorum::{Model, NOW_MS, address, encoded};
 use super::world::{MINUTE, World, check, honest};
 use crate::wire::{Api, Member, Replica, Request, Response, code};
 use crate::{ControllerFault, Ended, Evidence, ObserveError};
-use kraftlog::codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, RemoveTopicRecord};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::{NodeId, Offset};
+use kraftlog_core::codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, RemoveTopicRecord};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{NodeId, Offset};
 use std::time::Duration;
 
 fn conflict() -> Vec<u8> {

@@ -4,8 +4,8 @@ use super::quorum::{Model, NOW_MS, address};
 use super::world::{MINUTE, World, honest};
 use crate::wire::{Member, Replica, Request, Response};
 use crate::{ControllerFault, Evidence, ObserveError};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::{Epoch, NodeId, Offset};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{Epoch, NodeId, Offset};
 use std::path::Path;
 use std::time::Duration;
 

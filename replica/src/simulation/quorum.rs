@@ -2,12 +2,14 @@
 
 use crate::wire::{Address, Member, Quorum, Replica, Request, Response, code};
 use bytes::Bytes;
-use kraftlog::codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog::codecs::control::{ControlRecord, KRaftVersion};
-use kraftlog::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::snapshot::{Head, SnapshotBytes, SnapshotEncoder};
-use kraftlog::{Endpoint, Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};
+use kraftlog_core::codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_core::codecs::control::{ControlRecord, KRaftVersion};
+use kraftlog_core::codecs::metadata::{FeatureLevelRecord, MetadataRecord, TopicRecord};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::snapshot::{Head, SnapshotBytes, SnapshotEncoder};
+use kraftlog_core::{
+    Endpoint, Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet,
+};
 
 /// The wall clock of a simulated machine.
 pub(super) const NOW_MS: i64 = 1_700_000_000_000;

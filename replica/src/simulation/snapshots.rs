@@ -4,8 +4,8 @@ use super::quorum::{encoded, metadata_version};
 use super::world::{MINUTE, World, check, honest};
 use crate::error::ObserveError;
 use crate::wire::{Request, Response};
-use kraftlog::codecs::metadata::RegisterBrokerRecord;
-use kraftlog::{ErrorKind, NodeId, Offset, RetentionHold};
+use kraftlog_core::codecs::metadata::RegisterBrokerRecord;
+use kraftlog_core::{ErrorKind, NodeId, Offset, RetentionHold};
 
 fn small_retention() -> World {
     let mut world = World::new(1);

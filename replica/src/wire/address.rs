@@ -1,6 +1,6 @@
 //! The address of a controller.
 
-use kraftlog::codecs::quoted::Quoted;
+use kraftlog_core::codecs::quoted::Quoted;
 use std::fmt;
 use std::str::FromStr;
 

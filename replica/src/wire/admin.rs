@@ -3,10 +3,10 @@
 use super::alteration::{Alteration, Key, NewPartitions, Verdict};
 use super::arrays::structs;
 use super::messages::{ALTER_WAIT_MS, Api, NO_TAGS, Response};
-use kraftlog::codecs::cursor::{Put, Reader};
-use kraftlog::codecs::error::{DecodeError, EncodeError};
-use kraftlog::codecs::tagged::read_unknown as skip_tags;
-use kraftlog::image::{Acl, ConfigResource, ConfigValue, QuotaEntity};
+use kraftlog_core::codecs::cursor::{Put, Reader};
+use kraftlog_core::codecs::error::{DecodeError, EncodeError};
+use kraftlog_core::codecs::tagged::read_unknown as skip_tags;
+use kraftlog_core::image::{Acl, ConfigResource, ConfigValue, QuotaEntity};
 use std::time::Duration;
 
 /// Operations on a config.

@@ -1,6 +1,6 @@
 //! What an administrator can ask a controller to change.
 
-use kraftlog::image::{Acl, Change, ConfigResource, ConfigValue, Quota, QuotaEntity};
+use kraftlog_core::image::{Acl, Change, ConfigResource, ConfigValue, Quota, QuotaEntity};
 use std::ops::Range;
 use std::sync::Arc;
 

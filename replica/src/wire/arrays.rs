@@ -1,8 +1,8 @@
 //! Arrays in responses, with a limit for their length.
 
-use kraftlog::codecs::cursor::Reader;
-use kraftlog::codecs::error::DecodeError;
-use kraftlog::codecs::tagged::read_unknown as skip_tags;
+use kraftlog_core::codecs::cursor::Reader;
+use kraftlog_core::codecs::error::DecodeError;
+use kraftlog_core::codecs::tagged::read_unknown as skip_tags;
 
 /// Most elements of an array. The longest real one has the observers of a quorum.
 const ELEMENTS_MAX: usize = 20_000;

@@ -5,12 +5,12 @@ use super::admin;
 use super::arrays::{Decoded, old_array, structs};
 use super::messages::{Api, Member, Quorum, Replica, Response, TOPIC, code};
 use bytes::Bytes;
-use kraftlog::codecs::cursor::Reader;
-use kraftlog::codecs::error::DecodeError;
-use kraftlog::codecs::tagged::{self, read_unknown as skip_tags};
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::cursor::Reader;
+use kraftlog_core::codecs::error::DecodeError;
+use kraftlog_core::codecs::tagged::{self, read_unknown as skip_tags};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::snapshot::SnapshotBytes;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::time::Duration;
 
 /// Decodes header and body of the response to the request with this correlation id.

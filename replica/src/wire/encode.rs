@@ -2,10 +2,10 @@
 
 use super::admin;
 use super::messages::{Api, FETCH_BYTES, FETCH_WAIT_MS, NO_TAGS, Request, Sender, TOPIC};
-use kraftlog::codecs::cursor::Put;
-use kraftlog::codecs::error::EncodeError;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::{EpochEnd, Offset, SnapshotId};
+use kraftlog_core::codecs::cursor::Put;
+use kraftlog_core::codecs::error::EncodeError;
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::{EpochEnd, Offset, SnapshotId};
 
 /// Compact lengths of an array or a string.
 const EMPTY: u8 = 1;

@@ -3,9 +3,9 @@
 use super::address::Address;
 use super::alteration::{Alteration, Key, Verdict};
 use bytes::Bytes;
-use kraftlog::codecs::uuid::Uuid;
-use kraftlog::snapshot::SnapshotBytes;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::codecs::uuid::Uuid;
+use kraftlog_core::snapshot::SnapshotBytes;
+use kraftlog_core::{Epoch, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 

@@ -5,10 +5,10 @@
 use jni::errors::ErrorPolicy;
 use jni::strings::JNIString;
 use jni::{Env, EnvUnowned};
-use kraftlog::codecs::quorum::QuorumStateError;
-use kraftlog::io::LockError;
-use kraftlog::snapshot::{SnapshotError, SnapshotReceiveError, SnapshotWriteError};
-use kraftlog::{
+use kraftlog_core::codecs::quorum::QuorumStateError;
+use kraftlog_core::io::LockError;
+use kraftlog_core::snapshot::{SnapshotError, SnapshotReceiveError, SnapshotWriteError};
+use kraftlog_core::{
     AppendError, CloseError, DeleteError, DirError, EpochError, ErrorKind, OpenError, QuorumWriteError,
     ReadError, TruncateError, WaitError,
 };

@@ -6,10 +6,10 @@ use crate::open::log_of;
 use crate::records::long_array;
 use jni::objects::{JByteArray, JClass, JLongArray};
 use jni::{Env, EnvUnowned, jni_mangle};
-use kraftlog::snapshot::{
+use kraftlog_core::snapshot::{
     SnapshotError, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError, SnapshotWriter,
 };
-use kraftlog::{Epoch, Leader, NodeId, SnapshotId};
+use kraftlog_core::{Epoch, Leader, NodeId, SnapshotId};
 use parking_lot::Mutex;
 
 static UNFINISHED: Handles<Mutex<Unfinished>> = Handles::new();

@@ -4,8 +4,8 @@ use crate::exception::call;
 use crate::open::log_of;
 use jni::objects::{JClass, JString};
 use jni::{EnvUnowned, jni_mangle};
-use kraftlog::Epoch;
-use kraftlog::codecs::quorum::QuorumState;
+use kraftlog_core::Epoch;
+use kraftlog_core::codecs::quorum::QuorumState;
 
 #[jni_mangle("kraftlog.Bridge")]
 pub fn read_vote<'local>(env: EnvUnowned<'local>, _: JClass<'_>, log: i64) -> JString<'local> {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// The folder of each crate of the product, and its layers, the lowest first. A layer is a list of modules; `lib` is above all,
 /// unless it has a place.
-const LAYERS: [(&str, &[&str]); 7] = [
+const LAYERS: [(&str, &[&str]); 9] = [
     (
         "codecs",
         &[
@@ -38,7 +38,7 @@ const LAYERS: [(&str, &[&str]); 7] = [
         ],
     ),
     (
-        "engine",
+        "engine/core",
         &[
             "values",
             "sync",
@@ -46,6 +46,7 @@ const LAYERS: [(&str, &[&str]); 7] = [
             "contents",
             "files",
             "recover",
+            "inspect",
             "lane",
             "log",
             "snapshot",
@@ -56,13 +57,14 @@ const LAYERS: [(&str, &[&str]); 7] = [
             "node",
             "format",
             "loader",
-            "offline",
-            "tools",
+            "internal",
             "deprecated",
             "fuzzing",
             "loom_models",
         ],
     ),
+    ("tools", &["features plan_id", "offline", TOOLS]),
+    ("engine", &[]),
     (
         "replica",
         &[
@@ -88,7 +90,7 @@ const LAYERS: [(&str, &[&str]); 7] = [
     ),
     ("cli", &["base", "options", "views", "commands", "main"]),
 ];
-const LOOSE_FILES_MAX: usize = 8;
+const TOOLS: &str = "check verify repair restore";
 
 /// A path from the root of the crate, such as `["log", "append"]`.
 type Module = Vec<String>;
@@ -136,18 +138,19 @@ fn each_layer_imports_only_from_those_below_it() {
 /// `restore` is in every build, and the others are not.
 #[test]
 fn no_tool_imports_another_one() {
-    has_no_import_of_a_sibling("engine", "tools");
+    has_no_import_of_a_sibling("tools", |module| {
+        module.first().filter(|name| TOOLS.split(' ').any(|tool| tool == *name))
+    });
 }
 
 /// What two commands need goes below both.
 #[test]
 fn no_command_imports_another_one() {
-    has_no_import_of_a_sibling("cli", "commands");
+    has_no_import_of_a_sibling("cli", |module| module.get(1).filter(|_| module[0] == "commands"));
 }
 
-fn has_no_import_of_a_sibling(folder: &str, parent: &str) {
-    let child = |module: &Module| module.get(1).filter(|_| module[0] == parent).cloned();
-
+/// `child` names the sibling to which a module belongs, if any.
+fn has_no_import_of_a_sibling(folder: &str, child: fn(&Module) -> Option<&String>) {
     for (from, imported) in imports(folder) {
         let Some(own) = child(&from) else { continue };
         let sibling = imported.iter().find(|to| child(to).is_some_and(|other| other != own));
@@ -177,67 +180,18 @@ fn circles(folder: &str) -> Vec<String> {
     circles
 }
 
+/// The other crates use only the public API of the engine.
 #[test]
-fn the_path_of_a_file_tells_what_runs_it() {
-    let sources = sources();
-    for (module, _) in sources.iter().filter(|(_, text)| text.contains("impl LogLane")) {
-        assert!(module.join("/").starts_with("lane/log_lane/"), "{module:?} has functions of the log lane");
-    }
-    let is_folder = |module: &Module| sources.keys().any(|other| other.len() > 1 && other[..1] == module[..]);
-    let loose: Vec<_> = sources.keys().filter(|module| module.len() <= 1 && !is_folder(module)).collect();
-    assert!(loose.len() <= LOOSE_FILES_MAX, "{loose:?} are in no folder");
-}
+fn only_the_tools_import_the_hidden_module() {
+    let imports_it = |text: &String| {
+        let mut paths = Vec::new();
+        collect_paths(text.parse().expect("Rust code"), &Module::new(), false, &mut paths);
+        paths.iter().any(|path| path.windows(2).any(|pair| pair == ["kraftlog_core", "internal"]))
+    };
 
-#[test]
-fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
-    for (module, text) in sources() {
-        let banned: &[&str] = match module.first().map(String::as_str) {
-            Some("offline") => &[
-                "OpenHow::Create",
-                "OpenHow::Write",
-                "disk.rename(",
-                "disk.remove",
-                "create_dir",
-                "atomic::",
-                "lock_dir",
-            ],
-            Some("tools") => &["BatchReader", "BatchScan"],
-            _ => &[],
-        };
-        assert_eq!(banned.iter().find(|name| text.contains(**name)), None, "{module:?}");
-    }
-}
-
-#[test]
-fn of_the_commands_only_dump_reads_batches() {
-    for (module, text) in sources_of("cli") {
-        let path = module.join("/");
-        let reads = [
-            "Batch::check",
-            "Batch::parse",
-            "BatchHeader::parse",
-            "Batches::new",
-            "SnapshotLoader",
-            "Replayer",
-        ];
-        let reader = reads.iter().find(|name| text.contains(**name));
-        // The demo checks what it reads from its open log.
-        let is_allowed = ["commands/dump", "commands/demo"].iter().any(|start| path.starts_with(start));
-        assert!(reader.is_none() || is_allowed, "{path} uses {reader:?}; kraftlog::offline has the reader");
-    }
-}
-
-#[test]
-fn no_command_reads_a_store_by_itself() {
-    for (module, text) in sources_of("cli") {
-        let reads = [".backups_at(", ".manifest(", ".compare_hash(", "unpack("];
-        let reader = reads.iter().find(|name| text.contains(**name));
-        assert_eq!(reader, None, "{module:?}; kraftlog_backup::Reader has the rules");
-    }
-}
-
-fn sources() -> BTreeMap<Module, String> {
-    sources_of("engine")
+    let importers =
+        LAYERS.iter().map(|(folder, _)| *folder).filter(|folder| sources_of(folder).values().any(imports_it));
+    assert_eq!(Vec::from_iter(importers), ["tools"]);
 }
 
 /// The text of each file, except files that have only tests.

@@ -16,7 +16,7 @@ use crate::error::{BackupError, at};
 use answer::Secrets;
 use credentials::Credentials;
 use futures_util::TryStreamExt;
-use kraftlog::io::Op;
+use kraftlog_core::io::Op;
 use object_store::aws::AmazonS3;
 use object_store::path::Path;
 use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};

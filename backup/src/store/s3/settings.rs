@@ -154,8 +154,8 @@ fn client_options(variables: &Variables) -> Result<ClientOptions, String> {
     let options = ClientOptions::new().with_timeout_disabled().with_read_timeout(SILENCE_MAX);
     let Some(path) = variables.get("AWS_CA_BUNDLE") else { return Ok(options) };
 
-    let pem =
-        kraftlog::settings::read_file(path.as_ref()).map_err(|error| format!("AWS_CA_BUNDLE: {error}"))?;
+    let pem = kraftlog_core::settings::read_file(path.as_ref())
+        .map_err(|error| format!("AWS_CA_BUNDLE: {error}"))?;
     let certificates = Certificate::from_pem_bundle(&pem).ok().filter(|all| !all.is_empty());
     let certificates =
         certificates.ok_or_else(|| format!("AWS_CA_BUNDLE: {path} has no certificate in PEM"))?;

@@ -2,9 +2,9 @@
 
 use super::world::{History, KEEP_MS, World};
 use crate::support::SIMULATED_STORE;
-use kraftlog::Offset;
-use kraftlog::offline::{Point, State};
 use kraftlog_backup::{Line, ReadEvent, ReadOptions, Reader};
+use kraftlog_core::Offset;
+use kraftlog_tools::offline::{Point, State};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::Path;

@@ -1,10 +1,10 @@
 //! A cluster, its two writers, and their troubles.
 
 use crate::support::{Node, START_MS, options, store_on};
-use kraftlog::Offset;
-use kraftlog::codecs::metadata::NoOpRecord;
-use kraftlog::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use kraftlog_backup::{Line, Retention, Writer, Written};
+use kraftlog_core::Offset;
+use kraftlog_core::codecs::metadata::NoOpRecord;
+use kraftlog_core::io::sim::{Errno, Fault, FileSystem, SimDisk};
 use std::ops::Range;
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! The files hold passwords, so no text of this module repeats a line.
 
-use kraftlog::settings::{FileError, read_text};
+use kraftlog_core::settings::{FileError, read_text};
 use std::ffi::OsString;
 
 /// Largest number of suspect lines that are reported.

@@ -2,8 +2,8 @@
 
 use crate::base::clock::{latency, per_mille};
 use crate::base::threads;
-use kraftlog::{Epoch, LogConfig, MetadataDir, MetadataLog};
 use kraftlog_codecs::quorum::{QuorumState, VersionData};
+use kraftlog_core::{Epoch, LogConfig, MetadataDir, MetadataLog};
 use kraftlog_io::BackendChoice;
 use std::error::Error;
 use std::fs::{File, OpenOptions};

@@ -3,7 +3,7 @@
 use super::error::Result;
 use super::node;
 use super::report::{Figures, Report};
-use kraftlog::node::{ControllerAnswer, LearnedClusterId, Node};
+use kraftlog_core::node::{ControllerAnswer, LearnedClusterId, Node};
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;

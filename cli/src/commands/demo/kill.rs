@@ -7,7 +7,7 @@
 use super::error::Result;
 use super::node;
 use super::workload::{self, Ack};
-use kraftlog::{Epoch, Voter};
+use kraftlog_core::{Epoch, Voter};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;

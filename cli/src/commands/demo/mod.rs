@@ -19,7 +19,7 @@ pub(crate) use args::{DemoArgs, DemoChildArgs};
 use crate::base::exit::{Exit, Failure, chain, next_step};
 use crate::base::output::Output;
 use crate::base::temporary_dir::TemporaryDir;
-use kraftlog::{DirError, Epoch, OpenError, Voter};
+use kraftlog_core::{DirError, Epoch, OpenError, Voter};
 use report::{Report, StepView};
 use serde::Serialize;
 use std::error::Error;
@@ -102,11 +102,11 @@ fn voter_of(args: &DemoChildArgs) -> Result<Voter, Failure> {
     Ok(Voter {
         id: 1,
         directory_id,
-        endpoints: vec![kraftlog::Endpoint {
+        endpoints: vec![kraftlog_core::Endpoint {
             name: "CONTROLLER".to_owned(),
             host: "localhost".to_owned(),
             port: 9093,
-            ..kraftlog::Endpoint::default()
+            ..kraftlog_core::Endpoint::default()
         }],
         kraft_version_max: 1,
         ..Voter::default()
@@ -137,7 +137,7 @@ fn use_empty_dir(dir: &Path) -> Result<bool, Failure> {
 
 /// 4 if a node uses the directory, 5 if the engine refuses it, 3 for every other error.
 fn exit_of(error: &(dyn Error + 'static)) -> Exit {
-    use kraftlog::ErrorKind as Kind;
+    use kraftlog_core::ErrorKind as Kind;
     let kind = match (error.downcast_ref::<DirError>(), error.downcast_ref::<OpenError>()) {
         (Some(error), _) => error.kind(),
         (_, Some(error)) => error.kind(),

@@ -1,13 +1,15 @@
 //! The nodes of the demo: their configuration, and how a controller formats, opens, leads, reads, and closes.
 
 use super::error::Result;
-use kraftlog::bootstrap::ReplayedState;
-use kraftlog::format::{FormatRequest, QuorumArgument, format_blocking};
-use kraftlog::node::NodeConfig;
-use kraftlog::{Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Voter};
 use kraftlog_codecs::batch::{Batch, Batches};
 use kraftlog_codecs::properties::Properties;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::bootstrap::ReplayedState;
+use kraftlog_core::format::{FormatRequest, QuorumArgument, format_blocking};
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::{
+    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Voter,
+};
 use kraftlog_io::{BackendChoice, Rt};
 use std::path::Path;
 

@@ -7,11 +7,11 @@
 use super::error::Result;
 use super::node;
 use crate::base::threads::{self, NoThread};
-use kraftlog::{Epoch, MetadataLog};
 use kraftlog_codecs::error::EncodeError;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::{Epoch, MetadataLog};
 use kraftlog_io::Rt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Kafka's text for the records that `format` writes.
 
-use kraftlog::format::FormatPlan;
 use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_core::format::FormatPlan;
 
 /// The text of `BootstrapMetadata.toString`, without the keys of SCRAM users: a reader of a console log
 /// could use them to impersonate a server or to try passwords.

@@ -1,6 +1,6 @@
 //! `format`: prepares the directories of a node for its first start.
 //!
-//! Texts and exit statuses are those of `kafka-storage format` 4.4. `kraftlog::format` does the work.
+//! Texts and exit statuses are those of `kafka-storage format` 4.4. `kraftlog_core::format` does the work.
 
 mod args;
 mod kafka_text;
@@ -13,10 +13,10 @@ use crate::base::machine::machine_for;
 use crate::base::output::{Output, say};
 use crate::options::config::read_config;
 use args::LayoutArg;
-use kraftlog::format::{
+use kraftlog_core::format::{
     FormatError, FormatEvent, FormatFailure, FormatPlan, FormatRequest, Layout, QuorumArgument,
 };
-use kraftlog::node::LogDirError;
+use kraftlog_core::node::LogDirError;
 use kraftlog_io::{IoErrorKind, LockError, Rt, rt};
 use std::path::{Path, PathBuf};
 use view::FormatView;

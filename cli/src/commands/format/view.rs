@@ -1,7 +1,7 @@
 //! The JSON output of `format`.
 
-use kraftlog::Voter;
-use kraftlog::format::{FormatPlan, Layout};
+use kraftlog_core::Voter;
+use kraftlog_core::format::{FormatPlan, Layout};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

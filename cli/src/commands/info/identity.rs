@@ -3,9 +3,9 @@
 //! That tool also calls a broker that was migrated from ZooKeeper a problem. Kafka starts on it, so here it gets only a note.
 
 use crate::base::output::say;
-use kraftlog::NodeId;
-use kraftlog::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_core::NodeId;
+use kraftlog_core::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError};
 use kraftlog_io::Disk;
 use std::path::Path;
 

@@ -1,7 +1,7 @@
 //! The report of a metadata log as text.
 
 use crate::base::clock::{now_ms, time_and_age};
-use kraftlog::restore::{LogReport, VoterReport};
+use kraftlog_tools::restore::{LogReport, VoterReport};
 
 /// One line for each thing that is on disk.
 pub(super) fn lines(report: &LogReport) -> Vec<String> {

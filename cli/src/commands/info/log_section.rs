@@ -5,10 +5,10 @@ use crate::base::exit::chain;
 use crate::base::machine::host_name;
 use crate::base::progress::with_bar;
 use crate::views::findings::{first_of_each_kind, first_ones, sentence};
-use kraftlog::check::{Cause, Effect, Server, damaged_snapshots};
-use kraftlog::offline::{Directory, Kind, Target, VerifyOptions};
-use kraftlog::restore::{CopyError, LogCopy, LogReport, is_incomplete, is_interrupted, old_files};
 use kraftlog_io::{Disk, EntryKind, rt};
+use kraftlog_tools::check::{Cause, Effect, Server, damaged_snapshots};
+use kraftlog_tools::offline::{Directory, Kind, Target, VerifyOptions};
+use kraftlog_tools::restore::{CopyError, LogCopy, LogReport, is_incomplete, is_interrupted, old_files};
 use std::path::Path;
 
 /// What is on disk beside the identity.

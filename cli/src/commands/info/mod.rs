@@ -23,12 +23,12 @@ use crate::views::lists::count;
 use crate::views::log_dir::{LogDirView, Properties, properties};
 use backend::BackendView;
 use identity::Named;
-use kraftlog::check::odd_cluster_id;
-use kraftlog::node::{Ensemble, NodeConfig};
-use kraftlog::offline::{self, Place, Survey};
-use kraftlog::restore::{BrokerJoin, JoinState, LogReport};
 use kraftlog_codecs::meta_properties::MetaVersion;
+use kraftlog_core::node::{Ensemble, NodeConfig};
 use kraftlog_io::{Disk, PortableDisk, rt};
+use kraftlog_tools::check::odd_cluster_id;
+use kraftlog_tools::offline::{self, Place, Survey};
+use kraftlog_tools::restore::{BrokerJoin, JoinState, LogReport};
 use log_section::LogSection;
 use serde::Serialize;
 use serde_json::Value;
@@ -57,7 +57,7 @@ struct InfoView<'a> {
     joined_restore_epoch: Option<i32>,
 }
 
-/// `restore` reads it again, with [`ReportFile`](kraftlog::restore::ReportFile).
+/// `restore` reads it again, with [`ReportFile`](kraftlog_tools::restore::ReportFile).
 #[derive(Serialize)]
 struct ReportView<'a> {
     #[serde(flatten)]

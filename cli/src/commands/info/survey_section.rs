@@ -8,10 +8,10 @@ use crate::base::table::table;
 use crate::views::findings::first_ones;
 use crate::views::lists::{count, counted};
 use crate::views::report_file;
-use kraftlog::node::NodeConfig;
-use kraftlog::offline::{Replica, Survey, SurveyPool};
-use kraftlog::restore::ReportFile;
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::{Disk, rt};
+use kraftlog_tools::offline::{Replica, Survey, SurveyPool};
+use kraftlog_tools::restore::ReportFile;
 use std::path::{Path, PathBuf};
 
 const COMPARE_WITH: &str = "--compare-with";

@@ -6,8 +6,8 @@ use crate::options::connection::{ConnectionArgs, usage};
 use crate::options::secrets::SecretArgs;
 use crate::options::threads::Threads;
 use clap::{Args, value_parser};
-use kraftlog::settings::Settings;
-use kraftlog::{LogConfig, NodeId};
+use kraftlog_core::settings::Settings;
+use kraftlog_core::{LogConfig, NodeId};
 use kraftlog_replica::ObserverConfig;
 use std::path::PathBuf;
 

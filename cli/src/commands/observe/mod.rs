@@ -33,7 +33,7 @@ use backups::Backups;
 use changes::Changes;
 use futures_util::future::{Either, select};
 use health::Health;
-use kraftlog::ErrorKind;
+use kraftlog_core::ErrorKind;
 use kraftlog_io::Rt;
 use kraftlog_replica::{ControllerFault, Ended, Notice, ObserveError, Observer};
 use printer::{OutputEnd, Printer};

@@ -4,7 +4,7 @@ use super::args::ObserveArgs;
 use super::health::Health;
 use super::printer::Events;
 use crate::base::exit::Failure;
-use kraftlog::LogConfig;
+use kraftlog_core::LogConfig;
 use kraftlog_io::Rt;
 use kraftlog_replica::Notice;
 use std::sync::Arc;

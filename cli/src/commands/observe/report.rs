@@ -9,7 +9,7 @@ use super::span::{Span, Start};
 use crate::base::exit::chain;
 use crate::base::quoting::quote_path;
 use crate::base::threads::{self, NoThread};
-use kraftlog::{ErrorKind, NodeId, OpenReport};
+use kraftlog_core::{ErrorKind, NodeId, OpenReport};
 use kraftlog_image::Image;
 use kraftlog_replica::{Address, Notice, ObserveError, Status};
 use std::error::Error;

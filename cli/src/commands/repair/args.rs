@@ -8,9 +8,9 @@ use crate::options::source::PickArgs;
 use crate::views::directory_failure::of_repair;
 use crate::views::findings::line;
 use clap::Args;
-use kraftlog::PlanId;
-use kraftlog::repair::{RepairError, RepairOptions};
 use kraftlog_io::IoErrorKind;
+use kraftlog_tools::PlanId;
+use kraftlog_tools::repair::{RepairError, RepairOptions};
 use std::path::PathBuf;
 
 #[derive(Args, Clone)]

@@ -1,4 +1,4 @@
-//! `repair`: prints the plan of `kraftlog::repair`, and applies it with `--yes`. Also `--undo` and `--discard`.
+//! `repair`: prints the plan of `kraftlog_tools::repair`, and applies it with `--yes`. Also `--undo` and `--discard`.
 
 mod args;
 mod plan;
@@ -15,10 +15,10 @@ use crate::options::config::read_config;
 use crate::options::source::{Purpose, is_archive_or_store};
 use crate::views::directory_failure::of_repair;
 use crate::views::findings::line;
-use kraftlog::PlanId;
-use kraftlog::repair::{Action, Kept, RepairPlan};
-use kraftlog::verify::Target;
 use kraftlog_io::{Disk, PortableDisk, rt};
+use kraftlog_tools::PlanId;
+use kraftlog_tools::repair::{Action, Kept, RepairPlan};
+use kraftlog_tools::verify::Target;
 use serde::Serialize;
 
 /// The JSON output of `--undo` and `--discard`.

@@ -1,7 +1,7 @@
 //! Why a repair does not begin.
 
 use super::replace::is_of_another;
-use kraftlog::verify::{Finding, Kind, NodeReport, Remedy, Verdict};
+use kraftlog_tools::verify::{Finding, Kind, NodeReport, Remedy, Verdict};
 
 /// `node` has the findings that would remain.
 pub(super) fn refusal_reasons(node: &NodeReport) -> Vec<&'static str> {

@@ -1,10 +1,10 @@
 //! The ways out of damage that a repair must not touch.
 
 use crate::base::quoting::{program, quote, quote_absolute};
-use kraftlog::Epoch;
-use kraftlog::restore::OBSERVER_MARKER;
-use kraftlog::verify::{Finding, Kind, NodeReport, Remedy};
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR, checkpoint_name};
+use kraftlog_core::Epoch;
+use kraftlog_tools::restore::OBSERVER_MARKER;
+use kraftlog_tools::verify::{Finding, Kind, NodeReport, Remedy};
 use serde::Serialize;
 use std::path::Path;
 

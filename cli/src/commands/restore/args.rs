@@ -7,12 +7,12 @@ use crate::options::point::{self, Point};
 use crate::options::source::ReadArgs;
 use clap::builder::{PossibleValuesParser, TypedValueParser, ValueParser};
 use clap::{ArgGroup, Args};
-use kraftlog::offline::TransactionOutcome;
-use kraftlog::restore::{
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_tools::offline::TransactionOutcome;
+use kraftlog_tools::restore::{
     FitChoices, QuorumKind, Rebuild, ReplicaChoice, RestoreInputs, RestoreSource, TopicPreference,
     TransactionChoice,
 };
-use kraftlog_codecs::uuid::Uuid;
 use std::path::{Path, PathBuf};
 
 const WITH_SURVEYS: &str = "With the surveys of the brokers";

@@ -8,10 +8,10 @@ use crate::base::progress::with_bar;
 use crate::base::quoting::{program, quote_absolute};
 use crate::options::plan;
 use crate::views::lists::counted;
-use kraftlog::restore::{
+use kraftlog_io::{EntryKind, rt};
+use kraftlog_tools::restore::{
     BROKER_FILE_PREFIX, BrokerJoin, BrokerTask, JoinState, ReplicaAction, RestoreError, is_join_interrupted,
 };
-use kraftlog_io::{EntryKind, rt};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 

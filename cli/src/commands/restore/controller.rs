@@ -12,7 +12,7 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::base::quoting::absolute;
 use crate::views::sentences::values::Name;
-use kraftlog::restore::{QuorumKind, RestorePlan};
+use kraftlog_tools::restore::{QuorumKind, RestorePlan};
 
 pub(super) fn restore(node: &Node, out: &mut Output) -> Result<Exit, Failure> {
     let (request, files) = planning::request(node)?;

@@ -3,8 +3,8 @@
 use crate::base::clock::time_and_age;
 use crate::base::exit::chain;
 use crate::base::table::table;
-use kraftlog::Epoch;
-use kraftlog::restore::{LogReport, OwnerRole, ReportFile, RestoreRequest};
+use kraftlog_core::Epoch;
+use kraftlog_tools::restore::{LogReport, OwnerRole, ReportFile, RestoreRequest};
 use serde::Serialize;
 use std::path::Path;
 

@@ -4,8 +4,8 @@ use super::failure::failure;
 use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
-use kraftlog::restore::discard_old_files;
 use kraftlog_io::rt;
+use kraftlog_tools::restore::discard_old_files;
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -4,8 +4,8 @@ use super::args::{replica_text, transaction_text};
 use crate::base::quoting::quote;
 use crate::views::lists::nodes;
 use crate::views::lists::{count, list};
-use kraftlog::restore::{Doubt, ReplicaSide, SURVEY_COMMAND, TopicSide};
 use kraftlog_codecs::properties::java_date_utc;
+use kraftlog_tools::restore::{Doubt, ReplicaSide, SURVEY_COMMAND, TopicSide};
 
 /// More would push the first ones off the screen.
 const DOUBTS_MAX: usize = 20;

@@ -1,7 +1,7 @@
 //! All doubts of a fit as data.
 
 use super::args::{replica_text, transaction_text};
-use kraftlog::restore::{Doubt, ReplicaSide, TopicSide};
+use kraftlog_tools::restore::{Doubt, ReplicaSide, TopicSide};
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -1,8 +1,8 @@
 //! What the clients of a restored cluster will see: the ends of transactions, the offsets of groups, and open topics.
 
 use crate::views::lists::counted;
-use kraftlog::offline::TransactionOutcome;
-use kraftlog::restore::{EndedBy, FitReport, FittedTopic, FittedTransaction, OpenTopics};
+use kraftlog_tools::offline::TransactionOutcome;
+use kraftlog_tools::restore::{EndedBy, FitReport, FittedTopic, FittedTransaction, OpenTopics};
 
 /// The topics whose groups have lost their offsets.
 pub(super) fn undeleted(topics: &[FittedTopic]) -> Vec<&str> {

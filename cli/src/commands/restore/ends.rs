@@ -5,8 +5,8 @@ use super::node::Node;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::views::lists::count;
-use kraftlog::restore::{ComparedEnds, FitSummary, ShortPartition};
 use kraftlog_io::rt;
+use kraftlog_tools::restore::{ComparedEnds, FitSummary, ShortPartition};
 use std::io::Read;
 use std::path::Path;
 

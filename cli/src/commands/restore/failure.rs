@@ -8,8 +8,8 @@ use crate::base::exit::{Exit, Failure, chain, io_cause, next_step};
 use crate::views::findings::fact;
 use crate::views::lists::topics_line;
 use crate::views::report_file;
-use kraftlog::ErrorKind;
-use kraftlog::restore::RestoreError;
+use kraftlog_core::ErrorKind;
+use kraftlog_tools::restore::RestoreError;
 
 /// The exit status follows from what the operator can do.
 pub(crate) fn failure(error: &RestoreError) -> Failure {

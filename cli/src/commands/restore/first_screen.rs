@@ -3,9 +3,9 @@
 use super::effects;
 use crate::views::lists::nodes;
 use crate::views::lists::{count, counted};
-use kraftlog::restore::{FitReport, FittedTopic, KeptReplica, RestorePlan};
 use kraftlog_codecs::names::PartitionDir;
 use kraftlog_image::Image;
+use kraftlog_tools::restore::{FitReport, FittedTopic, KeptReplica, RestorePlan};
 
 /// What the restored cluster has.
 pub(super) fn comes_back(plan: &RestorePlan) -> Vec<String> {

@@ -8,8 +8,8 @@ use super::planning;
 use super::steps_left::print_steps_left;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
-use kraftlog::restore::{BrokerJoin, finish_interrupted, is_interrupted};
 use kraftlog_io::rt;
+use kraftlog_tools::restore::{BrokerJoin, finish_interrupted, is_interrupted};
 use serde::Serialize;
 use std::ops::ControlFlow;
 

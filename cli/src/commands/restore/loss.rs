@@ -2,7 +2,7 @@
 
 use crate::base::exit::chain;
 use crate::views::lists::list;
-use kraftlog::restore::{Missing, RestorePlan, RestoreRequest};
+use kraftlog_tools::restore::{Missing, RestorePlan, RestoreRequest};
 use serde::Serialize;
 
 /// A warning if the joining node has records that the restored log lacks, or may have some.

@@ -44,8 +44,8 @@ pub(crate) use usage::usage_sentence;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use args::Action;
-use kraftlog::restore::BrokerJoin;
 use kraftlog_io::rt;
+use kraftlog_tools::restore::BrokerJoin;
 use node::Node;
 use std::ops::ControlFlow;
 

@@ -1,6 +1,6 @@
 //! Warns if a restore creates the log directory. That is right on a new disk, but a wrong mount or configuration looks the same.
 
-use kraftlog::restore::RestorePlan;
+use kraftlog_tools::restore::RestorePlan;
 
 /// Call it before the plan is executed.
 pub(crate) fn warning(plan: &RestorePlan) -> Option<String> {

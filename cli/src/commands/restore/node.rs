@@ -9,10 +9,10 @@ use crate::base::output::Output;
 use crate::options::config::{read_config, require_resolved_dir};
 use crate::options::plan;
 use crate::options::source::{Opened, Purpose};
-use kraftlog::PlanId;
-use kraftlog::node::NodeConfig;
-use kraftlog::restore::{RestoreError, RestoreEvent, RestorePlan};
+use kraftlog_core::node::NodeConfig;
 use kraftlog_io::{BackendReport, Disk, Rt, rt};
+use kraftlog_tools::PlanId;
+use kraftlog_tools::restore::{RestoreError, RestoreEvent, RestorePlan};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

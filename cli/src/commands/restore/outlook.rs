@@ -1,7 +1,7 @@
 //! What the operator must expect of the restored cluster: its kind of quorum, and the cost of an old copy.
 
 use crate::views::lists::nodes;
-use kraftlog::restore::{QuorumKind, RestorePlan};
+use kraftlog_tools::restore::{QuorumKind, RestorePlan};
 
 /// What happens if the cluster changed after the newest record of the copy.
 pub(super) const COSTS_OF_AGE: [&str; 4] = [

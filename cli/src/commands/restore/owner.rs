@@ -1,7 +1,7 @@
 //! Gives new files to the user who runs Kafka, if the command runs as root.
 
-use kraftlog::node::JOINING_IDENTITY;
 use kraftlog_codecs::names::META_PROPERTIES;
+use kraftlog_core::node::JOINING_IDENTITY;
 use rustix::fs::{AtFlags, CWD, Dir, Gid, Mode, OFlags, Uid, chownat, openat};
 use rustix::io;
 use std::collections::BTreeMap;

@@ -13,8 +13,8 @@ use crate::base::output::Output;
 use crate::base::progress::with_bar;
 use crate::base::quoting::{absolute, quote_absolute};
 use crate::views::report_file::warn_if_running;
-use kraftlog::restore::{ReportFile, RestoreError, RestorePlan, RestoreRequest};
 use kraftlog_io::rt;
+use kraftlog_tools::restore::{ReportFile, RestoreError, RestorePlan, RestoreRequest};
 use serde::Serialize;
 use std::path::Path;
 

@@ -4,7 +4,7 @@ use super::owner::Owner;
 use crate::base::output::say;
 use crate::base::quoting::quote_path;
 use indicatif::{ProgressBar, ProgressStyle};
-use kraftlog::restore::RestoreEvent;
+use kraftlog_tools::restore::RestoreEvent;
 use std::path::Path;
 
 /// Shows the progress, and gives new files to the user who runs Kafka.

@@ -19,8 +19,8 @@ use crate::views::findings::{fact, first_ones};
 use crate::views::lists::nodes;
 use crate::views::lists::{counted, list};
 use crate::views::sentences::values::Name;
-use kraftlog::PlanId;
-use kraftlog::restore::{CopyPosition, Fit, FitReport, RestorePlan, RestoreRisks};
+use kraftlog_tools::PlanId;
+use kraftlog_tools::restore::{CopyPosition, Fit, FitReport, RestorePlan, RestoreRisks};
 use serde::Serialize;
 
 /// Everything that an operator must know.

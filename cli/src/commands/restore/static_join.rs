@@ -12,8 +12,8 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::views::findings::{fact, first_ones};
 use crate::views::sentences::values::Name;
-use kraftlog::restore::FitSummary;
 use kraftlog_io::rt;
+use kraftlog_tools::restore::FitSummary;
 use serde::Serialize;
 
 #[derive(Serialize)]

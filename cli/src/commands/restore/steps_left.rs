@@ -11,8 +11,8 @@ use crate::base::exit::{Exit, Failure};
 use crate::base::output::{Output, say};
 use crate::base::quoting::absolute;
 use crate::views::findings;
-use kraftlog::restore::{FitSummary, LogCopy, old_files};
 use kraftlog_io::rt;
+use kraftlog_tools::restore::{FitSummary, LogCopy, old_files};
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -2,9 +2,9 @@
 
 use crate::base::secrets::Secrets;
 use crate::views::sentences::values::{self, ConfigChange, Name};
-use kraftlog::restore::RestorePlan;
 use kraftlog_image::effects::RETENTION_SETTINGS;
 use kraftlog_image::{Acl, Change, ConfigResource, Difference, Image};
+use kraftlog_tools::restore::RestorePlan;
 use serde::Serialize;
 use std::collections::BTreeSet;
 

@@ -4,7 +4,7 @@ use super::effects::{open_topics, open_transactions};
 use crate::views::findings::fact;
 use crate::views::lists::{counted, nodes};
 use indicatif::HumanBytes;
-use kraftlog::restore::{RestoreWarning, SETTINGS_SCRIPT};
+use kraftlog_tools::restore::{RestoreWarning, SETTINGS_SCRIPT};
 
 /// `address` is where other nodes reach the restored controller.
 #[deny(clippy::wildcard_enum_match_arm, reason = "each warning of the library needs its words")]

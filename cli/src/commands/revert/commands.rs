@@ -4,9 +4,9 @@ use super::args::{RevertArgs, TIMEOUT_SECONDS, options};
 use crate::base::quoting::{absolute, option, program, quote_printable};
 use crate::options::plan;
 use crate::options::selection::Selection;
-use kraftlog::PlanId;
 use kraftlog_image::Image;
 use kraftlog_replica::revert::Risks;
+use kraftlog_tools::PlanId;
 use std::path::Path;
 
 /// A command without its last words.

@@ -3,9 +3,9 @@
 use crate::base::exit::{Exit, Failure, next_step};
 use crate::base::temporary_dir::{PREFIX, TemporaryDir};
 use jiff::Timestamp;
-use kraftlog::offline::{Point, state_at};
 use kraftlog_image::Image;
 use kraftlog_io::{PortableDisk, disk, rt};
+use kraftlog_tools::offline::{Point, state_at};
 use std::path::{Path, PathBuf};
 
 const KEPT_PREFIX: &str = "kraftlog.before-revert-";

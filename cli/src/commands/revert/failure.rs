@@ -5,9 +5,9 @@ use crate::base::clock::local_time;
 use crate::base::exit::{Exit, Failure, chain};
 use crate::base::quoting::printable;
 use crate::views::sentences::values::Name;
-use kraftlog::restore::settings_script::ScriptError;
 use kraftlog_replica::ObserveError;
 use kraftlog_replica::revert::{RevertError, SourceError};
+use kraftlog_tools::restore::settings_script::ScriptError;
 
 pub(super) fn of_source(error: &SourceError, args: &RevertArgs) -> Failure {
     let (name, text) = match error {

@@ -5,10 +5,10 @@ use super::failure;
 use crate::base::exit::{Failure, io_failure};
 use crate::options::source::Purpose;
 use crate::views::state::load::load;
-use kraftlog::offline::State;
-use kraftlog::restore::settings_script::{Ending, ScriptError, SettingsScript};
 use kraftlog_image::Image;
 use kraftlog_replica::revert::{Revert, Subject};
+use kraftlog_tools::offline::State;
+use kraftlog_tools::restore::settings_script::{Ending, ScriptError, SettingsScript};
 use std::fs::File;
 use std::io::Read;
 

@@ -5,9 +5,9 @@ use crate::base::exit::Failure;
 use crate::base::output::Output;
 use crate::views::sentences::values::{self, ConfigChange, Count, Name, Resource};
 use crate::views::state::names::{MECHANISMS, word};
-use kraftlog::restore::settings_script::Skipped;
 use kraftlog_image::{Change, Image, ScramUser};
 use kraftlog_replica::revert::{Alteration, Plan, Remark, Revert, Subject};
+use kraftlog_tools::restore::settings_script::Skipped;
 use serde::Serialize;
 
 /// JSON has all names.

@@ -9,9 +9,9 @@ use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::base::quoting::printable;
 use crate::views::sentences::values::Count;
-use kraftlog::PlanId;
 use kraftlog_image::Image;
 use kraftlog_replica::revert::{Item, Outcome, Plan, Remark, Risks, Standing};
+use kraftlog_tools::PlanId;
 use serde::Serialize;
 
 pub(super) struct Summary<'a> {

@@ -4,7 +4,7 @@ use crate::options::point::duration;
 use crate::options::source::PickArgs;
 use crate::options::threads::Threads;
 use clap::Args;
-use kraftlog::verify::VerifyOptions;
+use kraftlog_tools::verify::VerifyOptions;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(crate) struct VerifyArgs {
     /// A gap in a store that no node can fill, as in 600-799. It is shown, but does not count for the verdict. Can be repeated.
     #[cfg(feature = "backup")]
     #[arg(long, value_name = "FIRST-LAST", value_parser = gap, conflicts_with = "at")]
-    pub(super) accept_gap: Vec<std::ops::Range<kraftlog::Offset>>,
+    pub(super) accept_gap: Vec<std::ops::Range<kraftlog_core::Offset>>,
     #[command(flatten)]
     threads: Threads,
     #[command(flatten)]
@@ -48,11 +48,11 @@ impl VerifyArgs {
 }
 
 #[cfg(feature = "backup")]
-fn gap(text: &str) -> Result<std::ops::Range<kraftlog::Offset>, &'static str> {
+fn gap(text: &str) -> Result<std::ops::Range<kraftlog_core::Offset>, &'static str> {
     let parse = || {
         let (first, last) = text.split_once('-')?;
         let (first, end) = (first.parse().ok()?, last.parse::<i64>().ok()?.checked_add(1)?);
-        (first < end).then_some(kraftlog::Offset(first)..kraftlog::Offset(end))
+        (first < end).then_some(kraftlog_core::Offset(first)..kraftlog_core::Offset(end))
     };
     parse().ok_or("write the first and the last offset of the gap, as in 600-799")
 }

@@ -11,8 +11,8 @@ use crate::options::source::Purpose;
 use crate::options::source::events::with_events;
 use crate::options::source::failure::failure;
 use crate::views::directory_failure::of_verify;
-use kraftlog::verify::Target;
 use kraftlog_backup::{ReadError, Verification, VerifyRequest};
+use kraftlog_tools::verify::Target;
 use serde::Serialize;
 
 #[derive(Serialize)]

@@ -5,8 +5,8 @@ use crate::base::exit::Failure;
 use crate::base::output::{Output, say};
 use crate::views::findings::{NodeView, line, print_findings, print_notes, print_summary};
 use crate::views::lists::topics_line;
-use kraftlog::offline::{Age, Relation};
-use kraftlog::verify::{Agreement, Comparison, Report, Verdict};
+use kraftlog_tools::offline::{Age, Relation};
+use kraftlog_tools::verify::{Agreement, Comparison, Report, Verdict};
 use serde::Serialize;
 
 pub(super) struct Logs<'a> {

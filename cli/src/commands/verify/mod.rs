@@ -12,7 +12,7 @@ pub(crate) use args::VerifyArgs;
 use crate::base::exit::{Exit, Failure};
 use crate::base::output::Output;
 use crate::options::config::read_config;
-use kraftlog::verify::Target;
+use kraftlog_tools::verify::Target;
 
 pub(crate) fn run(args: &VerifyArgs, out: &mut Output) -> Result<Exit, Failure> {
     let config = args.config.as_deref().map(read_config).transpose()?;

@@ -8,10 +8,10 @@ use crate::base::output::Output;
 use crate::base::progress::with_bar;
 use crate::options::source::Purpose;
 use crate::views::directory_failure::of_verify;
-use kraftlog::offline::Age;
-use kraftlog::restore::LogCopy;
-use kraftlog::verify::{Target, Verdict, verify};
 use kraftlog_io::{PortableDisk, rt};
+use kraftlog_tools::offline::Age;
+use kraftlog_tools::restore::LogCopy;
+use kraftlog_tools::verify::{Target, Verdict, verify};
 
 pub(super) fn run(args: &VerifyArgs, mut targets: Vec<Target>, out: &mut Output) -> Result<Exit, Failure> {
     targets.extend(args.pick.open(&args.dirs, Purpose::Show)?.paths().into_iter().map(Target::dir));

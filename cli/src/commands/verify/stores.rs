@@ -5,8 +5,8 @@ use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
 use crate::options::source::lines::summary;
 use crate::views::findings::{fact_in_backup, first_of_each_kind, first_ones, line as print_line, sentence};
-use kraftlog::verify::Finding;
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
+use kraftlog_tools::verify::Finding;
 use serde::Serialize;
 use std::collections::BTreeSet;
 

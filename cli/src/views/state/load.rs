@@ -9,9 +9,9 @@ use crate::options::point::{Point, name_or_end, or_end};
 use crate::options::source::Source;
 use crate::options::threads::Threads;
 use crate::views::findings::{first_ones, sentence};
-use kraftlog::Offset;
-use kraftlog::offline::{Finding, State, StateError};
+use kraftlog_core::Offset;
 use kraftlog_image::Image;
+use kraftlog_tools::offline::{Finding, State, StateError};
 use std::path::Path;
 
 /// The state at a point, or at the end. Says on standard error what it lacks.

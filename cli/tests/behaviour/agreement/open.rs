@@ -4,7 +4,7 @@ use super::files::{Dir, META};
 use super::round::{NODE, Round};
 use super::said::Said;
 use super::statements::{Report, Statements, list};
-use kraftlog::{LogConfig, MetadataDir, MetadataLog, NodeId, OpenError, Role, Voter, VoterSet};
+use kraftlog_core::{LogConfig, MetadataDir, MetadataLog, NodeId, OpenError, Role, Voter, VoterSet};
 use kraftlog_io::BackendChoice;
 use serde_json::Value;
 use std::path::Path;

@@ -3,8 +3,8 @@
 use super::staged_s3::StagedS3;
 use crate::observe::quorum::{Observing, quorum};
 use crate::support::Place;
-use kraftlog::{Epoch, Offset};
 use kraftlog_backup::BackupName;
+use kraftlog_core::{Epoch, Offset};
 
 /// The requests of the first `count` backups, with the listing at the start. Each backup removes an old one.
 fn requests(stored: i64, count: i64) -> usize {

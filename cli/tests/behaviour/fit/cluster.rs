@@ -1,7 +1,6 @@
 //! Controller 1 with the directory `d1`, and brokers 11 to 13 with two log directories each: `11a`, `11b`, and so on.
 
 use crate::support::{DYNAMIC, ID, Place, Ran, control_batch};
-use kraftlog::offline::{Point, state_at};
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::metadata::*;
@@ -9,6 +8,7 @@ use kraftlog_codecs::names::segment_name;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{ConfigResource, Image};
 use kraftlog_io::{PortableDisk, rt};
+use kraftlog_tools::offline::{Point, state_at};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;

@@ -1,8 +1,8 @@
 //! A slip loses nothing: a broker without its join, the files of another restore, and a plan that has changed.
 
 use super::cluster::*;
-use kraftlog::restore::GUARD_BROKER;
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_tools::restore::GUARD_BROKER;
 use serde_json::Value;
 
 /// Brokers 11 and 12 have set `pay-0` aside.

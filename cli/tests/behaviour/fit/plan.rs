@@ -141,7 +141,7 @@ fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
 #[test]
 fn topics_of_a_copy_that_was_made_during_a_suspension_are_named_in_the_script() {
     let mut cluster = history();
-    kraftlog::restore::SUSPENDED_SETTINGS
+    kraftlog_tools::restore::SUSPENDED_SETTINGS
         .iter()
         .for_each(|(key, value)| cluster.config("orders", key, value));
     cluster.rescue("");

@@ -1,11 +1,11 @@
 //! Generated histories of one producer, in which the true outcome of the open transaction is known.
 
 use super::cluster::*;
-use kraftlog::offline::Survey;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::Marker;
+use kraftlog_tools::offline::Survey;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Starts a leader, and observers of it.
 
 use crate::support::{ID, Place, Ran};
-use kraftlog::node::NodeConfig;
 use kraftlog_codecs::properties::Properties;
+use kraftlog_core::node::NodeConfig;
 use kraftlog_tests::leader::OnlyVoter;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{BufRead, BufReader, Read, Write};

@@ -1,12 +1,13 @@
 //! A program that calls the library has the refusals of `revert` for its source.
 
-use kraftlog::Offset;
-use kraftlog::io::{PortableDisk, rt::block_on};
-use kraftlog::offline::{Directory, Point, State, Target, VerifyOptions, state_at};
-use kraftlog::settings::Settings;
+use kraftlog_core::Offset;
+use kraftlog_core::io::PortableDisk;
+use kraftlog_core::io::rt::block_on;
+use kraftlog_core::settings::Settings;
 use kraftlog_replica::revert::{Destination, Revert, RevertError, SourceError};
 use kraftlog_replica::{ConnectionConfig, ObserverConfig};
 use kraftlog_tests::fixtures::capture;
+use kraftlog_tools::offline::{Directory, Point, State, Target, VerifyOptions, state_at};
 use std::path::Path;
 use std::time::Duration;
 

@@ -4,8 +4,8 @@ use super::entries::{Store, StoredKey};
 use super::error::StoreError;
 use super::limits::{CERTIFICATES_MAX, check_count};
 use super::pbe::utf16;
-use kraftlog::codecs::cursor::Reader;
-use kraftlog::codecs::error::DecodeError;
+use kraftlog_core::codecs::cursor::Reader;
+use kraftlog_core::codecs::error::DecodeError;
 use openssl::sha::sha1;
 use openssl::x509::X509;
 

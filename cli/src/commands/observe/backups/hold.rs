@@ -1,6 +1,6 @@
 //! Keeps the records in the copy that one of the stores lacks.
 
-use kraftlog::{Offset, RetentionHold};
+use kraftlog_core::{Offset, RetentionHold};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{PortableDisk, atomic, rt};
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ impl Hold {
     /// Keeps the records since the last backup of an earlier run, or all.
     pub(super) fn read(copy: &Path, stores: usize) -> Hold {
         let path = copy.join(WORK_DIR).join(END_FILE);
-        let text = kraftlog::settings::read_text(&path).unwrap_or_default();
+        let text = kraftlog_core::settings::read_text(&path).unwrap_or_default();
         let end = Offset(text.trim().parse().unwrap_or(0));
 
         let of_log = RetentionHold::new(HELD_BYTES_MAX);

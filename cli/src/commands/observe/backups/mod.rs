@@ -14,7 +14,7 @@ use crate::base::exit::{Exit, Failure};
 use crate::options::keep::Keep;
 use due::Due;
 use hold::Hold;
-use kraftlog::{LogConfig, Offset};
+use kraftlog_core::{LogConfig, Offset};
 use kraftlog_io::Rt;
 use kraftlog_replica::{Notice, Status};
 use std::io;

@@ -13,9 +13,9 @@ use crate::options::store::failure;
 use crate::views::backup::{
     BackupView, finding_warnings, full_store_steps, missing_parent_warning, store_warnings,
 };
-use kraftlog::offline::{Progress, Task};
 use kraftlog_backup::{BackupError, BackupOptions, OnProgress, Written};
 use kraftlog_io::{IoError, Op, PortableDisk, Rt, atomic, rt};
+use kraftlog_tools::offline::{Progress, Task};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -13,8 +13,8 @@ use super::step::{Step, step};
 use crate::base::quoting::{program, quote, quote_absolute, quote_path};
 use crate::commands::restore::copies::KnownCopy;
 use crate::views::lists::nodes;
-use kraftlog::NodeId;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
+use kraftlog_core::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 

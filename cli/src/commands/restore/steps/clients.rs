@@ -5,7 +5,7 @@ use super::step::{Step, step};
 use crate::base::quoting::option;
 use crate::commands::restore::effects::{open_topics, undeleted};
 use crate::views::lists::counted;
-use kraftlog::restore::FitSummary;
+use kraftlog_tools::restore::FitSummary;
 
 impl Situation<'_> {
     pub(crate) fn close_topics(&self, fit: &FitSummary) -> Option<Step> {

@@ -7,8 +7,8 @@ use crate::base::quoting::{program, quote_absolute, quote_path};
 use crate::commands::restore::effects::undeleted;
 use crate::options::plan;
 use crate::views::lists::{counted, nodes};
-use kraftlog::restore::{BROKER_FILE_PREFIX, FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
+use kraftlog_tools::restore::{BROKER_FILE_PREFIX, FitSummary, GUARD_BROKER, SETTINGS_SCRIPT};
 
 impl Situation<'_> {
     /// `own` is the command that has printed this plan.

@@ -5,8 +5,8 @@ use super::step::{Step, step};
 use crate::base::quoting::{program, quote_absolute};
 use crate::options::plan;
 use crate::views::lists::nodes;
-use kraftlog::restore::BROKER_FILE_PREFIX;
 use kraftlog_codecs::names::{META_PROPERTIES, METADATA_PARTITION_DIR};
+use kraftlog_tools::restore::BROKER_FILE_PREFIX;
 
 /// The first command of a step that is done on several machines.
 pub(crate) const SET_CONFIG: &str = "CONFIG=/PATH/OF/ITS/server.properties";

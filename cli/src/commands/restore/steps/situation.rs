@@ -2,10 +2,10 @@
 
 use crate::base::quoting::quote;
 use crate::commands::restore::copies::KnownCopy;
-use kraftlog::node::{NodeConfig, StaticVoter};
-use kraftlog::restore::{FitSummary, LogCopy};
-use kraftlog::{Endpoint, Epoch, NodeId, Offset};
 use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_core::node::{NodeConfig, StaticVoter};
+use kraftlog_core::{Endpoint, Epoch, NodeId, Offset};
+use kraftlog_tools::restore::{FitSummary, LogCopy};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 

@@ -4,8 +4,8 @@ use super::super::records::*;
 use super::super::run;
 use super::{Cluster, refusal};
 use crate::support::{ID, OTHER_ID, Ran};
-use kraftlog::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
 use kraftlog_tests::leader::ALTER_CONFIGS;
+use kraftlog_tools::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
 
 const OPTIONS: &str =
     "--add-config retention.ms=604800000,cleanup.policy=[compact,delete] --delete-config retention.bytes";

@@ -1,0 +1,82 @@
+//! What the code that writes files has in common.
+
+use crate::values::ids::Offset;
+use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_codecs::{names, properties};
+use kraftlog_io::disk::remove_if_exists;
+use kraftlog_io::{Disk, File, IoError, IoErrorKind, Op, Rt, atomic, together};
+use std::path::Path;
+
+pub(crate) use kraftlog_io::access::FILE_MODE;
+
+/// The mode of a file with secrets that is still written, such as an incomplete snapshot.
+pub const PRIVATE_MODE: u32 = 0o600;
+/// The mode of a complete snapshot, as in Kafka.
+pub const SNAPSHOT_MODE: u32 = 0o400;
+
+/// Wall clock in milliseconds, as in batches and `meta.properties`.
+pub fn now_ms(rt: &dyn Rt) -> i64 {
+    i64::try_from(rt.now().as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Does `work` for all items together, and returns the results in their order. Work that finds no free file handle is repeated
+/// alone, so this needs no more handles than one item after the other.
+pub(crate) async fn for_all<I: Copy, T, F>(items: Vec<I>, work: impl Fn(I) -> F) -> Vec<Result<T, IoError>>
+where
+    F: Future<Output = Result<T, IoError>>,
+{
+    let all = items.iter().map(|item| work(*item)).collect();
+    let mut results = together(all).await;
+    let were_several = items.len() > 1;
+    for (item, result) in items.into_iter().zip(&mut results) {
+        if were_several && result.as_ref().is_err_and(|error| error.kind() == IoErrorKind::TooManyOpenFiles) {
+            *result = work(item).await;
+        }
+    }
+    results
+}
+
+/// Refuses a write up to `end` that would end the process with `SIGXFSZ`. Returns the limit.
+pub(crate) fn check_len_max(file: &dyn File, end: u64) -> Result<u64, IoError> {
+    let len_max = file.len_max();
+    if end <= len_max {
+        return Ok(len_max);
+    }
+
+    let text =
+        format!("this process may write only files of up to {len_max} bytes; raise that limit (`ulimit -f`)");
+    Err(IoError::new(Op::Write, file.path(), std::io::Error::new(std::io::ErrorKind::FileTooLarge, text)))
+}
+
+/// Removes the files of a segment, durably. The log is first: a crash may leave index files without a log, but not a log
+/// without index files.
+pub(crate) async fn remove_segment(disk: &dyn Disk, part_dir: &Path, base: Offset) -> Result<(), IoError> {
+    let names =
+        [names::segment_name(base.0), names::offset_index_name(base.0), names::time_index_name(base.0)];
+    for name in names {
+        remove_if_exists(disk, &part_dir.join(name)).await?;
+    }
+    disk.sync_dir(part_dir).await
+}
+
+/// Replaces the `meta.properties` of a log directory. It is durable on return.
+///
+/// # Panics
+/// With a cluster id in a file of version 2, which released Kafkas cannot read.
+pub async fn write_meta_properties(
+    disk: &dyn Disk,
+    rt: &dyn Rt,
+    dir: &Path,
+    props: &MetaProperties,
+) -> Result<(), IoError> {
+    assert!(
+        props.version != MetaVersion::V2 || props.cluster_id.is_none(),
+        "version 2 is only for a node without a cluster id, not for {:?}",
+        props.cluster_id
+    );
+    let bytes = props.encode(&properties::java_date_utc(now_ms(rt)));
+    atomic::replace(disk, &dir.join(names::META_PROPERTIES), &bytes, FILE_MODE).await
+}
+
+/// What a disk writes completely or not at all.
+pub(crate) const SECTOR_BYTES: u64 = 512;

@@ -1,0 +1,50 @@
+//! Closing a log.
+//!
+//! Order: everything queued before is durable already. Truncate the reserve of the active segment and sync it; write the
+//! index files with their exact length, the epoch checkpoint, and then the state file with the clean flag. A crash in
+//! between leaves a log that was not closed.
+
+use crate::lane::shared::state::LogLane;
+use crate::values::outcome::close::{CloseError, CloseReport};
+use crate::values::target::target;
+use kraftlog_io::IoError;
+
+impl LogLane {
+    /// The steps of close, at the end of the lane.
+    pub(crate) async fn close(&mut self) -> Result<CloseReport, CloseError> {
+        let written = self.shared.contents.with(|contents| contents.active().bytes);
+        if let Err(cause) = self.trim(written).await {
+            return Err(match self.shared.fenced() {
+                Some(fenced) => CloseError::Fenced(fenced.clone()),
+                None => CloseError::Io(cause),
+            });
+        }
+        let left = self.write_small_files().await;
+        if self.shared.fenced().is_none() {
+            self.fence_if_vote_is_lost().await;
+        }
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(CloseError::Fenced(fenced.clone()));
+        }
+        tracing::info!(target: target!(), path = %self.shared.part_dir.display(), clean = left.is_ok(), "log closed");
+        Ok(CloseReport {
+            durable_end: self.shared.contents.view().durable_end,
+            segment_bytes: written,
+            clean: left.is_ok(),
+            not_clean_because: left.err().map(|cause| format!("{cause}: {}", cause.cause)),
+        })
+    }
+
+    async fn trim(&mut self, written: u64) -> Result<(), IoError> {
+        self.fence_if_segment_changed().await?;
+        self.trim_and_look(written).await
+    }
+
+    async fn write_small_files(&mut self) -> Result<(), IoError> {
+        self.active.write_indexes(&self.shared.contents).await?;
+        if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
+            self.write_epochs().await?;
+        }
+        self.write_state(true).await
+    }
+}

@@ -1,0 +1,76 @@
+//! Records the begin of an epoch that this log leads.
+
+use crate::lane::log_lane::commit::newest_epoch;
+use crate::lane::shared::ops::BeginEpochOp;
+use crate::lane::shared::order::Leading;
+use crate::lane::shared::state::LogLane;
+use crate::values::ids::Epoch;
+use crate::values::outcome::epoch::EpochError;
+use crate::values::target::target;
+use kraftlog_codecs::{epochs as epochs_file, names};
+use kraftlog_io::IoError;
+
+impl LogLane {
+    /// Begins an epoch as leader, on disk and in memory.
+    pub(crate) async fn begin_epoch(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+        let begun = self.write_begun(op).await;
+        let (end, written) = self.written_end();
+        let pending = &self.pending;
+        self.shared.log_queue.with(|order, waiting| match begun {
+            // A batch of a newer leader was queued in the meantime.
+            Ok(()) if order.last_epoch > op.epoch => {
+                Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
+            }
+            Ok(()) if order.turn != op.turn || order.has_passed(op.epoch) => {
+                Err(EpochError::Ended { given: op.epoch })
+            }
+            Ok(()) => {
+                // What is queued is of an older epoch, and comes before it.
+                order.leading = Some(Leading { epoch: op.epoch, start: order.next.max(end) });
+                Ok(())
+            }
+            Err(error) => {
+                order.last_epoch = newest_epoch(written, pending.iter().chain(waiting.iter()));
+                order.give_back(op.led, op.turn);
+                Err(error)
+            }
+        })
+    }
+
+    async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {
+        self.fence_if_segment_changed().await.map_err(|cause| self.not_begun(cause))?;
+        if let Some(led) = self.vote.led_before()
+            && op.epoch <= led
+        {
+            return Err(EpochError::LedBefore { given: op.epoch, led });
+        }
+        if op.epoch <= op.last {
+            return Err(EpochError::NotAbove { given: op.epoch, last: op.last });
+        }
+        self.vote.check_leadership(op.epoch)?;
+        if self.vote.state().is_some_and(|state| Epoch(state.leader_epoch) > op.epoch) {
+            return Err(EpochError::Ended { given: op.epoch });
+        }
+        if let Some(leader) = self.vote.other_leader_of(op.epoch) {
+            return Err(EpochError::HasLeader { given: op.epoch, leader });
+        }
+
+        let epochs = self.shared.contents.with(|contents| {
+            let mut epochs = contents.epochs().clone();
+            epochs.assign(op.epoch, contents.ends().end);
+            epochs
+        });
+        let text = epochs_file::format(epochs.entries());
+        let replaced = self.replace_or_free(names::LEADER_EPOCH_CHECKPOINT, &text).await;
+        replaced.map_err(|cause| self.not_begun(cause))?;
+        self.epochs_on_disk = epochs.last();
+        self.shared.contents.change_quietly(|contents| contents.begin_epoch(op.epoch));
+        self.vote.begun(op.epoch);
+        tracing::info!(target: target!(), epoch = %op.epoch, "epoch begun as leader");
+        Ok(())
+    }
+
+    fn not_begun(&self, cause: IoError) -> EpochError {
+        self.shared.fenced_or(EpochError::Io(cause))
+    }
+}

@@ -1,0 +1,90 @@
+//! When a new active segment begins, and how.
+//!
+//! Order: truncate the reserve of the old segment and sync it; create the new files; sync the directory; then the first
+//! write. A crash leaves the old segment complete, and perhaps an empty new one.
+
+use crate::contents::checked::Summaries;
+use crate::contents::segment::{INDEX_ENTRIES_MAX, Segment, TIME_ENTRIES_MAX};
+use crate::files::active_segment::ActiveSegment;
+use crate::files::steps::remove_segment;
+use crate::lane::shared::state::LogLane;
+use crate::metrics::Metrics;
+use crate::values::config::LogConfig;
+use crate::values::error::fences;
+use crate::values::target::target;
+use kraftlog_io::IoError;
+
+/// True if these batches begin a new segment. `waiting` bytes are written to the segment before them.
+///
+/// A segment is full when it would exceed its size or age, when an index is full, or when an offset would not fit the
+/// index.
+pub(crate) fn must_roll(segment: &Segment, waiting: u64, next: &Summaries, config: &LogConfig) -> bool {
+    let size = segment.bytes + waiting;
+    if size == 0 {
+        return false;
+    }
+    let bytes: usize = next.iter().map(|batch| batch.header.size()).sum();
+    let age =
+        segment.first_timestamp.map_or(0, |begun| next.first().header.max_timestamp.saturating_sub(begun));
+    size + bytes as u64 > config.segment_bytes_max
+        || age > config.segment_ms
+        || segment.index_len() >= INDEX_ENTRIES_MAX
+        || segment.indexer.time_entries() >= TIME_ENTRIES_MAX
+        || next.last().header.last_offset() - segment.base.0 > i64::from(i32::MAX)
+}
+
+impl LogLane {
+    /// Begins a segment at the log end. On return its name is durable.
+    #[tracing::instrument(
+        name = "kraftlog.roll",
+        target = "kraftlog::lane::log_lane::roll",
+        level = "debug",
+        skip_all,
+        fields(base, bytes)
+    )]
+    pub(crate) async fn roll(&mut self) -> Result<(), IoError> {
+        let (written, base) = self.shared.contents.change_quietly(|contents| {
+            contents.active_segment_mut().indexer.add_time();
+            (contents.active().bytes, contents.ends().end)
+        });
+        tracing::Span::current().record("base", base.0).record("bytes", written);
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            tracing::warn!(target: target!(), %error, "the index of a full segment is incomplete; the next open rebuilds it");
+        }
+        self.trim_and_look(written).await?;
+        self.fence_if_other_dir().await?;
+
+        let shared = &self.shared;
+        let (disk, part_dir) = (&*self.disk, &shared.part_dir);
+        let next = match ActiveSegment::create(disk, part_dir, base).await {
+            Ok(next) => next,
+            Err(cause) => {
+                // The log continues in the old segment. Kafka refuses a log with an empty segment in the middle; our
+                // own open removes it.
+                remove_segment(disk, part_dir, base)
+                    .await
+                    .inspect_err(|cause| self.fence_if_unknown(cause))?;
+                return Err(cause);
+            }
+        };
+        disk.sync_dir(part_dir).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        self.active = next;
+        shared.contents.change_quietly(|contents| contents.roll());
+        Metrics::add(&shared.metrics.segments_rolled, 1);
+        tracing::debug!(target: target!(), %base, "new segment");
+        Ok(())
+    }
+
+    /// Gives the active segment its exact length. The look after that is the last one at this file.
+    pub(crate) async fn trim_and_look(&mut self, written: u64) -> Result<(), IoError> {
+        self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        self.fence_if_segment_changed().await
+    }
+
+    /// Fences the log if `cause` leaves open what is on stable storage.
+    pub(crate) fn fence_if_unknown(&self, cause: &IoError) {
+        if fences(cause) {
+            self.shared.fence(cause.clone());
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! The log lane: it makes all ordered changes of a directory, one after the other.
+//!
+//! It takes what is queued. Appends that wait at the same time become one group (see `commit.rs`); every other operation
+//! runs alone. While the lane sleeps, a client that waits may borrow it to write its own append (see `log/append_until_durable.rs`).
+//!
+//! The lane's state (`lane/shared/state.rs`) has only what the lane itself needs; what the log is, is in
+//! [`Contents`](crate::contents::log::Contents).
+
+use crate::contents::log::Contents;
+use crate::lane::shared::failure::Outcome;
+use crate::lane::shared::ops::LogOp;
+use crate::lane::shared::state::LogLane;
+use crate::sync::queue::Woken;
+use crate::values::target::target;
+use std::sync::Arc;
+
+impl LogLane {
+    /// Serves the queue until it is closed and empty, then closes the log.
+    pub(crate) async fn run(self) {
+        let shared = Arc::clone(&self.shared);
+        let (mut lane, mut pause) = (Box::new(self), None);
+        // Nothing is queued after the operation that closes the log.
+        while !lane.serve().await {
+            let end = lane.begin_pause(&mut pause);
+            let Some((awake, woken)) = shared.log_queue.sleep(lane, end).await else { return };
+            lane = awake;
+            match woken {
+                Woken::Called => {}
+                Woken::TimeIsOver => lane.end_pause(&mut pause).await,
+                Woken::Closed => {
+                    if let Err(error) = lane.close().await {
+                        tracing::warn!(target: target!(), %error, "the log was dropped and could not be closed cleanly; the next open scans it");
+                    }
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Does everything that is queued, and then what no append waits for. True if it closed the log.
+    async fn serve(&mut self) -> bool {
+        loop {
+            self.gather().await;
+            // Operations that were queued in the meantime join the next group.
+            if self.take_queued() {
+                self.fail_appends_before_truncation();
+            }
+            match self.pending.front() {
+                Some(LogOp::Append(_)) => {
+                    self.commit_group().await;
+                    self.write_due_files().await;
+                }
+                Some(_) => {
+                    if self.serve_front().await {
+                        return true;
+                    }
+                }
+                None => break,
+            }
+        }
+        // A client that borrows the lane leaves these files to the lane's own task.
+        self.write_due_files().await;
+        if self.shared.contents.with(|contents| self.lacks_epochs(contents)) {
+            let _ = self.write_epochs().await;
+        }
+        false
+    }
+
+    /// Commits the append of the client that has borrowed the lane, and others that join its group. Returns the outcome, and true if the
+    /// lane has more to do.
+    pub(crate) async fn serve_borrower(&mut self) -> (Outcome, bool) {
+        assert!(self.pending.is_empty(), "the borrower's append is not the first one");
+        self.gather().await;
+        self.take_queued();
+        self.commit_group().await;
+        let Some(answer) = self.borrowers_answer.take() else {
+            unreachable!("the first append belongs to a group, and each one in a group gets its outcome")
+        };
+        (answer, self.has_more())
+    }
+
+    fn has_more(&self) -> bool {
+        !self.pending.is_empty()
+            || self.shared.contents.with(|contents| {
+                // The time of this append saves another look at the clock.
+                self.has_due_files(contents, self.state_file.appended_at)
+                    || self.lacks_epochs(contents)
+                    || !self.is_in_pause && self.wants_zeros(contents)
+            })
+    }
+
+    /// True if `leader-epoch-checkpoint` lacks an epoch and can be written.
+    fn lacks_epochs(&self, contents: &Contents) -> bool {
+        self.epochs_are_missing(contents) && self.shared.fenced().is_none()
+    }
+
+    /// Moves what is queued to the pending operations. True if an operation keeps appends out
+    /// ([`holds`](crate::lane::shared::order::Order::holds)).
+    pub(crate) fn take_queued(&mut self) -> bool {
+        let pending = &mut self.pending;
+        self.shared.log_queue.with(|order, waiting| {
+            // `append` would copy each operation.
+            if pending.is_empty() {
+                std::mem::swap(pending, waiting);
+            } else {
+                pending.append(waiting);
+            }
+            order.holds > 0
+        })
+    }
+
+    /// Serves the first pending operation, which is not an append. True if it closed the log.
+    async fn serve_front(&mut self) -> bool {
+        match self.pending.pop_front() {
+            Some(LogOp::BeginEpoch(op)) => {
+                let begun = self.begin_epoch(&op).await;
+                op.answer.send(begun);
+            }
+            Some(LogOp::ReadQuorumState { answer }) => answer.send(self.vote.state().cloned()),
+            Some(LogOp::WriteQuorumState(op)) => {
+                let written = self.write_vote(&op).await;
+                op.answer.send(written);
+            }
+            Some(LogOp::Truncate(op)) => {
+                let truncated = self.serve_truncate(op.to, op.asked).await;
+                op.answer.send(truncated);
+            }
+            Some(LogOp::InstallSnapshot(op)) => self.install_snapshot(op).await,
+            Some(LogOp::MoveStart(op)) => {
+                let moved = self.move_start(op.id).await;
+                op.answer.send(moved);
+            }
+            Some(LogOp::RecordDamage { offset, answer }) => {
+                self.record_damage(offset).await;
+                answer.send(());
+            }
+            Some(LogOp::RenewState) => {
+                if self.shared.fenced().is_none() {
+                    self.renew_state().await;
+                }
+            }
+            Some(LogOp::Flush { answer }) => {
+                answer.send(self.shared.fenced().map_or(Ok(()), |fenced| Err(fenced.clone())));
+            }
+            Some(LogOp::Close { answer }) => {
+                let closed = self.close().await;
+                answer.send(closed);
+                return true;
+            }
+            Some(LogOp::Append(_)) | None => {}
+        }
+        false
+    }
+}
+
+/// When the lane ends, also after a panic, queued operations are dropped, and their answers with them. So no caller
+/// waits for ever.
+impl Drop for LogLane {
+    fn drop(&mut self) {
+        self.shared.close_queues();
+        let left = self.shared.log_queue.with(|_, waiting| std::mem::take(waiting));
+        drop(left);
+    }
+}

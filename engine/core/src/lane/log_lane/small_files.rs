@@ -1,0 +1,180 @@
+//! The files that the log lane writes beside the log: `kraftlog.state`, `leader-epoch-checkpoint`, and the indexes.
+//!
+//! They follow the commits, after the tickets are resolved. `kraftlog.state` is replaced after 64 MiB or 30 seconds of
+//! appends, before a larger group than it allows, when a read finds damage, and at open and close.
+
+use crate::contents::log::Contents;
+use crate::contents::state::{STATE_FILE, State};
+use crate::files::steps::FILE_MODE;
+use crate::lane::shared::state::{LogLane, StateFile};
+use crate::metrics::Metrics;
+use crate::recover::keep::empty_cut_dir;
+use crate::values::error::fences;
+use crate::values::ids::Offset;
+use crate::values::target::target;
+use kraftlog_codecs::features::MetadataVersion;
+use kraftlog_codecs::{epochs as epochs_file, names};
+use kraftlog_io::disk::remove_if_exists;
+use kraftlog_io::{IoError, IoErrorKind, atomic};
+use std::time::Duration;
+
+const STATE_EVERY_BYTES: u64 = 64 << 20;
+const STATE_EVERY: Duration = Duration::from_secs(30);
+
+impl StateFile {
+    /// True if it is time for another replacement.
+    fn is_old(&self, now: Duration) -> bool {
+        self.bytes_since >= STATE_EVERY_BYTES || now.saturating_sub(self.written_at) >= STATE_EVERY
+    }
+
+    /// True if a group of this size may be written without another replacement, and the next replacement will allow it too.
+    pub(crate) fn allows(&self, bytes: u64) -> bool {
+        bytes.next_power_of_two() <= self.group_bytes_since.min(self.group_bytes_max)
+    }
+}
+
+impl LogLane {
+    /// True if [`write_due_files`](LogLane::write_due_files) would write something.
+    pub(crate) fn has_due_files(&self, contents: &Contents, now: Duration) -> bool {
+        // A log that was fenced during a truncation has fewer index entries than its file.
+        self.shared.fenced().is_none()
+            && (self.active.has_many_index_entries(contents) || self.state_file.is_old(now))
+    }
+
+    /// Writes the index entries of many appends, and replaces an old `kraftlog.state`.
+    pub(crate) async fn write_due_files(&mut self) {
+        let now = self.shared.rt.monotonic();
+        if !self.shared.contents.with(|contents| self.has_due_files(contents, now)) {
+            return;
+        }
+        self.write_index_entries().await;
+        if self.state_file.is_old(now) {
+            self.renew_state().await;
+        }
+    }
+
+    /// Writes the index entries of the last appends. If it fails, they stay in memory.
+    pub(crate) async fn write_index_entries(&mut self) {
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            tracing::warn!(target: target!(), %error, "index entries are written later; the next open rebuilds the index if they are lost");
+        }
+    }
+
+    /// Replaces `kraftlog.state` between two groups.
+    pub(crate) async fn renew_state(&mut self) {
+        // If it fails, it is tried again when it is due again, not after each commit.
+        self.state_file.bytes_since = 0;
+        self.state_file.written_at = self.shared.rt.monotonic();
+        let _ = self.write_state(false).await;
+    }
+
+    /// Tells the next open that `offset` cannot be read. If this fails, each later replacement of the state file tells it.
+    pub(crate) async fn record_damage(&mut self, offset: Offset) {
+        if self.damaged.is_none() && self.shared.fenced().is_none() {
+            self.damaged = Some(offset);
+            self.renew_state().await;
+        }
+    }
+
+    /// True if `leader-epoch-checkpoint` lacks an epoch, or may have one too many.
+    pub(crate) fn epochs_are_missing(&self, contents: &Contents) -> bool {
+        contents.epochs().last() != self.epochs_on_disk || self.has_removed_epochs
+    }
+
+    /// Replaces `leader-epoch-checkpoint` with the epochs of the log.
+    pub(crate) async fn write_epochs(&mut self) -> Result<(), IoError> {
+        let epochs = self.shared.contents.with(|contents| contents.epochs().clone());
+        self.replace(names::LEADER_EPOCH_CHECKPOINT, &epochs_file::format(epochs.entries())).await?;
+        (self.epochs_on_disk, self.has_removed_epochs) = (epochs.last(), false);
+        Ok(())
+    }
+
+    /// Replaces `kraftlog.state`. To be called when everything written is durable.
+    pub(crate) async fn write_state(&mut self, clean: bool) -> Result<(), IoError> {
+        // The state describes the index files too.
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            tracing::debug!(target: target!(), %error, "index entries are written later");
+        }
+        let group_bytes_max = self.state_file.group_bytes_since;
+        self.replace(STATE_FILE, &self.state(clean, |_, _| {})).await?;
+        self.state_file =
+            StateFile { written_at: self.shared.rt.monotonic(), group_bytes_max, ..StateFile::default() };
+        Ok(())
+    }
+
+    /// Replaces both, for an operation that has changed the epochs. The state file is last, because it completes the
+    /// operation.
+    pub(crate) async fn write_epochs_and_state(&mut self) -> Result<(), IoError> {
+        self.write_epochs().await?;
+        self.write_state(false).await
+    }
+
+    /// The content of `kraftlog.state`, with a change.
+    pub(crate) fn state(&self, clean: bool, change: impl FnOnce(&Contents, &mut State)) -> String {
+        let checked_level =
+            if self.shared.config.check_records { MetadataVersion::LATEST_TESTING.0 } else { 0 };
+        self.shared.contents.with(|contents| {
+            let mut state = contents.state(clean, checked_level, self.state_file.group_bytes_since);
+            (state.damaged, state.is_shortened) = (self.damaged, Some(self.has_removed_epochs));
+            change(contents, &mut state);
+            state.encode()
+        })
+    }
+
+    /// As [`replace`](LogLane::replace), for a file without which an operation cannot go on: on a full disk, frees space and tries
+    /// again. Not for the middle of a change of the active segment.
+    pub(crate) async fn replace_or_free(&mut self, name: &str, text: &str) -> Result<(), IoError> {
+        match self.replace(name, text).await {
+            Err(cause) if self.is_full(&cause) => {
+                self.free_space().await?;
+                self.replace(name, text).await
+            }
+            replaced => replaced,
+        }
+    }
+
+    /// True if an operation failed because the disk is full, and the log can still be used.
+    pub(crate) fn is_full(&self, cause: &IoError) -> bool {
+        cause.kind() == IoErrorKind::NoSpace && self.shared.fenced().is_none()
+    }
+
+    /// On a full disk: gives back the reserve of the active segment, and removes the copies of earlier truncations.
+    pub(crate) async fn free_space(&mut self) -> Result<(), IoError> {
+        // Another process may have appended to the reserve.
+        self.fence_if_segment_changed().await?;
+        let written = self.shared.contents.with(|contents| contents.active().bytes);
+        self.active.trim_and_sync(written).await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        let emptied = empty_cut_dir(&*self.disk, &self.shared.part_dir).await;
+        emptied.inspect_err(|cause| self.fence_if_unknown(cause))
+    }
+
+    /// Replaces a small file in the partition directory. A failed sync fences the log.
+    pub(crate) async fn replace(&mut self, name: &str, text: &str) -> Result<(), IoError> {
+        self.fence_if_other_dir().await?;
+
+        let path = self.shared.part_dir.join(name);
+        let replaced = atomic::replace(&*self.disk, &path, text.as_bytes(), FILE_MODE).await;
+        match &replaced {
+            Ok(()) => Metrics::add(&self.shared.metrics.files_replaced, 1),
+            Err(cause) if fences(cause) => drop(self.shared.fence(cause.clone())),
+            Err(cause) => {
+                tracing::warn!(target: target!(), %cause, path = %cause.path.display(), "a small file was not replaced")
+            }
+        }
+        replaced?;
+        if name == STATE_FILE && !self.producer_snapshots.is_empty() {
+            self.remove_producer_snapshots().await.inspect_err(|cause| self.fence_if_unknown(cause))?;
+        }
+        Ok(())
+    }
+
+    /// Open believes the state file only after this.
+    async fn remove_producer_snapshots(&mut self) -> Result<(), IoError> {
+        for name in &self.producer_snapshots {
+            remove_if_exists(&*self.disk, &self.shared.part_dir.join(name)).await?;
+        }
+        self.disk.sync_dir(&self.shared.part_dir).await?;
+        self.producer_snapshots.clear();
+        Ok(())
+    }
+}

@@ -1,0 +1,168 @@
+//! The first work of the log lane: it recovers the directory, makes the shared state, and starts the other lanes.
+
+use crate::contents::epochs::EpochCache;
+use crate::contents::log::{Contents, Recovered};
+use crate::contents::observed::Observed;
+use crate::contents::state::STATE_FILE;
+use crate::contents::vote::{OwnId, RecordedVote};
+use crate::files::active_segment::ActiveSegment;
+use crate::files::dir::{LogLease, MetadataDir};
+use crate::lane::cleaning_lane::start_cleaning_if_needed;
+use crate::lane::pace::FastestCommit;
+use crate::lane::patience::Patience;
+use crate::lane::read_lane;
+use crate::lane::shared::cleaning::Cleaning;
+use crate::lane::shared::failure::ReceivedFailures;
+use crate::lane::shared::order::Order;
+use crate::lane::shared::snapshots::Snapshots;
+use crate::lane::shared::state::{LogLane, Shared, StateFile};
+use crate::metrics::Metrics;
+use crate::recover::found::FoundDir;
+use crate::recover::partition_dir::Apply;
+use crate::recover::run::{Recovery, offered, part_dir, recover};
+use crate::recover::voters::control_history;
+use crate::sync::OnceLock;
+use crate::sync::budget::Budget;
+use crate::sync::fence::Fence;
+use crate::sync::queue::Queue;
+use crate::values::config::{LogConfig, Role};
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::OpenReport;
+use crate::values::target::target;
+use kraftlog_codecs::names;
+use kraftlog_io::Disk;
+use std::collections::VecDeque;
+use std::path::PathBuf;
+use std::sync::Arc;
+use tracing::{Span, instrument};
+
+#[instrument(name = "kraftlog.open", target = "kraftlog::lane::log_lane::start", skip_all, fields(dir = %dir.path().display(), start, end))]
+pub(crate) async fn start(
+    disk: &Arc<dyn Disk>,
+    dir: &MetadataDir,
+    lease: &Arc<LogLease>,
+    mut config: LogConfig,
+) -> Result<(OpenReport, LogLane), OpenError> {
+    // Before the first write: Kafka deletes the lock file when it stops, also if another process has locked it.
+    if !dir.inner().lock_is_intact() {
+        return Err(OpenError::LockLost { path: dir.path().to_path_buf() });
+    }
+    if config.role == Role::Voter
+        && disk.stat(&dir.path().join(names::METADATA_PARTITION_DIR)).await?.is_none()
+    {
+        dir.inner().check_log_is_back(None)?;
+    }
+
+    let part_dir = part_dir(&**disk, dir.path()).await?;
+    disk.keep_dir(&part_dir).await?;
+    let Recovery { found, survey, mut report, applied, own_id } =
+        recover(&**disk, dir, &part_dir, &config).await?;
+    config.node_id = own_id.known();
+    let recovered = Recovered {
+        start: survey.plan.start,
+        end: survey.gathered.end,
+        committed: found.state.as_ref().map_or(Offset::ZERO, |state| state.committed),
+        segments: applied.segments,
+        last: survey.gathered.last,
+        epochs: EpochCache::new(applied.epochs),
+        control: control_history(&config, &survey)?,
+        marks: survey.gathered.marks.clone(),
+        snapshots: offered(&found.catalog, &survey),
+    };
+    let shared = shared(dir, lease, config, part_dir, recovered);
+    let mut lane = lane(disk, &shared, applied.active, &found, own_id);
+    if report.waits_for_space(names::LEADER_EPOCH_CHECKPOINT) {
+        lane.epochs_on_disk = None;
+    } else if report.epochs_rebuilt.is_none()
+        && let Ok(entries) = &found.epochs
+        && let Some(last) = entries.last()
+    {
+        // It may have an epoch that was begun and has no batch.
+        lane.epochs_on_disk = Some(Epoch(last.epoch));
+    }
+    let bases: Vec<Offset> =
+        shared.contents.with(|contents| contents.segments().map(|segment| segment.base).collect());
+    // If it waits for space, the lane writes it before the first append.
+    let written = lane.write_state(false).await;
+    report.note_if_disk_is_full(&shared.part_dir.join(STATE_FILE), 1, written)?;
+    let mut apply = Apply {
+        disk: &**disk,
+        rt: &**dir.rt(),
+        part_dir: &shared.part_dir,
+        found: &found,
+        report: &mut report,
+    };
+    apply.clean_up(&survey.plan, &bases).await?;
+    let ends = shared.contents.view();
+    (report.start, report.end, report.segments) = (ends.start, ends.end, bases.len());
+    Span::current().record("start", ends.start.0).record("end", ends.end.0);
+    shared.rt.spawn_busy_lane("kraftlog-read", &shared.part_dir, shared.counted(read_lane::run))?;
+    start_cleaning_if_needed(&shared);
+    if report.is_quiet() {
+        tracing::info!(target: target!(), "{report}");
+    } else {
+        tracing::warn!(target: target!(), "{report}");
+    }
+    Ok((report, lane))
+}
+
+/// What all lanes and handles share.
+fn shared(
+    dir: &MetadataDir,
+    lease: &Arc<LogLease>,
+    config: LogConfig,
+    part_dir: PathBuf,
+    recovered: Recovered,
+) -> Arc<Shared> {
+    let fence = Arc::new(Fence::new());
+    let contents = Contents::new(recovered, config.tail_cache_bytes_max, Arc::clone(&fence));
+    let order = Order::new(contents.ends().end, contents.last_epoch());
+    let contents = Arc::new(Observed::new(contents));
+    Arc::new(Shared {
+        rt: Arc::clone(dir.rt()),
+        dir: dir.path().to_path_buf(),
+        part_dir,
+        log_queue: Queue::new(order),
+        failures_received: ReceivedFailures::new(),
+        read_queue: Queue::new(()),
+        budget: Arc::new(Budget::new(config.queue_bytes_max)),
+        snapshots: Snapshots::new(Arc::clone(&contents), dir.rt().monotonic()),
+        cleaning: Cleaning::new(),
+        fastest_commit: FastestCommit::new(),
+        contents,
+        metrics: Arc::new(Metrics::new(dir.backend().clone())),
+        fence,
+        conflict: OnceLock::new(),
+        running: Arc::default(),
+        lease: Arc::downgrade(lease),
+        config,
+    })
+}
+
+fn lane(
+    disk: &Arc<dyn Disk>,
+    shared: &Arc<Shared>,
+    active: ActiveSegment,
+    found: &FoundDir,
+    own_id: OwnId,
+) -> LogLane {
+    shared.log_queue.with(|order, _| order.set_recorded(found.quorum.as_ref()));
+    LogLane {
+        disk: Arc::clone(disk),
+        active,
+        vote: RecordedVote::new(found.quorum.clone(), own_id),
+        epochs_on_disk: shared.contents.with(|contents| contents.epochs().last()),
+        has_removed_epochs: false,
+        state_file: StateFile::default(),
+        producer_snapshots: found.producer_snapshots.clone(),
+        damaged: None,
+        pending: VecDeque::new(),
+        expected: None,
+        patience: Patience::default(),
+        looked_at: None,
+        borrowers_answer: None,
+        is_in_pause: false,
+        shared: Arc::clone(shared),
+    }
+}

@@ -1,0 +1,228 @@
+//! Truncation: a follower removes the records that the new leader does not have.
+//!
+//! Order: `kraftlog.state`, which lowers the durable end; the end in memory, so that no reader looks for bytes that are being
+//! removed; newer segments, the newest first; the end of the last segment; its index files; `leader-epoch-checkpoint`;
+//! `kraftlog.state` again, because the first one allows a torn write as large as what was removed. A crash leaves a prefix of
+//! the old log, and the leader finds the divergence again.
+//!
+//! From the call until the answer, no append is accepted, and appends that wait fail.
+
+use crate::contents::log::{Contents, NewEnd};
+use crate::contents::state::STATE_FILE;
+use crate::files::active_segment::ActiveSegment;
+use crate::files::segment_walk::Walk;
+use crate::files::steps::remove_segment;
+use crate::lane::log_lane::commit::newest_epoch;
+use crate::lane::shared::ops::{Asked, LogOp, TruncateTo};
+use crate::lane::shared::order::Order;
+use crate::lane::shared::state::LogLane;
+use crate::recover::index_files::IndexFiles;
+use crate::values::ids::Offset;
+use crate::values::outcome::append::AppendError;
+use crate::values::outcome::read::{ReadError, Wanted};
+use crate::values::outcome::truncate::TruncateError;
+use crate::values::target::target;
+use kraftlog_codecs::names;
+use kraftlog_io::{IoError, OpenHow};
+
+impl LogLane {
+    /// Appends that were queued before a truncation are not written.
+    pub(crate) fn fail_appends_before_truncation(&mut self) {
+        let Some(truncation) = self.pending.iter().rposition(LogOp::removes_records) else { return };
+        let rest = self.pending.split_off(truncation);
+        self.fail_pending_appends();
+        self.pending.extend(rest);
+    }
+
+    /// Fails all pending appends, in their order. The other operations stay.
+    pub(crate) fn fail_pending_appends(&mut self) {
+        let mut failed = Vec::new();
+        for op in std::mem::take(&mut self.pending) {
+            match op {
+                LogOp::Append(op) => failed.push(op),
+                other => self.pending.push_back(other),
+            }
+        }
+        if failed.is_empty() {
+            return;
+        }
+
+        // They may be those of a leader, whose leadership continues if the vote that has ended it fails.
+        let failure =
+            self.shared.log_queue.with(|order, _| self.note_failure(order, &failed, AppendError::Truncated));
+        for op in failed {
+            self.answer_failed(op, AppendError::Truncated, &failure);
+        }
+    }
+
+    /// Truncates, and accepts appends again.
+    pub(crate) async fn serve_truncate(
+        &mut self,
+        to: TruncateTo,
+        asked: Option<Asked>,
+    ) -> Result<Offset, TruncateError> {
+        let truncated = self.truncate(to, asked).await;
+        self.continue_at_end(|order| order.holds -= 1);
+        truncated
+    }
+
+    /// The next append begins at the end of the log, because those that waited have failed. `change` is made in the same
+    /// step.
+    pub(crate) fn continue_at_end(&self, change: impl FnOnce(&mut Order)) {
+        let (end, last_epoch) = self.written_end();
+        let pending = &self.pending;
+        self.shared.log_queue.with(|order, waiting| {
+            change(order);
+            order.continue_at(end, newest_epoch(last_epoch, pending.iter().chain(waiting.iter())));
+        });
+    }
+
+    #[tracing::instrument(
+        name = "kraftlog.truncate",
+        target = "kraftlog::lane::log_lane::truncate",
+        skip_all,
+        fields(was, end)
+    )]
+    async fn truncate(&mut self, to: TruncateTo, asked: Option<Asked>) -> Result<Offset, TruncateError> {
+        if let Some(fenced) = self.shared.fenced() {
+            return Err(TruncateError::Fenced(fenced.clone()));
+        }
+        // An epoch may have begun since the call.
+        if let Some(leading) = self.shared.log_queue.with(|order, _| order.leading) {
+            return Err(TruncateError::IsLeader { epoch: leading.epoch });
+        }
+        if let Some(asked) = asked {
+            self.check_asked(asked)?;
+        }
+        let (end, wanted) = self.shared.contents.with(|contents| {
+            let wanted = match to {
+                TruncateTo::Offset(offset) => offset,
+                TruncateTo::EndOf(end) => contents.common_end(end),
+            };
+            (contents.ends().end, wanted)
+        });
+        let span = tracing::Span::current();
+        span.record("was", end.0);
+        if wanted >= end {
+            span.record("end", end.0);
+            self.shared.contents.change_quietly(|contents| contents.forget_empty_epoch());
+            return Ok(end);
+        }
+        self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
+        // The times of the records that stay are read from the file.
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            tracing::warn!(target: target!(), %error, "the time index of a truncated segment is incomplete");
+        }
+        let to = self.find_end(wanted).await.map_err(|cause| match cause {
+            ReadError::Io(cause) => TruncateError::Io(cause),
+            damaged => TruncateError::Damaged(damaged),
+        })?;
+        span.record("end", to.offset.0);
+        let spare = self.active.spare_handles(&*self.disk).await.map_err(TruncateError::Io)?;
+        let prepared = self.shared.contents.change_quietly(|contents| contents.prepare_truncation(to.offset));
+        prepared.map_err(|committed| TruncateError::Committed { given: to.offset, committed })?;
+        self.has_removed_epochs = true;
+        let state = self.state(false, |contents, state| contents.truncate_state(state, to));
+        if let Err(cause) = self.replace_or_free(STATE_FILE, &state).await {
+            self.shared.contents.change_quietly(|contents| contents.keep_end());
+            return Err(self.not_truncated(cause));
+        }
+        let removed = self.shared.contents.change(|contents| contents.truncate(to));
+        self.shared.close_removed_files();
+        drop(spare);
+        match self.remove_after(to, &removed).await {
+            Ok(()) => {
+                tracing::info!(target: target!(), end = %to.offset, was = %end, "log truncated");
+                Ok(to.offset)
+            }
+            Err(cause) => Err(TruncateError::Fenced(self.shared.fence(cause))),
+        }
+    }
+
+    /// The error for a step that has changed nothing, unless it fenced the log.
+    fn not_truncated(&self, cause: IoError) -> TruncateError {
+        match self.shared.fenced() {
+            Some(fenced) => TruncateError::Fenced(fenced.clone()),
+            None => TruncateError::Io(cause),
+        }
+    }
+
+    /// Refuses an answer that comes late: records that were written since must not be removed.
+    fn check_asked(&self, asked: Asked) -> Result<(), TruncateError> {
+        let has_node_id = self.shared.config.node_id.is_some();
+        let follows = self.shared.log_queue.with(|order, _| order.follows(asked.leader, has_node_id));
+        let now = self.shared.contents.with(Contents::position);
+        if !follows || now != asked.position {
+            return Err(TruncateError::Late { asked: asked.position, now });
+        }
+        Ok(())
+    }
+
+    /// The end of the last batch that ends at or below `offset`.
+    pub(crate) async fn find_end(&mut self, offset: Offset) -> Result<NewEnd, ReadError> {
+        let found = self.search_end(offset).await;
+        if found.as_ref().is_err_and(ReadError::is_damage) {
+            self.record_damage(offset - 1).await;
+        }
+        found
+    }
+
+    async fn search_end(&self, mut offset: Offset) -> Result<NewEnd, ReadError> {
+        loop {
+            let Some(placed) = self.shared.contents.with(|contents| contents.place_before(offset)) else {
+                return Ok(NewEnd { offset, segment_bytes: 0, last: None });
+            };
+            let path = self.shared.part_dir.join(names::segment_name(placed.base.0));
+            let file = self.disk.open(&path, OpenHow::Read).await?;
+            let wanted = Wanted { from: offset, limit: placed.end, bytes_max: 0, generation: 0 };
+            let mut found = Walk::new(&*file, &placed, placed.floor, wanted).end_before().await;
+            if placed.floor.position > 0 && !matches!(found, Ok(Some(_))) {
+                // The index is a cache and may be wrong: search again from the segment's first byte.
+                found = Walk::new(&*file, &placed, placed.front(), wanted).end_before().await;
+            }
+            match found? {
+                Some(end) => return Ok(end),
+                // The first batch of the segment contains `offset`.
+                None => offset = placed.base,
+            }
+        }
+    }
+
+    /// Removes from the disk what is not in the log any more.
+    async fn remove_after(&mut self, to: NewEnd, removed: &[Offset]) -> Result<(), IoError> {
+        let (disk, part_dir) = (&*self.disk, &self.shared.part_dir);
+        for base in removed.iter().rev() {
+            remove_segment(disk, part_dir, *base).await?;
+        }
+        let segment = self.shared.contents.with(|contents| contents.active().clone());
+        let file = disk.open(&part_dir.join(names::segment_name(segment.base.0)), OpenHow::Write).await?;
+        file.set_len(to.segment_bytes).await?;
+        file.sync_all().await?;
+        // The index files are written again from memory. Times come from the old file, if it can be read.
+        let times = IndexFiles::read(disk, part_dir, segment.base)
+            .await
+            .unwrap_or_default()
+            .times
+            .unwrap_or_default();
+        let relative_end = to.offset - segment.base;
+        let kept = times.partition_point(|entry| i64::from(entry.relative_offset) < relative_end);
+        self.active = ActiveSegment::open(disk, part_dir, &segment, 0, 0).await?;
+        self.active.clear_indexes().await?;
+        self.shared.contents.change_quietly(|contents| {
+            contents.active_segment_mut().indexer.take_over(&times[..kept]);
+        });
+        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            tracing::warn!(target: target!(), %error, "index entries are written later");
+        }
+        self.epochs_on_disk = None;
+        // From now on, a torn write is at most as large as a group again.
+        match self.write_epochs_and_state().await {
+            Err(cause) if self.is_full(&cause) => {
+                tracing::warn!(target: target!(), %cause, "the next append writes the small files");
+                self.state_file.group_bytes_max = 0;
+                Ok(())
+            }
+            written => written,
+        }
+    }
+}

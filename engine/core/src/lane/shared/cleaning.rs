@@ -1,0 +1,61 @@
+//! The queue of the cleaning lane, and its last failure.
+
+use crate::sync::Mutex;
+use crate::sync::oneshot::Sender;
+use crate::sync::queue::Queue;
+use crate::sync::running::start_once;
+use crate::values::ids::{Offset, SnapshotId};
+use crate::values::outcome::delete::{CleaningFailure, DeleteError};
+use crate::values::target::target;
+use kraftlog_io::IoError;
+
+/// From this number of failures in a row on, a failure is an error and not a warning.
+const FAILURES_MAX: u32 = 5;
+
+/// Removes what is before a snapshot, or what the retention does not keep.
+pub(crate) struct CleanOp {
+    pub(crate) before: Option<SnapshotId>,
+    pub(crate) answer: Sender<Result<Offset, DeleteError>>,
+}
+
+/// What all handles share with the cleaning lane.
+pub(crate) struct Cleaning {
+    queue: Queue<CleanOp>,
+    started: Mutex<bool>,
+    failure: Mutex<Option<CleaningFailure>>,
+}
+
+impl Cleaning {
+    pub(crate) fn new() -> Cleaning {
+        Cleaning { queue: Queue::new(()), started: Mutex::new(false), failure: Mutex::new(None) }
+    }
+
+    pub(crate) fn queue(&self) -> &Queue<CleanOp> {
+        &self.queue
+    }
+
+    pub(crate) fn failure(&self) -> Option<CleaningFailure> {
+        self.failure.lock().clone()
+    }
+
+    /// Starts the lane with `spawn`, unless it was started.
+    pub(crate) fn start(&self, spawn: impl FnOnce() -> Result<(), IoError>) -> Result<(), IoError> {
+        start_once(&self.started, spawn)
+    }
+
+    pub(crate) fn ended(&self, cleaned: &Result<Offset, DeleteError>) {
+        let mut failure = self.failure.lock();
+        let Err(cause) = cleaned else {
+            *failure = None;
+            return;
+        };
+        let count = failure.as_ref().map_or(0, |failure| failure.count).saturating_add(1);
+        *failure = Some(CleaningFailure { count, cause: cause.clone() });
+        let source = std::error::Error::source(cause).map(ToString::to_string).unwrap_or_default();
+        if count < FAILURES_MAX {
+            tracing::warn!(target: target!(), %cause, source, count, "old records were not removed; the next cleaning tries again");
+        } else {
+            tracing::error!(target: target!(), %cause, source, count, "old records are not removed, and the disk fills; remove the cause");
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! The lane that follows the committed log.
+//!
+//! Order: apply a step; store a cluster id that it brought; publish the image; begin a snapshot that is due. So after a crash, the
+//! node knows each cluster id that a reader has seen.
+
+use super::error::LoadError;
+use super::load::load;
+use super::published::Published;
+use super::snapshots;
+use super::state::State;
+use crate::contents::observed::Observed;
+use crate::log::handle::MetadataLog;
+use crate::log::replay::{Replay, Replayed};
+use crate::node::{IdentityFiles, LearnedClusterId};
+use crate::values::conflict::ReplayConflict;
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::target::target;
+use futures_util::future::{Either, select};
+use kraftlog_io::heap;
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The pause after a step that found no space, no file handle, or no thread.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+const CHECK_EVERY: Duration = Duration::from_secs(10);
+
+pub(super) struct LoaderLane {
+    pub(super) log: MetadataLog,
+    /// Where the cluster id is stored.
+    pub(super) identity: Option<Arc<IdentityFiles>>,
+    pub(super) published: Arc<Observed<Published>>,
+}
+
+impl LoaderLane {
+    /// Publishes images until an error, the close of the log, or the end of `wanted`.
+    pub(super) async fn run(self, wanted: impl Future) {
+        // This wait ends with the log, also during a pause or a long load.
+        let closed = self.log.shared().contents.wait(|_| None::<()>);
+        let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
+        let error = match select(select(select(wanted, closed), timer), pin!(self.follow())).await {
+            Either::Left(_) => LoadError::Closed,
+            Either::Right((Err(error), _)) => error,
+        };
+        if !matches!(error, LoadError::Closed) {
+            tracing::error!(target: target!(), %error, "the loader has stopped, and writes no more snapshots");
+        }
+        self.published.change(|published| published.ended = Some(error));
+    }
+
+    /// After a record that does not fit, the last image has all batches before it.
+    async fn follow(&self) -> Result<Infallible, LoadError> {
+        let Err(error) = self.apply_all().await;
+        if matches!(error, LoadError::Conflict { snapshot: None, .. } | LoadError::History(_))
+            && let Some(conflict) = self.log.conflict()
+            && let Err(error) = self.publish_before(conflict.offset).await
+        {
+            tracing::warn!(target: target!(), %error, "the last image lacks some records before the conflict");
+        }
+        Err(error)
+    }
+
+    async fn apply_all(&self) -> Result<Infallible, LoadError> {
+        let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
+        // Under constant load, a replay may never catch up. So it is enough to reach what was committed at the last image.
+        let mut goal = self.log.high_watermark();
+        loop {
+            let step = self.with_retries(async || self.next_step(&mut replay, &mut state).await).await?;
+            let of_log = match &step {
+                Replayed::Batch(batch) => Some(batch.header()),
+                _ => None,
+            };
+            self.advance_to(&step, &mut state)?;
+            let has_begin =
+                state.apply(&step).inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            if let Some(batch) = of_log.filter(|_| has_begin) {
+                snapshots::note_begin(&self.log, &self.published, Offset(batch.base_offset));
+            }
+            if let Some(batch) = of_log.filter(|batch| batch.next_offset() >= goal.0) {
+                state.advance(Offset(batch.next_offset()), Epoch(batch.leader_epoch))?;
+            } else if !matches!(step, Replayed::CaughtUp(_)) {
+                continue;
+            }
+            state.make_image().inspect_err(|error| self.keep_records(error, replay.next_offset()))?;
+            self.with_retries(async || self.store_cluster_id(&state).await).await?;
+            goal = self.log.high_watermark();
+            self.publish(&state);
+            snapshots::begin_if_due(&self.log, &self.published);
+
+            // Earlier images have left free memory in the heaps of many threads. The last one was dropped only by `publish`.
+            if std::mem::take(&mut state.needs_trim) {
+                heap::trim();
+            }
+        }
+    }
+
+    /// Reads the log a second time, because a conflict discards all batches since the last image.
+    async fn publish_before(&self, offset: Offset) -> Result<(), LoadError> {
+        let published = self.published.with(|published| published.replayed.end());
+        let (mut replay, mut state) = (self.log.replay(None).offering_snapshots(), State::default());
+        loop {
+            let step = self.next_step(&mut replay, &mut state).await?;
+            self.advance_to(&step, &mut state)?;
+            match step {
+                Replayed::Batch(batch) if batch.header().next_offset() > offset.0 => break,
+                Replayed::CaughtUp(_) => break,
+                step => state.apply(&step)?,
+            };
+        }
+        state.make_image()?;
+        if state.replayed.end() > published {
+            self.store_cluster_id(&state).await?;
+            self.publish(&state);
+        }
+        Ok(())
+    }
+
+    /// If a batch begins a transaction or has a conflict, the image must still pass the control batches before it.
+    fn advance_to(&self, step: &Replayed, state: &mut State) -> Result<(), LoadError> {
+        let Replayed::Batch(batch) = step else { return Ok(()) };
+        let base = Offset(batch.header().base_offset);
+        self.log.epoch_at(base - 1).map_or(Ok(()), |epoch| state.advance(base, epoch))
+    }
+
+    /// Loads a complete snapshot into `state`, and returns only the step that ends it.
+    async fn next_step(&self, replay: &mut Replay, state: &mut State) -> Result<Replayed, LoadError> {
+        loop {
+            let step = replay.next().await?;
+            let Replayed::Snapshot { id, .. } = step else { return Ok(step) };
+            // The log start has passed the replay. A conflict in the batches so far must not be forgotten.
+            std::mem::take(state)
+                .make_image()
+                .inspect_err(|error| self.keep_records(error, Some(id.end_offset)))?;
+            let read = match load(self.log.shared(), id).await {
+                Ok(loaded) => {
+                    *state = loaded.inspect_err(|error| self.keep_records(error, None))?;
+                    Ok(())
+                }
+                Err(error) => Err(error),
+            };
+            if let Some(step) = replay.end_offered(read)? {
+                return Ok(step);
+            }
+        }
+    }
+
+    /// A snapshot can also become due while no record is committed.
+    async fn watch_the_time(&self) -> Infallible {
+        loop {
+            self.log.rt().sleep(CHECK_EVERY).await;
+            snapshots::begin_if_due(&self.log, &self.published);
+        }
+    }
+
+    async fn with_retries<T>(
+        &self,
+        mut step: impl AsyncFnMut() -> Result<T, LoadError>,
+    ) -> Result<T, LoadError> {
+        loop {
+            match step().await {
+                Err(error) if error.kind() == ErrorKind::Retry => {
+                    tracing::warn!(target: target!(), %error, "the loader tries again");
+                    self.log.rt().sleep(RETRY_AFTER).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn store_cluster_id(&self, state: &State) -> Result<(), LoadError> {
+        let (Some(identity), Some(id)) = (&self.identity, state.image().cluster_id()) else { return Ok(()) };
+        if identity.cluster_id().get().as_deref() == Some(id) {
+            return Ok(());
+        }
+        let offset = state.replayed.cluster_id_offset().unwrap_or(Offset::ZERO);
+        let learned = LearnedClusterId::Record { cluster_id: id.to_owned(), offset };
+        identity.learn(&learned).await.map_err(|cause| LoadError::ClusterId(Arc::new(cause)))
+    }
+
+    fn publish(&self, state: &State) {
+        let end = snapshots::id_of(state.image()).end_offset;
+        let voters =
+            self.log.shared().contents.with(|contents| contents.control().voters_before(end).cloned());
+        let old = self.published.change(|published| {
+            published.voters = voters.map(Arc::new);
+            let (old, new) = (published.replayed.end(), state.replayed.end());
+            assert!(old <= new, "the loader went back from offset {old} to {new}");
+            (published.replayed, published.loaded_snapshot) = (state.replayed.clone(), state.snapshot);
+            std::mem::replace(&mut published.image, state.image().clone())
+        });
+        // Freeing a large image takes time, so this is outside of the lock.
+        drop(old);
+    }
+
+    /// Stops the cleaning, because the records show what went wrong.
+    fn keep_records(&self, error: &LoadError, next: Option<Offset>) {
+        let (offset, reason) = match error {
+            LoadError::Conflict { cause, .. } => (Offset(cause.offset), cause.conflict.to_string()),
+            other => (next.map_or(Offset::ZERO, |next| next - 1), other.to_string()),
+        };
+        let record = if next.is_some() { "a record" } else { "a record of the snapshot" }.to_owned();
+        self.log.report_conflict(ReplayConflict { offset, record, reason });
+    }
+}
+
+/// After a panic, no reader waits for ever.
+impl Drop for LoaderLane {
+    fn drop(&mut self) {
+        self.published.change(|published| _ = published.ended.get_or_insert(LoadError::LaneGone));
+    }
+}

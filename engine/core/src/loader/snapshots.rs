@@ -1,0 +1,139 @@
+//! Writes an image as a snapshot, on a lane of its own, while newer images are published. One is written at a time.
+//!
+//! A Kafka controller cannot replay a transaction that begins exactly at the end of its newest snapshot. So no snapshot is written
+//! before a Begin marker that the log has, committed or not. If the marker arrives later, the next snapshot is due when the
+//! transaction has ended.
+
+use super::error::LoadError;
+use super::published::Published;
+use crate::contents::marks::Mark;
+use crate::contents::observed::Observed;
+use crate::log::handle::MetadataLog;
+use crate::log::snapshot::write::Frozen;
+use crate::sync::oneshot::{Receiver, oneshot};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::read::Isolation;
+use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::target::target;
+use kraftlog_image::Image;
+use kraftlog_io::Rt;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The records of one call must fit into one batch. A larger record is passed alone.
+const CHUNK_BYTES_MAX: usize = 128 << 10;
+/// A snapshot that fails before it has a file is still due. Without a pause, each new image would try it again.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(60);
+
+pub(super) fn begin_if_due(log: &MetadataLog, published: &Arc<Observed<Published>>) {
+    let Published { image, replayed, written, begin_batch, .. } = published.view();
+    let is_paused = match written {
+        // This ends with the transaction.
+        Some((_, Err(LoadError::Snapshot(SnapshotWriteError::InsideTransaction { .. })))) => false,
+        Some((at, Err(_))) => log.rt().monotonic() < at + PAUSE_AFTER_FAILURE,
+        _ => false,
+    };
+    if image.metadata_version().is_some()
+        && replayed.open_transaction().is_none()
+        && (log.snapshot_due().is_some() || is_end_of_newest(log, begin_batch))
+        && log.latest_snapshot().is_none_or(|latest| latest.end_offset < id_of(&image).end_offset)
+        && !is_paused
+    {
+        begin(log, published, &image);
+    }
+}
+
+/// Remembers that the committed batch at `base` begins a transaction.
+pub(super) fn note_begin(log: &MetadataLog, published: &Observed<Published>, base: Offset) {
+    if !is_end_of_newest(log, published.with(|published| published.begin_batch)) {
+        published.change_quietly(|published| published.begin_batch = Some(base));
+    }
+}
+
+/// Begins to write the image. `None` if another one is being written.
+pub(super) fn begin(
+    log: &MetadataLog,
+    published: &Arc<Observed<Published>>,
+    image: &Image,
+) -> Option<Receiver<Result<Frozen, LoadError>>> {
+    if published.change_quietly(|published| std::mem::replace(&mut published.is_writing, true)) {
+        return None;
+    }
+    let writing = Arc::new(Writing { published: Arc::clone(published), rt: Arc::clone(log.rt()) });
+    let (answer, written) = oneshot();
+    let (in_lane, lane_log, image) = (Arc::clone(&writing), log.clone(), image.clone());
+    let lane = async move |_, _| answer.send(in_lane.publish(write(&lane_log, &image).await));
+    let Err(cause) = log.shared().spawn_lane("kraftlog-image", lane) else { return Some(written) };
+    let (answer, failed) = oneshot();
+    answer.send(writing.publish(Err(cause.into())));
+    Some(failed)
+}
+
+/// Reads the snapshot with this id completely. `None` if the log has no such snapshot, or a damaged one.
+pub(super) async fn existing(log: &MetadataLog, id: SnapshotId) -> Option<Frozen> {
+    // The zero checkpoint is not the state of an image.
+    let mut reader = log.open_snapshot(id).await.ok().filter(|_| id != SnapshotId::ZERO)?;
+    while reader.next_batch().await.ok()?.is_some() {}
+    reader.summary().map(|summary| Frozen { id, bytes: summary.bytes, records: summary.records })
+}
+
+pub(super) fn id_of(image: &Image) -> SnapshotId {
+    SnapshotId { end_offset: Offset(image.provenance().end_offset), epoch: Epoch(image.provenance().epoch) }
+}
+
+/// The zero checkpoint is not state, so it does not count.
+fn is_end_of_newest(log: &MetadataLog, offset: Option<Offset>) -> bool {
+    offset > Some(Offset::ZERO) && log.latest_snapshot().map(|id| id.end_offset) == offset
+}
+
+/// True if the batch with this offset has a Begin marker. An image ends at such a batch also while its transaction is open.
+async fn has_begin(log: &MetadataLog, offset: Offset) -> bool {
+    let Ok(next) = log.read(offset, Isolation::Uncommitted, 1).await else { return false };
+    next.records().flatten().any(|record| Mark::of_value(record.payload()) == Some(Mark::Begin))
+}
+
+async fn write(log: &MetadataLog, image: &Image) -> Result<Frozen, LoadError> {
+    let (id, mut records) = (id_of(image), image.snapshot_records()?);
+    // A log that does not check its records knows no transactions.
+    if !log.shared().config.check_records && has_begin(log, id.end_offset).await {
+        return Err(SnapshotWriteError::InsideTransaction { id, last_possible: None }.into());
+    }
+    let mut writer = log.create_snapshot(id).await?;
+    let (mut bytes, mut bounds) = (Vec::new(), vec![0]);
+    let mut append = async |bytes: &[u8], bounds: &[usize]| {
+        writer.append(&Vec::from_iter(bounds.windows(2).map(|record| &bytes[record[0]..record[1]]))).await
+    };
+    while records.append_next(&mut bytes) {
+        if let (true, &[_, .., before_newest]) = (bytes.len() > CHUNK_BYTES_MAX, &bounds[..]) {
+            append(&bytes, &bounds).await?;
+            bytes.drain(..before_newest);
+            bounds.truncate(1);
+        }
+        bounds.push(bytes.len());
+    }
+    append(&bytes, &bounds).await?;
+    Ok(writer.freeze().await?)
+}
+
+/// No other snapshot begins while this exists.
+struct Writing {
+    published: Arc<Observed<Published>>,
+    rt: Arc<dyn Rt>,
+}
+
+impl Writing {
+    fn publish(&self, result: Result<Frozen, LoadError>) -> Result<Frozen, LoadError> {
+        if let Err(error) = &result {
+            tracing::warn!(target: target!(), %error, "the image was not written as a snapshot, so older records stay in the log");
+        }
+        let written = Some((self.rt.monotonic(), result.clone()));
+        self.published.change_quietly(|published| published.written = written);
+        result
+    }
+}
+
+impl Drop for Writing {
+    fn drop(&mut self) {
+        self.published.change(|published| published.is_writing = false);
+    }
+}

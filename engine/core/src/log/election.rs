@@ -1,0 +1,72 @@
+//! The answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
+
+use crate::contents::vote::VoteChange;
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::values::ids::{Epoch, Offset};
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use crate::values::position::EpochEnd;
+use kraftlog_codecs::quorum::Vote;
+
+impl MetadataLog {
+    /// Decides on a Vote request by Kafka's rules, and records the result in `quorum-state`. `position` is the last epoch and the
+    /// end of the candidate's log. A node that becomes candidate votes for itself with this call, too. It must take the
+    /// [`position`](MetadataLog::position) for its requests after that: a truncation that began earlier can make its log shorter.
+    ///
+    /// The logs are compared and the vote is written in one step, after the appends that were queued before. A newer epoch is
+    /// recorded also if the vote is refused, and ends the older ones as [`QuorumStateFile::write`](crate::QuorumStateFile::write)
+    /// does. On return the result is durable. A pre-vote records no vote, so do not use this call for it.
+    ///
+    /// ```
+    /// # extern crate kraftlog_core as kraftlog;
+    /// use kraftlog::codecs::{quorum::Vote, uuid::Uuid};
+    /// use kraftlog::{Epoch, EpochEnd, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, VoteOutcome};
+    ///
+    /// # let temporary = tempfile::tempdir()?;
+    /// # let dir = MetadataDir::open_blocking(temporary.path(), kraftlog::io::BackendChoice::Portable)?;
+    /// let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default())?;
+    /// let position = EpochEnd { epoch: Epoch(4), end_offset: Offset(100) };
+    /// let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
+    /// assert_eq!(log.vote_blocking(Epoch(5), first, position)?, VoteOutcome::Granted);
+    /// assert_eq!(log.vote_blocking(Epoch(5), second, position)?, VoteOutcome::VotedAlready(NodeId(2)));
+    /// # log.close_blocking()?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// [`QuorumWriteError`] if the file could not be written. Do not grant the vote then.
+    ///
+    /// # Cancel safety
+    /// The vote may be recorded anyway. The same request can be repeated.
+    pub async fn vote(
+        &self,
+        epoch: Epoch,
+        candidate: Vote,
+        position: EpochEnd,
+    ) -> Result<VoteOutcome, QuorumWriteError> {
+        self.shared().check_open()?;
+        if candidate.id < 0
+            || position.end_offset < Offset::ZERO
+            || !(Epoch::ZERO..epoch).contains(&position.epoch)
+        {
+            return Ok(VoteOutcome::InvalidRequest);
+        }
+        self.change_vote(epoch, VoteChange::Request { candidate, position }).await
+    }
+
+    /// As [`vote`](MetadataLog::vote), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`vote`](MetadataLog::vote).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn vote_blocking(
+        &self,
+        epoch: Epoch,
+        candidate: Vote,
+        position: EpochEnd,
+    ) -> Result<VoteOutcome, QuorumWriteError> {
+        block_on(&*self.shared().rt, self.vote(epoch, candidate, position))
+    }
+}

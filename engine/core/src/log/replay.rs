@@ -1,0 +1,504 @@
+//! Everything that a metadata loader needs, as one stream: the bootstrap records or a snapshot, then the log,
+//! then what becomes committed later.
+//!
+//! - The zero checkpoint is never state. Its records are returned as [`Replayed::Bootstrap`], and only if
+//!   there is no newer snapshot.
+//! - Only records below the high watermark are returned.
+//! - Control batches are not returned. Ask the log for voters and kraft.version.
+//! - Records of metadata transactions are returned like all others. The loader has to apply the records
+//!   between Begin and End as one step.
+//! - If a snapshot turns out to be damaged, the replay continues with an older one, or from the start of the
+//!   log, if the log contains everything after it: [`Replayed::Restart`]. Open follows the same rule.
+//!
+//! Each internal step returns something, moves forward, or waits for a change of the log, so that a poll
+//! always ends. A replay keeps one snapshot stream or one piece of the log in memory.
+
+use crate::contents::log::Ends;
+use crate::files::snapshot::batches::SnapshotBatch;
+use crate::lane::snapshot_reader::SnapshotReader;
+use crate::log::handle::MetadataLog;
+use crate::recover::choose_snapshot::{LogExtent, Truncation, choose};
+use crate::sync::blocking::block_on;
+use crate::values::decompress::decompressed;
+use crate::values::error::{ErrorKind, Fenced};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::read::{Isolation, ReadError};
+use crate::values::snapshot::fault::{SnapshotError, SnapshotFault};
+use crate::values::snapshot::head::{Inspected, SnapshotHead};
+use crate::values::snapshot::refusal::SnapshotRefusal;
+use crate::values::target::target;
+use bytes::Bytes;
+use kraftlog_codecs::batch::{Batch, BatchHeader, Record};
+use kraftlog_codecs::error::DecodeError;
+use std::fmt;
+
+/// Size of a read from the log. A larger batch is read completely.
+const READ_BYTES: usize = 1 << 20;
+
+/// One step of a [`Replay`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Replayed {
+    /// The encoded records of the zero checkpoint, which the first leader has to write into the log. They are
+    /// not state. There may be none.
+    Bootstrap(Vec<Bytes>),
+    /// A snapshot begins. Drop all state. The batches of the snapshot follow.
+    Snapshot {
+        /// The snapshot.
+        id: SnapshotId,
+        /// The contents of its header batch.
+        head: SnapshotHead,
+    },
+    /// A batch with metadata records, from the snapshot or from the log.
+    Batch(ReplayBatch),
+    /// The snapshot has ended and was complete. The state is now that before `id.end_offset`.
+    SnapshotEnd {
+        /// The snapshot.
+        id: SnapshotId,
+    },
+    /// All batches below the known high watermark were returned. The next step waits for more.
+    ///
+    /// After a restart, the high watermark is the end of the newest snapshot until the quorum tells more. So records that were
+    /// acknowledged before the restart follow only after [`update_high_watermark`](MetadataLog::update_high_watermark).
+    ///
+    /// The state is now that of a snapshot with this id, which
+    /// [`create_snapshot`](MetadataLog::create_snapshot) accepts if there are new records since the last one,
+    /// and no metadata transaction is open.
+    CaughtUp(SnapshotId),
+    /// The current snapshot is damaged. Drop all state. The next steps start with an older snapshot, or with
+    /// the first offset of the log.
+    Restart {
+        /// The damaged snapshot. The log does not list it any more.
+        damaged: SnapshotId,
+        /// What is wrong with it.
+        fault: SnapshotFault,
+        /// The snapshot that replaces it; `None` if the log is replayed from its start.
+        from: Option<SnapshotId>,
+    },
+}
+
+/// A batch of metadata records.
+#[derive(Debug, Clone)]
+pub struct ReplayBatch {
+    header: BatchHeader,
+    bytes: Bytes,
+    /// The batch without its compression, if it has one.
+    decompressed: Result<Option<Bytes>, DecodeError>,
+    snapshot: Option<SnapshotId>,
+    /// Records below this offset were returned before.
+    from: Offset,
+}
+
+impl ReplayBatch {
+    fn new(header: BatchHeader, bytes: Bytes, snapshot: Option<SnapshotId>, from: Offset) -> ReplayBatch {
+        let plain = Batch::parse(&bytes).and_then(|batch| decompressed(&batch));
+        ReplayBatch { header, bytes, decompressed: plain.map(|plain| plain.map(Bytes::from)), snapshot, from }
+    }
+
+    /// The header of the batch.
+    pub fn header(&self) -> &BatchHeader {
+        &self.header
+    }
+
+    /// The complete batch, as it is stored. It shares the buffer of the read that has found it, and keeps all of that buffer. Copy what you
+    /// keep for long.
+    pub fn bytes(&self) -> &Bytes {
+        &self.bytes
+    }
+
+    /// The snapshot that contains the batch; `None` for a batch of the log.
+    pub fn snapshot(&self) -> Option<SnapshotId> {
+        self.snapshot
+    }
+
+    /// The records that were not returned before, borrowed. Offsets are log offsets, except in a snapshot,
+    /// where they start at 0. A compressed batch is read, too, if it has at most 8 MiB without its compression.
+    ///
+    /// # Errors
+    /// [`DecodeError`] if the batch is not one that KRaft writes. Each record may be an error too.
+    pub fn records(&self) -> Result<impl Iterator<Item = Result<Record<'_>, DecodeError>>, DecodeError> {
+        let from = self.from.0;
+        let records = self.plain()?.records()?;
+        Ok(records.filter(move |record| !matches!(record, Ok(record) if record.offset < from)))
+    }
+
+    /// The batch without its compression.
+    pub(crate) fn plain(&self) -> Result<Batch<'_>, DecodeError> {
+        let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
+        Batch::parse(decompressed.as_ref().unwrap_or(&self.bytes))
+    }
+}
+
+/// Why a replay cannot continue.
+///
+/// It is about reading the records. The `ReplayError` of `kraftlog-image` is about a record that does not fit the state of the cluster.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReplayError {
+    /// A snapshot could not be read. The next step starts again with the newest snapshot.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// A snapshot is damaged or does not exist any more, and the log does not contain everything after an
+    /// older one.
+    ///
+    /// A follower can fetch one again while the log is open: ask the leader with the position of an empty log (epoch 0,
+    /// offset 0), pass this position and the answer to [`apply_fetch`](MetadataLog::apply_fetch), and begin a new replay after
+    /// the transfer.
+    #[error("no snapshot can be used to rebuild the state; restore one, or fetch everything again")]
+    NoUsableSnapshot(#[source] SnapshotRefusal),
+    /// The log could not be read.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// A batch of the log is not one that KRaft writes.
+    #[error("cannot decode the batch at offset {offset} of the log")]
+    BadBatch {
+        /// Where.
+        offset: Offset,
+        /// What is wrong with it.
+        #[source]
+        cause: DecodeError,
+    },
+    /// The log is fenced. Everything that is committed and durable here was returned.
+    #[error(transparent)]
+    Fenced(#[from] Fenced),
+    /// The log is closed.
+    #[error("the log is closed")]
+    Closed,
+}
+
+impl ReplayError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            ReplayError::Snapshot(cause) => cause.kind(),
+            ReplayError::Read(cause) => cause.kind(),
+            ReplayError::NoUsableSnapshot(_) | ReplayError::BadBatch { .. } => ErrorKind::Corrupt,
+            ReplayError::Fenced(_) | ReplayError::Closed => ErrorKind::Fenced,
+        }
+    }
+}
+
+enum State {
+    /// Nothing is chosen yet.
+    Begin,
+    Snapshot(Box<SnapshotReader>),
+    /// The caller reads this snapshot.
+    #[cfg(feature = "loader")]
+    Offered(SnapshotId),
+    /// Batches of the log that were read and not returned yet.
+    Log(Bytes),
+}
+
+/// Snapshot and log as one stream. It keeps the log open.
+pub struct Replay {
+    log: MetadataLog,
+    /// The first offset that was not returned; `None` without any state.
+    next: Option<Offset>,
+    state: State,
+    caught_up: Option<Offset>,
+    /// The snapshot of which the caller has only a part, after an error of the disk.
+    interrupted: Option<SnapshotId>,
+    /// Snapshots that were found damaged.
+    damaged: Vec<(SnapshotId, SnapshotFault)>,
+    #[cfg(feature = "loader")]
+    offers_snapshots: bool,
+}
+
+impl MetadataLog {
+    /// Replays the state. `from` is the first offset that the caller has not applied; `None` means that the
+    /// caller has no state. The replay starts with the newest snapshot if the caller has no state, or if
+    /// `from` is below the log start.
+    ///
+    /// - Only records below the high watermark are returned, and no control records.
+    /// - Apply the records of a metadata transaction, between Begin and End, as one step.
+    /// - [`Replayed::Snapshot`] and [`Replayed::Restart`] mean: forget the state so far.
+    pub fn replay(&self, from: Option<Offset>) -> Replay {
+        Replay {
+            log: self.clone(),
+            next: from,
+            state: State::Begin,
+            caught_up: None,
+            interrupted: None,
+            damaged: Vec::new(),
+            #[cfg(feature = "loader")]
+            offers_snapshots: false,
+        }
+    }
+}
+
+impl Replay {
+    /// The next step. Waits if all committed batches were returned.
+    ///
+    /// # Errors
+    /// [`ReplayError`]. After an error of the disk, call again to repeat the step.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, nothing is lost.
+    pub async fn next(&mut self) -> Result<Replayed, ReplayError> {
+        loop {
+            self.log.shared().check_open().map_err(|_| ReplayError::Closed)?;
+            let step = match &mut self.state {
+                State::Begin => self.begin().await?,
+                State::Snapshot(_) => Some(self.snapshot_step().await?),
+                #[cfg(feature = "loader")]
+                State::Offered(id) => unreachable!("snapshot {id} has not ended"),
+                State::Log(_) => self.log_step().await?,
+            };
+            if let Some(step) = step {
+                return Ok(step);
+            }
+        }
+    }
+
+    /// As [`next`](Self::next), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`next`](Self::next).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn next_blocking(&mut self) -> Result<Replayed, ReplayError> {
+        let log = self.log.clone();
+        block_on(&*log.shared().rt, self.next())
+    }
+
+    /// The first offset that was not returned yet; `None` while the caller has no state.
+    pub fn next_offset(&self) -> Option<Offset> {
+        self.next
+    }
+
+    /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be
+    /// [`end_offered`](Self::end_offered).
+    #[cfg(feature = "loader")]
+    pub(crate) fn offering_snapshots(self) -> Replay {
+        Replay { offers_snapshots: true, ..self }
+    }
+
+    /// The step that follows from the caller's read of the snapshot. `None` if the log does not list it any more.
+    #[cfg(feature = "loader")]
+    pub(crate) fn end_offered(
+        &mut self,
+        read: Result<(), SnapshotError>,
+    ) -> Result<Option<Replayed>, ReplayError> {
+        let State::Offered(id) = self.state else { unreachable!("a snapshot was offered") };
+        match self.end_snapshot(id, read) {
+            Err(ReplayError::Snapshot(SnapshotError::Unknown { .. })) => Ok(None),
+            step => step.map(Some),
+        }
+    }
+
+    async fn begin(&mut self) -> Result<Option<Replayed>, ReplayError> {
+        let start = self.log.start_offset();
+        if self.next.is_some_and(|next| next >= start) {
+            self.state = State::Log(Bytes::new());
+            return Ok(None);
+        }
+        let from = self.choose()?;
+        // No other snapshot begins, which would tell the caller to drop its state.
+        if let Some(damaged) = self.interrupted.take_if(|_| from.is_none_or(|id| id == SnapshotId::ZERO)) {
+            return Ok(Some(Replayed::Restart { damaged, fault: SnapshotFault::Removed, from }));
+        }
+        let Some(id) = from else {
+            self.next = Some(start);
+            self.state = State::Log(Bytes::new());
+            return Ok(None);
+        };
+        #[cfg(feature = "loader")]
+        if self.offers_snapshots && id != SnapshotId::ZERO {
+            self.drop_state(State::Offered(id));
+            return Ok(Some(Replayed::Snapshot { id, head: SnapshotHead::default() }));
+        }
+        let reader = match self.log.open_snapshot(id).await {
+            Ok(reader) => reader,
+            Err(SnapshotError::Invalid { fault, .. }) => return self.restart(id, fault).map(Some),
+            // The log does not list it any more, so the next choice is another one.
+            Err(SnapshotError::Unknown { .. }) => return Ok(None),
+            Err(error) => return Err(error.into()),
+        };
+        if id == SnapshotId::ZERO {
+            return self.bootstrap(reader).await.map(Some);
+        }
+        let head = reader.head().clone();
+        self.drop_state(State::Snapshot(Box::new(reader)));
+        Ok(Some(Replayed::Snapshot { id, head }))
+    }
+
+    /// The newest snapshot that can be used, by the rules of open; `None` if the log is replayed from offset
+    /// 0.
+    fn choose(&self) -> Result<Option<SnapshotId>, ReplayError> {
+        let is_damaged = |id| self.damaged.iter().any(|(damaged, _)| *damaged == id);
+        let mut found: Vec<Inspected> = Vec::new();
+        // In one step: a received snapshot may replace the log.
+        let (known, ends) = self.log.shared().contents.with(|contents| {
+            let known: Vec<(SnapshotId, u64)> = contents.snapshots().known().collect();
+            (known, contents.ends())
+        });
+        for (id, len) in known {
+            if !is_damaged(id) {
+                // Only the fact that there is no fault matters here.
+                found.push(Inspected { id, len, content: Ok(SnapshotHead::default()) });
+            }
+        }
+        for (id, fault) in &self.damaged {
+            found.push(Inspected { id: *id, len: 0, content: Err(fault.clone()) });
+        }
+        // The epochs were compared at open.
+        let log = LogExtent { first_base: ends.start, end: ends.end, last_epoch: Epoch(i32::MAX) };
+        let plan = choose(log, &found, &[], Truncation::default()).map_err(ReplayError::NoUsableSnapshot)?;
+        Ok(plan.latest)
+    }
+
+    async fn bootstrap(&mut self, mut reader: SnapshotReader) -> Result<Replayed, ReplayError> {
+        let mut records = Vec::new();
+        loop {
+            match reader.next_batch().await {
+                Ok(Some(batch)) if batch.is_control() => {}
+                Ok(Some(batch)) => collect(&batch, &mut records)?,
+                Ok(None) => break,
+                Err(SnapshotError::Invalid { fault, .. }) => return self.restart(SnapshotId::ZERO, fault),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        self.next = Some(Offset::ZERO);
+        self.state = State::Log(Bytes::new());
+        Ok(Replayed::Bootstrap(records))
+    }
+
+    async fn snapshot_step(&mut self) -> Result<Replayed, ReplayError> {
+        loop {
+            let State::Snapshot(reader) = &mut self.state else { unreachable!("a snapshot is being read") };
+            let id = reader.id();
+            match reader.next_batch().await {
+                Ok(Some(batch)) if batch.is_control() => {}
+                Ok(Some(batch)) => {
+                    let (header, bytes) = (*batch.header(), batch.bytes().clone());
+                    return Ok(Replayed::Batch(ReplayBatch::new(header, bytes, Some(id), Offset::ZERO)));
+                }
+                ended => return self.end_snapshot(id, ended.map(drop)),
+            }
+        }
+    }
+
+    fn end_snapshot(
+        &mut self,
+        id: SnapshotId,
+        read: Result<(), SnapshotError>,
+    ) -> Result<Replayed, ReplayError> {
+        match read {
+            Ok(()) => {
+                self.next = Some(id.end_offset);
+                self.state = State::Log(Bytes::new());
+                Ok(Replayed::SnapshotEnd { id })
+            }
+            Err(SnapshotError::Invalid { fault, .. }) => self.restart(id, fault),
+            Err(error) => {
+                // A reader returns its error forever, so the next step needs a new one.
+                self.drop_state(State::Begin);
+                self.interrupted = Some(id);
+                Err(error.into())
+            }
+        }
+    }
+
+    /// Replaces a damaged snapshot, if the log can be replayed without it.
+    fn restart(&mut self, damaged: SnapshotId, fault: SnapshotFault) -> Result<Replayed, ReplayError> {
+        tracing::error!(target: target!(), id = %damaged, %fault, "snapshot cannot be used");
+        self.damaged.push((damaged, fault.clone()));
+        self.drop_state(State::Begin);
+        let from = self.choose()?;
+        Ok(Replayed::Restart { damaged, fault, from })
+    }
+
+    /// The caller has no state from now on.
+    fn drop_state(&mut self, state: State) {
+        self.next = None;
+        self.caught_up = None;
+        self.interrupted = None;
+        self.state = state;
+    }
+
+    async fn log_step(&mut self) -> Result<Option<Replayed>, ReplayError> {
+        let State::Log(read) = &mut self.state else { unreachable!("the log is being read") };
+        let Some(next) = self.next else { unreachable!("the log is read from an offset") };
+        if read.is_empty() {
+            return self.read_log(next).await;
+        }
+        let bad = |cause| ReplayError::BadBatch { offset: next, cause };
+        let header = *Batch::parse(read).map_err(bad)?.header();
+        let bytes = read.split_to(header.size());
+        self.next = Some(Offset(header.next_offset()).max(next));
+        if header.is_control() || header.next_offset() <= next.0 {
+            return Ok(None);
+        }
+        Ok(Some(Replayed::Batch(ReplayBatch::new(header, bytes, None, next))))
+    }
+
+    /// Reads committed batches from `next` on. If there are none, reports this once, then waits for a change.
+    async fn read_log(&mut self, next: Offset) -> Result<Option<Replayed>, ReplayError> {
+        let shared = self.log.shared();
+        // Taken before the read, so that a change since then ends the wait.
+        let (fenced, before) = (shared.fenced().cloned(), self.log.ends());
+        if next < before.start {
+            self.state = State::Begin;
+            return Ok(None);
+        }
+        match self.log.read(next, Isolation::Committed, READ_BYTES).await {
+            Ok(fetched) if fetched.next > next => {
+                self.state = State::Log(fetched.bytes);
+                return Ok(None);
+            }
+            // Nothing is committed after `next`, or only part of a batch, or it is not durable in a fenced
+            // log.
+            Ok(_) => {}
+            Err(ReadError::OutOfRange { start, .. }) if next < start => return Ok(None),
+            Err(ReadError::Closed) => return Err(ReplayError::Closed),
+            Err(error) => return Err(error.into()),
+        }
+        let is_complete = shared.fenced().is_none() || next >= before.high_watermark;
+        if is_complete && self.caught_up != Some(next) {
+            self.caught_up = Some(next);
+            return Ok(Some(Replayed::CaughtUp(self.id_at(next))));
+        }
+        if let Some(fenced) = fenced {
+            return Err(fenced.into());
+        }
+        let changed = |now: Ends| {
+            let has_moved = now.high_watermark > before.high_watermark || now.start > before.start;
+            (has_moved || shared.fenced().is_some()).then_some(())
+        };
+        shared.contents.wait(changed).await.ok_or(ReplayError::Closed).map(|()| None)
+    }
+
+    /// The id of a snapshot of everything below `end`.
+    fn id_at(&self, end: Offset) -> SnapshotId {
+        let shared = self.log.shared();
+        let in_log = self.log.epoch_at(end - 1);
+        // If the log starts at `end`, only the snapshot before it has the epoch.
+        let in_snapshot = || {
+            let snapshots = shared.snapshots.all();
+            snapshots.iter().rfind(|(id, _)| id.end_offset == end).map(|(id, _)| id.epoch)
+        };
+        let epoch = in_log.or_else(in_snapshot).unwrap_or(Epoch::ZERO);
+        SnapshotId { end_offset: end, epoch }
+    }
+}
+
+impl fmt::Debug for Replay {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Replay")
+            .field("next", &self.next)
+            .field("caught_up", &self.caught_up)
+            .field("damaged", &self.damaged)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Adds the values of the records to `records`, without a copy.
+fn collect(batch: &SnapshotBatch, records: &mut Vec<Bytes>) -> Result<(), ReplayError> {
+    let bad = |cause| ReplayError::BadBatch { offset: Offset(batch.header().base_offset), cause };
+    for record in batch.records().map_err(bad)? {
+        let value = record.map_err(bad)?.value.unwrap_or_default();
+        records.push(batch.bytes().slice_ref(value));
+    }
+    Ok(())
+}

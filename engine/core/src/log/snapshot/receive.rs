@@ -1,0 +1,335 @@
+//! Receives a snapshot from the leader, part by part.
+//!
+//! The bulk lane writes the parts in their order. At most two of them are in memory: one that the lane writes, and one that
+//! waits. When the file is complete, the lane reads it again and verifies it. Then the log lane gives it its name, and may
+//! replace the log by it: see `lane/log_lane/replace.rs`.
+//!
+//! A transfer continues only with the leader that it began with, because snapshots with the same id have other bytes on each
+//! node. A receiver that is dropped removes its file, and a crash leaves a `.part` file, which the next open removes.
+
+use crate::lane::bulk_lane;
+use crate::lane::shared::order::Hold;
+use crate::lane::shared::received::check_received;
+use crate::lane::shared::snapshot_ops::{BulkOp, WriterId};
+use crate::log::handle::MetadataLog;
+use crate::sync::blocking::block_on;
+use crate::sync::oneshot::{Receiver, oneshot};
+use crate::values::ids::{Epoch, Leader, Offset, SnapshotId};
+use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::receive_error::SnapshotReceiveError;
+use crate::values::snapshot::transfer::{SnapshotBytes, StoredSnapshot};
+use crate::values::snapshot::write_error::SnapshotWriteError;
+use crate::values::target::target;
+use bytes::Bytes;
+use std::fmt;
+use std::sync::Arc;
+
+/// A log that continues after a snapshot needs offsets for at least one batch.
+const OFFSETS_AFTER_MIN: i64 = 1 << 31;
+
+/// Receives one snapshot. It keeps the log open.
+#[must_use = "a receiver that is dropped before `finish` stores nothing"]
+pub struct SnapshotReceiver {
+    log: MetadataLog,
+    id: SnapshotId,
+    leader: Leader,
+    writer: WriterId,
+    position: u64,
+    /// Length of the file, after the first part that has named it.
+    len: Option<u64>,
+    /// The answer to the last operation of the lane.
+    written: Option<Receiver<Result<(), SnapshotWriteError>>>,
+    is_handed_over: bool,
+}
+
+impl MetadataLog {
+    /// Begins to store a snapshot that the leader offers instead of records. Nothing of it can be seen before
+    /// [`SnapshotReceiver::finish`].
+    ///
+    /// If the snapshot is ahead of the log (its epoch is newer than the last one of the log, or the same, and it ends after
+    /// the log), it will replace the log. If the log has all its records, it is only stored.
+    ///
+    /// # Errors
+    /// [`SnapshotReceiveError`]; no file was created.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, no file is left.
+    pub async fn store_snapshot(
+        &self,
+        id: SnapshotId,
+        leader: Leader,
+    ) -> Result<SnapshotReceiver, SnapshotReceiveError> {
+        let has_space_after = id.end_offset.0.checked_add(OFFSETS_AFTER_MIN).is_some();
+        if id.end_offset <= Offset::ZERO || id.epoch < Epoch::ZERO || !has_space_after {
+            return Err(SnapshotReceiveError::InvalidId { id });
+        }
+        let shared = self.shared();
+        let mut checked = check_received(shared, id, leader.epoch);
+        if let Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) = &checked
+            && !self.has_good_file(id).await
+        {
+            checked = check_received(shared, id, leader.epoch);
+        }
+        checked?;
+        shared.snapshots.start_bulk(|| bulk_lane::spawn(shared))?;
+        let writer = shared.snapshots.next_writer();
+        let (answer, created) = oneshot();
+        let (node, epoch, bytes) = (leader.node.0, leader.epoch.0, tracing::field::Empty);
+        let span = tracing::info_span!(target: target!(), "kraftlog.snapshot_receive", %id, leader = node, epoch, bytes);
+        shared.snapshots.bulk_queue().push(BulkOp::Create { writer, id, span, answer })?;
+        // From here on, dropping the receiver removes the file, also if this future is dropped.
+        let mut receiver = SnapshotReceiver {
+            log: self.clone(),
+            id,
+            leader,
+            writer,
+            position: 0,
+            len: None,
+            written: Some(created),
+            is_handed_over: false,
+        };
+        receiver.wait().await?;
+        Ok(receiver)
+    }
+
+    /// False if the file of a listed snapshot is lost or damaged. Then the log does not list it any more. The file is read only
+    /// if this process has not checked it.
+    async fn has_good_file(&self, id: SnapshotId) -> bool {
+        let snapshots = &self.shared().snapshots;
+        let read = async {
+            let mut reader = self.open_snapshot(id).await?;
+            while !snapshots.is_verified(id) && reader.next_batch().await?.is_some() {}
+            Ok::<_, SnapshotError>(())
+        };
+        read.await.is_ok() || snapshots.len_of(id).is_some()
+    }
+
+    /// As [`store_snapshot`](MetadataLog::store_snapshot), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`store_snapshot`](MetadataLog::store_snapshot).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn store_snapshot_blocking(
+        &self,
+        id: SnapshotId,
+        leader: Leader,
+    ) -> Result<SnapshotReceiver, SnapshotReceiveError> {
+        block_on(&*self.shared().rt, self.store_snapshot(id, leader))
+    }
+}
+
+impl SnapshotReceiver {
+    /// The id of the snapshot.
+    pub fn id(&self) -> SnapshotId {
+        self.id
+    }
+
+    /// The leader from which it comes.
+    pub fn leader(&self) -> Leader {
+        self.leader
+    }
+
+    /// The position from which to fetch the next part. After a lost connection, the transfer continues here.
+    pub fn position(&self) -> u64 {
+        self.position
+    }
+
+    /// True if all parts were received. False while no part has named the length of the file.
+    pub fn is_complete(&self) -> bool {
+        self.len == Some(self.position)
+    }
+
+    /// Writes the next part, which `leader` has sent. Waits until the part before it is written. Nothing is durable on
+    /// return.
+    ///
+    /// # Errors
+    /// After [`SnapshotReceiveError::OtherPart`] and [`SnapshotReceiveError::OtherLeader`] nothing has changed, and the
+    /// transfer can continue. After any other error, drop the receiver and ask the leader with a fetch.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped, the part may be written or not: [`position`](Self::position) says it.
+    pub async fn write(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotReceiveError> {
+        self.check_next(leader, part.id, part.position)?;
+        self.check_fits(part.bytes.len(), part.len)?;
+
+        self.send(part.bytes).await?;
+        self.len = Some(part.len);
+        Ok(())
+    }
+
+    /// As [`write`](Self::write), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`write`](Self::write).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn write_blocking(
+        &mut self,
+        leader: Leader,
+        part: SnapshotBytes,
+    ) -> Result<(), SnapshotReceiveError> {
+        let rt = Arc::clone(&self.log.shared().rt);
+        block_on(&*rt, self.write(leader, part))
+    }
+
+    /// As [`write`](Self::write), for a caller that does not know the length of the file. The parts must come in order, and an
+    /// empty one does nothing. Call [`finish`](Self::finish) after the last part: it refuses a file that does not end with its footer
+    /// as damaged. [`is_complete`](Self::is_complete) stays false.
+    ///
+    /// # Errors
+    /// Those of [`write`](Self::write).
+    ///
+    /// # Cancel safety
+    /// As [`write`](Self::write).
+    pub async fn write_at(
+        &mut self,
+        leader: Leader,
+        position: u64,
+        bytes: Bytes,
+    ) -> Result<(), SnapshotReceiveError> {
+        self.check_next(leader, self.id, position)?;
+        if let Some(len) = self.len {
+            self.check_fits(bytes.len(), len)?;
+        }
+
+        self.send(bytes).await
+    }
+
+    /// As [`write_at`](Self::write_at), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`write`](Self::write).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn write_at_blocking(
+        &mut self,
+        leader: Leader,
+        position: u64,
+        bytes: Bytes,
+    ) -> Result<(), SnapshotReceiveError> {
+        let rt = Arc::clone(&self.log.shared().rt);
+        block_on(&*rt, self.write_at(leader, position, bytes))
+    }
+
+    /// Verifies the complete file, publishes it, and replaces the log by it if it is ahead of the log.
+    ///
+    /// On return, the snapshot is durable under its name. If it has replaced the log, the log is empty and starts at the end
+    /// of the snapshot; epochs, voters, kraft.version, and the high watermark come from the snapshot; older snapshots are
+    /// removed. Readers and watches see this as one step. From the call on, no append is accepted until the answer, and
+    /// appends that wait fail with [`AppendError::Truncated`](crate::AppendError::Truncated).
+    ///
+    /// # Errors
+    /// [`SnapshotReceiveError::Damaged`] says where the file is damaged. Unless `kind()` is `Fenced`, this snapshot does not
+    /// exist, and nothing else has changed. After `Fenced`, the next open finds out whether it exists, and completes the
+    /// replacement.
+    ///
+    /// # Cancel safety
+    /// If the future is dropped while it waits for the last part, the snapshot is removed. If it is dropped later, the
+    /// snapshot is still stored.
+    pub async fn finish(mut self) -> Result<StoredSnapshot, SnapshotReceiveError> {
+        let (id, position, len) = (self.id, self.position, self.len);
+        if position == 0 || len.is_some_and(|len| len != position) {
+            return Err(SnapshotReceiveError::Incomplete { id, position, len });
+        }
+        let hold = Hold::if_ahead(self.log.shared(), id);
+        self.wait().await?;
+        let shared = self.log.shared();
+        let (answer, stored) = oneshot();
+        let store = BulkOp::Store { writer: self.writer, leader: self.leader, hold, answer };
+        shared.snapshots.bulk_queue().push(store)?;
+        self.is_handed_over = true;
+        stored.into_answer().await.unwrap_or(Err(SnapshotWriteError::Closed.into()))
+    }
+
+    /// As [`finish`](Self::finish), blocking this thread.
+    ///
+    /// # Errors
+    /// Those of [`finish`](Self::finish).
+    ///
+    /// # Panics
+    /// Inside an async context, if the runtime can detect it.
+    pub fn finish_blocking(self) -> Result<StoredSnapshot, SnapshotReceiveError> {
+        let rt = Arc::clone(&self.log.shared().rt);
+        block_on(&*rt, self.finish())
+    }
+
+    /// Refuses a part that does not continue this transfer.
+    fn check_next(
+        &self,
+        leader: Leader,
+        given: SnapshotId,
+        given_position: u64,
+    ) -> Result<(), SnapshotReceiveError> {
+        let SnapshotReceiver { id, position, .. } = *self;
+
+        if leader != self.leader {
+            return Err(SnapshotReceiveError::OtherLeader { id, expected: self.leader, given: leader });
+        }
+        if given != id || given_position != position {
+            return Err(SnapshotReceiveError::OtherPart { id, position, given, given_position });
+        }
+        Ok(())
+    }
+
+    /// Refuses a next part with this many bytes if a file of `len` bytes cannot have it.
+    fn check_fits(&self, bytes: usize, len: u64) -> Result<(), SnapshotReceiveError> {
+        let SnapshotReceiver { id, position, .. } = *self;
+
+        let fits = bytes > 0 && len.checked_sub(position).is_some_and(|missing| bytes as u64 <= missing);
+        if !fits || self.len.is_some_and(|known| known != len) {
+            return Err(SnapshotReceiveError::BadPart { id, position, bytes, len });
+        }
+        Ok(())
+    }
+
+    /// Gives the next part to the lane, when it has written the one before.
+    async fn send(&mut self, bytes: Bytes) -> Result<(), SnapshotReceiveError> {
+        check_received(self.log.shared(), self.id, self.leader.epoch)?;
+        self.wait().await?;
+
+        let end = self.position + bytes.len() as u64;
+        let (answer, written) = oneshot();
+        let write = BulkOp::Write { writer: self.writer, bytes, answer };
+        self.log.shared().snapshots.bulk_queue().push(write)?;
+
+        // The lane writes in order and repeats an earlier error, so only the last answer is needed.
+        self.written = Some(written);
+        self.position = end;
+        Ok(())
+    }
+
+    /// Waits until the lane has done everything.
+    async fn wait(&mut self) -> Result<(), SnapshotWriteError> {
+        let Some(written) = &self.written else { return Ok(()) };
+        let answer = written.get().await.unwrap_or(Err(SnapshotWriteError::Closed));
+        if answer.is_ok() {
+            self.written = None;
+        }
+        answer
+    }
+}
+
+impl fmt::Debug for SnapshotReceiver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotReceiver")
+            .field("id", &self.id)
+            .field("leader", &self.leader)
+            .field("position", &self.position)
+            .field("len", &self.len)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Drop for SnapshotReceiver {
+    fn drop(&mut self) {
+        if !self.is_handed_over {
+            let discard = BulkOp::Discard { writer: self.writer };
+            // If the queue is closed, the lane removes the file when it ends.
+            let _ = self.log.shared().snapshots.bulk_queue().push(discard);
+        }
+    }
+}

@@ -1,0 +1,410 @@
+//! Rules that must hold in every order of the threads, tried by loom: two or three threads and one rule each, with the
+//! types that the lanes use.
+//!
+//! ```text
+//! RUSTFLAGS="--cfg loom" cargo test -p kraftlog-core --no-default-features --lib loom_models
+//! ```
+//!
+//! In one run, a thread is interrupted at most three times where it could continue, unless `LOOM_MAX_PREEMPTIONS` is set;
+//! no known fault needs more. A lost wake-up shows as loom's `deadlock`: a future is polled again only after it was woken.
+//! The registry of locked directories has its own model in `kraftlog-io`.
+
+use crate::contents::log::Ends;
+use crate::contents::observed::{Observed, View};
+use crate::lane::patience::{Patience, Wait};
+use crate::sync::budget::Budget;
+use crate::sync::fence::Fence;
+use crate::sync::oneshot::oneshot;
+use crate::sync::queue::{Queue, Woken};
+use crate::sync::{AtomicBool, Ordering};
+use crate::values::error::QueueClosed;
+use crate::values::ids::Offset;
+use kraftlog_io::{IoError, Op};
+use loom::future::block_on;
+use loom::thread;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+const PREEMPTIONS_MAX: usize = 3;
+
+fn model(run: impl Fn() + Sync + Send + 'static) {
+    let mut builder = loom::model::Builder::new();
+    builder.preemption_bound.get_or_insert(PREEMPTIONS_MAX);
+    builder.check(run);
+}
+
+/// Takes from a queue until it is closed and empty, as a lane does.
+async fn drain<S>(queue: &Queue<u32, S>) -> Vec<u32> {
+    let (mut taken, mut all) = (VecDeque::new(), Vec::new());
+    while queue.take(&mut taken).await {
+        all.extend(taken.drain(..));
+    }
+    all
+}
+
+#[test]
+fn operations_of_two_threads_are_taken_once_and_in_the_order_of_the_pushes() {
+    model(|| {
+        // The state counts the pushes, so each operation has its number in the order.
+        let queue = Arc::new(Queue::new(0));
+        let push = |queue: &Queue<u32, u32>| {
+            queue.push_with(|count| {
+                *count += 1;
+                Ok::<_, QueueClosed>((*count, *count))
+            })
+        };
+        let other = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || push(&queue).expect("open"))
+        };
+        let lane = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || block_on(drain(&queue)))
+        };
+        let ours = push(&queue).expect("open");
+        let theirs = other.join().expect("no panic");
+        assert_ne!(ours, theirs, "two pushes with one number");
+        queue.close();
+        assert_eq!(lane.join().expect("no panic"), [1, 2]);
+    });
+}
+
+/// Serves a queue whose lane can be borrowed, until it is closed or `count` operations are done. The lane is the list of them; `None`
+/// if it was dropped.
+async fn serve(queue: &Queue<u32, (), Vec<u32>>, count: usize) -> Option<Vec<u32>> {
+    let mut done = Vec::new();
+    loop {
+        queue.with(|(), waiting| done.extend(waiting.drain(..)));
+        if done.len() == count {
+            return Some(done);
+        }
+        let (awake, woken) = queue.sleep(done, None).await?;
+        done = awake;
+        if woken == Woken::Closed {
+            return Some(done);
+        }
+    }
+}
+
+/// Serves the queue on a thread, until it is closed or two operations are done.
+fn start_lane(queue: &Arc<Queue<u32, (), Vec<u32>>>) -> thread::JoinHandle<Option<Vec<u32>>> {
+    let queue = Arc::clone(queue);
+    thread::spawn(move || block_on(serve(&queue, 2)))
+}
+
+#[test]
+fn operations_are_done_once_by_the_lane_or_by_a_client_that_borrows_it() {
+    model(|| {
+        let queue = Arc::new(Queue::new(()));
+        let lane = start_lane(&queue);
+        let client = |op| {
+            let queue = Arc::clone(&queue);
+            move || {
+                let queued = queue.push_and_borrow_with(|(), _| Ok::<_, QueueClosed>((op, ())));
+                if let ((), Some(mut lane)) = queued.expect("open") {
+                    let first = queue.with(|(), waiting| waiting.pop_front());
+                    lane.get().extend(first);
+                    // Only this wakes the lane: the queue is not closed.
+                    let has_more = lane.get().len() == 2;
+                    lane.give_back(has_more);
+                }
+            }
+        };
+        let other = thread::spawn(client(1));
+        client(2)();
+        other.join().expect("no panic");
+        let mut done = lane.join().expect("no panic").expect("the lane is still there");
+        done.sort_unstable();
+        assert_eq!(done, [1, 2]);
+    });
+}
+
+/// While the lane waits for its clients, it has no waker in the queue. This models the queue and the rules of that wait, and not
+/// `gather.rs` itself, which needs a disk.
+#[test]
+fn an_operation_that_comes_during_or_after_the_wait_for_a_full_group_is_done_in_order() {
+    model(|| {
+        let queue = Arc::new(Queue::<u32, (), Vec<u32>>::new(()));
+        let client = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || [1, 2].map(|op| queue.push(op).expect("open")))
+        };
+
+        let mut patience = Patience::default();
+        patience.synced(Duration::from_micros(120));
+        let mut wait = Wait::new(2, 0);
+        let mut done = Vec::new();
+        while patience.may_continue(&wait) {
+            queue.with(|(), waiting| done.extend(waiting.drain(..)));
+            wait.advance(Duration::from_micros(20), done.len());
+        }
+
+        done.extend(block_on(serve(&queue, 2 - done.len())).expect("the lane is still there"));
+        client.join().expect("no panic");
+        assert_eq!(done, [1, 2]);
+    });
+}
+
+#[test]
+fn a_lane_that_a_client_drops_ends_and_nothing_more_is_queued() {
+    model(|| {
+        let queue = Arc::new(Queue::new(()));
+        let lane = start_lane(&queue);
+        let queued = queue.push_and_borrow_with(|(), _| Ok::<_, QueueClosed>((1, ())));
+        match queued.expect("open").1 {
+            Some(borrowed) => {
+                drop(borrowed);
+                assert_eq!(lane.join().expect("no panic"), None);
+                assert!(queue.push(2).is_err(), "nobody would do it");
+            }
+            None => {
+                queue.close();
+                assert_eq!(lane.join().expect("no panic"), Some(vec![1]));
+            }
+        }
+    });
+}
+
+#[test]
+fn a_push_during_the_close_is_taken_or_refused_never_lost() {
+    model(|| {
+        let queue = Arc::new(Queue::new(()));
+        let pusher = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || queue.push(7))
+        };
+        let closer = {
+            let queue = Arc::clone(&queue);
+            thread::spawn(move || queue.push_last(8))
+        };
+        let taken = block_on(drain(&queue));
+        assert_eq!(closer.join().expect("no panic"), Ok(()));
+        match pusher.join().expect("no panic") {
+            Ok(()) => assert_eq!(taken, [7, 8], "the last operation is the last"),
+            Err(QueueClosed) => assert_eq!(taken, [8]),
+        }
+        assert_eq!(queue.push(9), Err(QueueClosed));
+    });
+}
+
+#[test]
+fn a_ticket_that_is_awaited_while_it_resolves_is_answered() {
+    model(|| {
+        let (sender, receiver) = oneshot();
+        let lane = thread::spawn(move || sender.send(5));
+        assert_eq!(block_on(receiver.get()), Some(5));
+        // The answer stays.
+        assert!(receiver.is_settled());
+        assert_eq!(block_on(receiver.get()), Some(5));
+        lane.join().expect("no panic");
+    });
+}
+
+#[test]
+fn two_tasks_that_await_one_ticket_are_both_answered() {
+    model(|| {
+        let (sender, receiver) = oneshot();
+        let receiver = Arc::new(receiver);
+        let other = {
+            let receiver = Arc::clone(&receiver);
+            thread::spawn(move || block_on(receiver.get()))
+        };
+        let lane = thread::spawn(move || sender.send(5));
+        assert_eq!(block_on(receiver.get()), Some(5));
+        assert_eq!(other.join().expect("no panic"), Some(5));
+        lane.join().expect("no panic");
+    });
+}
+
+#[test]
+fn a_lane_that_ends_without_an_answer_ends_the_wait() {
+    model(|| {
+        let (sender, receiver) = oneshot::<u32>();
+        let lane = thread::spawn(move || drop(sender));
+        assert_eq!(block_on(receiver.into_answer()), None);
+        lane.join().expect("no panic");
+    });
+}
+
+fn failed_sync(file: &'static str) -> IoError {
+    IoError::new(Op::Sync, file, std::io::ErrorKind::Other)
+}
+
+/// The offsets of a log without the rest of its contents.
+struct Offsets {
+    end: i64,
+    durable_end: i64,
+    fence: Arc<Fence>,
+}
+
+impl View for Offsets {
+    type Seen = Ends;
+
+    fn view(&self) -> Ends {
+        Ends {
+            start: Offset(0),
+            end: Offset(self.end),
+            durable_end: Offset(self.durable_end),
+            high_watermark: Offset(0),
+            generation: 0,
+            is_fenced: self.fence.get().is_some(),
+        }
+    }
+}
+
+fn offsets(end: i64) -> (Arc<Observed<Offsets>>, Arc<Fence>) {
+    let fence = Arc::new(Fence::new());
+    let offsets = Offsets { end, durable_end: end, fence: Arc::clone(&fence) };
+    (Arc::new(Observed::new(offsets)), fence)
+}
+
+#[test]
+fn everybody_gets_the_first_cause_of_a_fence() {
+    model(|| {
+        let fence = Arc::new(Fence::new());
+        let raise = |fence: &Fence, file| {
+            let first = fence.raise(failed_sync(file)).cause.path;
+            // After this, the thread never sees the log without the fence.
+            assert_eq!(fence.get().map(|fenced| fenced.cause.path.clone()), Some(first.clone()));
+            first
+        };
+        let other = {
+            let fence = Arc::clone(&fence);
+            thread::spawn(move || raise(&fence, "theirs"))
+        };
+        let ours = raise(&fence, "ours");
+        assert_eq!(ours, other.join().expect("no panic"));
+    });
+}
+
+#[test]
+fn after_the_lane_failed_the_queued_appends_of_a_fenced_log_no_append_is_queued() {
+    model(|| {
+        let fence = Arc::new(Fence::new());
+        let queue = Arc::new(Queue::<u32>::new(()));
+        let appender = {
+            let (fence, queue) = (Arc::clone(&fence), Arc::clone(&queue));
+            thread::spawn(move || {
+                // As `MetadataLog::append_*`: the check of the fence and the queueing are one step.
+                let append = |op| {
+                    queue.push_with(|()| match fence.get() {
+                        Some(_) => Err(QueueClosed),
+                        None => Ok((op, ())),
+                    })
+                };
+                let (first, second) = (append(1), append(2));
+                assert!(first.is_ok() || second.is_err(), "an append after a refused one was queued");
+                u32::from(first.is_ok()) + u32::from(second.is_ok())
+            })
+        };
+        // As the lane after a failed sync: it raises the fence, then it fails everything that is queued.
+        fence.raise(failed_sync("ours"));
+        let failed = queue.with(|(), waiting| std::mem::take(waiting));
+        let queued = appender.join().expect("no panic");
+        assert_eq!(failed.len(), queued as usize, "an append was queued after the fence");
+        assert_eq!(queue.with(|(), waiting| waiting.len()), 0);
+    });
+}
+
+#[test]
+fn a_task_that_waits_for_durability_is_woken_by_a_fence() {
+    model(|| {
+        let (offsets, fence) = offsets(3);
+        let lane = {
+            let offsets = Arc::clone(&offsets);
+            thread::spawn(move || {
+                fence.raise(failed_sync("ours"));
+                offsets.wake_all();
+            })
+        };
+        // As `create_snapshot` waits for an offset that never becomes durable.
+        let waited = block_on(offsets.wait(|ends| {
+            let is_durable = ends.durable_end >= Offset(9);
+            (ends.is_fenced || is_durable).then_some(is_durable)
+        }));
+        assert_eq!(waited, Some(false));
+        lane.join().expect("no panic");
+    });
+}
+
+#[test]
+fn a_task_that_begins_to_wait_while_an_offset_changes_is_woken() {
+    model(|| {
+        let (offsets, _) = offsets(3);
+        let lane = {
+            let offsets = Arc::clone(&offsets);
+            thread::spawn(move || {
+                offsets.change(|offsets| offsets.end = 5);
+                offsets.change(|offsets| offsets.durable_end = 5);
+            })
+        };
+        let durable = block_on(offsets.wait(|ends| {
+            assert!(
+                ends.durable_end <= ends.end,
+                "durable up to {}, written up to {}",
+                ends.durable_end,
+                ends.end
+            );
+            (ends.durable_end >= Offset(5)).then_some(ends.end)
+        }));
+        assert_eq!(durable, Some(Offset(5)));
+        lane.join().expect("no panic");
+    });
+}
+
+#[test]
+fn every_wait_ends_when_the_log_is_closed() {
+    model(|| {
+        let (offsets, _) = offsets(3);
+        let lane = {
+            let offsets = Arc::clone(&offsets);
+            thread::spawn(move || offsets.close())
+        };
+        assert_eq!(block_on(offsets.wait(|_| None::<()>)), None);
+        lane.join().expect("no panic");
+    });
+}
+
+#[test]
+fn a_wait_that_was_dropped_takes_no_wake_up_from_others() {
+    model(|| {
+        let (offsets, _) = offsets(3);
+        let waiter = {
+            let offsets = Arc::clone(&offsets);
+            thread::spawn(move || block_on(offsets.wait(|ends| (ends.end >= Offset(4)).then_some(()))))
+        };
+        // Polled once and dropped, while the other task begins to wait.
+        block_on(async {
+            let mut dropped = std::pin::pin!(offsets.wait(|_| None::<()>));
+            std::future::poll_fn(|context| {
+                assert!(dropped.as_mut().poll(context).is_pending());
+                std::task::Poll::Ready(())
+            })
+            .await;
+        });
+        offsets.change(|offsets| offsets.end = 4);
+        assert_eq!(waiter.join().expect("no panic"), Some(()));
+    });
+}
+
+#[test]
+fn bytes_that_are_given_back_reach_the_task_that_waits_for_them() {
+    model(|| {
+        let budget = Arc::new(Budget::new(10));
+        let held = budget.try_take(8).expect("nothing is taken yet");
+        let out = Arc::new(AtomicBool::new(true));
+        let holder = {
+            let out = Arc::clone(&out);
+            thread::spawn(move || {
+                out.store(false, Ordering::SeqCst);
+                drop(held);
+            })
+        };
+        let share = block_on(budget.take(5));
+        assert!(!out.load(Ordering::SeqCst), "13 of 10 bytes are taken");
+        drop(share);
+        holder.join().expect("no panic");
+        assert_eq!(budget.used(), 0);
+    });
+}

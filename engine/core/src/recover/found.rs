@@ -1,0 +1,324 @@
+//! The files in the partition directory: one listing, and the content of the small files. Nothing is written.
+
+use crate::contents::catalog::Catalog;
+use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
+use crate::contents::vote::OwnId;
+use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
+use crate::recover::kafka_signs;
+use crate::recover::kafka_signs::KafkaSign;
+use crate::values::config::{LogConfig, Role};
+use crate::values::error::not_a_file;
+use crate::values::ids::{NodeId, Offset, SnapshotId};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::StateFault;
+use crate::values::snapshot::head::Inspected;
+use crate::values::snapshot::refusal::SnapshotRefusal;
+use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
+use kraftlog_codecs::index::INDEX_BYTES_MAX;
+use kraftlog_codecs::meta_properties::MetaProperties;
+use kraftlog_codecs::names::Name;
+use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::quorum::{QuorumState, QuorumStateError, VersionData};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_codecs::{epochs, names};
+use kraftlog_io::disk::list_through_links;
+use kraftlog_io::{Disk, Entry, EntryKind, IoError, IoErrorKind, Op, disk};
+use std::path::{Path, PathBuf};
+
+/// A restore writes the new log here until it is complete.
+pub const RESTORE_STAGE_DIR: &str = "kraftlog.new";
+/// This file exists while a restore moves the old files away.
+pub const RESTORE_MOVES_OLD: &str = "kraftlog.restore-old";
+/// This file exists while a restore moves the new files in.
+pub const RESTORE_MOVES_NEW: &str = "kraftlog.restore-new";
+/// One of these files exists while a restore moves files.
+pub const RESTORE_MARKS: [&str; 2] = [RESTORE_MOVES_OLD, RESTORE_MOVES_NEW];
+
+const SMALL_BYTES_MAX: usize = 16 << 20;
+
+/// One segment file of a listing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FoundSegment {
+    /// The offset in its name.
+    pub base: Offset,
+    /// The file.
+    pub path: PathBuf,
+    /// Its length in bytes, when it was listed.
+    pub len: u64,
+}
+
+impl FoundSegment {
+    /// A file of `len` bytes whose first batch must have the offset `base`.
+    pub fn new(base: Offset, path: PathBuf, len: u64) -> FoundSegment {
+        FoundSegment { base, path, len }
+    }
+
+    /// True if it is empty and begins inside of the log that ends at `end`: a roll failed, and the log continued.
+    pub fn is_failed_roll(&self, end: Offset) -> bool {
+        self.len == 0 && self.base < end
+    }
+}
+
+/// The directory as it was found.
+#[derive(Debug)]
+pub(crate) struct FoundDir {
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) segments: Vec<FoundSegment>,
+    pub(crate) catalog: Catalog,
+    pub(crate) state: Option<State>,
+    pub(crate) state_fault: Option<StateFault>,
+    pub(crate) quorum: Option<QuorumState>,
+    pub(crate) epochs: Result<Vec<EpochEntry>, EpochsError>,
+    pub(crate) epochs_exist: bool,
+    pub(crate) partition_metadata_exists: bool,
+    /// Kafka's producer state. Open removes these files, so a new one says that Kafka has used the directory. A link that cannot
+    /// be followed is among them.
+    pub(crate) producer_snapshots: Vec<String>,
+    pub(crate) kafka_sign: Option<KafkaSign>,
+    /// Index files, sorted. Their segment may be missing.
+    pub(crate) indexes: Vec<(Offset, String)>,
+    /// The base offsets of the offset indexes with the length that a running Kafka gives them. No segment has that many entries.
+    pub(crate) preallocated_indexes: Vec<Offset>,
+    /// Temporary files, and files marked as deleted. Open removes them.
+    pub(crate) temporary: Vec<String>,
+    /// Names with a suffix of Kafka's that Kafka does not write. Open ignores them.
+    pub(crate) malformed: Vec<String>,
+    /// From `meta.properties` in the directory above. [`look_at_all`] does not read it.
+    pub(crate) node_id: OwnId,
+}
+
+impl FoundDir {
+    /// A directory without files.
+    pub(crate) fn empty() -> FoundDir {
+        FoundDir {
+            entries: Vec::new(),
+            segments: Vec::new(),
+            catalog: Catalog::default(),
+            state: None,
+            state_fault: None,
+            quorum: None,
+            epochs: Ok(Vec::new()),
+            epochs_exist: false,
+            partition_metadata_exists: false,
+            producer_snapshots: Vec::new(),
+            kafka_sign: None,
+            indexes: Vec::new(),
+            preallocated_indexes: Vec::new(),
+            temporary: Vec::new(),
+            malformed: Vec::new(),
+            node_id: OwnId::None,
+        }
+    }
+
+    /// The state file, unless Kafka has used the directory since it was written.
+    pub(crate) fn current_state(&self) -> Option<&State> {
+        self.state.as_ref().filter(|_| !self.kafka_was_here())
+    }
+
+    /// The snapshot that was replacing the log. Without its file, the replacement has not removed anything.
+    pub(crate) fn intent(&self) -> Option<SnapshotId> {
+        self.state.as_ref()?.intent.filter(|id| self.catalog.len_of(*id).is_some())
+    }
+
+    /// Decides how a log with this extent starts. An observer can fetch its records again, so any newer snapshot may replace them.
+    pub(crate) fn choose_start(
+        &self,
+        extent: LogExtent,
+        snapshots: &[Inspected],
+        role: Role,
+    ) -> Result<SnapshotPlan, SnapshotRefusal> {
+        let kafka_was_here = self.kafka_was_here() || role == Role::Observer;
+        let truncation = Truncation { intent: self.intent(), kafka_was_here };
+
+        let mut plan = choose(extent, snapshots, self.catalog.deleted(), truncation)?;
+        if let Some(state) = self.current_state() {
+            plan.start_at(state.start, snapshots);
+        }
+        Ok(plan)
+    }
+
+    pub(crate) fn kafka_was_here(&self) -> bool {
+        self.kafka_sign.is_some()
+    }
+
+    /// The offsets in the names of the producer snapshots.
+    pub(crate) fn producer_ends(&self) -> impl Iterator<Item = Offset> {
+        self.producer_snapshots.iter().filter_map(|name| match Name::parse(name) {
+            Name::ProducerSnapshot(end) => Some(Offset(end)),
+            _ => None,
+        })
+    }
+
+    /// True if the epoch checkpoint has an epoch that begins after `end`.
+    pub(crate) fn has_epoch_after(&self, end: Offset) -> bool {
+        self.epochs.iter().flatten().any(|entry| entry.start_offset > end.0)
+    }
+}
+
+/// Reads everything except the content of logs and snapshots.
+pub(crate) async fn look(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    config: &LogConfig,
+) -> Result<FoundDir, OpenError> {
+    look_at(disk, part_dir, list_through_links(disk, part_dir).await?, config).await
+}
+
+/// As [`look`], with this listing.
+pub(crate) async fn look_at(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    entries: Vec<Entry>,
+    config: &LogConfig,
+) -> Result<FoundDir, OpenError> {
+    let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
+    if let Some(refusal) = refusals.into_iter().next() {
+        return Err(refusal);
+    }
+
+    let node_id = match read_node_id(disk, &disk::parent(part_dir)).await {
+        // A program that names its node need not be able to read that file.
+        Err(error) if config.node_id.is_some() && !error.is_shortage() => OwnId::Damaged,
+        read => read?,
+    };
+    Ok(FoundDir { node_id, ..found })
+}
+
+/// As [`look_at`], but continues after a small file that cannot be used.
+pub(crate) async fn look_at_all(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    entries: Vec<Entry>,
+    config: &LogConfig,
+) -> Result<(FoundDir, Vec<OpenError>), OpenError> {
+    let mut found = FoundDir { catalog: Catalog::from_listing(part_dir, &entries)?, ..FoundDir::empty() };
+    for entry in entries.iter().cloned() {
+        let is_file = entry.kind == EntryKind::File;
+        match Name::parse(&entry.name) {
+            Name::Segment(base) => {
+                let path = part_dir.join(&entry.name);
+                if !is_file {
+                    let cause = match entry.kind {
+                        EntryKind::Dir => std::io::ErrorKind::IsADirectory.into(),
+                        _ => not_a_file(),
+                    };
+                    return Err(IoError::new(Op::Open, path, cause).into());
+                }
+                found.segments.push(FoundSegment { base: Offset(base), path, len: entry.len });
+            }
+            Name::OffsetIndex(base) | Name::TimeIndex(base) | Name::TxnIndex(base) if is_file => {
+                let is_preallocated =
+                    entry.len == INDEX_BYTES_MAX as u64 && entry.name == names::offset_index_name(base);
+                found.preallocated_indexes.extend(is_preallocated.then_some(Offset(base)));
+                found.indexes.push((Offset(base), entry.name));
+            }
+            Name::ProducerSnapshot(_) if entry.kind != EntryKind::Dir => {
+                found.producer_snapshots.push(entry.name);
+            }
+            Name::Deleted(..) | Name::Cleaned(..) | Name::Temporary if is_file => {
+                found.temporary.push(entry.name);
+            }
+            Name::Foreign if RESTORE_MARKS.contains(&entry.name.as_str()) => {
+                return Err(OpenError::RestoreInterrupted { path: part_dir.join(&entry.name) });
+            }
+            Name::Malformed | Name::Swap(..) => found.malformed.push(entry.name),
+            Name::Foreign if is_file && entry.name == format!("{STATE_FILE}.tmp") => {
+                found.temporary.push(entry.name);
+            }
+            _ => {}
+        }
+    }
+    found.segments.sort_by_key(|segment| segment.base);
+    found.indexes.sort();
+    found.temporary.sort();
+    read_state(disk, part_dir, &mut found).await?;
+    found.kafka_sign =
+        kafka_signs::find(&entries, &found.catalog, found.state.as_ref(), &found.preallocated_indexes);
+    let results = [
+        read_quorum(disk, part_dir, config, &mut found).await,
+        read_epochs(disk, part_dir, &mut found).await,
+        check_partition_metadata(disk, part_dir).await.map(|exists| found.partition_metadata_exists = exists),
+    ];
+    Ok((FoundDir { entries, ..found }, results.into_iter().filter_map(Result::err).collect()))
+}
+
+/// The start of a node checks this file. A log can be opened without it.
+async fn read_node_id(disk: &dyn Disk, log_dir: &Path) -> Result<OwnId, IoError> {
+    let bytes = small_file(disk, &log_dir.join(names::META_PROPERTIES), SMALL_BYTES_MAX).await?;
+    let Some(bytes) = bytes else { return Ok(OwnId::None) };
+
+    let id = MetaProperties::parse(&bytes).ok().and_then(|properties| properties.node_id);
+    Ok(id.filter(|id| *id >= 0).map_or(OwnId::Damaged, |id| OwnId::Known(NodeId(id))))
+}
+
+async fn read_state(disk: &dyn Disk, part_dir: &Path, found: &mut FoundDir) -> Result<(), OpenError> {
+    if let Some(bytes) = small_file(disk, &part_dir.join(STATE_FILE), STATE_BYTES_MAX).await? {
+        match State::decode(&bytes) {
+            Ok(state) => found.state = Some(state),
+            Err(fault) => found.state_fault = Some(fault),
+        }
+    }
+    Ok(())
+}
+
+async fn read_quorum(
+    disk: &dyn Disk,
+    part_dir: &Path,
+    config: &LogConfig,
+    found: &mut FoundDir,
+) -> Result<(), OpenError> {
+    let path = part_dir.join(names::QUORUM_STATE);
+    let Some(bytes) = small_file(disk, &path, SMALL_BYTES_MAX).await? else { return Ok(()) };
+    let state = match QuorumState::parse(&bytes) {
+        Ok(state) => state,
+        Err(QuorumStateError::UnsupportedVersion { version }) => {
+            return Err(OpenError::UnsupportedQuorumStateVersion { path, version });
+        }
+        Err(cause) => return Err(OpenError::QuorumStateInvalid { path, cause }),
+    };
+    if let (VersionData::V0 { cluster_id, .. }, Some(expected)) = (&state.version_data, &config.cluster_id)
+        && !cluster_id.is_empty()
+        && cluster_id != expected
+    {
+        let (expected, found) = (expected.clone(), cluster_id.clone());
+        return Err(OpenError::ClusterIdMismatch { path, expected, found });
+    }
+    found.quorum = Some(state);
+    Ok(())
+}
+
+async fn read_epochs(disk: &dyn Disk, part_dir: &Path, found: &mut FoundDir) -> Result<(), OpenError> {
+    let path = part_dir.join(names::LEADER_EPOCH_CHECKPOINT);
+    let Some(bytes) = small_file(disk, &path, SMALL_BYTES_MAX).await? else { return Ok(()) };
+    found.epochs_exist = true;
+    found.epochs = epochs::parse(&bytes);
+    match &found.epochs {
+        Err(cause @ EpochsError::UnknownVersion { .. }) => {
+            Err(OpenError::EpochCacheInvalid { path, cause: cause.clone() })
+        }
+        _ => Ok(()),
+    }
+}
+
+async fn check_partition_metadata(disk: &dyn Disk, part_dir: &Path) -> Result<bool, OpenError> {
+    let path = part_dir.join(names::PARTITION_METADATA);
+    let Some(bytes) = small_file(disk, &path, SMALL_BYTES_MAX).await? else { return Ok(false) };
+    match PartitionMetadata::parse(&bytes) {
+        Ok(found) if found.topic_id == Uuid::METADATA_TOPIC => Ok(true),
+        Ok(found) => Err(OpenError::OtherTopic { path, found: found.topic_id }),
+        Err(cause) => Err(OpenError::PartitionMetadataInvalid { path, cause }),
+    }
+}
+
+/// The content of a small file. A file of more than `max` bytes is returned as one byte that no reader accepts.
+pub async fn small_file(disk: &dyn Disk, path: &Path, max: usize) -> Result<Option<Vec<u8>>, IoError> {
+    match disk::read_file(disk, path, max).await {
+        Err(error) if error.kind() == IoErrorKind::Failed && is_too_long(&error) => Ok(Some(vec![0xff])),
+        read => read,
+    }
+}
+
+fn is_too_long(error: &IoError) -> bool {
+    error.cause.kind() == std::io::ErrorKind::InvalidData
+}

@@ -1,0 +1,124 @@
+//! One recovery from its first step to its report.
+
+use crate::contents::catalog::Catalog;
+use crate::contents::vote::OwnId;
+use crate::files::dir::MetadataDir;
+use crate::recover::apply::Applied;
+use crate::recover::decision::{Decision, decide};
+use crate::recover::found::FoundDir;
+use crate::recover::node_id::own_id;
+use crate::recover::old_signs;
+use crate::recover::outdated_vote::outdated_vote;
+use crate::recover::partition_dir::Apply;
+use crate::recover::survey::Survey;
+use crate::values::config::{LogConfig, Role};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
+use crate::values::outcome::open_error::OpenError;
+use crate::values::outcome::open_report::{OpenReport, Scanned};
+use kraftlog_codecs::names;
+use kraftlog_io::{Disk, IoError, Op, atomic};
+use std::path::{Path, PathBuf};
+use tracing::{Span, field, instrument};
+
+/// What was found in the partition directory, and what was done about it.
+pub(crate) struct Recovery {
+    pub(crate) found: FoundDir,
+    pub(crate) survey: Survey,
+    pub(crate) report: OpenReport,
+    pub(crate) applied: Applied,
+    /// The id by which the log checks its elections.
+    pub(crate) own_id: OwnId,
+}
+
+/// Reads the partition directory, decides, and repairs the log.
+#[instrument(
+    name = "kraftlog.recover",
+    target = "kraftlog::recover::run",
+    skip_all,
+    fields(scanned, batches, end)
+)]
+pub(crate) async fn recover(
+    disk: &dyn Disk,
+    dir: &MetadataDir,
+    part_dir: &Path,
+    config: &LogConfig,
+) -> Result<Recovery, OpenError> {
+    let Decision { mut found, mut survey, lost_end, voters } = decide(disk, part_dir, config).await?;
+    let own_id = own_id(dir.path(), config, &found, voters.as_ref())?;
+    if config.role == Role::Voter {
+        dir.inner().check_log_is_back(Some(survey.gathered.end))?;
+    }
+
+    let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
+    let span = Span::current();
+    span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
+
+    old_signs::correct(disk, part_dir, &mut found, &survey).await?;
+    let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
+    let applied = apply.apply(&mut survey).await?;
+    span.record("end", survey.gathered.end.0);
+    Ok(Recovery { found, survey, report, applied, own_id })
+}
+
+/// The partition directory, which is created if it is missing. On return its name is durable, also if it existed: the
+/// process that created it may have been killed before the sync, and Kafka never syncs it.
+pub(crate) async fn part_dir(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, IoError> {
+    let path = dir.join(names::METADATA_PARTITION_DIR);
+    if let Some(entry) = disk.stat(&path).await?
+        && entry.kind != kraftlog_io::EntryKind::Dir
+    {
+        let cause = std::io::Error::from(std::io::ErrorKind::NotADirectory);
+        return Err(IoError::new(Op::Open, path, cause));
+    }
+    atomic::create_dir_durably(disk, &path).await?;
+    Ok(path)
+}
+
+fn report(dir: &MetadataDir, part_dir: &Path, found: &FoundDir, survey: &Survey) -> OpenReport {
+    let last = SnapshotId { end_offset: survey.gathered.end, epoch: survey.gathered.last_epoch };
+    let newest = survey.plan.latest.map_or(last, |snapshot| snapshot.max(last));
+    let outdated_vote = outdated_vote(found.quorum.as_ref(), newest.epoch, newest.end_offset);
+
+    OpenReport {
+        path: part_dir.to_path_buf(),
+        backend: dir.backend().clone(),
+        start: survey.plan.start,
+        end: survey.gathered.end,
+        last_epoch: survey.gathered.last_epoch,
+        segments: survey.segments.len(),
+        scanned: if survey.gathered.end == Offset::ZERO { Scanned::All } else { survey.scanned },
+        batches: survey.batches,
+        snapshot: survey.plan.latest,
+        kafka_was_here: found.state.is_some() && found.kafka_was_here(),
+        torn_tail: None,
+        zero_tail_bytes: 0,
+        rewritten_bytes: 0,
+        indexes_rebuilt: Vec::new(),
+        epochs_rebuilt: None,
+        state_fault: found.state_fault.clone(),
+        quorum_state_missing: found.quorum.is_none() && survey.gathered.end > Offset::ZERO,
+        outdated_vote,
+        lost_end: None,
+        vote_without_log: vote_without_log(found, survey),
+        truncated_to: None,
+        set_aside: Vec::new(),
+        removed: Vec::new(),
+        malformed: found.malformed.clone(),
+        no_space: None,
+    }
+}
+
+fn vote_without_log(found: &FoundDir, survey: &Survey) -> Option<Epoch> {
+    let is_empty = survey.gathered.end == Offset::ZERO && survey.plan.start == Offset::ZERO;
+    let epoch = found.quorum.as_ref().map(|state| Epoch(state.leader_epoch));
+    epoch.filter(|epoch| is_empty && *epoch > Epoch::ZERO)
+}
+
+/// The snapshots that are left after the plan has removed or renamed some.
+pub(crate) fn offered(found: &Catalog, survey: &Survey) -> Catalog {
+    let mut catalog = found.clone();
+    for id in survey.plan.stale.iter().chain(survey.plan.set_aside.iter().map(|(id, _)| id)) {
+        catalog.remove(*id);
+    }
+    catalog
+}

@@ -1,0 +1,208 @@
+//! Everything that a check can find, with its message.
+
+use crate::offline::content::RecordFault;
+use kraftlog_codecs::epochs::EpochsError;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::bootstrap::{BootstrapError, KafkaLimit};
+use kraftlog_core::node::{LogDirError, NodeConfig, StartError, StartWarning};
+use kraftlog_core::settings::{Location, ProviderError};
+use kraftlog_core::snapshot::SnapshotFault;
+use kraftlog_core::{Epoch, ErrorKind, Offset, OpenError};
+use kraftlog_io::{IoError, LockError};
+use std::path::PathBuf;
+
+const FROM_A_COPY: &str = "get the metadata log from another node or a backup (`kraftlog repair` shows how); if the quorum is lost, use `kraftlog restore`";
+
+/// What a check has found. The message names the place and the next step.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum Cause {
+    /// The message has no value, because a value may come from a config provider.
+    #[error("{key} {rule}; correct it in {location}")]
+    Setting { key: &'static str, rule: &'static str, location: Location },
+    #[error("a setting cannot be resolved")]
+    Provider(#[from] ProviderError),
+
+    #[error(transparent)]
+    Refused(#[from] StartError),
+    #[error("{0}")]
+    Start(StartWarning),
+    #[error("Apache Kafka needs a meta.properties of version 1 in {}: format the directory, or let a kraftlog node learn its cluster id", dir.display())]
+    NotFormattedForKafka { dir: PathBuf },
+    #[error("cluster.id in {} is probably wrong: {reason}; compare it with that of the other nodes", path.display())]
+    OddClusterId { path: PathBuf, reason: &'static str },
+    #[error("{} would be offline with all its partitions; repair it, or remove it from log.dirs", dir.display())]
+    DirectoryOffline { dir: PathBuf, source: LogDirError },
+
+    #[error(transparent)]
+    Locked(#[from] LockError),
+    #[error(transparent)]
+    PermissionDenied(IoError),
+    #[error(transparent)]
+    Io(#[from] IoError),
+    #[error("user {user} owns {}, but may not use {}; if the node runs as this user, correct owner and mode of all files there", dir.display(), path.display())]
+    OtherOwner { dir: PathBuf, path: PathBuf, user: u32 },
+    #[error("the disk of {} has only {free_bytes} free bytes; free some space, but delete no file of the node", dir.display())]
+    LittleSpace { dir: PathBuf, free_bytes: u64 },
+
+    #[error(transparent)]
+    Log(#[from] OpenError),
+    #[error("the start removes everything from byte {position} of {} on, offset {offset} and later ({reason}); after a crash, this is normal", path.display())]
+    TornEnd { path: PathBuf, position: u64, offset: Offset, reason: String },
+    #[error("the batch at byte {position} of {} does not continue the log, but Kafka keeps it because its CRC is right; `kraftlog repair` removes it", path.display())]
+    MisplacedEnd { path: PathBuf, position: u64 },
+    #[error("the empty segment {} begins inside of the log, and Kafka takes its offset for the end of the log; `kraftlog repair` removes it", path.display())]
+    EmptySegment { path: PathBuf },
+    #[error("the log in {} ends at offset {end}, but other files there say that it had reached {reached}; `kraftlog repair` shows how to get the missing records", dir.display())]
+    LostEnd { dir: PathBuf, end: Offset, reached: Offset },
+    #[error("the snapshot {} is damaged ({fault}); {}", path.display(), way_out(*is_redundant))]
+    SnapshotDamaged { path: PathBuf, fault: SnapshotFault, is_redundant: bool },
+    #[error("the snapshot {} cannot be loaded: {fault}; {}", path.display(), way_out_of(fault, *is_redundant))]
+    SnapshotContent { path: PathBuf, fault: RecordFault, is_redundant: bool },
+    #[error("the batch at byte {position} of {} cannot be replayed: {fault}; {}", path.display(), way_out_of(fault, false))]
+    LogContent { path: PathBuf, position: u64, fault: RecordFault },
+    #[error("the metadata in {} has {} at level {level}, which Kafka 4.4 does not support with this configuration; use the release and the settings that wrote it", dir.display(), name.escape_debug())]
+    UnsupportedFeature { dir: PathBuf, name: String, level: i16 },
+    #[error("the log in {} has records, but no committed metadata.version; let a kraftlog node complete the bootstrap, or, if the cluster was never used, move the content of its directories away and format them", dir.display())]
+    BootstrapUnfinished { dir: PathBuf },
+    #[error("{error}; {}", if *is_needed { "copy the file from another controller, or, if the cluster was never used, move the content of the directory away and format it again" } else { "the node does not need the file, so move it away" })]
+    BootstrapInvalid { error: BootstrapError, is_needed: bool },
+    #[error("a Kafka controller cannot write the bootstrap records in {}; format with other records", dir.display())]
+    BootstrapTooLarge { dir: PathBuf, source: KafkaLimit },
+
+    #[error("Kafka takes {} for a file of the log; move it out of the directory", path.display())]
+    MisleadingName { path: PathBuf },
+    #[error("{} is damaged ({fault}); move it away, and the start rebuilds it", path.display())]
+    EpochsDamaged { path: PathBuf, fault: EpochsError },
+    #[error("{} has leader epoch {found} for offset {offset}, but the log has {expected}; run `kraftlog verify`, because the log may be wrong, too", path.display())]
+    EpochsWrong { path: PathBuf, offset: Offset, found: Epoch, expected: Epoch },
+
+    #[error("{} is missing, so this voter could vote twice in one epoch; start it only while the other voters have a leader", path.display())]
+    VoteMissing { path: PathBuf },
+    #[error("{} names a leader, but the node knows no voters, and Kafka stops if that leader still has the same epoch; then move the file away", path.display())]
+    LeaderWithoutVoters { path: PathBuf },
+    #[error("neither {} nor controller.quorum.voters has voters, so this controller waits for the leader of other controllers; if there are none, set controller.quorum.voters as before, use `kraftlog restore`, or format a new cluster with --standalone", dir.display())]
+    NoVoters { dir: PathBuf },
+    #[error("{} has directory.id {found}, but the voter with this node id has {expected}, so the node does not vote; if it is the same disk, correct the id, otherwise replace the voter", path.display())]
+    OtherDirectoryId { path: PathBuf, found: Uuid, expected: Uuid },
+
+    #[error("{} is not a topic partition, and a Kafka broker stops on it; move it away, or give log.dirs a directory of its own", path.display())]
+    ForeignDirectory { path: PathBuf },
+    #[error("{} and {} are the same partition; move the older one away", first.display(), second.display())]
+    DuplicatePartition { first: PathBuf, second: PathBuf },
+    #[error("line {line} of {} is invalid, and Kafka takes the log directory offline for it; move the file away", path.display())]
+    OffsetsDamaged { path: PathBuf, line: usize },
+    #[error("{} is missing or damaged, so Kafka cannot use the partition; copy the file from another partition or replica of the topic", path.display())]
+    TopicIdLost { path: PathBuf },
+    #[error("the metadata does not have the topics of {count} partition(s), such as {}; unless another voter has them, the start loses these topics: Kafka renames their directories to *-stray; {FROM_A_COPY}", first.display())]
+    TopicsLost { first: PathBuf, count: usize },
+    #[error("no log directory has {count} partition(s) whose only replica is this node, such as {}; Kafka starts without their records; check log.dirs and the mounted disks", first.escape_debug())]
+    PartitionsMissing { first: String, count: usize },
+
+    #[error("{0}")]
+    LoopbackVoter(kraftlog_core::node::LoopbackVoter),
+    #[error("{0}; find out which value is right, and put a # before the other line")]
+    DoubledIdentity(kraftlog_core::settings::Remark),
+    /// Damage for which there is no other cause. The name is that of its kind.
+    #[error("{0}")]
+    Judged(Box<crate::offline::Finding>),
+    /// `voters` has each as `id@host:port`.
+    #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}; a leader stores the new address, so move one controller at a time; if most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
+    OtherVoterAddress { configured: String, voters: Vec<String> },
+}
+
+fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
+    if fault.is_not_understood() {
+        "the bytes are intact, and a newer Kafka or another distribution wrote them; keep the files, and start only that release"
+    } else {
+        way_out(is_redundant)
+    }
+}
+
+fn way_out(is_redundant: bool) -> &'static str {
+    if is_redundant {
+        "other files have the same records, so move it out of the directory and check again"
+    } else {
+        FROM_A_COPY
+    }
+}
+
+impl Cause {
+    pub(super) fn setting(config: &NodeConfig, key: &'static str, rule: &'static str) -> Cause {
+        Cause::Setting { key, rule, location: config.settings().location(key) }
+    }
+
+    /// True if it is about intact bytes of a newer Kafka or of another distribution.
+    pub(super) fn is_not_understood(&self) -> bool {
+        match self {
+            Cause::Log(error) => error.kind() == ErrorKind::Unsupported,
+            Cause::SnapshotContent { fault, .. } | Cause::LogContent { fault, .. } => {
+                fault.is_not_understood()
+            }
+            Cause::UnsupportedFeature { .. } => true,
+            Cause::Judged(finding) => finding.is_not_understood(),
+            _ => false,
+        }
+    }
+
+    /// Returns a short name, for programs.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Cause::Refused(error) => error.name(),
+            Cause::Start(warning) => warning.name(),
+            Cause::Judged(finding) => finding.kind.name(),
+            Cause::Locked(_) => "DirectoryLocked",
+            Cause::PermissionDenied(_) => "PermissionDenied",
+            Cause::Provider(_) => "SettingNotResolved",
+            Cause::Io(_) => "IoError",
+            Cause::Log(_) => "LogNotOpened",
+            Cause::Setting { .. } => "Setting",
+            Cause::NotFormattedForKafka { .. } => "NotFormattedForKafka",
+            Cause::OddClusterId { .. } => "OddClusterId",
+            Cause::DirectoryOffline { .. } => "DirectoryOffline",
+            Cause::OtherOwner { .. } => "OtherOwner",
+            Cause::LittleSpace { .. } => "LittleSpace",
+            Cause::TornEnd { .. } => "TornEnd",
+            Cause::MisplacedEnd { .. } => "MisplacedEnd",
+            Cause::EmptySegment { .. } => "EmptySegment",
+            Cause::LostEnd { .. } => "LostEnd",
+            Cause::SnapshotDamaged { .. } => "SnapshotDamaged",
+            Cause::SnapshotContent { .. } => "SnapshotContent",
+            Cause::LogContent { .. } => "LogContent",
+            Cause::UnsupportedFeature { .. } => "UnsupportedFeature",
+            Cause::BootstrapUnfinished { .. } => "BootstrapUnfinished",
+            Cause::BootstrapInvalid { .. } => "BootstrapInvalid",
+            Cause::BootstrapTooLarge { .. } => "BootstrapTooLarge",
+            Cause::MisleadingName { .. } => "MisleadingName",
+            Cause::EpochsDamaged { .. } => "EpochsDamaged",
+            Cause::EpochsWrong { .. } => "EpochsWrong",
+            Cause::VoteMissing { .. } => "VoteMissing",
+            Cause::LeaderWithoutVoters { .. } => "LeaderWithoutVoters",
+            Cause::NoVoters { .. } => "NoVoters",
+            Cause::OtherDirectoryId { .. } => "OtherDirectoryId",
+            Cause::OtherVoterAddress { .. } => "OtherVoterAddress",
+            Cause::ForeignDirectory { .. } => "ForeignDirectory",
+            Cause::DuplicatePartition { .. } => "DuplicatePartition",
+            Cause::OffsetsDamaged { .. } => "OffsetsDamaged",
+            Cause::TopicIdLost { .. } => "TopicIdLost",
+            Cause::TopicsLost { .. } => "TopicsLost",
+            Cause::PartitionsMissing { .. } => "PartitionsMissing",
+            Cause::LoopbackVoter(_) => "LoopbackVoter",
+            Cause::DoubledIdentity(_) => "DoubledIdentity",
+        }
+    }
+
+    /// Returns more hints, one line each.
+    pub fn details(&self) -> Vec<String> {
+        match self {
+            Cause::Refused(StartError::Identity(error)) => error.details(),
+            Cause::PermissionDenied(_) => {
+                vec![
+                    "run the check as the user of the node; correct owner, mode, or mount options".to_owned(),
+                ]
+            }
+            _ => Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! A directory without records: is it new, or has it lost its log?
+
+use crate::offline::finding::Finding;
+use crate::offline::kind::{Kind, Remedy, Verdict};
+use crate::offline::partition_dir::partition_names;
+use crate::offline::report::NodeReport;
+use crate::offline::request::Job;
+use kraftlog_core::internal::JOIN_JOURNAL;
+use kraftlog_core::node::ProcessRole;
+use kraftlog_io::{Disk, EntryKind, IoError};
+use std::path::Path;
+
+pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), IoError> {
+    let has_records = report.log.as_ref().is_some_and(|log| log.end.0 > 0);
+    let is_explained =
+        report.findings.iter().any(|finding| finding.forbids_start() && !finding.is_left_by_repair());
+    if has_records || is_explained || job.place.is_log_only || report.cluster_id.is_none() {
+        return Ok(());
+    }
+    let has_partitions = has_partitions(job.disk, &job.place.home).await?;
+    let found = if has_partitions { "no records, but partitions of topics beside it" } else { "no records" };
+    let note = Finding::new(Kind::NotChecked, &job.place.part_dir, "a metadata log", found);
+    // Without the configuration, this may be a directory that has only the partitions of topics. A broker only keeps a copy of the log.
+    let config = job.place.config.as_ref().filter(|config| config.has_role(ProcessRole::Controller));
+    let Some(config) = config.filter(|_| has_partitions && !job.options.live) else {
+        let has_joined = job.disk.stat(&job.place.home.join(JOIN_JOURNAL)).await?.is_some();
+        report.add(note.as_note(if has_joined {
+            "this is normal after `kraftlog restore --join`; the broker fetches the log at its start"
+        } else {
+            "if a node has run on this metadata directory, its log is lost"
+        }));
+        return Ok(());
+    };
+    let lost = Finding::new(Kind::LostRecords, note.path, note.expected, note.found);
+    let has_others = [report.voters.len(), config.static_voters().len(), config.bootstrap_servers().len()]
+        .iter()
+        .any(|count| *count > 1);
+    report.add(if has_others {
+        let remedy = Remedy::Advice(
+            "start the node only while the other voters have a leader; it then fetches the log again",
+        );
+        Finding { verdict: Verdict::Inconsistent, remedy, ..lost }
+    } else {
+        lost
+    });
+    Ok(())
+}
+
+/// True if a broker has partitions in the directory.
+pub(crate) async fn has_partitions(disk: &dyn Disk, dir: &Path) -> Result<bool, IoError> {
+    if disk.stat(dir).await?.is_none_or(|entry| entry.kind != EntryKind::Dir) {
+        return Ok(false);
+    }
+    Ok(!partition_names(disk, dir).await?.is_empty())
+}

@@ -1,0 +1,278 @@
+//! The order of the checks of one node.
+
+use super::partitions::UnknownTopics;
+use super::records::Records;
+use super::segments::Log;
+use super::snapshots::Snapshots;
+use super::{epochs, identity, listing, log_end, no_log, refusal, segments, snapshots, voters};
+use crate::offline::finding::Finding;
+use crate::offline::history::History;
+use crate::offline::kind::{Kind, Remedy};
+use crate::offline::progress::{Progress, Task};
+use crate::offline::report::{LogSummary, NodeReport};
+use crate::offline::request::Job;
+use kraftlog_codecs::error::DecodeError;
+use kraftlog_codecs::names::Name;
+use kraftlog_codecs::quorum::QuorumState;
+use kraftlog_core::inspect::LogFiles;
+use kraftlog_core::internal::{Inspected, check_static_voters};
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::{ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
+use kraftlog_io::rt::block_on;
+use kraftlog_io::{Entry, EntryKind, IoError};
+use std::collections::HashSet;
+use std::path::PathBuf;
+use std::thread::{self, Scope, ScopedJoinHandle};
+
+/// What was read on the way, for the tools that use the log.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Details {
+    /// Why recovery refuses a damaged or foreign small file.
+    pub(crate) unusable: Option<OpenError>,
+    /// Why this build cannot continue the log, although its bytes are intact: a newer kind of quorum, or a migration from ZooKeeper.
+    pub(crate) cannot_continue: Option<OpenError>,
+    /// Why recovery refuses the first damage in the log, or a snapshot that it needs.
+    pub(crate) damage: Option<OpenError>,
+    /// File, position, and cause of the first record in the log that cannot be decoded.
+    pub(crate) undecodable: Option<(PathBuf, u64, DecodeError)>,
+    pub(crate) vote: Option<QuorumState>,
+    /// The newest voter set in the log or a snapshot.
+    pub(crate) voters: Option<VoterSet>,
+    pub(crate) kraft_version: i16,
+    /// The log start offset of a node, if it can start.
+    pub(crate) start: Option<Offset>,
+    pub(crate) snapshots: Vec<Inspected>,
+    /// See [`log_files`]. They were listed before they were read.
+    pub(crate) files: Vec<(String, u64)>,
+    is_bootstrapped: bool,
+}
+
+pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
+    Ok(read(job).await?.0)
+}
+
+pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError> {
+    let Job { disk, place, .. } = job;
+    let mut report =
+        NodeReport { path: place.home.clone(), part_dir: place.part_dir.clone(), ..NodeReport::default() };
+    let mut details = Details::default();
+    let has_log = place.has_log(disk).await?;
+    identity::check(job, has_log, &mut report).await?;
+    if has_log {
+        let mut config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
+        config.cluster_id = report.cluster_id.clone();
+        match LogFiles::read(disk, &place.part_dir, &config).await {
+            Ok((found, refusals)) => {
+                let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
+                let newer = refusals.iter().find(is_newer).cloned();
+                let unusable = refusals.iter().find(|error| !is_newer(error)).cloned();
+                for error in refusals {
+                    report.add_all(refusal::finding(&place.part_dir, error)?);
+                }
+                listing::check_partition(job, &found, &config, &mut report).await?;
+                details = check_log(job, &found, &config, &mut report).await?;
+                details.cannot_continue = newer.or(details.cannot_continue);
+                (details.unusable, details.files) = (unusable, log_files(found.entries()));
+            }
+            // Everything else is a result of the interrupted restore.
+            Err(error) => {
+                details.unusable = Some(error.clone());
+                report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?);
+            }
+        }
+    }
+    listing::check_home(job, details.is_bootstrapped, &mut report).await?;
+    no_log::check(job, &mut report).await?;
+    if has_log {
+        limit_promises(&disk.list(&place.part_dir).await?, &mut report);
+    }
+    Ok((report, details))
+}
+
+/// A finding says that a repair loses nothing only if the repair is possible, and if no record may be missing.
+fn limit_promises(entries: &[Entry], report: &mut NodeReport) {
+    let links = entries
+        .iter()
+        .filter(|entry| entry.kind == EntryKind::Other)
+        .map(|entry| report.part_dir.join(&entry.name));
+    let links = HashSet::<_>::from_iter(links);
+    for finding in
+        report.findings.iter_mut().chain(&mut report.notes).filter(|finding| links.contains(&finding.path))
+    {
+        if finding.fix.take().is_some() && finding.remedy == Remedy::Repair {
+            finding.remedy =
+                Remedy::Operator("it is a link; put the file itself there, and then run `kraftlog repair`");
+        }
+    }
+    let is_in_the_way = |finding: &Finding| {
+        !matches!(finding.remedy, Remedy::Repair | Remedy::Advice(_)) && !finding.is_left_by_repair()
+    };
+    if report.reached.is_some() || report.findings.iter().any(is_in_the_way) {
+        let fixable = report.findings.iter_mut().filter(|finding| finding.remedy == Remedy::Repair);
+        fixable.for_each(|finding| finding.remedy = Remedy::RepairLater);
+    }
+}
+
+/// Names and lengths of the segments and snapshots in a listing, sorted.
+pub(crate) fn log_files(entries: &[Entry]) -> Vec<(String, u64)> {
+    let is_content =
+        |entry: &&Entry| matches!(Name::parse(&entry.name), Name::Segment(_) | Name::Checkpoint { .. });
+    let mut files =
+        Vec::from_iter(entries.iter().filter(is_content).map(|entry| (entry.name.clone(), entry.len)));
+    files.sort();
+    files
+}
+
+async fn check_log(
+    job: Job<'_>,
+    found: &LogFiles,
+    config: &LogConfig,
+    report: &mut NodeReport,
+) -> Result<Details, IoError> {
+    let part_dir = &job.place.part_dir;
+    let lengths = found
+        .segments()
+        .iter()
+        .map(|segment| segment.len)
+        .chain(found.snapshots().known().map(|(_, len)| len));
+    let bytes = lengths.fold(0, u64::saturating_add);
+    (job.progress)(Progress::Begin(Task::Read, bytes));
+    let (mut log, read) = read_files(job, found, report).await?;
+    let newer_quorum = log.records.newer_quorum().or(read.records.newer_quorum());
+    let snapshots = read.inspected;
+    log.records.add_snapshots(read.records);
+    let cannot_continue = newer_quorum.or(log.records.migration_refusal());
+    report.map.snapshots = read.sound;
+    report.add_all(read.findings);
+    let voter_set = voters::find(part_dir, found, config, &snapshots, &log.records, report);
+    let plan = log_end::check(job, found, &snapshots, &mut log, report).await?;
+    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    if let (true, Some(plan)) = (log.is_whole, &plan) {
+        log.derived.extend(epochs::check_file(job, found, &snapshots, &log.read, plan));
+        if found.unfinished_replacement().is_none() {
+            snapshots::compare_heads(part_dir, &snapshots, &log, report);
+        }
+    } else {
+        log.derived.clear();
+    }
+    if report.findings.iter().all(|finding| finding.kind != Kind::LostRecords) {
+        log.report_fixable(report);
+    }
+
+    summarize(found, &log, replacement, bytes, report);
+    voters::check(found, voter_set.as_ref(), &log.records, report);
+    if let Err(error) = check_static_voters(config, part_dir, found.vote(), log.records.kraft_version) {
+        report.add_all(refusal::finding(part_dir, error)?);
+    }
+    report.add_all(log.records.unfinished_migration());
+    report.add_all(log.records.no_metadata_version());
+    log.records.unknown_topics.check(report);
+    #[cfg(feature = "image")]
+    if job.options.deep {
+        super::deep::check(job, &log, replacement, report).await?;
+    }
+    if log.is_whole {
+        snapshots::offer_redundant(part_dir, found, log.extent, report);
+    } else {
+        offer_start_at_snapshot(&log, report);
+    }
+    Ok(Details {
+        unusable: None,
+        cannot_continue,
+        damage: log.refusal,
+        undecodable: log.records.undecodable.map(|bad| (bad.path, bad.position, bad.value)),
+        vote: found.vote().cloned(),
+        voters: voter_set.map(|set| set.value),
+        kraft_version: log.records.kraft_version,
+        start: plan.map(|plan| plan.start),
+        snapshots,
+        files: Vec::new(),
+        is_bootstrapped: log.records.is_bootstrapped,
+    })
+}
+
+/// Reads all segments and snapshots.
+async fn read_files(
+    job: Job<'_>,
+    found: &LogFiles,
+    report: &mut NodeReport,
+) -> Result<(Log, Snapshots), IoError> {
+    // Beside a running node, partitions come and go.
+    let dirs = if job.options.live || job.place.is_log_only { &[][..] } else { &job.place.dirs };
+    let topics = UnknownTopics::in_dirs(job.disk, dirs).await;
+    let of_snapshots = Records::new(report, topics.clone());
+    let read_snapshots = || snapshots::read_all(job, found, of_snapshots.clone());
+    let both = job.options.two_threads.then(|| {
+        thread::scope(|scope| {
+            // Without threads, the caller reads one after the other.
+            let snapshots = spawn(scope, read_snapshots)?;
+            let log = spawn(scope, || segments::read(job, found, topics.clone(), report))?;
+            Some((join(log), join(snapshots)))
+        })
+    });
+    Ok(match both.flatten() {
+        Some((log, snapshots)) => (log?, snapshots?),
+        None => (segments::read(job, found, topics.clone(), report).await?, read_snapshots().await?),
+    })
+}
+
+fn spawn<'scope, F: Future<Output: Send + 'scope>>(
+    scope: &'scope Scope<'scope, '_>,
+    work: impl FnOnce() -> F + Send + 'scope,
+) -> Option<ScopedJoinHandle<'scope, F::Output>> {
+    thread::Builder::new().name("kraftlog-verify".into()).spawn_scoped(scope, || block_on(work())).ok()
+}
+
+fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+fn summarize(
+    found: &LogFiles,
+    log: &Log,
+    replacement: Option<SnapshotId>,
+    bytes: u64,
+    report: &mut NodeReport,
+) {
+    let newest = report.map.snapshots.last().copied();
+    let last = SnapshotId { end_offset: log.extent.end, epoch: log.extent.last_epoch };
+    let last = replacement.or(newest.filter(|_| log.batches_end.is_none())).unwrap_or(last);
+    report.log = Some(LogSummary {
+        start: log.extent.first_base,
+        end: last.end_offset,
+        last_epoch: last.epoch,
+        segments: found.segments().len(),
+        snapshots: found.snapshots().known().map(|(id, _)| id).collect(),
+        bytes,
+    });
+    report.is_replaced = replacement.is_some();
+    let starts = if replacement.is_some() { Vec::new() } else { log.starts.clone() };
+    let of_records = log.batches_end.max(newest.map(|id| id.end_offset));
+    let end = of_records.map_or(last.end_offset, |end| end.min(last.end_offset));
+    report.history = History::new(starts, end, newest);
+    report.map.epochs = log.read.epochs.clone();
+    report.map.recorded = match found.current_state() {
+        Some(state) => (state.epochs.to_vec(), state.durable_end),
+        None => (found.epoch_checkpoint().unwrap_or_default().to_vec(), Offset(i64::MAX)),
+    };
+    let committed = found.state().map(|state| state.committed).max(newest.map(|id| id.end_offset));
+    // A log that a snapshot replaces may have diverged before the end of that snapshot.
+    report.map.committed = committed.filter(|_| replacement.is_none()).unwrap_or_default();
+    let registered = log.records.registered_dirs.iter().flat_map(|dirs| &dirs.value);
+    report.lost_directory_ids = registered.filter(|id| !report.directory_ids.contains(id)).copied().collect();
+}
+
+/// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
+fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
+    let Some(whole_from) = log.read.whole_from else { return };
+    let sound = whole_from..=log.extent.end;
+    if report.reached.is_none()
+        && report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset))
+    {
+        let in_log = report
+            .findings
+            .iter_mut()
+            .filter(|finding| finding.remedy == Remedy::Copy && finding.offset.is_some());
+        in_log.for_each(|finding| finding.remedy = Remedy::CopyOrSnapshot);
+    }
+}

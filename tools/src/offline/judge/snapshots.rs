@@ -1,0 +1,116 @@
+//! Reads every snapshot completely, and decides which of the unusable ones the log does not need.
+
+use super::records::{Records, Source};
+use super::segments::Log;
+use crate::offline::finding::{Finding, Fix, with_causes};
+use crate::offline::kind::{Kind, Remedy};
+use crate::offline::progress::Progress;
+use crate::offline::report::NodeReport;
+use crate::offline::request::Job;
+use kraftlog_core::inspect::{LogExtent, LogFiles};
+use kraftlog_core::internal::{Inspected, epoch_at, is_in_place, is_redundant, snapshot_batches};
+use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
+use kraftlog_core::{SnapshotId, VoterSet};
+use kraftlog_io::IoError;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// What the snapshots contain.
+pub(super) struct Snapshots {
+    pub(super) inspected: Vec<Inspected>,
+    /// Those that can be used, oldest first.
+    pub(super) sound: Vec<SnapshotId>,
+    pub(super) findings: Vec<Finding>,
+    pub(super) records: Records,
+}
+
+/// One file is open at a time.
+pub(super) async fn read_all(job: Job<'_>, found: &LogFiles, records: Records) -> Result<Snapshots, IoError> {
+    let mut all = Snapshots { inspected: Vec::new(), sound: Vec::new(), findings: Vec::new(), records };
+    let records = &mut all.records;
+    for (id, len) in Vec::from_iter(found.snapshots().known()) {
+        let path = &checkpoint_path(&job.place.part_dir, id);
+        let (mut next, mut misplaced) = (0, None);
+        let progress = |bytes| (job.progress)(Progress::Bytes(bytes));
+        let content = snapshot_batches(job.disk, path, progress, |position, batch| {
+            records.check(Source { path, position, snapshot: Some(id.end_offset) }, batch);
+            if !is_in_place(batch.header(), id, next) && misplaced.is_none() {
+                let (base, epoch) = (batch.header().base_offset, batch.header().leader_epoch);
+                let expected = format!("a batch with base offset {next} and epoch {}", id.epoch);
+                let found = format!("base offset {base} and epoch {epoch}");
+                misplaced =
+                    Some(Finding::new(Kind::SnapshotInvalid, path, expected, found).at(position, None));
+            }
+            next = batch.header().next_offset();
+        })
+        .await?;
+        let mut findings = std::mem::take(&mut records.findings);
+        findings.extend(content.as_ref().err().map(|fault| damaged(path, fault)).or(misplaced));
+        if content.is_ok() && findings.iter().all(Finding::is_not_understood) {
+            all.sound.push(id);
+            records.forget_migration_before(id.end_offset);
+        }
+        all.findings.extend(findings);
+        all.inspected.push(Inspected { id, len, content });
+    }
+    Ok(all)
+}
+
+pub(crate) fn damaged(path: &Path, fault: &SnapshotFault) -> Finding {
+    Finding::new(Kind::SnapshotInvalid, path, "a header, valid batches, and a footer", with_causes(fault))
+        .at(fault.position(), None)
+}
+
+/// Compares the epoch and the voters of each snapshot with those of the log at its end.
+pub(super) fn compare_heads(part_dir: &Path, snapshots: &[Inspected], log: &Log, report: &mut NodeReport) {
+    let ids = |set: &VoterSet| BTreeSet::from_iter(set.voters.iter().map(|voter| voter.id));
+    for Inspected { id, content, .. } in snapshots.iter().filter(|one| one.id.end_offset <= log.extent.end) {
+        let (Ok(head), true) = (content, report.map.snapshots.contains(id)) else { continue };
+        let epoch = epoch_at(&log.read.epochs, id.end_offset - 1).unwrap_or(id.epoch);
+        let next_epoch = epoch_at(&log.read.epochs, id.end_offset).unwrap_or(id.epoch);
+        let voters =
+            log.records.voters.iter().rfind(|set| set.offset < id.end_offset).map(|set| ids(&set.value));
+        let own = head.voters.as_ref().map(ids).unwrap_or_default();
+        let (expected, found) = if epoch.min(next_epoch) != id.epoch {
+            (
+                format!("epoch {}, as in the log at its end", epoch.min(next_epoch)),
+                format!("epoch {}", id.epoch),
+            )
+        } else if let Some(voters) = voters.filter(|voters| *voters != own) {
+            (format!("the voters {voters:?}, as in the log at its end"), format!("the voters {own:?}"))
+        } else {
+            continue;
+        };
+        reject(
+            report,
+            *id,
+            Finding::new(Kind::SnapshotDiffers, checkpoint_path(part_dir, *id), expected, found),
+        );
+    }
+}
+
+pub(super) fn reject(report: &mut NodeReport, id: SnapshotId, finding: Finding) {
+    report.map.snapshots.retain(|sound| *sound != id);
+    report.add(finding);
+}
+
+/// Lets a repair set aside each unusable snapshot whose state the other snapshots and the log have.
+pub(super) fn offer_redundant(part_dir: &Path, found: &LogFiles, log: LogExtent, report: &mut NodeReport) {
+    let latest = report.map.snapshots.iter().rfind(|id| log.reaches(**id)).copied();
+    // A snapshot of another epoch was fetched because the log has diverged. The log does not have its state.
+    let fits = |id: SnapshotId| {
+        latest > Some(id) || epoch_at(&report.map.epochs, id.end_offset - 1) == Some(id.epoch)
+    };
+    for (id, _) in
+        found.snapshots().known().filter(|(id, _)| is_redundant(*id, None, log, latest) && fits(*id))
+    {
+        let path = checkpoint_path(part_dir, id);
+        let of_file = |finding: &Finding| finding.path == path && !finding.is_not_understood();
+        let is_unusable = |finding: &Finding| finding.remedy == Remedy::Copy;
+        if report.findings.iter().all(|finding| !of_file(finding) || is_unusable(finding)) {
+            for finding in report.findings.iter_mut().filter(|finding| of_file(finding)) {
+                *finding = finding.clone().fixed_by(Fix::Remove);
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Reads a directory without opening it, and judges it. Every command of the binary that says something about a directory says it from here.
+//!
+//! | question | answer |
+//! | --- | --- |
+//! | Where are its parts, and who holds the lock? | [`Place`] |
+//! | Which records exist, and what is wrong? | [`Directory`], with its [`NodeReport`] |
+//! | What do the other files prove about the end of the log? | [`NodeReport::lost_end`], [`NodeReport::reached`] |
+//! | Which bytes does a copy of a part of it need? | [`Directory::excerpt`] |
+//! | What is the state at an offset or a time? | `state_at` (feature `loader`) |
+//! | What has changed, and when? | `ChangeReader` (feature `loader`) |
+//! | What do the disks of a broker have of the topics? | `Survey` (feature `image`) |
+//! | How are two logs related? | [`relation`]; without their files, [`History::relation`] |
+//!
+//! All tools read a snapshot and then the log through `load` and `chain`. Only `dump` has a reader of its own, which shows damaged bytes.
+//!
+//! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`. It writes nothing and holds
+//! no lock.
+//!
+//! ```no_run
+//! use kraftlog_core::io::{PortableDisk, rt::block_on};
+//! use kraftlog_tools::offline::{Directory, Target, VerifyOptions, relation};
+//!
+//! let disk = &*PortableDisk::new();
+//! let read = |path: &str| block_on(Directory::read(disk, &Target::dir(path), VerifyOptions::default(), &|_progress| {}));
+//! let (node, backup) = (read("/var/lib/kafka")?, read("/backup")?);
+//! node.report.doubts().for_each(|doubt| println!("{doubt}"));
+//! if let Some(both) = block_on(relation(disk, &node.report, &backup.report, &|_| {}))? {
+//!     println!("{:?}", both.relation);
+//! }
+//! block_on(node.records(disk, |offset, record| println!("{offset:?}: {record:?}")))?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+#![cfg_attr(not(feature = "image"), allow(dead_code, reason = "some parts are only for verify and repair"))]
+
+mod age;
+pub(crate) mod chain;
+#[cfg(feature = "loader")]
+mod changes;
+pub(crate) mod compare;
+#[cfg(feature = "image")]
+pub(crate) mod content;
+mod directory;
+mod excerpt;
+pub(crate) mod finding;
+pub(crate) mod history;
+pub(crate) mod judge;
+mod kind;
+#[cfg(feature = "loader")]
+pub(crate) mod load;
+pub(crate) mod log_map;
+pub(crate) mod partition_dir;
+pub(crate) mod place;
+pub(crate) mod progress;
+#[cfg(feature = "image")]
+pub(crate) mod replay;
+mod report;
+pub(crate) mod request;
+pub(crate) mod run;
+#[cfg(feature = "loader")]
+mod state;
+#[cfg(feature = "loader")]
+mod state_files;
+#[cfg(feature = "image")]
+pub(crate) mod survey;
+pub(crate) mod unknown;
+pub(crate) mod walk;
+
+pub use age::Age;
+#[cfg(feature = "loader")]
+pub use changes::{ChangeOptions, ChangeReader, Passage};
+pub use compare::relation;
+pub use directory::Directory;
+pub use excerpt::{Excerpt, ExcerptFile};
+pub use finding::Finding;
+pub use history::{EPOCH_DISTANCE, EpochStart, History, LastRestore, Relation};
+pub use kind::{Kind, Remedy, Verdict};
+pub use place::{Place, Target};
+pub use progress::{Progress, Task};
+pub use report::{Agreement, Comparison, LogSummary, NodeReport, Report};
+pub use request::{VerifyError, VerifyOptions};
+#[cfg(feature = "loader")]
+pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_with_threads};
+#[cfg(feature = "image")]
+pub use survey::{
+    Authorization, BrokerSettings, CoordinatedTransaction, InternalTopic, OpenTransaction, Replica,
+    ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey, SurveyError, SurveyPool, SurveyedDir,
+    TransactionOutcome,
+};

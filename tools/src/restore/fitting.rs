@@ -1,0 +1,202 @@
+//! What surveys add to a restore. Each method is one point of a [`RestorePlan`](super::RestorePlan) at which they matter.
+
+#[cfg(feature = "image")]
+use super::broker::BrokerJoin;
+#[cfg(feature = "image")]
+use super::broker::instructions::Instructions;
+use super::copy::LogCopy;
+use super::error::RestoreError;
+use super::event::RestoreEvent;
+#[cfg(feature = "image")]
+use super::fitted::{FitRequest, Fitted, copy_fit_files};
+use super::request::RestoreRequest;
+#[cfg(feature = "image")]
+use super::summary::FitSummary;
+#[cfg(feature = "image")]
+use crate::offline::judge::no_log::has_partitions;
+use crate::offline::progress::OnProgress;
+use kraftlog_codecs::uuid::Uuid;
+#[cfg(feature = "image")]
+use kraftlog_core::node::{NodeConfig, ProcessRole};
+use kraftlog_core::{SnapshotId, VoterSet};
+use kraftlog_io::{Disk, IoError, Rt};
+use std::path::Path;
+#[cfg(feature = "image")]
+use std::path::PathBuf;
+#[cfg(feature = "image")]
+use std::sync::Arc;
+
+/// Where the fit of a plan comes from. `broker` is the part of a node that is a broker, too.
+#[derive(Debug, Clone)]
+pub(super) enum Fitting {
+    /// There are no surveys.
+    Plain,
+    /// This controller joins a static quorum. It gets the fit of the log in `part_dir`, if that has one.
+    #[cfg(feature = "image")]
+    Joined { part_dir: PathBuf, broker: Option<BrokerJoin> },
+    /// This plan has made the state fit the surveys.
+    #[cfg(feature = "image")]
+    Own { fitted: Arc<Fitted>, broker: Option<BrokerJoin> },
+}
+
+#[cfg(feature = "image")]
+impl Fitting {
+    /// Makes the state fit the surveys.
+    pub(super) async fn of_surveys(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        wanted: FitRequest<'_>,
+        progress: OnProgress<'_>,
+    ) -> Result<Fitting, RestoreError> {
+        let fitted = Arc::new(Fitted::make(disk, request, wanted).await?);
+
+        let instructions = fitted.instructions_of(request.config.node_id());
+        let broker = plan_broker(disk, &request.config, instructions, progress).await?;
+        Ok(Fitting::Own { fitted, broker })
+    }
+
+    /// For a controller that joins a static quorum: takes its part of the fit of `restored`, if that has one.
+    pub(super) async fn of_join(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        restored: &LogCopy,
+        progress: OnProgress<'_>,
+    ) -> Result<Fitting, RestoreError> {
+        let part_dir = restored.report.part_dir.clone();
+        if FitSummary::read(disk, &restored.path).await?.is_none() {
+            return Ok(Fitting::Joined { part_dir, broker: None });
+        }
+
+        let instructions = Instructions::read(disk, &part_dir, request.config.node_id().0).await?;
+        let broker = plan_broker(disk, &request.config, instructions, progress).await?;
+        Ok(Fitting::Joined { part_dir, broker })
+    }
+
+    pub(super) fn fitted(&self) -> Option<&Fitted> {
+        match self {
+            Fitting::Plain | Fitting::Joined { .. } => None,
+            Fitting::Own { fitted, .. } => Some(fitted),
+        }
+    }
+
+    pub(super) fn broker(&self) -> Option<&BrokerJoin> {
+        match self {
+            Fitting::Plain => None,
+            Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => broker.as_ref(),
+        }
+    }
+}
+
+#[cfg_attr(not(feature = "image"), expect(unused_variables, reason = "only a fit needs the arguments"))]
+impl Fitting {
+    /// Refuses a log with a fit. A controller that joins it may be a broker, too, and this build cannot do that part.
+    #[cfg(not(feature = "image"))]
+    pub(super) async fn of_join(
+        disk: &dyn Disk,
+        _: &RestoreRequest,
+        restored: &LogCopy,
+        _: OnProgress<'_>,
+    ) -> Result<Fitting, RestoreError> {
+        let path = restored.report.part_dir.join(super::dirs::FIT);
+        if disk.stat(&path).await?.is_some() {
+            let fault = "this program was built without the feature `image`".to_owned();
+            return Err(RestoreError::BadFitFile { path, fault });
+        }
+        Ok(Fitting::Plain)
+    }
+
+    /// The id that the join of this node gives its metadata directory.
+    pub(super) fn new_directory_id(&self) -> Option<Uuid> {
+        match self {
+            Fitting::Plain => None,
+            #[cfg(feature = "image")]
+            Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => {
+                broker.as_ref()?.new_id_of_metadata_dir()
+            }
+        }
+    }
+
+    pub(super) fn next_producer_id(&self) -> Option<i64> {
+        match self {
+            Fitting::Plain => None,
+            #[cfg(feature = "image")]
+            Fitting::Joined { .. } => None,
+            #[cfg(feature = "image")]
+            Fitting::Own { fitted, .. } => Some(fitted.fit.next_producer_id()),
+        }
+    }
+
+    /// The records to append. The log that a controller joins has them already.
+    pub(super) fn records(&self) -> Vec<&[u8]> {
+        match self {
+            Fitting::Plain => Vec::new(),
+            #[cfg(feature = "image")]
+            Fitting::Joined { .. } => Vec::new(),
+            #[cfg(feature = "image")]
+            Fitting::Own { fitted, .. } => fitted.fit.records().collect(),
+        }
+    }
+
+    /// Comes before the new log: with that log, and with its partitions under the wrong names, a node would lose records.
+    pub(super) async fn join_broker(
+        &self,
+        disk: &dyn Disk,
+        rt: &dyn Rt,
+        on_event: impl FnMut(RestoreEvent<'_>),
+    ) -> Result<(), RestoreError> {
+        #[cfg(feature = "image")]
+        if let Some(broker) = self.broker() {
+            broker.execute(disk, rt, on_event).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes a snapshot that has the records of the fit, if this plan appends any.
+    pub(super) async fn write_snapshot(
+        &self,
+        disk: &dyn Disk,
+        id: SnapshotId,
+        voters: Option<VoterSet>,
+        to: &Path,
+        now_ms: i64,
+    ) -> Result<(), RestoreError> {
+        #[cfg(feature = "image")]
+        if let Some(fitted) = self.fitted() {
+            fitted.write_snapshot(disk, id, voters, to, now_ms).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes the files for the brokers and the operator beside the new log.
+    pub(super) async fn write_files(&self, disk: &dyn Disk, to: &Path) -> Result<(), IoError> {
+        match self {
+            Fitting::Plain => Ok(()),
+            #[cfg(feature = "image")]
+            Fitting::Joined { part_dir, .. } => copy_fit_files(disk, part_dir, to).await,
+            #[cfg(feature = "image")]
+            Fitting::Own { fitted, .. } => fitted.write_files(disk, to).await,
+        }
+    }
+}
+
+/// Plans what this node does as a broker. One with partitions needs instructions.
+#[cfg(feature = "image")]
+async fn plan_broker(
+    disk: &dyn Disk,
+    config: &NodeConfig,
+    instructions: Option<Instructions>,
+    progress: OnProgress<'_>,
+) -> Result<Option<BrokerJoin>, RestoreError> {
+    if let Some(instructions) = instructions {
+        return Ok(Some(BrokerJoin::of(disk, config, instructions, false, progress).await?));
+    }
+
+    if config.has_role(ProcessRole::Broker) {
+        for dir in config.log_dirs() {
+            if has_partitions(disk, dir).await? {
+                return Err(RestoreError::NotSurveyed { node_id: config.node_id() });
+            }
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,158 @@
+//! What the logs show beyond the state that is restored: their last state, and the topics that were deleted.
+//!
+//! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
+
+use super::copy::LogCopy;
+use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
+use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::Offset;
+use kraftlog_image::{Change, ConfigResource, Difference, Event, Image, Topic};
+use kraftlog_io::{Disk, IoError};
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+/// How far a copy can be replayed.
+#[derive(Debug, Clone)]
+pub(super) struct LastState {
+    /// The state at its end, or before `unknown_from`.
+    pub(super) image: Option<Image>,
+    /// Its first record that cannot be replayed, or is damaged or lost.
+    pub(super) unknown_from: Option<Offset>,
+}
+
+/// The last state that a copy has of the same cluster, if it is later than the restored one.
+#[derive(Debug, Clone)]
+pub(super) enum LaterState {
+    /// No copy goes on after the restored state.
+    Absent,
+    /// The restore takes back what differs in this state.
+    TakenBack(LastState),
+    /// The result of a fit that no controller has run on. That fit may have known later configs that no other log has.
+    UnusedFit(LastState),
+}
+
+impl LaterState {
+    /// The state from which a fit takes later configs.
+    pub(super) fn image(&self) -> Option<&Image> {
+        self.last()?.image.as_ref()
+    }
+
+    /// The same, unless the cluster never had it.
+    pub(super) fn taken_back(&self) -> Option<&Image> {
+        match self {
+            LaterState::TakenBack(last) => last.image.as_ref(),
+            LaterState::Absent | LaterState::UnusedFit(_) => None,
+        }
+    }
+
+    pub(super) fn unknown_from(&self) -> Option<Offset> {
+        self.last()?.unknown_from
+    }
+
+    fn last(&self) -> Option<&LastState> {
+        match self {
+            LaterState::Absent => None,
+            LaterState::TakenBack(last) | LaterState::UnusedFit(last) => Some(last),
+        }
+    }
+}
+
+/// `restored_end` is the end of the state that is restored. If the copy gives no state, nothing is known from there on.
+pub(super) async fn last_state(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+    restored_end: Option<Offset>,
+) -> Result<LastState, IoError> {
+    let mut state = state_at(disk, &copy.path, Point::End, &|_| {}).await;
+    let stopped_at = match &state {
+        Err(StateError::Replay { source, .. }) => Some(Offset(source.offset)),
+        Err(StateError::Missing { offsets, .. }) => Some(offsets.start),
+        _ => None,
+    };
+    if let Some(offset) = stopped_at.filter(|offset| *offset > Offset::ZERO) {
+        state = state_at(disk, &copy.path, Point::Offset(offset - 1), &|_| {}).await;
+    }
+
+    let unknown_from = stopped_at.or(copy.loss().map(|_| copy.end));
+    match state {
+        Ok(state) => Ok(LastState { image: Some(state.image), unknown_from }),
+        Err(StateError::Io(error)) => Err(error),
+        Err(_) => Ok(LastState { image: None, unknown_from: restored_end.or(unknown_from) }),
+    }
+}
+
+/// The last state of each topic whose deletion one of the copies has. The newest copy comes first.
+pub(super) async fn deleted_topics(
+    disk: &dyn Disk,
+    copies: &[&LogCopy],
+) -> Result<BTreeMap<Uuid, DeletedTopic>, IoError> {
+    let (mut in_records, mut in_gaps) = (BTreeMap::new(), BTreeMap::new());
+
+    for copy in copies.iter().rev() {
+        let mut deletions = Deletions::default();
+        let visit = |passage: Passage<'_>| {
+            deletions.add(passage);
+            ControlFlow::Continue(())
+        };
+
+        let mut reader = ChangeReader::new(ChangeOptions::default());
+        if let Err(StateError::Io(error)) = reader.read(disk, &copy.path, None, &|_| {}, visit).await {
+            return Err(error);
+        }
+        in_records.extend(deletions.in_records);
+        in_gaps.extend(deletions.in_gaps);
+    }
+
+    // Another copy may have the records of a gap, and so the last configs.
+    in_gaps.extend(in_records);
+    Ok(in_gaps)
+}
+
+/// Those of one copy.
+#[derive(Default)]
+struct Deletions {
+    in_records: BTreeMap<Uuid, DeletedTopic>,
+    in_gaps: BTreeMap<Uuid, DeletedTopic>,
+    /// The configs that the last records have removed from one topic. A fit does that before it removes the topic.
+    cleared: Option<(ConfigResource, TopicConfigs)>,
+}
+
+impl Deletions {
+    fn add(&mut self, passage: Passage<'_>) {
+        let cleared = self.cleared.take();
+        let cleared_of = |resource: &ConfigResource| {
+            cleared.filter(|(owner, _)| owner == resource).map(|(_, configs)| configs).unwrap_or_default()
+        };
+        let last = |topic: &Topic, configs| DeletedTopic::new(topic.name(), configs, topic.partition_count());
+
+        match passage {
+            Passage::Change {
+                event:
+                    Event::Difference(Difference::Config(
+                        resource,
+                        key,
+                        Change { before: Some(value), after: None },
+                    )),
+                ..
+            } => {
+                let mut configs = cleared_of(resource);
+                configs.insert(key.into(), value.clone());
+                self.cleared = Some((resource.clone(), configs));
+            }
+            Passage::Change { event: Event::TopicDeleted { topic, configs, .. }, .. } => {
+                let mut configs = copy_of(configs);
+                if configs.is_empty() {
+                    configs = cleared_of(&ConfigResource::topic(topic.name()));
+                }
+                self.in_records.insert(topic.id(), last(topic, configs));
+            }
+            Passage::Gap { before: Some(before), after, .. } => {
+                let gone = before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none());
+                self.in_gaps
+                    .extend(gone.map(|topic| (topic.id(), last(topic, configs_in(before, topic.name())))));
+            }
+            _ => {}
+        }
+    }
+}

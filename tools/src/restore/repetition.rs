@@ -1,0 +1,133 @@
+//! Recognizes a restore with surveys that was made before, by hashes of the surveys and of the options.
+//!
+//! The hashes are stored beside the restored log, so the same request must give the same hashes in every release.
+
+use super::broker::BrokerJoin;
+use super::copy::LogCopy;
+use super::error::RestoreError;
+use super::fit::FitChoices;
+use super::quorum::QuorumKind;
+use super::request::RestoreRequest;
+use super::source::RestoreSource;
+use super::summary::{FitSummary, FittedBroker};
+use crate::offline::place::real_path;
+use crate::offline::{Point, Survey};
+use crate::plan_id::PlanId;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::{Epoch, NodeId, Offset};
+use kraftlog_io::Disk;
+use serde_json::json;
+use twox_hash::XxHash64;
+
+/// True if the log of this node was restored with these surveys and options. Refuses surveys from before its controller ran.
+pub(super) async fn check_repetition(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+) -> Result<bool, RestoreError> {
+    let Some(own) = request.own_copy() else { return Ok(false) };
+    let Some(summary) = FitSummary::read(disk, &own.path).await? else { return Ok(false) };
+    let brokers = fitted_brokers(&request.surveys);
+    let has_run = own.last_epoch > Epoch(summary.epoch);
+
+    let last_join = BrokerJoin::last(disk, &request.config).await?;
+    // The join of a node that is a broker, too, may have been undone.
+    let has_joined =
+        last_join.is_some() || brokers.iter().all(|broker| broker.id != request.config.node_id().0);
+    // The hash has no passwords, so they may be other ones.
+    let may_differ =
+        matches!(&request.source, RestoreSource::Rebuild(rebuild) if !rebuild.scram.is_empty() && !has_run);
+    // The hashes of 0.1.1 do not have the end of the named copy.
+    let has_options =
+        [named_end(request), None].into_iter().any(|end| options_hash(request, end) == summary.options_hash);
+    if summary.brokers == brokers && has_options && !may_differ && has_joined {
+        return Ok(true);
+    }
+
+    match brokers.iter().find(|broker| has_run && summary.brokers.contains(broker)) {
+        Some(broker) => Err(RestoreError::OldSurvey { node_id: NodeId(broker.id) }),
+        None => Ok(false),
+    }
+}
+
+/// A fit that no controller has run on may have been wrong, for example without one of the surveys. A new one begins before it.
+pub(super) async fn before_unused_fit(
+    disk: &dyn Disk,
+    copy: &LogCopy,
+) -> Result<Option<Point>, RestoreError> {
+    let Some(restore) = copy.last_restore().filter(|restore| restore.epoch == copy.last_epoch) else {
+        return Ok(None);
+    };
+
+    let is_fitted = FitSummary::read(disk, &copy.path).await?.is_some();
+    Ok(is_fitted.then_some(Point::Offset(restore.copy_end - 1)))
+}
+
+pub(super) fn fitted_brokers(surveys: &[Survey]) -> Vec<FittedBroker> {
+    let mut brokers: Vec<_> = surveys
+        .iter()
+        .map(|survey| FittedBroker {
+            id: survey.node_id,
+            is_controller: survey.settings.is_controller,
+            address: survey.settings.address.clone(),
+            survey_hash: XxHash64::oneshot(0, &serde_json::to_vec(survey).expect("all keys are texts")),
+        })
+        .collect();
+    brokers.sort_by_key(|broker| broker.id);
+    brokers
+}
+
+/// Where the copy ends that the caller has named. A newer one may take its name. `None` for the node's own log, which a restore changes.
+pub(super) fn named_end(request: &RestoreRequest) -> Option<(Epoch, Offset)> {
+    let named = request.older_copy.as_deref().filter(|path| *path != request.config.metadata_dir())?;
+    let copy = request.usable().into_iter().find(|copy| copy.path == named)?;
+
+    Some((copy.last_epoch, copy.end))
+}
+
+/// Of everything that changes the result, except passwords.
+pub(super) fn options_hash(request: &RestoreRequest, named_end: Option<(Epoch, Offset)>) -> u64 {
+    let FitChoices {
+        lost_brokers,
+        lost_directories,
+        undelete,
+        topics,
+        replicas,
+        accepts_uncompared,
+        drops_expired,
+        preferred_topics,
+        left_out,
+        transactions,
+        skips_copies,
+    } = &request.choices;
+    let source = match &request.source {
+        RestoreSource::Copy | RestoreSource::At(Point::End) => json!(null),
+        RestoreSource::At(Point::Offset(offset)) => json!({ "offset": offset.0 }),
+        RestoreSource::At(Point::TimeMs(time_ms)) => json!({ "timeMs": time_ms }),
+        RestoreSource::Rebuild(rebuild) => json!([rebuild.release_version, rebuild.features]),
+    };
+    let ids = [lost_directories, topics].map(|ids| ids.iter().map(Uuid::to_string).collect::<Vec<_>>());
+    let replicas: Vec<_> = replicas.iter().map(|choice| (choice.broker, &choice.name)).collect();
+    let older = request.older_copy.as_deref().map(|path| real_path(path).display().to_string());
+    let older = match named_end {
+        Some((epoch, end)) => json!([older, epoch.0, end.0]),
+        None => json!(older),
+    };
+    let quorum = request.quorum.map(QuorumKind::name);
+
+    let mut options = json!([
+        source,
+        lost_brokers,
+        undelete,
+        ids,
+        replicas,
+        accepts_uncompared,
+        drops_expired,
+        older,
+        quorum
+    ]);
+    // Without these, the hash is that of 0.1.1.
+    if preferred_topics.is_some() || !left_out.is_empty() || !transactions.is_empty() || *skips_copies {
+        options = json!([options, PlanId::of(&(preferred_topics, left_out, transactions, skips_copies))]);
+    }
+    XxHash64::oneshot(0, options.to_string().as_bytes())
+}

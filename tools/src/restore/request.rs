@@ -1,0 +1,201 @@
+//! What the caller wants to restore, and the copies that it has.
+
+use super::copy::{LogCopy, read_directory, voted_epoch};
+use super::dirs::RestoreDirs;
+use super::error::{CopyError, RestoreError};
+use super::quorum::QuorumKind;
+use crate::offline::{History, NodeReport};
+use kraftlog_codecs::names;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::{Epoch, Offset};
+use kraftlog_io::Disk;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// A directory that may be a copy, and what was found there.
+#[derive(Debug, Clone)]
+pub struct FoundCopy {
+    /// The directory.
+    pub path: PathBuf,
+    /// Its content, or why it cannot be used.
+    pub copy: Result<LogCopy, CopyError>,
+}
+
+/// Where a copy on another machine ends. It is only compared.
+#[derive(Debug, Clone)]
+pub struct CopyPosition {
+    /// How messages name it.
+    pub name: String,
+    /// Its cluster.
+    pub cluster_id: Option<String>,
+    /// The id of its directory.
+    pub directory_id: Option<Uuid>,
+    /// Epoch of its last record.
+    pub last_epoch: Epoch,
+    /// The offset after its last record.
+    pub end: Offset,
+    /// The newest epoch that its owner knows.
+    pub known_epoch: Epoch,
+}
+
+/// What to restore. [`RestoreRequest::find`] makes one.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct RestoreRequest {
+    /// The configuration of the controller that becomes the first voter.
+    pub config: NodeConfig,
+    /// The copies, see [`RestoreRequest::find`].
+    pub copies: Vec<FoundCopy>,
+    /// Copies on other machines.
+    pub elsewhere: Vec<CopyPosition>,
+    /// The newest epoch in the vote files beside logs that cannot be used.
+    pub voted_epoch: Epoch,
+    /// Use this copy, although a newer one is known, or although it has lost its end.
+    pub older_copy: Option<PathBuf>,
+    /// The cluster id, if no copy has one.
+    pub cluster_id: Option<String>,
+    /// The name of this machine. Listeners without a host name get it if `advertised_host` is `None`.
+    pub machine_name: String,
+    /// The host name under which other nodes know this controller.
+    pub advertised_host: Option<String>,
+    /// The kind of the restored quorum. With `None`, it is dynamic if the log shows that all nodes can read that.
+    pub quorum: Option<QuorumKind>,
+    /// Another controller of this static quorum was restored, and the copy is its log. This node gets the same log, unchanged.
+    pub join: bool,
+    /// Join, although the log of this node is newer than the copy that was restored.
+    pub accept_loss: bool,
+    /// The epochs of the copies on other machines, by their names. Without them, only their ends are compared.
+    pub histories: BTreeMap<String, History>,
+    /// For those of them that have lost their end: the end offset that they had reached.
+    pub lost_ends: BTreeMap<String, Offset>,
+    /// The surveys of the stopped brokers. With them, the restored metadata is made to fit their disks.
+    ///
+    /// A survey says nothing about the metadata log of its broker. If that has survived, name it among the copies, or put it into
+    /// [`elsewhere`](RestoreRequest::elsewhere): it may have newer configs, users, and ACLs.
+    #[cfg(feature = "image")]
+    pub surveys: std::sync::Arc<[crate::offline::Survey]>,
+    /// The answers to the doubts of that fit.
+    #[cfg(feature = "image")]
+    pub choices: super::fit::FitChoices,
+    /// Brokers that the caller knows. The fit needs their surveys, also if no copy has them.
+    #[cfg(feature = "image")]
+    pub other_brokers: Vec<kraftlog_core::NodeId>,
+    /// An earlier point, or no copy at all.
+    #[cfg(feature = "image")]
+    pub source: super::source::RestoreSource,
+    /// The absolute path of the file of `config`. The script that ends the suspension of settings connects with it.
+    #[cfg(feature = "image")]
+    pub config_file: Option<PathBuf>,
+    /// The absolute path of the program `kraftlog`, for the same script. Without it, the script searches `PATH`.
+    #[cfg(feature = "image")]
+    pub program: Option<PathBuf>,
+    /// Where the metadata log of each broker with a report ends.
+    #[cfg(feature = "image")]
+    pub(super) broker_ends: BTreeMap<i32, (Epoch, Offset)>,
+    /// The judgements of the directories that have lost the end of their log, or all of it.
+    pub(super) lost: Vec<NodeReport>,
+}
+
+impl RestoreRequest {
+    /// Reads the copies in `from`. If the metadata directory of the node has a log, it is one of them.
+    ///
+    /// # Errors
+    /// Those of the disk for the metadata directory. What is wrong with a copy is in its [`FoundCopy`].
+    pub async fn find(
+        disk: &dyn Disk,
+        config: NodeConfig,
+        from: &[PathBuf],
+        machine_name: String,
+    ) -> Result<RestoreRequest, RestoreError> {
+        let (mut copies, mut lost) = (Vec::new(), Vec::new());
+        let own = config.metadata_dir();
+        let mut voted = voted_epoch(disk, own).await?;
+        if !from.iter().any(|path| path == own)
+            && disk.stat(&own.join(names::META_PROPERTIES)).await?.is_some()
+        {
+            match read(disk, own, &mut lost).await {
+                Err(CopyError::NoLog { .. } | CopyError::Empty { .. }) => {}
+                copy => copies.push(FoundCopy { path: own.to_path_buf(), copy }),
+            }
+        }
+        for path in from {
+            if path.starts_with(RestoreDirs::new(own).stage) {
+                return Err(RestoreError::Unfinished { dir: path.clone() });
+            }
+            copies.push(FoundCopy { path: path.clone(), copy: read(disk, path, &mut lost).await });
+            voted = voted.max(voted_epoch(disk, path).await?);
+        }
+        Ok(RestoreRequest {
+            config,
+            copies,
+            elsewhere: Vec::new(),
+            voted_epoch: voted,
+            older_copy: None,
+            cluster_id: None,
+            machine_name,
+            advertised_host: None,
+            quorum: None,
+            join: false,
+            accept_loss: false,
+            histories: BTreeMap::new(),
+            lost_ends: BTreeMap::new(),
+            #[cfg(feature = "image")]
+            surveys: Default::default(),
+            #[cfg(feature = "image")]
+            choices: Default::default(),
+            #[cfg(feature = "image")]
+            other_brokers: Vec::new(),
+            #[cfg(feature = "image")]
+            source: Default::default(),
+            #[cfg(feature = "image")]
+            config_file: None,
+            #[cfg(feature = "image")]
+            program: None,
+            #[cfg(feature = "image")]
+            broker_ends: BTreeMap::new(),
+            lost,
+        })
+    }
+
+    /// The log in the metadata directory of the node, if it can be used.
+    pub fn own_copy(&self) -> Option<&LogCopy> {
+        self.usable().into_iter().find(|copy| copy.path == self.config.metadata_dir())
+    }
+
+    /// Why the log in the metadata directory of the node cannot be used. `None` if it can, or if there is none.
+    pub fn own_damage(&self) -> Option<&CopyError> {
+        self.copies.iter().find(|found| found.path == self.config.metadata_dir())?.copy.as_ref().err()
+    }
+
+    /// The cluster of each survey, with a name for messages.
+    pub(super) fn surveyed_clusters(&self) -> Vec<(String, String)> {
+        #[cfg(feature = "image")]
+        return self
+            .surveys
+            .iter()
+            .filter(|survey| !survey.cluster_id.is_empty())
+            .map(|survey| (format!("broker {}", survey.node_id), survey.cluster_id.clone()))
+            .collect();
+        #[cfg(not(feature = "image"))]
+        Vec::new()
+    }
+
+    /// The copies that can be used, newest first.
+    pub(super) fn usable(&self) -> Vec<&LogCopy> {
+        let mut usable: Vec<&LogCopy> =
+            self.copies.iter().filter_map(|found| found.copy.as_ref().ok()).collect();
+        usable.sort_by_key(|copy| std::cmp::Reverse((copy.last_epoch, copy.end, copy.loss().is_none())));
+        usable
+    }
+}
+
+async fn read(disk: &dyn Disk, path: &Path, lost: &mut Vec<NodeReport>) -> Result<LogCopy, CopyError> {
+    let directory = read_directory(disk, path).await?;
+    let copy = LogCopy::of(disk, path, &directory).await;
+    let mut report = directory.report;
+    let copy_reached = copy.as_ref().ok().and_then(|copy| copy.lost_end);
+    report.reached = report.reached.max(copy_reached);
+    lost.extend(report.lost_end().is_some().then_some(report));
+    copy
+}

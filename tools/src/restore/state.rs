@@ -1,0 +1,106 @@
+//! The state that a plan restores, and whether the files of a copy have it.
+
+use super::copy::LogCopy;
+use super::error::RestoreError;
+#[cfg(feature = "image")]
+use super::request::RestoreRequest;
+use super::result::Replayed;
+#[cfg(feature = "image")]
+use super::source::Rebuild;
+#[cfg(feature = "image")]
+use super::{result, snapshot_state};
+#[cfg(feature = "image")]
+use crate::offline::Point;
+#[cfg(feature = "image")]
+use kraftlog_core::Offset;
+#[cfg(feature = "image")]
+use kraftlog_image::Image;
+use kraftlog_io::Disk;
+use std::path::Path;
+
+/// The state before the records of the restore.
+#[derive(Debug, Clone)]
+pub(super) enum RestoredState {
+    /// The files of the copy end with it, but their records were not replayed.
+    NotReplayed,
+    /// The files of the copy end with it.
+    #[cfg(feature = "image")]
+    Replayed(Image),
+    /// No files end with it: it is that of an earlier point, or of a new cluster.
+    #[cfg(feature = "image")]
+    Made(Image),
+}
+
+#[cfg_attr(not(feature = "image"), expect(unused_variables, reason = "only an image needs the arguments"))]
+impl RestoredState {
+    /// Takes the state at the end of a copy. Without the feature `image`, no record is replayed.
+    pub(super) async fn replay(&mut self, disk: &dyn Disk, copy: &LogCopy) -> Result<Replayed, RestoreError> {
+        #[cfg(feature = "image")]
+        {
+            let (replayed, image) = result::replay(disk, copy).await?;
+            *self = image.map_or(RestoredState::NotReplayed, RestoredState::Replayed);
+            Ok(replayed)
+        }
+        #[cfg(not(feature = "image"))]
+        Ok(Replayed::default())
+    }
+
+    /// Writes the state as a snapshot. Returns false, and writes nothing, if it is in the files of the copy.
+    pub(super) async fn write(
+        &self,
+        disk: &dyn Disk,
+        copy: &LogCopy,
+        to: &Path,
+        now_ms: i64,
+    ) -> Result<bool, RestoreError> {
+        match self {
+            RestoredState::NotReplayed => Ok(false),
+            #[cfg(feature = "image")]
+            RestoredState::Replayed(_) => Ok(false),
+            #[cfg(feature = "image")]
+            RestoredState::Made(image) => {
+                snapshot_state::write(disk, copy, image, to, now_ms).await?;
+                Ok(true)
+            }
+        }
+    }
+}
+
+#[cfg(feature = "image")]
+impl RestoredState {
+    /// Takes the state at a point, and returns the copy as if it ended there.
+    pub(super) async fn go_back(
+        &mut self,
+        disk: &dyn Disk,
+        copy: &LogCopy,
+        point: Point,
+    ) -> Result<LogCopy, RestoreError> {
+        let (earlier, image) = snapshot_state::at(disk, copy, point).await?;
+        *self = RestoredState::Made(image);
+        Ok(earlier)
+    }
+
+    /// Takes the state of a new cluster, and returns a copy that stands for it.
+    pub(super) fn rebuild(
+        &mut self,
+        request: &RestoreRequest,
+        rebuild: &Rebuild,
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<LogCopy, RestoreError> {
+        let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
+        *self = RestoredState::Made(image);
+        Ok(copy)
+    }
+
+    pub(super) fn image(&self) -> Option<&Image> {
+        match self {
+            RestoredState::NotReplayed => None,
+            RestoredState::Replayed(image) | RestoredState::Made(image) => Some(image),
+        }
+    }
+
+    /// The offset after the last record in the image.
+    pub(super) fn end(&self) -> Option<Offset> {
+        self.image().map(|image| Offset(image.provenance().end_offset))
+    }
+}

@@ -1,0 +1,117 @@
+//! How all controllers of a static quorum get the same restored log.
+//!
+//! One controller is restored, which appends a record in a new epoch. The others join: they get that log, and nothing is appended.
+//! A voter with this log refuses every candidate without it, so no empty or old controller can lead once a majority has it.
+//! The complete argument is in `docs/restore-reference.md`.
+//!
+//! Two rules keep it true. A restored log is not restored again on another controller: its higher epoch could win an election
+//! later and remove committed records. And a join never replaces a log or a vote from the restored epoch on.
+
+use super::copy::{LogCopy, voted_epoch};
+use super::difference::difference;
+use super::error::RestoreError;
+use super::facts::recorded_voters;
+use super::missing::Missing;
+use super::quorum::QuorumKind;
+use super::request::RestoreRequest;
+use super::state::RestoredState;
+use crate::offline::Relation;
+use kraftlog_core::{Epoch, Offset};
+use kraftlog_io::Disk;
+
+/// The log that a joining node gets. Its own log is never chosen, and may be damaged.
+pub(super) fn restored_log(request: &RestoreRequest) -> Result<&LogCopy, RestoreError> {
+    let mut others = request.copies.iter().filter(|found| found.path != request.config.metadata_dir());
+    let (Some(found), None) = (others.next(), others.next()) else { return Err(RestoreError::NotOneCopy) };
+    let dir = found.path.clone();
+    match &found.copy {
+        Ok(copy) if copy.ends_with_static_restore => Ok(copy),
+        Ok(_) => Err(RestoreError::NotRestored { dir }),
+        Err(cause) => Err(RestoreError::UnusableCopy { dir, cause: Box::new(cause.clone()), next: None }),
+    }
+}
+
+/// Refuses to restore a log that other controllers may have from an earlier restore. Returns true if this node has it already.
+pub(super) fn check_restore(
+    request: &RestoreRequest,
+    chosen: &LogCopy,
+    quorum: QuorumKind,
+) -> Result<bool, RestoreError> {
+    if !chosen.ends_with_static_restore {
+        return Ok(false);
+    }
+
+    // The caller knows what this copy is, and wants a new restore from it.
+    let is_static = quorum == QuorumKind::Static;
+    if request.older_copy.as_ref().is_some_and(|path| path != request.config.metadata_dir() || !is_static) {
+        return Ok(false);
+    }
+
+    if is_static && has_restored_log(request, chosen) {
+        return Ok(true);
+    }
+    refuse_other_voters(request, chosen).map(|()| false)
+}
+
+/// Refuses if other controllers may have this restored log, too.
+pub(super) fn refuse_other_voters(request: &RestoreRequest, restored: &LogCopy) -> Result<(), RestoreError> {
+    if request.config.static_voters().len() > 1 || recorded_voters(restored.vote.as_ref()).len() > 1 {
+        return Err(RestoreError::AlreadyRestored { dir: restored.path.clone() });
+    }
+    Ok(())
+}
+
+/// Refuses to replace a log or a vote from the restored epoch on. Returns true if this node has joined already.
+pub(super) async fn check_join(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    restored: &LogCopy,
+) -> Result<bool, RestoreError> {
+    if has_restored_log(request, restored) {
+        return Ok(true);
+    }
+
+    let dir = request.config.metadata_dir().to_path_buf();
+    let voted = voted_epoch(disk, &dir).await?;
+    if let Some(cause) = request.own_damage().filter(|_| voted == Epoch::ZERO) {
+        return Err(RestoreError::UnknownEpoch { dir, cause: Box::new(cause.clone()) });
+    }
+
+    let known = request.own_copy().map_or(voted, LogCopy::known_epoch);
+    if known > restored.last_epoch {
+        return Err(RestoreError::LaterEpoch { dir, known, restored: restored.last_epoch });
+    }
+    Ok(false)
+}
+
+/// What a joining node loses of its own log. Refuses that, unless the caller accepts it. `state` is that of `restored`.
+pub(super) async fn own_loss(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    restored: &LogCopy,
+    state: &RestoredState,
+) -> Result<Option<Missing>, RestoreError> {
+    let Some(own) = request.own_copy().filter(|own| is_newer_than_copy(own, restored)) else {
+        return Ok(None);
+    };
+    let missing = difference(disk, own, restored, state, Relation::Unknown).await?;
+
+    if !request.accept_loss {
+        return Err(RestoreError::NewerOwnLog { missing: Box::new(missing) });
+    }
+    Ok(Some(missing))
+}
+
+fn has_restored_log(request: &RestoreRequest, restored: &LogCopy) -> bool {
+    let mut starts = request.own_copy().into_iter().flat_map(|own| &own.report.history.starts);
+    starts.any(|start| start.epoch == restored.last_epoch)
+}
+
+/// True if `own` is newer than a copy from which `restored` was made.
+fn is_newer_than_copy(own: &LogCopy, restored: &LogCopy) -> bool {
+    let next = restored.report.history.restores().into_iter().find(|restore| restore.epoch > own.last_epoch);
+
+    // Without such a restore, the copy had no records.
+    let copy = next.map_or((Epoch::ZERO, Offset::ZERO), |restore| (restore.copy_epoch, restore.copy_end));
+    (own.last_epoch, own.end) > copy
+}

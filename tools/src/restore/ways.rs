@@ -1,0 +1,336 @@
+//! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
+
+use super::choice::{self, Extent};
+#[cfg(feature = "image")]
+use super::copy::LogCopy;
+use super::error::RestoreError;
+#[cfg(feature = "image")]
+use super::fitted::FitRequest;
+use super::fitting::Fitting;
+#[cfg(feature = "image")]
+use super::later::{LaterState, last_state};
+#[cfg(feature = "image")]
+use super::not_understood::refuse_incomplete_state;
+use super::plan::RestorePlan;
+use super::planner::{Decision, Numbers, Planner, refuse_needless, refuse_needless_for_only_voter};
+use super::quorum::QuorumKind;
+#[cfg(feature = "image")]
+use super::repetition::{before_unused_fit, check_repetition};
+use super::request::RestoreRequest;
+#[cfg(feature = "image")]
+use super::result::Replayed;
+#[cfg(feature = "image")]
+use super::source::{Rebuild, RestoreSource};
+use super::static_join;
+use crate::offline::Progress;
+#[cfg(feature = "image")]
+use crate::offline::{Comparison, Point, StateError};
+#[cfg(feature = "image")]
+use kraftlog_core::node::ProcessRole;
+#[cfg(feature = "image")]
+use kraftlog_image::Image;
+use kraftlog_io::Disk;
+
+/// What a request asks for.
+enum Way {
+    /// The newest copy, or the one that the caller names.
+    Copy,
+    /// The restored log of another controller of a static quorum, unchanged.
+    Join,
+    /// A copy, made to fit the disks of the brokers.
+    #[cfg(feature = "image")]
+    Surveys,
+    /// An earlier state of a copy, made to fit the disks.
+    #[cfg(feature = "image")]
+    Earlier(Point),
+    /// The state of a new cluster, made to fit the disks. It needs no copy.
+    #[cfg(feature = "image")]
+    Rebuild(Rebuild),
+}
+
+impl Way {
+    #[cfg(feature = "image")]
+    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
+        let has_surveys = !request.surveys.is_empty() || request.choices != Default::default();
+
+        Ok(match &request.source {
+            RestoreSource::Copy if request.join => Way::Join,
+            // A controller that joins must get the same log as the others.
+            _ if request.join => return Err(RestoreError::NotOneCopy),
+            RestoreSource::Copy if has_surveys => Way::Surveys,
+            RestoreSource::Copy => Way::Copy,
+            RestoreSource::At(point) => Way::Earlier(*point),
+            RestoreSource::Rebuild(rebuild) => Way::Rebuild(rebuild.clone()),
+        })
+    }
+
+    #[cfg(not(feature = "image"))]
+    fn of(request: &RestoreRequest) -> Result<Way, RestoreError> {
+        Ok(if request.join { Way::Join } else { Way::Copy })
+    }
+}
+
+impl RestorePlan {
+    /// Decides. `random` is for the new directory id. Nothing is written.
+    ///
+    /// The future is not `Send`; that of [`make_send`](RestorePlan::make_send) is.
+    ///
+    /// # Errors
+    /// [`RestoreError`], for everything that can be refused before the first write.
+    pub async fn make(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_send(disk, request, random).await
+    }
+
+    /// As [`make`](RestorePlan::make). The future is `Send` if `random` is.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_send(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: impl FnMut() -> u64,
+    ) -> Result<RestorePlan, RestoreError> {
+        RestorePlan::make_with_progress(disk, request, random, &|_| {}).await
+    }
+
+    /// As [`make_send`](RestorePlan::make_send). `progress` follows the new survey of a node that is a broker, too, which can take minutes.
+    ///
+    /// # Errors
+    /// Those of [`make`](RestorePlan::make).
+    pub async fn make_with_progress(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        random: impl FnMut() -> u64,
+        progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<RestorePlan, RestoreError> {
+        let planner = Planner::new(disk, request, random, progress).await?;
+
+        match Way::of(request)? {
+            Way::Copy => planner.copy().await,
+            Way::Join => planner.join().await,
+            #[cfg(feature = "image")]
+            Way::Surveys => planner.surveys().await,
+            #[cfg(feature = "image")]
+            Way::Earlier(point) => planner.earlier(point).await,
+            #[cfg(feature = "image")]
+            Way::Rebuild(rebuild) => planner.rebuild(&rebuild).await,
+        }
+    }
+}
+
+impl<R: FnMut() -> u64> Planner<'_, R> {
+    async fn copy(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let copy = choice::choose(disk, request, Extent::Whole).await?;
+        let quorum = self.quorum(&copy, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &copy).await?;
+        let is_restored = static_join::check_restore(request, &copy, quorum)?;
+        choice::refuse_loss(request, &copy, &compared, Extent::Whole)?;
+
+        let cluster_id = self.cluster_id(&copy)?;
+        let replayed = self.state.replay(disk, &copy).await?;
+        if is_restored {
+            refuse_needless(request)?;
+        } else if self.is_only_voter(&copy) {
+            refuse_needless_for_only_voter(request)?;
+        }
+
+        let mut decision = Decision::new(copy, quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
+        decision.add_doubts_about_end(request);
+
+        let may_begin_again = request.older_copy.is_some();
+        decision
+            .doubts
+            .extend(choice::unknown_partitions(disk, request, &decision.chosen, may_begin_again).await?);
+
+        let numbers = self.new_numbers(&decision.chosen)?;
+        let directory_id = self.directory_id(false).await?;
+        self.finish(decision, numbers, directory_id)
+    }
+
+    async fn join(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, progress, .. } = self;
+        let restored = static_join::restored_log(request)?;
+        let quorum = self.quorum(restored, Some(QuorumKind::Static)).await?;
+
+        let has_joined = static_join::check_join(disk, request, restored).await?;
+        if request.older_copy.is_none() {
+            choice::refuse_incomplete(restored)?;
+        }
+
+        let cluster_id = self.cluster_id(restored)?;
+        let replayed = self.state.replay(disk, restored).await?;
+        if has_joined {
+            refuse_needless(request)?;
+        }
+
+        let mut decision = Decision::new(restored.clone(), quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = static_join::own_loss(disk, request, restored, &self.state).await?;
+        decision.add_doubts_about_end(request);
+        decision.doubts.extend(choice::unknown_partitions(disk, request, restored, true).await?);
+
+        let numbers = Numbers { epoch: restored.last_epoch, next_producer_id: restored.next_producer_id };
+        let directory_id = self.directory_id(false).await?;
+        self.fitting = Fitting::of_join(disk, request, restored, progress).await?;
+
+        let directory_id = self.fitting.new_directory_id().unwrap_or(directory_id);
+        Ok(RestorePlan { is_join: true, ..self.finish(decision, numbers, directory_id)? })
+    }
+}
+
+#[cfg(feature = "image")]
+impl<R: FnMut() -> u64> Planner<'_, R> {
+    async fn surveys(mut self) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let whole = choice::choose(disk, request, Extent::Whole).await?;
+        let quorum = self.quorum(&whole, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &whole).await?;
+        let is_fitted = check_fit(disk, request, &whole, quorum).await?;
+        choice::refuse_loss(request, &whole, &compared, Extent::Whole)?;
+
+        let cluster_id = self.cluster_id(&whole)?;
+        let mut later = LaterState::Absent;
+        let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
+            Some(point) => {
+                later = LaterState::UnusedFit(last_state(disk, &whole, None).await?);
+                (self.state.go_back(disk, &whole, point).await?, Replayed::COMPLETE)
+            }
+            None => (whole.clone(), self.state.replay(disk, &whole).await?),
+        };
+        if is_fitted {
+            refuse_needless(request)?;
+        }
+
+        refuse_incomplete_state(disk, &whole, self.state.image()).await?;
+        let mut decision = Decision::new(chosen, quorum, cluster_id, replayed);
+        self.refuse_unusable(&decision).await?;
+        decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
+        decision.add_doubts_about_end(request);
+
+        if let Some(newer) = same_history(&compared).find(|other| is_newer(other, &whole)) {
+            later = LaterState::TakenBack(last_state(disk, newer, self.state.end()).await?);
+        }
+        self.fit(decision, &whole, later).await
+    }
+
+    async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let whole = choice::choose(disk, request, Extent::Part).await?;
+        let quorum = self.quorum(&whole, request.quorum).await?;
+
+        let compared = choice::compare(disk, request, &whole).await?;
+        if check_fit(disk, request, &whole, quorum).await? {
+            refuse_needless(request)?;
+        }
+        choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
+
+        let cluster_id = self.cluster_id(&whole)?;
+        let mut chosen = self.state.go_back(disk, &whole, point).await;
+        let mut source = &whole;
+        // The newest log may begin after the point.
+        for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
+            if matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
+                chosen = self.state.go_back(disk, older, point).await.or(chosen);
+                source = if chosen.is_ok() { older } else { source };
+            }
+        }
+        // An empty state is before the first records, and a later point helps.
+        let has_records = match &chosen {
+            Ok(_) => self.state.image().is_some_and(|image| *image != Image::default()),
+            Err(RestoreError::NoSuchPoint { cause, .. }) => matches!(**cause, StateError::Replay { .. }),
+            Err(_) => false,
+        };
+        if has_records {
+            refuse_incomplete_state(disk, source, self.state.image()).await?;
+        }
+        let chosen = chosen?;
+
+        let newest = same_history(&compared).find(|other| is_newer(other, &whole));
+        let later =
+            LaterState::TakenBack(last_state(disk, newest.unwrap_or(&whole), self.state.end()).await?);
+
+        let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
+        self.refuse_unusable(&decision).await?;
+        self.fit(decision, &whole, later).await
+    }
+
+    async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, .. } = self;
+        let new = self.state.rebuild(request, rebuild, &mut self.random)?;
+        let quorum = self.quorum(&new, request.quorum).await?;
+
+        if check_repetition(disk, request).await? {
+            refuse_needless(request)?;
+        }
+
+        let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);
+        self.refuse_unusable(&decision).await?;
+        self.fit(decision, &new, LaterState::Absent).await
+    }
+
+    /// The end of each way with surveys. `whole` is the chosen copy up to its end.
+    async fn fit(
+        mut self,
+        decision: Decision,
+        whole: &LogCopy,
+        later: LaterState,
+    ) -> Result<RestorePlan, RestoreError> {
+        let Planner { disk, request, progress, .. } = self;
+        let numbers = self.new_numbers(whole)?;
+        let directory_id = self.directory_id(request.config.has_role(ProcessRole::Broker)).await?;
+
+        let wanted = FitRequest {
+            whole,
+            chosen: &decision.chosen,
+            state: &self.state,
+            later,
+            cluster_id: &decision.cluster_id,
+            epoch: numbers.epoch,
+            quorum: decision.quorum,
+            random: (self.random)(),
+        };
+        self.fitting = Fitting::of_surveys(disk, request, wanted, progress).await?;
+        self.finish(decision, numbers, directory_id)
+    }
+}
+
+/// The other copies that do not contradict the chosen one, newest first.
+#[cfg(feature = "image")]
+fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl Iterator<Item = &'a LogCopy> {
+    compared.iter().filter(|(_, both)| both.relation.may_be_one_history()).map(|(other, _)| *other)
+}
+
+#[cfg(feature = "image")]
+fn is_newer(copy: &LogCopy, other: &LogCopy) -> bool {
+    (copy.last_epoch, copy.end) > (other.last_epoch, other.end)
+}
+
+/// Refuses a fit that would break a static quorum. Returns true if this node has the result of this fit already.
+#[cfg(feature = "image")]
+async fn check_fit(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    copy: &LogCopy,
+    quorum: QuorumKind,
+) -> Result<bool, RestoreError> {
+    if check_repetition(disk, request).await? {
+        return Ok(true);
+    }
+
+    if copy.path != request.config.metadata_dir() {
+        // Surveys make a new restore, also if the node has this log from an earlier one.
+        static_join::check_restore(request, copy, quorum)?;
+    } else if request.older_copy.is_none() && copy.ends_with_static_restore {
+        static_join::refuse_other_voters(request, copy)?;
+    }
+    Ok(false)
+}

@@ -1,0 +1,20 @@
+//! The behaviour of the tools through their public API. The tests of the program have most cases of verify and repair.
+
+#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
+#![allow(clippy::disallowed_methods, reason = "tests prepare files without the engine")]
+
+// The support module knows the engine by this name.
+extern crate kraftlog_core as kraftlog;
+
+#[allow(unused, reason = "the tests of the engine use the rest")]
+#[path = "../../../engine/tests/behaviour/support/mod.rs"]
+mod support;
+
+mod restore;
+mod restore_evidence;
+mod restore_faults;
+mod restore_join;
+mod restore_risks;
+mod restore_static;
+#[cfg(feature = "image")]
+mod start_check;

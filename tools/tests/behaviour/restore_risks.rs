@@ -1,0 +1,42 @@
+//! A program gets the warnings about a plan as values.
+
+use crate::restore::{config, machine};
+use crate::support::sim_node::in_lane;
+use kraftlog_tools::restore::{RestorePlan, RestoreRequest, RestoreWarning};
+
+/// From the copy of a broker, after all controllers are lost.
+fn planned() -> (RestorePlan, RestoreRequest) {
+    let machine = machine(false);
+    let rt = machine.rt();
+
+    machine.block_on(in_lane(&machine, move |disk| async move {
+        let request = RestoreRequest::find(&*disk, config(), &["/copy".into()], "here".into()).await.unwrap();
+        let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
+        (plan, request)
+    }))
+}
+
+#[test]
+fn a_record_of_the_last_minute_or_of_the_future_warns_of_a_leader() {
+    let (plan, request) = planned();
+    let newest_ms = plan.chosen().newest_record_ms.unwrap();
+
+    for (age_ms, warns) in [(-1, true), (0, true), (59_999, true), (60_000, false)] {
+        let risks = plan.risks(&request, &[], newest_ms + age_ms);
+        assert_eq!(risks.age_ms, Some(age_ms));
+        assert_eq!(risks.warnings.contains(&RestoreWarning::RecentRecord), warns, "after {age_ms} ms");
+    }
+}
+
+#[test]
+fn the_other_controllers_may_still_start_or_have_a_newer_log() {
+    let (plan, request) = planned();
+    let warnings = plan.risks(&request, &[], i64::MAX).warnings;
+    assert!(matches!(warnings[0], RestoreWarning::MajorityMayStart { .. }), "{warnings:?}");
+
+    let names_only_others = |warning: &RestoreWarning| match warning {
+        RestoreWarning::ControllersNotCompared { controllers, .. } => !controllers.contains(&plan.voter().id),
+        _ => false,
+    };
+    assert!(warnings.iter().any(names_only_others), "{warnings:?}");
+}
