@@ -54,16 +54,21 @@ with_summary() {
     exit "$code"
 }
 
+# `in_turn TOOL COMMAND...` waits until no other check installs something with this tool. Then it runs the command.
+in_turn() {
+    if command -v flock >/dev/null && mkdir -p "$TOOLS_DIR"; then flock --close "$TOOLS_DIR/$1.lock" "${@:2}"; else "${@:2}"; fi
+}
+
 # `need_program PROGRAM PACKAGE...` installs Debian's packages if the program is missing and this user may do it.
 need_program() {
     command -v "$1" >/dev/null ||
-        { apt-get update && apt-get install -y --no-install-recommends "${@:2}"; } >/dev/null 2>&1 ||
+        { in_turn apt apt-get update && in_turn apt apt-get install -y --no-install-recommends "${@:2}"; } >/dev/null 2>&1 ||
         not_run "$0 ($1 is missing; install ${*:2})"
 }
 
 # `need_target TRIPLE` installs Rust's standard library for it.
 need_target() {
-    [ -d "$(rustc --print target-libdir --target "$1")" ] || rustup target add "$1" ||
+    [ -d "$(rustc --print target-libdir --target "$1")" ] || in_turn rustup rustup target add "$1" ||
         not_run "$0 (the standard library for $1 is missing)"
 }
 
@@ -74,7 +79,8 @@ need_cargo_tool() {
     [ -x "$root/bin/$1" ] ||
         CARGO_PROFILE_RELEASE_OPT_LEVEL=${TOOL_OPT_LEVEL:-0} CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 \
             CARGO_PROFILE_RELEASE_DEBUG=0 \
-            env -u CARGO_TARGET_DIR -u CARGO_BUILD_BUILD_DIR cargo install --quiet --locked --root "$root" "$1@$2" "${@:3}"
+            in_turn "$1" env -u CARGO_TARGET_DIR -u CARGO_BUILD_BUILD_DIR \
+            cargo install --quiet --locked --root "$root" "$1@$2" "${@:3}"
     PATH=$root/bin:$PATH
 }
 

@@ -41,9 +41,13 @@ fetch_kafka() { # sets classpath; fetches the jars once for each release and pom
 }
 
 fetch_jars() { # FOLDER [POM]
-    local tmp=$1.$$ attempt
+    local tmp=$1.$$ attempt maven=(mvn)
+    # Maven does not lock its local repository against a parallel run.
+    mkdir -p "$here/target"
+    ! command -v flock >/dev/null || maven=(flock "$here/target/maven.lock" mvn)
+
     for attempt in 1 2 3; do
-        mvn -q -B -f "${2:-$here/pom.xml}" "-Dkafka.version=$version" "-DoutputDirectory=$tmp" dependency:copy-dependencies >&2 &&
+        "${maven[@]}" -q -B -f "${2:-$here/pom.xml}" "-Dkafka.version=$version" "-DoutputDirectory=$tmp" dependency:copy-dependencies >&2 &&
             { publish "$tmp" "$1"; return 0; }
         rm -rf "$tmp"
         echo "attempt $attempt of 3 to fetch Kafka $version with Maven failed" >&2
