@@ -2,9 +2,11 @@
 # The guards of the parts of `.ci/long`. A part guards the product code that it runs, and its own tests and scripts.
 #
 # A guard is a file or a folder. One that begins with `!` takes a path out again, and the longest guard that contains a path decides. So
-# `engine/src !engine/src/tools engine/src/tools/repair` has the repairs, but no other tool. Of two equal guards, the one without `!` wins.
+# `cli/src !cli/src/commands cli/src/commands/dump` has one command, but no other. Of two equal guards, the one without `!` wins.
 #
 # A folder does not guard its Markdown files. A part names a page only if its result depends on that page, and `.ci/run` cannot show that.
+
+source .ci/graph.sh
 
 is_guarded() { # PATH GUARDS: a folder counts if the guards have a file in it
     local path=$1 guard name longest='' is_inside=false
@@ -27,9 +29,16 @@ sorted_guards() { # GUARDS: each one once, and without those that have no effect
     done | LC_ALL=C sort -u | paste -sd ' '
 }
 
-crates() { # FOLDER...: without their tests and examples
+code_of() { # [--required] FOLDER...: these crates and those that they depend on, without their tests and examples
     local crate
-    for crate in "$@"; do printf '%s ' "$crate/src" "$crate/Cargo.toml"; done
+    printf '%s ' "$MANIFESTS"
+    for crate in $(with_dependencies "$@"); do crates "$crate"; done
+}
+
+crates() { # FOLDER...: only these, without their tests and examples
+    local path
+    for path in "${@/%//src}" "${@/%//build.rs}"; do [ ! -e "$path" ] || printf '%s ' "$path"; done
+    printf '%s ' "${@/%//Cargo.toml}"
 }
 
 modules() { # FOLDER NAME...: the folder or the file of each module of Rust
@@ -55,15 +64,16 @@ script_with_kafka() { # SCRIPT: with Kafka's driver, and the files of tests/inte
 # The product.
 
 MANIFESTS="Cargo.toml Cargo.lock .cargo"
-LOG_CODE="$MANIFESTS $(crates codecs io engine) !engine/src/offline !engine/src/tools"
-LOADER_CODE="$LOG_CODE $(crates image)"
-# The tools read with the code of an open, and a restore writes through a log.
-TOOLS_CODE="$LOADER_CODE engine/src/offline engine/src/tools"
-BACKUP_CODE="$TOOLS_CODE $(crates backup)"
-REPLICA_CODE="$TOOLS_CODE $(crates replica) !replica/src/revert"
-PRODUCT_CODE="$MANIFESTS $(crates codecs io image engine replica backup cli)"
+TOOLS_CODE="$(code_of tools)"
+BACKUP_CODE="$(code_of backup)"
+REPLICA_CODE="$(code_of replica) !replica/src/revert"
+PRODUCT_CODE="$(code_of cli engine)"
 
-# Each command runs this code.
+# The tests of the engine import `kraftlog`, which also depends on the tools. They run no tool, so the graph begins at the core.
+LOG_CODE="$(code_of --required engine/core) $(crates engine)"
+LOADER_CODE="$(code_of engine/core) $(crates engine)"
+
+# The program depends on all libraries, but a command runs only some of them. Each command runs this code.
 PROGRAM_CODE="$(crates cli) !cli/src/commands $(commands mod)"
 FORMAT_CODE="$LOG_CODE $PROGRAM_CODE $(commands format random_uuid)"
 # The commands that work on files. The tests of each one look at its result with several of the others.

@@ -37,12 +37,12 @@ parts_with_random_tests() {
     $part careless-neighbour "$LOG_CODE $(modules $ENGINE_TESTS careless_neighbour support)" \
         "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=300 test_crates kraftlog --test behaviour careless_neighbour::
-    $part load-memory "$LOADER_CODE engine/src/offline $(below $ENGINE_TESTS loader_memory.rs support)" \
+    $part load-memory "$LOADER_CODE tools/src/offline $(below $ENGINE_TESTS loader_memory.rs support)" \
         "Eight loads on 16 threads leave little more memory than on one" \
         test_crates kraftlog --test behaviour -- --ignored --nocapture loader_memory
     $part kills "$LOG_CODE tests/Cargo.toml $(below tests/tests process_death.rs support)" "1,000 kills on each back end" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
-    $part without-uring "$TOOLS_CODE engine $FIXTURES $(below tests cases not-run without-uring src/without_uring.rs src/bin/without-uring)" \
+    $part without-uring "$TOOLS_CODE engine tools $FIXTURES $(below tests cases not-run without-uring src/without_uring.rs src/bin/without-uring)" \
         "The tests of the engine with each obstacle to io_uring" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 tests/without-uring
     $part fit "$TOOLS_CODE $(below tests Cargo.toml src/fit src/image)" "50,000 histories of the model of replication" \
@@ -164,7 +164,7 @@ parts_with_kafka() {
 
 parts_under_kafkas_raft() {
     local part=$1 run=tests/kafka-node/run code
-    code="$LOG_CODE tests/kafka-node !tests/kafka-node/expected-failures.txt $(script_with_kafka $run)"
+    code="$(code_of --required tests/kafka-node) tests/kafka-node !tests/kafka-node/expected-failures.txt $(script_with_kafka $run)"
 
     $part raft-portable "$code" "150 seeds of Kafka's Raft simulation, with files in memory" \
         with "SEEDS=$(seeds 1 150)" LOGS_IN=/dev/shm $run simulation/portable
@@ -180,11 +180,12 @@ parts_under_kafkas_raft() {
 
 parts_with_builds() {
     local part=$1 platform guards all_targets
-    local products="$MANIFESTS codecs io image engine replica backup cli" checks=".ci/platform .ci/preprocess-only"
+    local products checks=".ci/platform .ci/preprocess-only"
+    products="$MANIFESTS $(with_dependencies cli engine)"
     all_targets="$products benches !benches/compare $(below tests Cargo.toml src tests not-run kafka-node/Cargo.toml kafka-node/bridge)"
 
     $part instructions "$LOADER_CODE benches !benches/compare" "Decode, encode, and append stay within their instructions" instructions
-    $part api "$MANIFESTS $(crates codecs io image engine replica backup) $(below .ci semver preprocess-only lib.sh)" \
+    $part api "$(code_of engine replica backup) tests/released-api $(below .ci semver preprocess-only lib.sh)" \
         "The libraries keep the public API of the released commit" .ci/semver
     $part features "$PRODUCT_CODE" "Each crate compiles without features, and with each one alone" features
 
@@ -324,9 +325,14 @@ features() {
     local choice
     share_openssl
     for choice in kraftlog-codecs/{,gzip,snappy,lz4,zstd} kraftlog-io/{,uring,testing,sim} kraftlog/{,uring,sim,metrics,loader,image} \
-        kraftlog-backup/ kraftlog-cli/{,observe}; do
+        $(each_feature kraftlog-core engine/core) $(each_feature kraftlog-tools tools) kraftlog-backup/ kraftlog-cli/{,observe}; do
         CARGO_INCREMENTAL=0 cargo check --locked --target-dir "$TARGET_DIR/features" -p "${choice%/*}" --no-default-features --features "${choice#*/}"
     done
+}
+
+each_feature() { # PACKAGE FOLDER: prints `PACKAGE/`, and `PACKAGE/FEATURE` for each feature
+    echo "$1/"
+    sed -nE "/^\[features\]/,/^\[/s#^([a-z0-9_-]+) = .*#$1/\1#p" "$2/Cargo.toml"
 }
 
 release() { # ARCHITECTURE CASE...

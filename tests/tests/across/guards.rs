@@ -7,22 +7,25 @@ use std::process::Command;
 /// A path, parts that must guard it, and parts that must not.
 const EXPECTATIONS: &[(&str, &str, &str)] = &[
     (
-        "engine/src/lane/log_lane/commit.rs",
+        "engine/core/src/lane/log_lane/commit.rs",
         "crash quorums kills model raft-live round-trips-4.4.0 soak",
         "alerts",
     ),
-    ("engine/src/recover/damage.rs", "crash agreement-1 repair repair-crashes restore-4.4.0", "alerts"),
+    ("engine/core/src/recover/damage.rs", "crash agreement-1 repair repair-crashes restore-4.4.0", "alerts"),
     (
-        "engine/src/offline/judge/torn.rs",
+        "tools/src/offline/judge/torn.rs",
         "repair-crashes agreement-1 backups",
         "crash raft-live round-trips-4.4.0",
     ),
     (
-        "engine/src/tools/restore/error.rs",
+        "tools/src/restore/error.rs",
         "fit tool-trips drill-seeds-1-7",
         "crash quorums kills raft-disk round-trips-4.0.2",
     ),
-    ("engine/src/tools", "repair-crashes", "crash"),
+    ("tools/src", "repair-crashes", "crash"),
+    ("engine/src/lib.rs", "api model", "backups raft-power-cuts"),
+    ("codecs/src/lib.rs", "crash backups raft-power-cuts", "alerts"),
+    ("backup/src/lib.rs", "backups api", "crash fit simulated-observers"),
     ("./engine/", "crash repair-crashes", "alerts"),
     ("engine/tests/behaviour/model/node.rs", "model without-uring", "crash raft-live"),
     ("image/src/draft.rs", "crash fit drill-seeds-1-7", "quorums raft-disk"),
