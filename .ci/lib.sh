@@ -45,13 +45,18 @@ may_skip() {
 # `with_summary SCRIPT [ARGUMENT]...` runs the calling script again, and then names each of its checks that did not run.
 with_summary() {
     [ -z "${HAS_SUMMARY:-}" ] || return 0
-    local log code=0 skipped
+    local log code=0
     log=$(mktemp)
     HAS_SUMMARY=1 bash "$@" 2>&1 | tee "$log" || code=$?
-    skipped=$(grep -aE "$NOT_RUN_LINE" "$log" | sort -u) || true
+    print_not_run "$log"
     rm -f "$log"
-    [ -z "$skipped" ] || printf '\n=== not run (%s)\n%s\n' "$(wc -l <<<"$skipped")" "$skipped"
     exit "$code"
+}
+
+print_not_run() { # LOG...
+    local skipped
+    skipped=$(grep -ahE "$NOT_RUN_LINE" "$@" | sort -u) || true
+    [ -z "$skipped" ] || printf '\n=== not run (%s)\n%s\n' "$(wc -l <<<"$skipped")" "$skipped"
 }
 
 # `in_turn TOOL COMMAND...` waits until no other check installs something with this tool. Then it runs the command.

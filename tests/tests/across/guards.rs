@@ -8,19 +8,15 @@ use std::process::Command;
 const EXPECTATIONS: &[(&str, &str, &str)] = &[
     (
         "engine/core/src/lane/log_lane/commit.rs",
-        "crash quorums kills model raft-live round-trips-4.4.0 soak",
+        "crash quorums kills model raft-live round-trips soak",
         "alerts",
     ),
-    ("engine/core/src/recover/damage.rs", "crash agreement-1 repair repair-crashes restore-4.4.0", "alerts"),
-    (
-        "tools/src/offline/judge/torn.rs",
-        "repair-crashes agreement-1 backups",
-        "crash raft-live round-trips-4.4.0",
-    ),
+    ("engine/core/src/recover/damage.rs", "crash agreement repair repair-crashes restore", "alerts"),
+    ("tools/src/offline/judge/torn.rs", "repair-crashes agreement backups", "crash raft-live round-trips"),
     (
         "tools/src/restore/error.rs",
-        "fit tool-trips drill-seeds-1-7",
-        "crash quorums kills raft-disk round-trips-4.0.2",
+        "fit tool-trips drill-seeds",
+        "crash quorums kills raft-simulation round-trips",
     ),
     ("tools/src", "repair-crashes", "crash"),
     ("engine/src/lib.rs", "api model", "backups raft-power-cuts"),
@@ -28,17 +24,17 @@ const EXPECTATIONS: &[(&str, &str, &str)] = &[
     ("backup/src/lib.rs", "backups api", "crash fit simulated-observers"),
     ("./engine/", "crash repair-crashes", "alerts"),
     ("engine/tests/behaviour/model/node.rs", "model without-uring", "crash raft-live"),
-    ("image/src/draft.rs", "crash fit drill-seeds-1-7", "quorums raft-disk"),
-    ("replica/src/revert/plan.rs", "effects undo-4.4.0 drill-many-topics", "soak simulated-observers"),
-    ("cli/src/commands/verify/check.rs", "agreement-1 s3", "effects round-trips-4.4.0"),
-    ("cli/src/commands/manual.rs", "release-x86_64", "agreement-1 soak"),
-    ("Cargo.lock", "crash kills observe-4.4.0 api", "alerts"),
+    ("image/src/draft.rs", "crash fit drill-seeds", "quorums raft-simulation"),
+    ("replica/src/revert/plan.rs", "effects undo drill-cases", "soak simulated-observers"),
+    ("cli/src/commands/verify/check.rs", "agreement s3", "effects round-trips"),
+    ("cli/src/commands/manual.rs", "release-x86_64", "agreement soak"),
+    ("Cargo.lock", "crash kills observe-cases api release-aarch64", "alerts fuzz-1 soak-hour"),
     ("tests/src/crash/repair/mod.rs", "repair-crashes", "crash quorums"),
-    ("tests/src/bin/interop-node/judge/generate.rs", "round-trips-4.4.0", "crash"),
-    ("tests/interop/lib/observe-quorum.sh", "observe-4.4.0", "restore-4.4.0 raft-live"),
-    ("tests/interop/lib/cases.sh", "observe-4.4.0 raft-live client-verdicts", "crash"),
-    ("tests/interop/lib/boot.sh", "round-trips-4.4.0 raft-live", "soak"),
-    ("docs/differences.md", "round-trips-4.4.0", "soak"),
+    ("tests/src/bin/interop-node/judge/generate.rs", "round-trips", "crash"),
+    ("tests/interop/lib/observe-quorum.sh", "observe-cases", "restore raft-live"),
+    ("tests/interop/lib/cases.sh", "observe-cases raft-live client-verdicts", "crash"),
+    ("tests/interop/lib/boot.sh", "round-trips raft-live", "soak"),
+    ("docs/differences.md", "round-trips", "soak"),
 ];
 
 #[test]
@@ -97,14 +93,19 @@ fn long(args: &[&str]) -> String {
     String::from_utf8(ran.stdout).expect("the output is text")
 }
 
+/// The lines before the sums.
+fn rows(list: &str) -> impl Iterator<Item = &str> {
+    list.lines().take_while(|line| !line.is_empty())
+}
+
 /// The names of the listed parts.
 fn parts(args: &[&str]) -> BTreeSet<String> {
-    long(args).lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+    rows(&long(args)).filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
 }
 
 fn all_guards() -> BTreeSet<String> {
     let list = long(&["--list"]);
-    let of_parts = list.lines().map(|line| line.split_once(". Guards: ").expect("each part has guards").1);
+    let of_parts = rows(&list).map(|line| line.split_once(". Guards: ").expect("each part has guards").1);
 
     of_parts.flat_map(str::split_whitespace).map(str::to_owned).collect()
 }

@@ -13,4 +13,6 @@ mod hostile_codecs;
 mod kafka_tests;
 mod layers;
 mod links;
+#[cfg(target_os = "linux")]
+mod long_queue;
 mod not_run;

@@ -1,0 +1,83 @@
+//! `.ci/long` with small parts of this test: two at a time, failures, new seeds, and a signal.
+
+#![allow(clippy::disallowed_methods, reason = "the test prepares files without the engine")]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const PARTS: &str = r#"
+install_basics() { :; }
+resource_of() { case $1 in turn-alone) echo machine ;; turn-*) echo folder ;; *) echo "$1" ;; esac; }
+
+parts() {
+    $1 meet-a evening 1 - - meet a b
+    $1 meet-b evening 1 - - meet b a
+    for name in 1 2 alone 3; do $1 "turn-$name" rare 1 - - use_folder; done
+    $1 seeded more 1 - - fail_in_third_round "$FIRST_SEED"
+    $1 too-long more 61 - - true
+    $1 missing more 1 - - not_run "no tool"
+    $1 stop-a rare 1 - - interrupted a b
+    $1 stop-b rare 1 - - interrupted b a
+}
+
+meet() { touch "$1" && timeout 60 sh -c "until [ -e $2 ]; do sleep 0.1; done"; }
+use_folder() { mkdir used && sleep 0.2 && rmdir used; }
+fail_in_third_round() { echo "$1" >>seeds; [ "$(wc -l <seeds)" -lt 3 ]; true; }
+
+interrupted() {
+    trap "touch ended-$1; exit" TERM
+    meet "$@"
+    [ "$1" = a ] || kill -TERM $$
+    for _ in {1..600}; do sleep 0.1; done
+}
+"#;
+
+#[test]
+fn two_parts_run_at_the_same_time() {
+    let (_, output) = long("together", "--jobs 2", 0);
+
+    assert!(output.contains("meet-b") && !output.contains("turn-1"), "{output}");
+}
+
+#[test]
+fn parts_with_one_resource_take_turns() {
+    long("turns", "--jobs 2 turn-*", 0);
+}
+
+#[test]
+fn each_round_has_new_seeds_and_a_failure_names_its_own() {
+    let (dir, output) = long("rounds", "--for 1 --jobs 2", 1);
+
+    assert_eq!(fs::read_to_string(dir.join("seeds")).expect("the part has run"), "7\n100010\n200013\n");
+    assert!(output.contains("FIRST_SEED=200013 .ci/long seeded"), "{output}");
+    assert!(output.contains("not run: no tool"), "{output}");
+    assert!(!output.contains("too-long"), "{output}");
+}
+
+#[test]
+fn a_signal_ends_both_parts() {
+    let (dir, output) = long("signal", "--jobs 2 stop-*", 143);
+
+    assert!(dir.join("ended-a").exists() && dir.join("ended-b").exists(), "{output}");
+}
+
+/// Runs a copy of the script, checks its exit code, and returns its directory and its output.
+fn long(name: &str, args: &str, code: i32) -> (PathBuf, String) {
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci");
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("long-queue").join(name);
+
+    let _ = fs::remove_dir_all(&dir);
+    fs::create_dir_all(dir.join(".ci")).expect("the folder can be made");
+    fs::write(dir.join(".ci/parts.sh"), PARTS).expect("the parts can be written");
+    for script in ["long", "lib.sh", "queue.sh"] {
+        fs::copy(scripts.join(script), dir.join(".ci").join(script)).expect("the script can be copied");
+    }
+
+    let mut command = Command::new("bash");
+    command.arg(dir.join(".ci/long")).args(args.split(' '));
+    let ran = command.env("FIRST_SEED", "7").env_remove("CARGO_TARGET_DIR").output().expect("bash starts");
+
+    assert_eq!(ran.status.code(), Some(code), "{ran:?}");
+    (dir, String::from_utf8(ran.stdout).expect("the output is text"))
+}
