@@ -1,5 +1,4 @@
 //! Durable appends of 512 B and 4 KiB by 1 and 64 clients, with each back end and with bare system calls.
-#![expect(missing_docs, reason = "criterion's macros make public functions")]
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::bare::{BareLog, Layout};

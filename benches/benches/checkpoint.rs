@@ -1,6 +1,5 @@
 //! Writes, verifies, and loads a snapshot, and compares this with bare writes and reads of the same size. Loads, writes, and
 //! changes a metadata image.
-#![expect(missing_docs, reason = "criterion's macros make public functions")]
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::input::{self, Records};

@@ -1,5 +1,4 @@
 //! Decoding without I/O: typed records, iteration over a batch, CRC-32C.
-#![expect(missing_docs, reason = "criterion's macros make public functions")]
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::input::Records;

@@ -1,5 +1,4 @@
 //! The swap of `meta.properties` and a bootstrap of 100 MB, with each back end and with bare system calls.
-#![expect(missing_docs, reason = "criterion's macros make public functions")]
 
 use criterion::{Bencher, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::clock::Spent;
