@@ -1,5 +1,6 @@
 //! SHA-256 of the bytes that pass.
 
+use base16ct::lower::encode_string;
 use sha2::{Digest, Sha256};
 use std::io::{self, Write};
 
@@ -22,7 +23,7 @@ impl<W> Hashing<W> {
     }
 
     pub(crate) fn finish(self) -> Sum {
-        Sum { bytes: self.bytes, sha256: format!("{:x}", self.hash.finalize()) }
+        Sum { bytes: self.bytes, sha256: encode_string(&self.hash.finalize()) }
     }
 }
 
@@ -41,7 +42,7 @@ impl<W: Write> Write for Hashing<W> {
 
 /// The first hexadecimal digits of the hash of a text.
 pub(crate) fn short_hash(text: &str, digits: usize) -> String {
-    format!("{:x}", Sha256::digest(text))[..digits].to_owned()
+    encode_string(&Sha256::digest(text))[..digits].to_owned()
 }
 
 pub(crate) fn is_hex(text: &str, digits: usize) -> bool {

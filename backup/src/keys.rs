@@ -1,4 +1,5 @@
 //! The keys of `age`, and the streams that use them.
+#![expect(deprecated, reason = "age prefers post-quantum keys, but the keys of our users are of X25519")]
 
 use crate::error::{ArchiveFault, BackupError};
 use age::{DecryptError, Decryptor, Encryptor, x25519};
@@ -54,7 +55,10 @@ impl FromStr for Recipient {
         if text.to_ascii_uppercase().contains("AGE-SECRET-KEY-") {
             return Err(BackupError::SecretAsRecipient);
         }
-        text.trim().parse().map(Recipient).map_err(|_| BackupError::InvalidRecipient)
+        in_case(text.trim(), str::to_ascii_lowercase)
+            .parse()
+            .map(Recipient)
+            .map_err(|_| BackupError::InvalidRecipient)
     }
 }
 
@@ -82,7 +86,9 @@ impl Identities {
         let text = kraftlog_core::settings::read_text(path)?;
         let refused = |line| BackupError::InvalidIdentity { path: path.to_path_buf(), line };
 
-        let keys = key_lines(&text).map(|(line, number)| line.parse().map_err(|_| refused(Some(number))));
+        let keys = key_lines(&text).map(|(line, number)| {
+            in_case(line, str::to_ascii_uppercase).parse().map_err(|_| refused(Some(number)))
+        });
         let keys = keys.collect::<Result<Vec<_>, _>>()?;
         if keys.is_empty() {
             return Err(refused(None));
@@ -122,6 +128,12 @@ fn key_lines(text: &str) -> impl Iterator<Item = (&str, usize)> {
     lines.zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))
 }
 
+/// A key is valid in upper case and in lower case, but not in a mix of them. The crate age takes each kind of key in only one case.
+fn in_case(key: &str, convert: fn(&str) -> String) -> String {
+    let is_mixed = key != key.to_ascii_lowercase() && key != key.to_ascii_uppercase();
+    if is_mixed { key.to_owned() } else { convert(key) }
+}
+
 /// False for a pipe, which can be read only once.
 fn is_encrypted_file(path: &Path) -> bool {
     let mut head = Vec::new();
@@ -137,4 +149,27 @@ pub(crate) fn encrypt(recipients: &[Recipient], from: &mut impl Read, to: impl W
     let mut encrypted = encryptor.map_err(io::Error::other)?.wrap_output(to)?;
     io::copy(from, &mut encrypted)?;
     encrypted.finish()?.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use age::secrecy::ExposeSecret;
+
+    #[test]
+    fn a_key_may_be_in_either_case_but_not_in_both() {
+        let identity = x25519::Identity::generate();
+        let (public, secret) = (identity.to_public().to_string(), identity.to_string());
+        let is_identity = |text: String| {
+            let mut file = tempfile::NamedTempFile::new().unwrap();
+            file.write_all(text.as_bytes()).unwrap();
+            Identities::default().add_file(file.path()).is_ok()
+        };
+
+        assert_eq!(public.to_uppercase().parse::<Recipient>().unwrap().to_string(), public);
+        assert!(is_identity(secret.expose_secret().to_lowercase()));
+
+        assert!(public.replace("age1", "Age1").parse::<Recipient>().is_err());
+        assert!(!is_identity(secret.expose_secret().replace("AGE-", "Age-")));
+    }
 }

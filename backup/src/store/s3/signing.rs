@@ -1,6 +1,6 @@
 //! The hashes with which object_store signs requests. Its own ones would add a second library in C.
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use object_store::client::{
     CryptoProvider, DigestAlgorithm, DigestContext, HmacContext, Signer, SigningAlgorithm,
 };

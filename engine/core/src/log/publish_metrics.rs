@@ -8,6 +8,7 @@
 use crate::log::handle::MetadataLog;
 use crate::metrics::latency::LatencyHistogram;
 use crate::metrics::{COUNTER_TEXTS, LATENCY_TEXTS};
+use crate::values::target::target;
 use metrics::{Label, Unit};
 use std::collections::HashMap;
 use std::sync::PoisonError;
@@ -83,7 +84,7 @@ impl Publisher<'_> {
 
     fn gauge(&self, name: &str, labels: &[(&str, &str)], text: &'static str, value: i64) {
         metrics::describe_gauge!(name.to_owned(), text);
-        metrics::gauge!(name.to_owned(), self.labels(labels)).set(value as f64);
+        metrics::gauge!(target: target!(), name.to_owned(), self.labels(labels)).set(value as f64);
     }
 
     /// Returns what was added since the last call.
@@ -92,7 +93,7 @@ impl Publisher<'_> {
         let before = self.published.insert((name.to_owned(), labels.clone()), value).unwrap_or(0);
         let added = value.saturating_sub(before);
         metrics::describe_counter!(name.to_owned(), text);
-        let counter = metrics::counter!(name.to_owned(), labels);
+        let counter = metrics::counter!(target: target!(), name.to_owned(), labels);
         counter.increment(added);
         // A lower bound, for a recorder that did not get the earlier calls.
         counter.absolute(value);
@@ -102,7 +103,7 @@ impl Publisher<'_> {
     fn latency(&mut self, name: &str, text: &'static str, latency: &LatencyHistogram) {
         let in_seconds = name.replace("_microseconds", "_seconds");
         metrics::describe_histogram!(in_seconds.clone(), Unit::Seconds, text);
-        let histogram = metrics::histogram!(in_seconds, self.labels(&[]));
+        let histogram = metrics::histogram!(target: target!(), in_seconds, self.labels(&[]));
         let (mut recorded, mut seconds) = (0, 0.0);
         for (end, below) in latency.buckets() {
             let le = end.map_or("+Inf".to_string(), |end| end.as_micros().to_string());

@@ -1,4 +1,4 @@
-//! The targets of events and spans. Filters of programs name them, so they begin with `kraftlog::`, and not with the name of this crate.
+//! The targets of events, spans, and metrics. Filters of programs name them, so they begin with `kraftlog::`, and not with the name of this crate.
 
 pub(crate) const CRATE: &str = "kraftlog_core";
 pub(crate) const ROOT: &str = "kraftlog";
