@@ -206,7 +206,7 @@ parts_with_builds() {
     $part platform-static rare 10 "$MANIFESTS $checks replica/src/net tests/interop/lib/observe-names.sh" \
         "The static program runs, and finds hosts by name" .ci/platform static
 
-    $part packages evening 3 "$products README.md .ci/packages" "Installs the last commit from its packages and from git" .ci/packages
+    $part packages evening 3 "$products README.md docs/embedding.md .ci/packages" "Installs the last commit from its packages and from git" .ci/packages
     $part alerts evening 1 "deploy/alerts.yml $(below tests/interop release lib/release.sh alerts-test.yml alerts-two-observers-test.yml)" \
         "The alert rules, in promtool" with INTEROP_ONLY=alerts tests/interop/release 4.4.0
 

@@ -2,13 +2,12 @@
 //!
 //! `cargo run -p kraftlog-backup --example plan_restore -- STORE server.properties [KEY_FILE]`
 
+use kraftlog::io::{BackendChoice, ThreadRt, rt::block_on};
+use kraftlog::node::NodeConfig;
+use kraftlog::offline::Point;
+use kraftlog::restore::{RestoreInputs, RestorePlan, RestoreRequest};
+use kraftlog::settings::Settings;
 use kraftlog_backup::{ReadEvent, ReadOptions, Reader, Source, VerifyRequest};
-use kraftlog_core::io::rt::block_on;
-use kraftlog_core::io::{BackendChoice, ThreadRt};
-use kraftlog_core::node::NodeConfig;
-use kraftlog_core::settings::Settings;
-use kraftlog_tools::offline::Point;
-use kraftlog_tools::restore::{RestoreInputs, RestorePlan, RestoreRequest};
 use std::error::Error;
 use std::path::{Path, PathBuf};
 

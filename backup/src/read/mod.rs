@@ -1,5 +1,8 @@
 //! The one way from a name to a log: a directory is read in place, and an archive or a backup of a store is unpacked.
 //!
+//! A backup is unpacked into a temporary directory. Its `Source` has a disk that shows these files under the name of the backup, so that
+//! findings and plans name the backup.
+//!
 //! `open` gives the log with the state at a point, `series` all backups of a line in their order, and `verify` the verdict. Each backup
 //! of a store is read with its manifest. What keeps it from being read is an `Obstacle` of `error.rs`:
 //!

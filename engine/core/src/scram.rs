@@ -112,7 +112,7 @@ impl ScramMechanism {
 }
 
 fn hmac_of<M: Mac + hmac::digest::KeyInit>(key: &[u8], text: &[u8]) -> Vec<u8> {
-    let Ok(mut mac) = <M as Mac>::new_from_slice(key) else {
+    let Ok(mut mac) = M::new_from_slice(key) else {
         unreachable!("HMAC takes keys of any length");
     };
     mac.update(text);

@@ -26,7 +26,7 @@
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
 //! The code runs on the caller's thread, except for the lanes of the new log. Writing and moving hold `.lock` of the metadata directory.
-//! The steps and their order are in `docs/write-order.md`.
+//! The comments of `execute` and `install` have the order of the writes.
 //!
 //! ```no_run
 //! use kraftlog_core::codecs::properties::Properties;
