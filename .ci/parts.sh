@@ -203,7 +203,7 @@ parts_with_builds() {
     $part platform-windows evening 1 "$PRODUCT_CODE $checks" "A build for Windows ends with one clear error" .ci/platform windows
     $part platform-oldest-rust evening 4 "$all_targets $checks" "It compiles with the oldest Rust" .ci/platform oldest-rust
     $part platform-aarch64 evening 8 "$all_targets tests/fixtures $checks" "Tests pass on ARM, under qemu" .ci/platform aarch64
-    $part platform-static rare 10 "$MANIFESTS $checks replica/src/net tests/interop/lib/observe-names.sh" \
+    $part platform-static rare 10 "$MANIFESTS $checks io/src $(below replica/src net security) tests/interop/lib/observe-names.sh" \
         "The static program runs, and finds hosts by name" .ci/platform static
 
     $part packages evening 3 "$products README.md docs/embedding.md .ci/packages" "Installs the last commit from its packages and from git" .ci/packages

@@ -1,4 +1,7 @@
-//! What an operator does with the directories of a KRaft node, as a library. The crate `kraftlog` has the same modules.
+//! What an operator does with the directories of a KRaft node, as a library.
+//!
+//! The crate `kraftlog` has the same modules. If you depend on that one, write `kraftlog` where an example has `kraftlog_tools` or
+//! `kraftlog_core`.
 //!
 //! Each tool plans on what [`offline`] has read, judges its plan, and only then writes. The code runs on the caller's thread. Only
 //! `repair` and `restore` write; they hold `.lock` of the directories meanwhile.

@@ -1,13 +1,14 @@
 //! The engine of kraftlog: identity, log, snapshots, and vote of a KRaft node, in the files of Apache Kafka 4.x.
 //!
-//! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. The front
-//! page of `kraftlog` shows a leader and a follower. All examples use that name, so give it to this crate:
+//! This is the crate `kraftlog` without the tools for operators, so it builds faster. Both have the same paths and the same types. All
+//! examples use the name `kraftlog`, so give that name to this crate:
 //!
 //! ```toml
-//! kraftlog = { package = "kraftlog-core", version = "0.1" }
+//! kraftlog = { package = "kraftlog-core", git = "file:///path/to/kraftlog" }
 //! ```
 //!
-//! Begin with [`node::Node`], which locks the directories of a node and opens its [`MetadataLog`].
+//! Begin with [`node::Node`], which locks the directories of a node and opens its [`MetadataLog`]. In the repository, `docs/embedding.md`
+//! has the life of a node in order, and `cargo doc -p kraftlog --open` shows a complete leader and follower.
 //!
 //! # Features
 //!

@@ -1,17 +1,19 @@
 //! A look at a log that is not open: `would_open` against a real open, and the reader against damage whose place is known.
 
 use crate::lost_end::Files;
+use crate::support::follower::id;
 use crate::support::sim_node::{DIR, in_lane, node_1, part, state, try_open};
-use crate::support::{batch, seeds, voters};
+use crate::support::{batch, chain, seeds, voters};
 use fastrand::Rng;
 use kraftlog::inspect::{
-    DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, OpenPlan, ReadOptions, Refusal, SegmentVisitor,
-    SegmentsRead, read_segments, would_open,
+    DAMAGED_PLACES_MAX, DamagedPlace, FoundSegment, LogFiles, OpenPlan, OpenRefusal, ReadOptions,
+    SegmentVisitor, SegmentsRead, read_segments, would_open,
 };
 use kraftlog::{LogConfig, NodeId, Offset, Role};
 use kraftlog_codecs::batch::{Batch, CRC_FROM};
 use kraftlog_codecs::names::{QUORUM_STATE, segment_name};
 use kraftlog_io::PortableDisk;
+use kraftlog_io::rt::block_on;
 use std::collections::HashSet;
 use std::mem::discriminant;
 use std::ops::Range;
@@ -50,7 +52,7 @@ fn read(files: &Files) -> (Vec<Seen>, SegmentsRead) {
     }))
 }
 
-fn predict(files: &Files, config: LogConfig) -> Result<OpenPlan, Refusal> {
+fn predict(files: &Files, config: LogConfig) -> Result<OpenPlan, OpenRefusal> {
     files.0.block_on(in_lane(&files.0, async move |disk| would_open(&*disk, Path::new(DIR), &config).await))
 }
 
@@ -98,7 +100,7 @@ fn the_reader_finds_each_sound_batch_and_each_damaged_place() {
         let (seen, read) = read(&files);
         assert_eq!(seen, truth, "KRAFTLOG_SEED={seed}");
         assert_eq!(
-            read.whole_from.is_none(),
+            read.undamaged_from.is_none(),
             matches!(truth.last(), Some(Seen::Damage { .. })),
             "KRAFTLOG_SEED={seed}"
         );
@@ -118,7 +120,7 @@ fn the_reader_gives_a_segment_up_at_the_limit_and_reads_the_next_one() {
 
     let (seen, read) = read(&Files::new().segment(0, &bytes).segment(100, &sound(100..101)));
     assert_eq!(seen, truth);
-    assert_eq!(read.whole_from, Some(Offset(100)));
+    assert_eq!(read.undamaged_from, Some(Offset(100)));
 }
 
 #[test]
@@ -130,7 +132,7 @@ fn a_missing_segment_is_a_jump_and_a_part_of_a_last_batch_is_a_tail() {
     let first_batch = |offset| Seen::Batch { offset, position: 0 };
     assert_eq!(seen, [first_batch(0), Seen::Jump { from: 1, to: 5 }, first_batch(5)]);
     assert!(read.is_torn());
-    assert_eq!((read.whole_from, read.extent.end), (Some(Offset(5)), Offset(6)));
+    assert_eq!((read.undamaged_from, read.extent.end), (Some(Offset(5)), Offset(6)));
     assert_eq!(read.tail.unwrap().position, last.len() as u64 / 2);
 }
 
@@ -187,6 +189,78 @@ fn an_open_does_what_would_open_has_said() {
     );
 }
 
+/// Each of them looked like an empty log.
+#[test]
+fn a_path_that_is_one_level_too_low_or_too_high_is_refused() {
+    let files = Files::follower();
+    let (too_low, too_high) = files.0.block_on(in_lane(&files.0, async |disk| {
+        let too_low = would_open(&*disk, &part(""), &node_1()).await.unwrap_err();
+        (too_low, LogFiles::read(&*disk, Path::new(DIR), &node_1()).await.unwrap_err())
+    }));
+
+    assert!(chain(&too_low).contains("open that one"), "{}", chain(&too_low));
+    assert!(chain(&too_high).contains("name that one"), "{}", chain(&too_high));
+}
+
+#[test]
+fn the_plan_of_an_observer_names_all_that_it_removes() {
+    let (bytes, _) = segment(0..10, &mut Rng::with_seed(1), |offset, _| offset == 4);
+    let files = Files::follower().segment(0, &bytes).segment(10, &sound(10..20));
+    let mut config = node_1();
+    (config.role, config.static_voters) = (Role::Observer, Some(voters(2)));
+
+    let plan = predict(&files, config).unwrap();
+    assert_eq!((plan.last_batch, plan.voters), (Some(Offset(3)), Some(voters(2))));
+
+    let tail = plan.tail.unwrap();
+    assert_eq!((tail.position, tail.data_bytes), (sound(0..4).len() as u64, sound(4..10).len() as u64));
+    assert_eq!(tail.later_segments, plan.files.segments()[1..]);
+}
+
+#[test]
+fn a_snapshot_is_needed_unless_the_log_and_another_one_have_its_state() {
+    let can_start_without = |files: Files, id| predict(&files, node_1()).unwrap().can_start_without(id, None);
+    let cleaned = || Files::new().segment(10, &sound(10..20)).snapshot(15, 1);
+
+    assert!(can_start_without(cleaned().snapshot(10, 1), id(15, 1)));
+    assert!(!can_start_without(cleaned().snapshot(5, 1), id(15, 1)));
+
+    // It replaces a log that has diverged.
+    assert!(!can_start_without(Files::follower().producer_snapshot(5).snapshot(8, 2), id(8, 2)));
+}
+
+/// Completes the last batch of a segment, after the reader has got only a part of it.
+struct RunningNode(Vec<u8>);
+
+impl SegmentVisitor for RunningNode {
+    fn batch(&mut self, segment: &FoundSegment, _: u64, _: &Batch<'_>) {
+        std::fs::write(&segment.path, &self.0).unwrap();
+    }
+
+    fn damage(&mut self, _: &FoundSegment, damage: DamagedPlace) {
+        panic!("{damage:?}");
+    }
+
+    fn jump(&mut self, _: &FoundSegment, expected: Offset) {
+        panic!("a jump from offset {expected}");
+    }
+}
+
+#[test]
+fn a_batch_that_a_running_node_completes_is_neither_damage_nor_a_tail() {
+    let (home, bytes) = (tempfile::tempdir().unwrap(), sound(0..2));
+    let path = home.path().join(segment_name(0));
+    std::fs::write(&path, &bytes[..bytes.len() - 9]).unwrap();
+
+    let disk = &*PortableDisk::new();
+    let (files, _) = block_on(LogFiles::read(disk, home.path(), &node_1())).unwrap();
+    let mut options = ReadOptions::default();
+    options.is_live = true;
+
+    let read = block_on(read_segments(disk, &files, options, &mut RunningNode(bytes))).unwrap();
+    assert_eq!((read.extent.end, read.tail), (Offset(1), None));
+}
+
 on_every_backend! {
     fn a_look_changes_no_file_and_needs_no_lock(place: &Place) {
         let _lock = place.lock();
@@ -218,5 +292,5 @@ fn a_missing_directory_is_refused_also_on_another_thread() {
         let read = read_segments(&*disk, &files, ReadOptions::default(), &mut Recorder::default()).await;
         (read.is_err(), would_open(&*disk, &dir, &LogConfig::default()).await.is_err())
     };
-    assert_eq!(std::thread::spawn(|| kraftlog_io::rt::block_on(looks)).join().unwrap(), (true, true));
+    assert_eq!(std::thread::spawn(|| block_on(looks)).join().unwrap(), (true, true));
 }

@@ -98,7 +98,6 @@ mod released_paths;
 mod removed_files;
 mod replay;
 mod reported_faults;
-#[cfg(feature = "image")]
 mod shortages;
 mod snapshot_beside_log;
 mod snapshot_content;

@@ -234,7 +234,7 @@ fn spans_in_source(dir: &Path, names: &mut BTreeSet<String>) {
             continue;
         }
         let text = std::fs::read_to_string(&path).unwrap();
-        for begin in ["_span!(", "instrument(name"] {
+        for begin in ["_span!(", "#[instrument(", "::instrument("] {
             names.extend(text.split(begin).skip(1).map(|rest| rest.split('"').nth(1).unwrap().to_string()));
         }
     }

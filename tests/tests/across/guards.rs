@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 /// A path, parts that must guard it, and parts that must not.
 const EXPECTATIONS: &[(&str, &str, &str)] = &[
@@ -12,7 +12,11 @@ const EXPECTATIONS: &[(&str, &str, &str)] = &[
         "alerts",
     ),
     ("engine/core/src/recover/damage.rs", "crash agreement repair repair-crashes restore", "alerts"),
-    ("tools/src/offline/judge/torn.rs", "repair-crashes agreement backups", "crash raft-live round-trips"),
+    (
+        "tools/src/offline/judge/segments.rs",
+        "repair-crashes agreement backups",
+        "crash raft-live round-trips",
+    ),
     (
         "tools/src/restore/error.rs",
         "fit tool-trips drill-seeds",
@@ -56,10 +60,17 @@ fn a_change_names_the_parts_that_run_its_code() {
 
 #[test]
 fn a_folder_does_not_guard_its_pages() {
-    assert_eq!(
-        parts(&["--guards", "engine/README.md", "tests/kafka-node/README.md", "docs/undo.md"]),
-        [].into()
-    );
+    let ran = run(&["--guards", "engine/README.md", "tests/kafka-node/README.md", "docs/undo.md"]);
+    assert!(ran.stdout.is_empty() && ran.stderr.starts_with(b"no part guards"), "{ran:?}");
+}
+
+#[test]
+fn a_path_may_be_absolute_and_a_slip_is_named() {
+    let absolute = root().join("backup/src/").display().to_string();
+    assert_eq!(parts(&["--guards", &absolute]), parts(&["--guards", "backup/src"]));
+
+    assert_eq!(run(&["--guards"]).status.code(), Some(2));
+    assert!(run(&["--guards", "bakup"]).stderr.starts_with(b"warning: bakup does not exist"));
 }
 
 #[test]
@@ -86,8 +97,12 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
+fn run(args: &[&str]) -> Output {
+    Command::new(root().join(".ci/long")).args(args).output().expect("bash starts")
+}
+
 fn long(args: &[&str]) -> String {
-    let ran = Command::new(root().join(".ci/long")).args(args).output().expect("bash starts");
+    let ran = run(args);
 
     assert!(ran.status.success() && ran.stderr.is_empty(), "{args:?}: {ran:?}");
     String::from_utf8(ran.stdout).expect("the output is text")

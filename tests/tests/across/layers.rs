@@ -180,6 +180,77 @@ fn circles(folder: &str) -> Vec<String> {
     circles
 }
 
+#[test]
+fn the_path_of_a_file_tells_what_runs_it() {
+    let sources = sources_of("engine/core");
+    for (module, _) in sources.iter().filter(|(_, text)| text.contains("impl LogLane")) {
+        assert!(module.join("/").starts_with("lane/log_lane/"), "{module:?} has functions of the log lane");
+    }
+}
+
+#[test]
+fn offline_writes_nothing_and_the_tools_read_no_log_by_themselves() {
+    for (module, text) in sources_of("tools") {
+        let banned: &[&str] = match module.first().map(String::as_str) {
+            Some("offline") => &[
+                "OpenHow::Create",
+                "OpenHow::Write",
+                "disk.rename(",
+                "disk.remove",
+                "create_dir",
+                "atomic::",
+                "lock_dir",
+            ],
+            _ => &["BatchReader", "read_segments", "snapshot_batches"],
+        };
+        assert_eq!(banned.iter().find(|name| text.contains(**name)), None, "{module:?}");
+    }
+}
+
+#[test]
+fn of_the_commands_only_dump_reads_batches() {
+    for (module, text) in sources_of("cli") {
+        let path = module.join("/");
+        let reads = [
+            "Batch::check",
+            "Batch::parse",
+            "BatchHeader::parse",
+            "Batches::new",
+            "SnapshotLoader",
+            "Replayer",
+        ];
+        let reader = reads.iter().find(|name| text.contains(**name));
+        // The demo checks what it reads from its open log.
+        let is_allowed = ["commands/dump", "commands/demo"].iter().any(|start| path.starts_with(start));
+        assert!(reader.is_none() || is_allowed, "{path} uses {reader:?}; kraftlog::offline has the reader");
+    }
+}
+
+#[test]
+fn no_command_reads_a_store_by_itself() {
+    for (module, text) in sources_of("cli") {
+        let reads = [".backups_at(", ".manifest(", ".compare_hash(", "unpack("];
+        let reader = reads.iter().find(|name| text.contains(**name));
+        assert_eq!(reader, None, "{module:?}; kraftlog_backup::Reader has the rules");
+    }
+}
+
+#[test]
+fn the_crate_kraftlog_exports_each_public_name_of_the_engine_and_the_tools() {
+    let names = |folder| {
+        let root = &sources_of(folder)[&Module::new()];
+        let code = String::from_iter(root.lines().filter(|line| !line.trim_start().starts_with(['/', '#'])));
+        let items = code.split(';').filter_map(|item| Some(item.split_once("pub ")?.1));
+        let words = items
+            .flat_map(|item| item.split(','))
+            .filter_map(|path| path.rsplit([' ', ':', '{', '}']).find(|word| !word.is_empty()));
+        BTreeSet::from_iter(words.map(str::to_owned))
+    };
+
+    let missing = &(&names("engine/core") | &names("tools")) - &names("engine");
+    assert_eq!(Vec::from_iter(missing), ["internal"]);
+}
+
 /// The other crates use only the public API of the engine.
 #[test]
 fn only_the_tools_import_the_hidden_module() {

@@ -8,11 +8,11 @@ use crate::offline::Directory;
 use crate::offline::content::Content;
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
-use kraftlog_core::inspect::{OpenPlan, Refusal, would_open};
+use kraftlog_core::inspect::{OpenPlan, OpenRefusal, would_open};
 use kraftlog_core::internal::{epoch_at, intact_batch};
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
-use kraftlog_core::{NodeId, Offset, OpenError, VoterSet};
+use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::Path;
 
@@ -60,8 +60,7 @@ async fn read(
     directory: Result<&Directory, &IoError>,
     findings: &mut Vec<Finding>,
 ) -> Result<LogFacts, Box<Finding>> {
-    let mut options = config.log_config();
-    options.cluster_id = cluster_id.map(str::to_owned);
+    let options = options_of_recovery(config, cluster_id);
     let part_dir = &config.metadata_dir().join(names::METADATA_PARTITION_DIR);
     if disk.stat(part_dir).await.map_err(refusal)?.is_none() {
         directory.map_err(|error| unreadable(error.clone()))?;
@@ -77,13 +76,14 @@ async fn read(
     partition_files::check_names(part_dir, &entries, findings);
     let denied = access::check_partition(part_dir, &entries, findings);
 
-    let (plan, refused) = match would_open(disk, config.metadata_dir(), &options).await {
+    let (plan, mut refused) = match would_open(disk, config.metadata_dir(), &options).await {
         Ok(plan) => (plan, None),
-        Err(Refusal { error, plan: Some(plan), .. }) => (*plan, Some(error)),
-        Err(Refusal { error, plan: None, .. }) => return Err(refusal(error)),
+        Err(OpenRefusal { error, plan: Some(plan), .. }) => (*plan, Some(error)),
+        Err(OpenRefusal { error, plan: None, .. }) => return Err(refusal(error)),
     };
     findings.extend(denied.map(|cause| Finding::both(Effect::Stops, cause)));
-    findings.extend(refused.filter(|error| !has_own_finding(error)).map(|error| *refusal(error)));
+    let other_voters = refused.take_if(|error| matches!(error, OpenError::VoterSetMismatch { .. }));
+    findings.extend(other_voters.map(|error| *refusal(error)));
     findings.extend(snapshots::set_aside(part_dir, &plan.snapshots));
     findings.extend(wrong_epochs(part_dir, &plan));
     findings.extend(failed_rolls(&plan));
@@ -92,14 +92,27 @@ async fn read(
     let is_controller = config.has_role(ProcessRole::Controller);
     let directory = directory.map_err(|error| unreadable(error.clone()))?;
     let content = Judged { disk, directory, open: &plan, is_controller }.replay(findings).await?;
-    findings.extend(lost_end(&directory.report, options.role));
+
+    // The judgement has better words for a lost end. No refusal may stay without a finding.
+    let lost = lost_end(&directory.report, options.role);
+    let is_said = lost.as_ref().is_some_and(|lost| lost.kraftlog == Effect::Stops);
+    findings.extend(lost);
+    findings.extend(refused.filter(|_| !is_said).map(|error| *refusal(error)));
 
     Ok(LogFacts { content, vote: plan.files.vote().cloned(), end: plan.end(), voters: plan.voters })
 }
 
-/// True for a refusal of a readable log that the judgement reports, too.
-fn has_own_finding(error: &OpenError) -> bool {
-    matches!(error, OpenError::LostRecords { .. } | OpenError::Io(_))
+/// The limits for writes keep their defaults. Kafka takes values that an open refuses, and the log must still be checked for it.
+fn options_of_recovery(config: &NodeConfig, cluster_id: Option<&str>) -> LogConfig {
+    let configured = config.log_config();
+    let mut options = LogConfig::default();
+
+    options.role = configured.role;
+    options.node_id = configured.node_id;
+    options.static_voters = configured.static_voters;
+    options.check_records = configured.check_records;
+    options.cluster_id = cluster_id.map(str::to_owned);
+    options
 }
 
 /// Kafka refuses fewer logs than recovery. It truncates at any damage, and does not notice what is missing.

@@ -8,7 +8,7 @@ use super::walk::Walk;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::{changed, snapshot_batches, with_decompressed};
+use kraftlog_core::internal::{file_changed_error, snapshot_batches, with_decompressed};
 use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_io::{Disk, IoError};
@@ -63,7 +63,7 @@ impl<E> Stop<E> {
     pub(crate) fn into_io(self, chain: &Chain) -> IoError {
         match self {
             Stop::Io(error) => error,
-            _ => changed(chain.snapshot.as_ref().map_or(Path::new(""), |(_, path)| path)),
+            _ => file_changed_error(chain.snapshot.as_ref().map_or(Path::new(""), |(_, path)| path)),
         }
     }
 }

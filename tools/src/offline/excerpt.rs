@@ -6,7 +6,7 @@ use super::walk::Walk;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::{epochs, names};
-use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, changed, epochs_from};
+use kraftlog_core::internal::{META_PROPERTIES_BYTES_MAX, epochs_from, file_changed_error};
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::disk::read_file;
@@ -103,7 +103,7 @@ impl Directory {
         let mut files = Vec::new();
         for id in base.into_iter().chain(last.filter(|id| adds_newest_snapshot && Some(*id) != base)) {
             let path = checkpoint_path(&self.report.part_dir, id);
-            let len = disk.stat(&path).await?.ok_or_else(|| changed(&path))?.len;
+            let len = disk.stat(&path).await?.ok_or_else(|| file_changed_error(&path))?.len;
             files
                 .push((names::checkpoint_name(id.end_offset.0, id.epoch.0), ExcerptFile::Part(path, 0..len)));
         }

@@ -4,7 +4,7 @@ use super::chain::Stop;
 use super::progress::{OnProgress, Progress};
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_core::SnapshotId;
-use kraftlog_core::internal::{changed, pack_snapshot};
+use kraftlog_core::internal::{file_changed_error, pack_snapshot};
 use kraftlog_core::snapshot::SnapshotError;
 use kraftlog_image::{Image, PackedBatch, ReplayError, SnapshotLoader};
 use kraftlog_io::{Disk, OpenHow, heap};
@@ -38,7 +38,7 @@ impl<'a> Load<'a> {
         let stop = |error| match error {
             SnapshotError::Invalid { fault, .. } => Stop::Snapshot(fault),
             SnapshotError::Io(error) => Stop::Io(error),
-            _ => Stop::Io(changed(path)),
+            _ => Stop::Io(file_changed_error(path)),
         };
         let file = self.disk.open(path, OpenHow::Read).await.map_err(Stop::Io)?;
         let mut loader = SnapshotLoader::new(id.end_offset.0, id.epoch.0);

@@ -7,7 +7,7 @@ use super::place::{Place, Target};
 use super::progress::{OnProgress, Progress};
 use super::report::Report;
 use super::request::{Job, VerifyError, VerifyOptions};
-use kraftlog_core::internal::changed;
+use kraftlog_core::internal::file_changed_error;
 use kraftlog_io::{Disk, IoError, IoErrorKind, Rt};
 use std::collections::HashSet;
 use std::time::Duration;
@@ -75,7 +75,7 @@ impl Attempts {
         let earlier = std::mem::replace(&mut self.earlier, findings);
         let known = HashSet::<_>::from_iter(earlier.iter().map(Finding::place));
         match self.earlier.iter().find(|finding| !known.contains(&finding.place())) {
-            Some(new) if self.count >= ATTEMPTS_MAX => Err(changed(&new.path)),
+            Some(new) if self.count >= ATTEMPTS_MAX => Err(file_changed_error(&new.path)),
             new => Ok(new.is_none()),
         }
     }

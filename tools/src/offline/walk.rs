@@ -3,7 +3,7 @@
 use super::log_map::Run;
 use super::progress::{OnProgress, Progress};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
-use kraftlog_core::internal::{BatchReader, changed};
+use kraftlog_core::internal::{BatchReader, file_changed_error};
 use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -81,6 +81,6 @@ impl<'a> Walk<'a> {
         };
         let header = reader.next(&**file).await?.and_then(Result::ok);
         self.header = header.filter(|header| Batch::check(reader.bytes(header)).is_ok());
-        self.header.map(drop).ok_or_else(|| changed(&run.path))
+        self.header.map(drop).ok_or_else(|| file_changed_error(&run.path))
     }
 }

@@ -12,7 +12,7 @@ use crate::offline::{Agreement, Kind, NodeReport, Remedy, compare};
 use bytes::BytesMut;
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_codecs::names;
-use kraftlog_core::internal::{SEGMENT_BYTES_MAX, data_end, epoch_at};
+use kraftlog_core::internal::{SEGMENT_BYTES_MAX, data_len, epoch_at};
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{Epoch, Offset, SnapshotId};
 use kraftlog_io::{Disk, File, IoError, OpenHow};
@@ -145,7 +145,7 @@ impl Source<'_> {
             // At the end of the log, the new batches must stand for all damaged bytes.
             let mut len = 0;
             if let Some(file) = &file {
-                len = data_end(&**file, gap.bytes.start, gap.bytes.end).await?.last_byte - gap.bytes.start;
+                len = data_len(&**file, gap.bytes.clone()).await?;
             }
             let is_short = |taken: &Taken, _| {
                 taken.content.len() < len || Some(taken.end) < gap.reached || !taken.missing.is_empty()

@@ -4,7 +4,7 @@ use super::error::RepairError;
 use super::view::Pieces;
 use crate::offline::progress::{OnProgress, Progress};
 use bytes::BytesMut;
-use kraftlog_core::internal::{BLOCK_BYTES, PRIVATE_MODE, changed, len_before_zeros};
+use kraftlog_core::internal::{BLOCK_BYTES, PRIVATE_MODE, file_changed_error, len_before_zeros};
 use kraftlog_io::access::{FILE_MODE, Ownership};
 use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{Disk, File, IoError, OpenHow, atomic, disk};
@@ -55,7 +55,7 @@ impl Transfer<'_> {
         expected: Fingerprint,
     ) -> Result<(), IoError> {
         if self.hash_and_copy(content, Some((file, position))).await? != expected {
-            return Err(changed(file.path()));
+            return Err(file_changed_error(file.path()));
         }
         file.set_len(position + expected.len).await?;
         file.sync_all().await

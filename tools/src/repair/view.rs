@@ -1,7 +1,7 @@
 //! Planned contents of files. They consist of parts of real files, so a plan needs little memory.
 
 use bytes::{Bytes, BytesMut};
-use kraftlog_core::internal::changed;
+use kraftlog_core::internal::file_changed_error;
 use kraftlog_io::{Disk, File, IoError, OpenHow};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -121,7 +121,7 @@ impl OpenPieces {
                 Piece::File(path, range) => {
                     buf = self.files[&path].read_at(range.start, want, buf).await?;
                     if buf.len() != had + want {
-                        return Err(changed(&path));
+                        return Err(file_changed_error(&path));
                     }
                 }
             }

@@ -11,7 +11,7 @@ use crate::offline::{Kind, NodeReport};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// A leader writes records all the time, so a newer one than this means that it may still run.
+/// A leader writes records all the time. So if the newest record is younger than this, a leader may still run.
 const RECENT_MS: i64 = 60_000;
 
 /// The result of [`RestorePlan::risks`].

@@ -26,9 +26,13 @@ pub(crate) fn config() -> NodeConfig {
 }
 
 fn config_with(log_dirs: &str) -> NodeConfig {
+    config_of("1", log_dirs)
+}
+
+pub(crate) fn config_of(node_id: &str, log_dirs: &str) -> NodeConfig {
     let properties: Properties = [
         ("process.roles", "controller"),
-        ("node.id", "1"),
+        ("node.id", node_id),
         ("listeners", "CONTROLLER://localhost:9093"),
         ("controller.listener.names", "CONTROLLER"),
         ("controller.quorum.bootstrap.servers", "localhost:9093"),

@@ -1,16 +1,18 @@
 //! A program gets the warnings about a plan as values.
 
-use crate::restore::{config, machine};
-use crate::support::sim_node::in_lane;
+use crate::restore::{config_of, machine};
+use crate::support::sim_node::{DIR, in_lane};
 use kraftlog_tools::restore::{RestorePlan, RestoreRequest, RestoreWarning};
 
 /// From the copy of a broker, after all controllers are lost.
-fn planned() -> (RestorePlan, RestoreRequest) {
+fn planned(node_id: &'static str) -> (RestorePlan, RestoreRequest) {
     let machine = machine(false);
     let rt = machine.rt();
 
     machine.block_on(in_lane(&machine, move |disk| async move {
-        let request = RestoreRequest::find(&*disk, config(), &["/copy".into()], "here".into()).await.unwrap();
+        let request = RestoreRequest::find(&*disk, config_of(node_id, DIR), &["/copy".into()], "here".into())
+            .await
+            .unwrap();
         let plan = RestorePlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
         (plan, request)
     }))
@@ -18,7 +20,7 @@ fn planned() -> (RestorePlan, RestoreRequest) {
 
 #[test]
 fn a_record_of_the_last_minute_or_of_the_future_warns_of_a_leader() {
-    let (plan, request) = planned();
+    let (plan, request) = planned("1");
     let newest_ms = plan.chosen().newest_record_ms.unwrap();
 
     for (age_ms, warns) in [(-1, true), (0, true), (59_999, true), (60_000, false)] {
@@ -30,7 +32,7 @@ fn a_record_of_the_last_minute_or_of_the_future_warns_of_a_leader() {
 
 #[test]
 fn the_other_controllers_may_still_start_or_have_a_newer_log() {
-    let (plan, request) = planned();
+    let (plan, request) = planned("1");
     let warnings = plan.risks(&request, &[], i64::MAX).warnings;
     assert!(matches!(warnings[0], RestoreWarning::MajorityMayStart { .. }), "{warnings:?}");
 
@@ -39,4 +41,15 @@ fn the_other_controllers_may_still_start_or_have_a_newer_log() {
         _ => false,
     };
     assert!(warnings.iter().any(names_only_others), "{warnings:?}");
+}
+
+#[test]
+fn only_a_node_that_was_no_controller_is_told_to_take_another_id() {
+    for (node_id, is_new) in [("1", false), ("77", true)] {
+        let (plan, request) = planned(node_id);
+        let warnings = plan.risks(&request, &[], i64::MAX).warnings;
+
+        let is_told = warnings.iter().any(|warning| matches!(warning, RestoreWarning::NewController { .. }));
+        assert_eq!(is_told, is_new, "{warnings:?}");
+    }
 }

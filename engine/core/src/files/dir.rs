@@ -370,7 +370,7 @@ pub(crate) fn real_path(path: &Path) -> Result<PathBuf, DirError> {
 }
 
 /// In the directory of the log, an open would create another log.
-fn check_path(path: &Path) -> Result<(), DirError> {
+pub(crate) fn check_path(path: &Path) -> Result<(), DirError> {
     match path.file_name().is_some_and(|name| name == names::METADATA_PARTITION_DIR) {
         true => Err(DirError::OfTheLog { path: path.to_path_buf() }),
         false => Ok(()),

@@ -8,9 +8,11 @@ use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::StateFault;
 use kraftlog_codecs::epochs::{EpochEntry, EpochsError};
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::disk::list_through_links;
-use kraftlog_io::{Disk, Entry};
+use kraftlog_io::{Disk, Entry, IoError, Op};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// One listing of `__cluster_metadata-0`, and the content of its small files.
@@ -35,10 +37,12 @@ pub struct RecordedState<'a> {
 }
 
 impl LogFiles {
-    /// Lists `part_dir`, and reads its small files. Also returns why an open would refuse these files. A refused vote counts as missing.
+    /// Lists `part_dir`, which is `__cluster_metadata-0` or a copy of it, and reads its small files.
+    ///
+    /// Also returns why an open would refuse these files. A refused vote counts as missing.
     ///
     /// # Errors
-    /// [`OpenError::Io`], or [`OpenError::RestoreInterrupted`].
+    /// [`OpenError::RestoreInterrupted`], or [`OpenError::Io`], also if `part_dir` is the log directory one level above.
     pub async fn read(
         disk: &dyn Disk,
         part_dir: &Path,
@@ -46,6 +50,15 @@ impl LogFiles {
     ) -> Result<(LogFiles, Vec<OpenError>), OpenError> {
         let entries = list_through_links(disk, part_dir).await?;
         let (found, refusals) = look_at_all(disk, part_dir, entries, config).await?;
+
+        let has_part_dir = found.entries.iter().any(|entry| entry.name == METADATA_PARTITION_DIR);
+        let has_own_log = !found.segments.is_empty() || found.catalog.latest().is_some();
+        if has_part_dir && !has_own_log && !part_dir.ends_with(METADATA_PARTITION_DIR) {
+            return Err(wrong_dir(
+                part_dir,
+                &format!("the log is in its folder {METADATA_PARTITION_DIR}; name that one"),
+            ));
+        }
         Ok((LogFiles { part_dir: part_dir.to_path_buf(), found }, refusals))
     }
 
@@ -133,4 +146,9 @@ impl RecordedState<'_> {
             epochs: &state.epochs,
         }
     }
+}
+
+/// The error for a path that is one level too high or too low. It would look like an empty log.
+pub(super) fn wrong_dir(path: &Path, advice: &str) -> OpenError {
+    IoError::new(Op::Open, path, io::Error::new(io::ErrorKind::InvalidInput, advice)).into()
 }

@@ -35,7 +35,7 @@ pub use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan};
 pub use crate::recover::found::FoundSegment;
 pub use indexes::BadIndex;
 pub use log_files::{LogFiles, RecordedState};
-pub use open_plan::{OpenPlan, Refusal, would_open};
+pub use open_plan::{OpenPlan, OpenRefusal, would_open};
 pub use reader::{DAMAGED_PLACES_MAX, ReadOptions, SegmentsRead, read_segments};
 pub use tail::Tail;
 pub use visitor::{DamagedPlace, SegmentVisitor};

@@ -1,7 +1,8 @@
 //! The first half of recovery, which reads and decides, for callers that do not want the second half.
 
-use super::log_files::LogFiles;
+use super::log_files::{LogFiles, wrong_dir};
 use super::tail::Tail;
+use crate::files::dir::check_path;
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, is_redundant};
 use crate::recover::decision::Reading;
 use crate::recover::found;
@@ -41,7 +42,7 @@ pub struct OpenPlan {
 /// Why an open would fail.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct Refusal {
+pub struct OpenRefusal {
     /// The error of the open.
     pub error: OpenError,
     /// What the log has, if the refusal comes after its segments and snapshots were accepted. Other configured voters are such a case.
@@ -54,13 +55,14 @@ pub struct Refusal {
 /// all damage. The answer is reliable only while no node is running on the directory.
 ///
 /// # Errors
-/// Those of an open, except for locks and writes.
+/// Those of an open, except for locks and writes. [`OpenError::Io`] if `dir` is missing, or is `__cluster_metadata-0` itself.
 ///
 /// # Cancel safety
 /// Dropping the future has no effect.
-pub async fn would_open(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Result<OpenPlan, Refusal> {
+pub async fn would_open(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Result<OpenPlan, OpenRefusal> {
     let part_dir = dir.join(names::METADATA_PARTITION_DIR);
-    let reading = read(disk, dir, &part_dir, config).await.map_err(|error| Refusal { error, plan: None })?;
+    let reading =
+        read(disk, dir, &part_dir, config).await.map_err(|error| OpenRefusal { error, plan: None })?;
 
     let accepted = reading.accept(disk, &part_dir, config).await;
     let own_id = own_id(dir, config, &reading.found, reading.recorded_voters());
@@ -68,7 +70,7 @@ pub async fn would_open(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Resu
 
     match (accepted, own_id) {
         (Ok(lost_end), Ok(_)) => Ok(OpenPlan { lost_end, ..plan }),
-        (Err(error), _) | (_, Err(error)) => Err(Refusal { error, plan: Some(Box::new(plan)) }),
+        (Err(error), _) | (_, Err(error)) => Err(OpenRefusal { error, plan: Some(Box::new(plan)) }),
     }
 }
 
@@ -78,6 +80,7 @@ async fn read(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<Reading, OpenError> {
+    check_path(dir).map_err(|error| wrong_dir(dir, &error.to_string()))?;
     config.check()?;
 
     // An open creates the partition directory, but not the log directory.
@@ -128,13 +131,13 @@ impl OpenPlan {
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for OpenRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.error.fmt(f)
     }
 }
 
-impl std::error::Error for Refusal {
+impl std::error::Error for OpenRefusal {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
         self.error.source()
     }

@@ -41,7 +41,7 @@ pub struct SegmentsRead {
     /// Where each higher leader epoch begins.
     pub epochs: Vec<EpochEntry>,
     /// No damage and no jump comes after this offset. `None` if the log ends with damage.
-    pub whole_from: Option<Offset>,
+    pub undamaged_from: Option<Offset>,
     /// Prepared zeros or an interrupted write after the last batch. Other files can still prove that the log was longer.
     pub tail: Option<Tail>,
     /// The index files that do not fit their segments. Those of damaged segments are not checked.
@@ -111,7 +111,7 @@ pub async fn read_segments(
         options,
         visitor,
         gathered: from_scratch(files.segments()).gathered,
-        whole_from: Some(Offset::ZERO),
+        undamaged_from: Some(Offset::ZERO),
         tail: None,
         bad_indexes: Vec::new(),
         has_preallocated_index: false,
@@ -124,7 +124,7 @@ pub async fn read_segments(
         last: reader.gathered.last,
         last_durable: reader.gathered.check_last_durable(),
         epochs: reader.gathered.epochs,
-        whole_from: reader.whole_from,
+        undamaged_from: reader.undamaged_from,
         tail: reader.tail,
         bad_indexes: reader.bad_indexes,
         has_preallocated_index: reader.has_preallocated_index,
@@ -148,7 +148,7 @@ struct Reader<'a, V> {
     options: ReadOptions,
     visitor: &'a mut V,
     gathered: Gathered,
-    whole_from: Option<Offset>,
+    undamaged_from: Option<Offset>,
     tail: Option<Tail>,
     bad_indexes: Vec<BadIndex>,
     has_preallocated_index: bool,
@@ -319,7 +319,7 @@ impl<V: SegmentVisitor> Reader<'_, V> {
         let (position, base) = next.unzip();
         match base.or(next_segment) {
             Some(base) => self.continue_at(base),
-            None => self.whole_from = None,
+            None => self.undamaged_from = None,
         }
 
         let skipped = scanned.valid..position.unwrap_or(scanned.file_len);
@@ -332,6 +332,6 @@ impl<V: SegmentVisitor> Reader<'_, V> {
     fn continue_at(&mut self, offset: Offset) {
         self.gathered.end = offset;
         self.gathered.last_epoch = Epoch::ZERO;
-        self.whole_from = Some(offset);
+        self.undamaged_from = Some(offset);
     }
 }

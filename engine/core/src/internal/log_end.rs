@@ -1,4 +1,6 @@
 //! Recovery's rules for where a log starts and whether it has lost its end, for a log that was read past its damage.
+//!
+//! `recover/decision.rs` applies the same rules for an open.
 
 use crate::inspect::{LogFiles, SegmentsRead};
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan};
@@ -56,7 +58,7 @@ pub async fn judge_end(
     let mut signs = Signs::gather(disk, &files.part_dir, log).await?;
     let mut verdict = EndVerdict::default();
 
-    if read.whole_from.is_none() {
+    if read.undamaged_from.is_none() {
         // The log ends with damage, so its end is not known.
         found.catalog.known().for_each(|(id, _)| signs.add_snapshot(id));
         verdict.reached = signs.reached().max(Some(Offset(extent.end.0.saturating_add(1))));

@@ -21,12 +21,12 @@ pub use crate::values::config::SEGMENT_BYTES_MAX;
 pub use crate::files::zeros::{is_zero, len_before_zeros};
 pub use crate::inspect::resume::intact_batch;
 pub use crate::recover::batch_reader::BatchReader;
-pub use crate::recover::following::{DataEnd, data_end};
+pub use crate::recover::following::data_len;
 pub use crate::recover::found::small_file;
 pub use crate::values::decompress::with_decompressed;
 #[cfg(feature = "loader")]
 pub use image_load::pack_snapshot;
-pub use snapshots::{changed, plan_if_snapshot_unusable, snapshot_batches};
+pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batches};
 
 // Rules of recovery.
 pub use crate::contents::control::check_kraft_version;

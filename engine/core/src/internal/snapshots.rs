@@ -56,7 +56,7 @@ pub async fn snapshot_batches(
                     .read_at(at, CHUNK_BYTES.min(usize::try_from(len - at).unwrap_or(usize::MAX)), buf)
                     .await?;
                 if buf.len() == had {
-                    return Err(changed(path));
+                    return Err(file_changed_error(path));
                 }
                 on_bytes_read((buf.len() - had) as u64);
             }
@@ -65,7 +65,7 @@ pub async fn snapshot_batches(
 }
 
 /// The error for bytes that were there a moment ago. Its kind is that of a file that has vanished.
-pub fn changed(path: &Path) -> IoError {
+pub fn file_changed_error(path: &Path) -> IoError {
     IoError::new(
         Op::Read,
         path,

@@ -27,6 +27,9 @@
 //! image at the log end, makes a [`Replayer`](crate::image::Replayer) of it, and applies each record that it appends. It drops that
 //! replayer when it resigns. The example `quorum` does so.
 //!
+//! If space, file handles, or threads are short, the loader tries again each second. After a disk error in a snapshot, it waits at
+//! least a minute before the next one.
+//!
 //! The thread `kraftlog-loader` applies records, and `kraftlog-image` encodes a snapshot. Both use the handle of the log. Their own
 //! lock guards what is published, and they take no other lock while they hold it. Up to
 //! [`load_threads`](crate::LogConfig::load_threads) threads `kraftlog-snapshot-read` load a snapshot. `io/src/buf.rs` gives them

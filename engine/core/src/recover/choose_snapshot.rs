@@ -2,6 +2,8 @@
 //!
 //! Recovery passes what it found and follows the plan. It renames and removes nothing before it has a plan,
 //! so that a refusal changes nothing.
+//!
+//! Programs can build the types of this file through their deprecated names in `snapshot`, so they cannot get new fields.
 
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotFault;

@@ -103,6 +103,7 @@ impl Reading {
         self.control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters))
     }
 
+    /// `internal/log_end.rs` applies the same rules for the tools.
     async fn judge_end(
         &self,
         disk: &dyn Disk,

@@ -154,11 +154,16 @@ pub(crate) async fn sector_is_zero_from(file: &dyn File, position: u64) -> Resul
 
 /// Where the data of a segment ends after a bad batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct DataEnd {
+pub(crate) struct DataEnd {
     /// End of the last byte that is not zero.
-    pub last_byte: u64,
+    pub(crate) last_byte: u64,
     /// End of the last sector that is not all zero. The rest of the file was reserved in advance.
     pub(crate) last_sector: u64,
+}
+
+/// The length of these bytes of a segment, without the zeros at their end.
+pub async fn data_len(file: &dyn File, bytes: Range<u64>) -> Result<u64, IoError> {
+    Ok(data_end(file, bytes.start, bytes.end).await?.last_byte - bytes.start)
 }
 
 /// Where the data ends that begins at `from`.
@@ -167,7 +172,7 @@ pub struct DataEnd {
 /// without a copy. Reserved space ends at the end of a sector. A file that has only zeros after `from` and
 /// ends elsewhere ends with the beginning of a torn batch, because every batch begins with zeros, and these
 /// zeros count as data.
-pub async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Result<DataEnd, IoError> {
+pub(crate) async fn data_end(file: &dyn File, from: u64, file_len: u64) -> Result<DataEnd, IoError> {
     let mut written = Vec::new();
     let mut at = from;
     while let Some(data) = next_written(file, file_len, at).await? {

@@ -264,8 +264,8 @@ fn summarize(
 
 /// Names this way in the findings of the log, if the log is sound from the end of its newest snapshot on.
 fn offer_start_at_snapshot(log: &Log, report: &mut NodeReport) {
-    let Some(whole_from) = log.read.whole_from else { return };
-    let sound = whole_from..=log.extent.end;
+    let Some(undamaged_from) = log.read.undamaged_from else { return };
+    let sound = undamaged_from..=log.extent.end;
     if report.reached.is_none()
         && report.map.snapshot_after_gaps().is_some_and(|id| sound.contains(&id.end_offset))
     {

@@ -13,6 +13,7 @@ use kraftlog_io::IoError;
 use std::path::Path;
 
 /// `None` for the epoch checkpoint, which is judged when the log has been read.
+#[deny(clippy::wildcard_enum_match_arm, reason = "each new error of the engine needs a decision")]
 pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Finding>, IoError> {
     Ok(Some(match error {
         OpenError::Io(error) => return Err(error),
@@ -62,12 +63,17 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
         OpenError::QuorumStateInvalid { path, cause } => {
             let finding =
                 Finding::new(Kind::QuorumStateInvalid, path, "the epoch and the vote of this node", &cause);
-            match cause {
-                // An editor has changed the form, and the vote is still there.
+            // An editor has changed the form, and the vote is still there.
+            let is_edited = matches!(
+                cause,
                 QuorumStateError::Invalid {
-                    what: QuorumStateFault::SeveralLines | QuorumStateFault::Encoding(_),
-                } => Finding { remedy: Remedy::Operator(cause.next_step()), ..finding },
-                _ => finding,
+                    what: QuorumStateFault::SeveralLines | QuorumStateFault::Encoding(_)
+                }
+            );
+            if is_edited {
+                Finding { remedy: Remedy::Operator(cause.next_step()), ..finding }
+            } else {
+                finding
             }
         }
         OpenError::UnsupportedQuorumStateVersion { path, version } => Finding::new(
@@ -95,7 +101,23 @@ pub(super) fn finding(part_dir: &Path, error: OpenError) -> Result<Option<Findin
             format!("topic id {}", Uuid::METADATA_TOPIC),
             format!("topic id {found}"),
         ),
-        other => unreachable!("none of the rules that verify calls returns this: {other}"),
+        OpenError::Config(_)
+        | OpenError::Snapshot(_)
+        | OpenError::Control(_)
+        | OpenError::LaneGone
+        | OpenError::AlreadyOpen { .. }
+        | OpenError::LockLost { .. }
+        | OpenError::SegmentsDoNotMeet { .. }
+        | OpenError::LostRecords { .. }
+        | OpenError::UnsupportedMetadataVersion { .. }
+        | OpenError::UnknownRecordType { .. }
+        | OpenError::MigrationUnfinished { .. }
+        | OpenError::NoSpace { .. }
+        | OpenError::NodeIdMismatch { .. }
+        | OpenError::FolderLost { .. } => {
+            unreachable!("none of the rules that verify calls returns this: {error}")
+        }
+        _ => unreachable!("the engine of this release has no such error: {error}"),
     }))
 }
 
