@@ -301,3 +301,21 @@ fn a_log_directory_that_the_restore_creates_gets_a_warning() {
         assert!(!warns(&mounted, more), "{more:?}");
     }
 }
+
+/// The first line rebuilt the cluster without the copy. With `--undo`, `--discard-old` deleted the old log.
+#[test]
+fn options_of_two_different_actions_are_refused_together() {
+    let place = Place::new(DYNAMIC);
+
+    for options in [
+        "--older-copy backup --release-version 4.0 --yes",
+        "--at 8 --release-version 4.0",
+        "--at 8 --feature share.version=1",
+        "--older-copy backup --add-scram user",
+        "--undo --discard-old",
+        "--undo --compare-ends ends.txt",
+    ] {
+        let ran = place.run(&Vec::from_iter(["restore", "-c", "F"].into_iter().chain(options.split(' '))));
+        assert!(ran.code != 0 && ran.err.contains("cannot be used with"), "{options}: {}", ran.err);
+    }
+}

@@ -17,6 +17,8 @@ use std::path::{Path, PathBuf};
 
 const WITH_SURVEYS: &str = "With the surveys of the brokers";
 const AFTERWARDS: &str = "After a restore";
+/// Each option of a rebuild needs these conflicts itself: clap does not ask for a required option that conflicts with a given one.
+const NOT_IN_REBUILD: [&str; 2] = ["at", "older_copy"];
 
 #[derive(Args, Clone)]
 #[command(after_help = point::HELP)]
@@ -52,16 +54,16 @@ pub(crate) struct RestoreArgs {
     #[arg(long, value_name = "OFFSET|TIME", help_heading = WITH_SURVEYS)]
     pub(crate) at: Option<Point>,
     /// Restore without a copy. Topics return; configs, ACLs, users, and quotas do not.
-    #[arg(long, requires_all = ["from", "release_version"], conflicts_with_all = ["at", "older_copy"], help_heading = WITH_SURVEYS)]
+    #[arg(long, requires_all = ["from", "release_version"], conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     pub(crate) rebuild: bool,
     /// For --rebuild: the release whose features the cluster had, for example 4.0.
-    #[arg(long, value_name = "RELEASE", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    #[arg(long, value_name = "RELEASE", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     release_version: Option<String>,
     /// For --rebuild: the level of a feature, for example group.version=1. Can be repeated.
-    #[arg(long, value_name = "FEATURE=LEVEL", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    #[arg(long, value_name = "FEATURE=LEVEL", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     feature: Vec<String>,
     /// For --rebuild: add a SCRAM user, for example 'SCRAM-SHA-256=[name=alice,password=alice-secret]'. Can be repeated.
-    #[arg(long, value_name = "USER", requires = "rebuild", help_heading = WITH_SURVEYS)]
+    #[arg(long, value_name = "USER", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     pub(crate) add_scram: Vec<String>,
     /// Continue without this broker: its disks are gone for good. Can be repeated.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..), help_heading = WITH_SURVEYS)]
@@ -104,7 +106,7 @@ pub(crate) struct RestoreArgs {
     #[arg(long, requires = "join", help_heading = AFTERWARDS)]
     pub(crate) accept_loss: bool,
     /// Take back the join of a broker that has not started since.
-    #[arg(long, requires = "join", help_heading = AFTERWARDS)]
+    #[arg(long, requires = "join", conflicts_with_all = ["discard_old", "compare_ends"], help_heading = AFTERWARDS)]
     undo: bool,
     /// Compare the output of kafka-get-offsets.sh with the surveys of the restore. `-` is standard input.
     #[arg(long, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
