@@ -191,7 +191,7 @@ parts_with_builds() {
 
     $part instructions evening 4 "$LOADER_CODE benches !benches/compare" \
         "Decode, encode, and append stay within their instructions" instructions
-    $part api evening 12 "$(code_of engine replica backup) tests/released-api $(below .ci semver preprocess-only lib.sh)" \
+    $part api evening 15 "$(code_of engine replica backup) tests/released-api $(below .ci semver preprocess-only lib.sh)" \
         "The libraries keep the public API of the released commit" .ci/semver
     $part features evening 2 "$PRODUCT_CODE" "Each crate compiles without features, and with each one alone" features
 
