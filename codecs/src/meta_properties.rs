@@ -176,6 +176,11 @@ impl MetaProperties {
         }
     }
 
+    /// True for version 0 without the id of the broker or of the cluster. No KRaft node starts on such a file.
+    pub fn is_legacy(&self) -> bool {
+        self.version == MetaVersion::V0 && (self.node_id.is_none_or(|id| id < 0) || self.cluster_id.is_none())
+    }
+
     /// The content of the file, in the order of Kafka on JDK 17. `date` is the text of the second line (see
     /// [`properties::java_date_utc`]).
     pub fn encode(&self, date: &str) -> Vec<u8> {
@@ -199,7 +204,7 @@ fn invalid(key: &'static str, value: &str, expected: &'static str) -> MetaProper
 fn version(properties: &Properties) -> Result<MetaVersion, MetaPropertiesError> {
     let Some(text) = properties.get(VERSION) else { return Ok(MetaVersion::V0) };
     // Java's `String.trim` removes all characters up to the space.
-    match text.trim_matches(|c| c <= ' ').parse::<i32>() {
+    match properties::trim(text).parse::<i32>() {
         Ok(0) => Ok(MetaVersion::V0),
         Ok(1) => Ok(MetaVersion::V1),
         Ok(2) => Ok(MetaVersion::V2),

@@ -101,6 +101,19 @@ pub fn entries(bytes: &[u8]) -> impl Iterator<Item = Result<Entry, PropertiesErr
     })
 }
 
+/// Trims a value like Java. `str::trim` would also remove a no-break space, which Kafka keeps.
+pub fn trim(value: &str) -> &str {
+    value.trim_matches(|c| c <= ' ')
+}
+
+/// Reads a value as a list, like Kafka: split at commas, elements trimmed, and no element for an empty text.
+pub fn split_list(value: &str) -> Vec<String> {
+    if trim(value).is_empty() {
+        return Vec::new();
+    }
+    value.split(',').map(|part| trim(part).to_owned()).collect()
+}
+
 fn decoded_entries(
     bytes: &[u8],
     decode: fn(&[u8]) -> Option<String>,

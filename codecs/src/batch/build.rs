@@ -4,12 +4,9 @@
 //! record that is refused changes nothing. If a builder is dropped before [`BatchBuilder::finish`],
 //! the vector has its old bytes again.
 
-use super::header::{
-    Attributes, BATCH_BYTES_MAX, BatchHeader, CRC_FROM, FixedPut, HEADER_BYTES, LENGTH_OVERHEAD,
-};
+use super::header::{Attributes, BATCH_BYTES_MAX, BatchHeader, FixedPut, HEADER_BYTES, LENGTH_OVERHEAD};
 use super::records::CONTROL_KEY_BYTES_MIN;
 use crate::control::ControlRecord;
-use crate::crc;
 use crate::cursor::Put;
 use crate::error::EncodeError;
 use crate::varint;
@@ -238,17 +235,9 @@ impl<'b> BatchBuilder<'b> {
             base_sequence: -1,
             records_count: self.count,
         };
-        self.put_header(&header);
-        header.crc = crc::crc32c(self.buf.get(self.start + CRC_FROM..).unwrap_or_default());
-        self.put_header(&header);
+        header.seal(self.buf.get_mut(self.start..).unwrap_or_default());
         self.finished = true;
         header
-    }
-
-    fn put_header(&mut self, header: &BatchHeader) {
-        if let Some(space) = self.buf.get_mut(self.start..self.start + HEADER_BYTES) {
-            space.copy_from_slice(&header.encode());
-        }
     }
 
     /// Bytes that a batch of `batch_bytes` may still grow.

@@ -4,6 +4,7 @@
 //! write them into a complete batch ([`patch_offset_and_epoch`]).
 
 use crate::compress::Compression;
+use crate::crc::crc32c;
 use crate::cursor::{Put, Reader};
 use crate::error::DecodeError;
 
@@ -234,6 +235,19 @@ impl BatchHeader {
         out.put_i32(self.records_count);
         assert!(out.rest.is_empty(), "{} bytes of the header are not written", out.rest.len());
         header
+    }
+
+    /// Writes this header before the records of `batch`, with the CRC of both.
+    pub(super) fn seal(&mut self, batch: &mut [u8]) {
+        self.put(batch);
+        self.crc = crc32c(batch.get(CRC_FROM..).unwrap_or_default());
+        self.put(batch);
+    }
+
+    fn put(&self, batch: &mut [u8]) {
+        if let Some(space) = batch.first_chunk_mut() {
+            *space = self.encode();
+        }
     }
 }
 

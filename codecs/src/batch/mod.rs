@@ -8,6 +8,7 @@
 //! Nothing here allocates, except that a builder extends the vector of the caller.
 
 mod build;
+mod compressed;
 mod header;
 mod records;
 mod search;

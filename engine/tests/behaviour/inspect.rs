@@ -200,6 +200,7 @@ fn a_path_that_is_one_level_too_low_or_too_high_is_refused() {
 
     assert!(chain(&too_low).contains("open that one"), "{}", chain(&too_low));
     assert!(chain(&too_high).contains("name that one"), "{}", chain(&too_high));
+    assert_eq!([too_low.error.kind(), too_high.kind()], [kraftlog::ErrorKind::Invalid; 2]);
 }
 
 #[test]

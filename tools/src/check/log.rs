@@ -91,7 +91,11 @@ async fn read(
 
     let is_controller = config.has_role(ProcessRole::Controller);
     let directory = directory.map_err(|error| unreadable(error.clone()))?;
-    let content = Judged { disk, directory, open: &plan, is_controller }.replay(findings).await?;
+    let judged = Judged { disk, directory, open: &plan, is_controller };
+    let content = match judged.replay(findings).await {
+        Err(fault) if refused.is_none() => return Err(fault),
+        replayed => replayed,
+    };
 
     // The judgement has better words for a lost end. No refusal may stay without a finding.
     let lost = lost_end(&directory.report, options.role);
@@ -99,18 +103,17 @@ async fn read(
     findings.extend(lost);
     findings.extend(refused.filter(|_| !is_said).map(|error| *refusal(error)));
 
-    Ok(LogFacts { content, vote: plan.files.vote().cloned(), end: plan.end(), voters: plan.voters })
+    Ok(LogFacts { content: content?, vote: plan.files.vote().cloned(), end: plan.end(), voters: plan.voters })
 }
 
 /// The limits for writes keep their defaults. Kafka takes values that an open refuses, and the log must still be checked for it.
 fn options_of_recovery(config: &NodeConfig, cluster_id: Option<&str>) -> LogConfig {
-    let configured = config.log_config();
-    let mut options = LogConfig::default();
+    let default = LogConfig::default();
+    let mut options = config.log_config();
 
-    options.role = configured.role;
-    options.node_id = configured.node_id;
-    options.static_voters = configured.static_voters;
-    options.check_records = configured.check_records;
+    options.segment_bytes_max = default.segment_bytes_max;
+    options.segment_ms = default.segment_ms;
+    options.batch_bytes_max = default.batch_bytes_max;
     options.cluster_id = cluster_id.map(str::to_owned);
     options
 }

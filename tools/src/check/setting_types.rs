@@ -2,7 +2,7 @@
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};
-use kraftlog_core::internal::trim;
+use kraftlog_codecs::properties::trim;
 use kraftlog_core::node::NodeConfig;
 
 const TABLE: &str = include_str!("setting_types.txt");

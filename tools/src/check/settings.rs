@@ -4,7 +4,8 @@
 use super::cause::Cause;
 use super::finding::{Effect, Finding, NotChecked};
 use super::setting_types;
-use kraftlog_core::internal::{list, parse_listener, trim};
+use kraftlog_codecs::properties::{split_list, trim};
+use kraftlog_core::internal::parse_listener;
 use kraftlog_core::node::{Listener, NodeConfig, ProcessRole};
 use kraftlog_core::settings::ProviderFault;
 use std::collections::{BTreeMap, BTreeSet};
@@ -212,7 +213,7 @@ impl Values<'_> {
     }
 
     fn list(&self, key: &str) -> Vec<String> {
-        list(self.get(key)).unwrap_or_default()
+        self.get(key).map(split_list).unwrap_or_default()
     }
 
     fn is_bound(&self, name: &str) -> bool {
@@ -254,7 +255,7 @@ fn listeners(text: Option<&str>) -> Vec<Listener> {
         let wildcard = entry.contains("://0.0.0.0:").then(|| "0.0.0.0".to_owned());
         Some(Listener { host: listener.host.or(wildcard), ..listener })
     };
-    list(text).unwrap_or_default().iter().filter_map(one).collect()
+    text.map(split_list).unwrap_or_default().iter().filter_map(one).collect()
 }
 
 fn has_own_ports(listeners: &[Listener]) -> bool {

@@ -8,7 +8,7 @@ use super::walk::Walk;
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::internal::{file_changed_error, snapshot_batches, with_decompressed};
+use kraftlog_core::internal::{file_changed_error, snapshot_batches};
 use kraftlog_core::snapshot::{SnapshotFault, checkpoint_path};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_io::{Disk, IoError};
@@ -158,7 +158,7 @@ impl Chain {
         let mut walk = Walk::new(disk, self.runs.clone(), progress).await.map_err(Stop::Io)?;
         while let Some((batch, run)) = walk.current() {
             let (path, position) = (&run.path, run.bytes.start);
-            with_decompressed(&batch, |batch| visit(path, position, batch)).map_err(Stop::Visitor)?;
+            batch.with_decompressed(|batch| visit(path, position, batch)).map_err(Stop::Visitor)?;
             walk.advance().await.map_err(Stop::Io)?;
         }
         Ok(())
@@ -186,7 +186,7 @@ impl Chain {
                 disk,
                 path,
                 |_| {},
-                |_, batch| with_decompressed(batch, |batch| visit_batch(batch, false)),
+                |_, batch| batch.with_decompressed(|batch| visit_batch(batch, false)),
             );
             read.await?.map_err(|fault| Stop::<()>::Snapshot(fault).into_io(self))?;
         }

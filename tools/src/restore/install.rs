@@ -20,7 +20,7 @@ use super::transfer::move_files;
 use kraftlog_codecs::meta_properties::MetaProperties;
 use kraftlog_codecs::names;
 use kraftlog_core::internal::{
-    META_PROPERTIES_BYTES_MAX, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD, new_directory_id, write_meta_properties,
+    META_PROPERTIES_BYTES_MAX, RESTORE_MARKS, new_directory_id, write_meta_properties,
 };
 use kraftlog_core::node::{DirState, Ensemble, NodeConfig};
 use kraftlog_io::atomic::{create_dir_all_durably, publish};
@@ -111,8 +111,7 @@ async fn move_all(
     dirs: &RestoreDirs,
     on_event: &mut impl FnMut(RestoreEvent<'_>),
 ) -> Result<(), RestoreError> {
-    let moving_old = dirs.part.join(RESTORE_MOVES_OLD);
-    let moving_new = dirs.part.join(RESTORE_MOVES_NEW);
+    let [moving_old, moving_new] = RESTORE_MARKS.map(|name| dirs.part.join(name));
     if disk.stat(&dirs.staged_identity()).await?.is_some() {
         on_event(RestoreEvent::Created(&dirs.stage));
         if disk.stat(&dirs.identity()).await?.is_some() {

@@ -60,6 +60,8 @@ mod advice;
 #[cfg(feature = "image")]
 mod broker;
 mod choice;
+#[cfg(feature = "image")]
+mod controllers;
 mod copy;
 mod copy_parts;
 mod difference;

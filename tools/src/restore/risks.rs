@@ -89,15 +89,10 @@ impl Nodes {
         let owners: Vec<_> = logs.filter_map(|log| Some((log.node_id?, log.role))).chain(here).collect();
         let compared: BTreeSet<i32> = owners.iter().map(|(id, _)| *id).collect();
 
-        let mut controllers: BTreeSet<i32> = plan.chosen.controllers.keys().map(|id| id.0).collect();
-        controllers.extend(plan.chosen.voters.iter().flat_map(|set| &set.voters).map(|voter| voter.id));
-        controllers.extend(plan.config.static_voters().iter().map(|voter| voter.id.0));
-        let was_controller = controllers.contains(&plan.voter.id);
-
-        let surveyed = plan.fit_summary().into_iter().flat_map(|fit| &fit.brokers);
-        controllers.extend(surveyed.filter(|broker| broker.is_controller).map(|broker| broker.id));
-        controllers.extend(owners.iter().filter(|(_, role)| role.is_controller()).map(|(id, _)| *id));
-        controllers.remove(&plan.config.node_id().0);
+        let seen = owners.iter().filter(|(_, role)| role.is_controller()).map(|(id, _)| *id);
+        let others = plan.chosen.other_controllers(&plan.config, plan.fit_summary(), seen);
+        let controllers: BTreeSet<i32> = others.into_keys().collect();
+        let was_controller = plan.chosen.named_controllers(&plan.config).contains_key(&plan.voter.id);
 
         let brokers: BTreeSet<i32> = plan.chosen.brokers.keys().map(|id| id.0).collect();
         Nodes {

@@ -53,3 +53,18 @@ fn only_a_node_that_was_no_controller_is_told_to_take_another_id() {
         assert_eq!(is_told, is_new, "{warnings:?}");
     }
 }
+
+#[test]
+fn an_old_copy_may_be_outdated_until_the_log_of_each_broker_is_compared() {
+    let (plan, request) = planned("1");
+    let newest_ms = plan.chosen().newest_record_ms.unwrap();
+    assert!(!plan.risks(&request, &[], i64::MAX).may_be_outdated, "the copy is that of the only broker");
+
+    let mut uncompared = request;
+    uncompared.copies.clear();
+    // A record of the future says nothing about the age.
+    for (age_ms, is_outdated) in [(-1, true), (0, false), (59_999, false), (60_000, true)] {
+        let risks = plan.risks(&uncompared, &[], newest_ms + age_ms);
+        assert_eq!(risks.may_be_outdated, is_outdated, "after {age_ms} ms");
+    }
+}

@@ -150,5 +150,5 @@ impl RecordedState<'_> {
 
 /// The error for a path that is one level too high or too low. It would look like an empty log.
 pub(super) fn wrong_dir(path: &Path, advice: &str) -> OpenError {
-    IoError::new(Op::Open, path, io::Error::new(io::ErrorKind::InvalidInput, advice)).into()
+    IoError::new(Op::Open, path, io::Error::new(io::ErrorKind::NotFound, advice)).into()
 }

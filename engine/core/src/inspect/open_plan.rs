@@ -6,7 +6,6 @@ use crate::files::dir::check_path;
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, is_redundant};
 use crate::recover::decision::Reading;
 use crate::recover::found;
-use crate::recover::node_id::own_id;
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId, VoterSet};
 use crate::values::outcome::open_error::OpenError;
@@ -65,12 +64,11 @@ pub async fn would_open(disk: &dyn Disk, dir: &Path, config: &LogConfig) -> Resu
         read(disk, dir, &part_dir, config).await.map_err(|error| OpenRefusal { error, plan: None })?;
 
     let accepted = reading.accept(disk, &part_dir, config).await;
-    let own_id = own_id(dir, config, &reading.found, reading.recorded_voters());
     let plan = OpenPlan::new(&part_dir, reading);
 
-    match (accepted, own_id) {
-        (Ok(lost_end), Ok(_)) => Ok(OpenPlan { lost_end, ..plan }),
-        (Err(error), _) | (_, Err(error)) => Err(OpenRefusal { error, plan: Some(Box::new(plan)) }),
+    match accepted {
+        Ok(accepted) => Ok(OpenPlan { lost_end: accepted.lost_end, ..plan }),
+        Err(error) => Err(OpenRefusal { error, plan: Some(Box::new(plan)) }),
     }
 }
 

@@ -1,7 +1,6 @@
 //! Packs the batches of a snapshot for an image, on the caller's thread or on several.
 
 use crate::files::snapshot::in_order::{InOrder, Outline, on_threads};
-use crate::values::decompress::with_decompressed;
 use crate::values::snapshot::fault::SnapshotError;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_image::{BatchPacker, PackedBatch};
@@ -26,7 +25,7 @@ pub async fn pack_snapshot(
     let serve = async |mut packer: BatchPacker| {
         let serving = reading.serve(
             file,
-            |batch| with_decompressed(batch, |batch| packer.pack(batch)),
+            |batch| batch.with_decompressed(|batch| packer.pack(batch)),
             |visit, placed, packed| {
                 visit(placed.position, &placed.header, packed);
                 ControlFlow::Continue(())

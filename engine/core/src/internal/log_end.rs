@@ -15,24 +15,34 @@ use crate::values::snapshot::refusal::SnapshotRefusal;
 use kraftlog_io::{Disk, IoError};
 
 /// What the other files say about the segments.
-#[derive(Default)]
 pub struct EndVerdict {
-    /// How the log starts, if it can.
-    pub plan: Option<SnapshotPlan>,
     /// The first reason for which an open refuses the last durable batch or the snapshots.
     pub refusal: Option<OpenError>,
     /// Those of these reasons that are not about a lost end or a damaged snapshot.
     pub faults: Vec<OpenError>,
     /// The end offset that the log had reached, if it has lost its end or may have.
     pub reached: Option<Offset>,
-    /// The file that proves a loss. With it, the following fields are `None`.
-    pub proof: Option<Sign>,
-    /// A file that names a later offset, which a crash can explain.
-    pub hint: Option<Sign>,
-    /// The snapshot that replaces batches of the log.
-    pub replaced_by: Option<SnapshotId>,
-    /// If the log may be short: the offset that a copy of it must reach.
-    pub short_of: Option<Offset>,
+    /// What is known about the end.
+    pub end: End,
+}
+
+/// The end of a log.
+pub enum End {
+    /// The log ends with damage, so its end is not known.
+    Damaged,
+    /// This file proves a loss.
+    Lost(Sign),
+    /// Nothing proves a loss.
+    Accepted {
+        /// How the log starts, if it can.
+        plan: Option<SnapshotPlan>,
+        /// A file that names a later offset, which a crash can explain.
+        hint: Option<Sign>,
+        /// The snapshot that replaces batches of the log.
+        replaced_by: Option<SnapshotId>,
+        /// If the log may be short: the offset that a copy of it must reach.
+        short_of: Option<Offset>,
+    },
 }
 
 /// `sound` are the snapshots without any damage. `extent` is that of `read`, with the last epoch that the caller believes.
@@ -56,10 +66,9 @@ pub async fn judge_end(
         is_live: read.options.is_live,
     };
     let mut signs = Signs::gather(disk, &files.part_dir, log).await?;
-    let mut verdict = EndVerdict::default();
+    let mut verdict = EndVerdict { refusal: None, faults: Vec::new(), reached: None, end: End::Damaged };
 
     if read.undamaged_from.is_none() {
-        // The log ends with damage, so its end is not known.
         found.catalog.known().for_each(|(id, _)| signs.add_snapshot(id));
         verdict.reached = signs.reached().max(Some(Offset(extent.end.0.saturating_add(1))));
         return Ok(verdict);
@@ -71,14 +80,13 @@ pub async fn judge_end(
         verdict.faults.push(error.clone());
     }
 
-    match found.choose_start(extent, snapshots, Role::Voter) {
-        Ok(plan) => verdict.plan = Some(plan),
-        Err(refusal) => verdict.add_refusal(refusal, &mut signs),
-    }
+    let start = found.choose_start(extent, snapshots, Role::Voter);
+    let plan = start.map_err(|refusal| verdict.add_refusal(refusal, &mut signs)).ok();
 
-    let replacement = verdict.plan.as_ref().and_then(|plan| plan.truncate_fully_to);
+    let replacement = plan.as_ref().and_then(|plan| plan.truncate_fully_to);
     let is_sound = replacement.is_none_or(|id| sound.contains(&id));
-    Ok(verdict.with_conclusion(log, signs.conclude(log, replacement, is_sound)))
+    let conclusion = signs.conclude(log, replacement, is_sound);
+    Ok(EndVerdict { reached: conclusion.reached(), end: End::of(log, plan, conclusion), ..verdict })
 }
 
 impl EndVerdict {
@@ -91,12 +99,14 @@ impl EndVerdict {
         }
         self.refusal.get_or_insert(refusal.into());
     }
+}
 
-    fn with_conclusion(self, log: LogEnd<'_>, conclusion: Conclusion) -> EndVerdict {
+impl End {
+    fn of(log: LogEnd<'_>, plan: Option<SnapshotPlan>, conclusion: Conclusion) -> End {
         let reached = conclusion.reached();
         let Conclusion { replacement, end, proof, hint } = conclusion;
-        if proof.is_some() {
-            return EndVerdict { plan: None, reached, proof, ..self };
+        if let Some(proof) = proof {
+            return End::Lost(proof);
         }
 
         let has_batches = log.last.is_some();
@@ -105,6 +115,6 @@ impl EndVerdict {
             None => log.is_torn || reached.is_some(),
         };
         let short_of = is_short.then_some(reached.unwrap_or(end));
-        EndVerdict { reached, hint, replaced_by: replacement.filter(|_| has_batches), short_of, ..self }
+        End::Accepted { plan, hint, replaced_by: replacement.filter(|_| has_batches), short_of }
     }
 }

@@ -13,7 +13,7 @@ mod snapshots;
 pub use crate::contents::state::STATE_FILE;
 pub use crate::files::steps::{PRIVATE_MODE, SNAPSHOT_MODE};
 pub use crate::node::ensemble::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
-pub use crate::recover::found::{RESTORE_MARKS, RESTORE_MOVES_NEW, RESTORE_MOVES_OLD, RESTORE_STAGE_DIR};
+pub use crate::recover::found::{RESTORE_MARKS, RESTORE_STAGE_DIR};
 pub use crate::recover::full_disk::BLOCK_BYTES;
 pub use crate::values::config::SEGMENT_BYTES_MAX;
 
@@ -23,7 +23,6 @@ pub use crate::inspect::resume::intact_batch;
 pub use crate::recover::batch_reader::BatchReader;
 pub use crate::recover::following::data_len;
 pub use crate::recover::found::small_file;
-pub use crate::values::decompress::with_decompressed;
 #[cfg(feature = "loader")]
 pub use image_load::pack_snapshot;
 pub use snapshots::{file_changed_error, plan_if_snapshot_unusable, snapshot_batches};
@@ -42,15 +41,13 @@ pub use crate::recover::snapshot_places::is_in_place;
 pub use crate::recover::survey::refuse_migration;
 pub use crate::recover::voters::check_static_voters;
 pub use crate::values::snapshot::head::Inspected;
-pub use log_end::{EndVerdict, judge_end};
+pub use log_end::{End, EndVerdict, judge_end};
 
 // The identity and the settings of a node.
 pub use crate::files::steps::{now_ms, write_meta_properties};
 pub use crate::node::cluster_id::fault as cluster_id_fault;
-pub use crate::node::ensemble::is_legacy;
 pub use crate::node::findings::misplaced_log;
-pub use crate::node::listeners::{list, parse as parse_listener};
-pub use crate::settings::values::trim;
+pub use crate::node::listeners::parse as parse_listener;
 pub use methods::{doubled_values, is_loopback_corrected, loopback_voters, new_directory_id};
 
 // The first records of a cluster.
@@ -60,5 +57,4 @@ pub use crate::format::options::first_records;
 pub use methods::{check_replayed, read_bootstrap, replay_record, visit_legacy_bootstrap};
 
 // Errors.
-pub use crate::values::error::io_kind;
 pub use faults::{DirFault, IdentityFault, bootstrap_fault};

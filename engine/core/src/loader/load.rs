@@ -9,7 +9,6 @@ use crate::lane::shared::snapshots::FileId;
 use crate::lane::shared::state::Shared;
 use crate::log::replay::ReplayError;
 use crate::sync::oneshot::{Receiver, oneshot};
-use crate::values::decompress::decompressed;
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
 use kraftlog_codecs::batch::Batch;
@@ -143,6 +142,6 @@ fn pack(packer: &mut BatchPacker, batch: &Batch<'_>) -> Packed {
         return Ok(None);
     }
     let bad = |cause| ReplayError::BadBatch { offset: Offset(batch.header().base_offset), cause };
-    let plain = decompressed(batch).map_err(bad)?;
+    let plain = batch.decompressed().map_err(bad)?;
     Ok(Some(packer.pack(&plain.as_deref().map_or(Ok(*batch), Batch::parse).map_err(bad)?)))
 }

@@ -19,7 +19,6 @@ use crate::lane::snapshot_reader::SnapshotReader;
 use crate::log::handle::MetadataLog;
 use crate::recover::choose_snapshot::{LogExtent, Truncation, choose};
 use crate::sync::blocking::block_on;
-use crate::values::decompress::decompressed;
 use crate::values::error::{ErrorKind, Fenced};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::read::{Isolation, ReadError};
@@ -91,7 +90,7 @@ pub struct ReplayBatch {
 
 impl ReplayBatch {
     fn new(header: BatchHeader, bytes: Bytes, snapshot: Option<SnapshotId>, from: Offset) -> ReplayBatch {
-        let plain = Batch::parse(&bytes).and_then(|batch| decompressed(&batch));
+        let plain = Batch::parse(&bytes).and_then(|batch| batch.decompressed());
         ReplayBatch { header, bytes, decompressed: plain.map(|plain| plain.map(Bytes::from)), snapshot, from }
     }
 

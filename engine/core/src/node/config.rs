@@ -5,12 +5,12 @@
 //! starts. It does not check the other keys, which [`NodeConfig::other_keys`] lists: the server does that.
 
 use super::config_error::{ConfigError, VoterIds};
-use super::listeners::{Listener, Listeners, list};
+use super::listeners::{Listener, Listeners};
 use super::log_properties::{NOT_AN_INT, number};
-use crate::settings::{Mistake, Remark, Settings, trim};
+use crate::settings::{Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
-use kraftlog_codecs::properties::Properties;
+use kraftlog_codecs::properties::{Properties, split_list, trim};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,6 +33,13 @@ pub struct StaticVoter {
     pub host: String,
     /// Port.
     pub port: u16,
+}
+
+impl StaticVoter {
+    /// Its `host:port`, with brackets around an IPv6 address.
+    pub fn address(&self) -> String {
+        Endpoint { host: self.host.clone(), port: self.port, ..Endpoint::default() }.address()
+    }
 }
 
 /// The storage settings of a node.
@@ -123,10 +130,13 @@ impl NodeConfig {
 
     fn from_resolved(properties: &Properties, settings: &Settings) -> Result<NodeConfig, ConfigError> {
         let get = |key: &str| properties.get(key);
-        let roles = roles(list(get("process.roles")).ok_or(ConfigError::Missing { key: "process.roles" })?)?;
+        let roles = roles(
+            get("process.roles").map(split_list).ok_or(ConfigError::Missing { key: "process.roles" })?,
+        )?;
         let node_id = get("node.id").or(get("broker.id")).ok_or(ConfigError::Missing { key: "node.id" })?;
         let node_id: i32 = number("node.id", node_id, NOT_AN_INT)?;
-        let controller_listener_names = list(get("controller.listener.names"))
+        let controller_listener_names = get("controller.listener.names")
+            .map(split_list)
             .ok_or(ConfigError::Missing { key: "controller.listener.names" })?;
         if controller_listener_names.is_empty() {
             return Err(ConfigError::Empty { key: "controller.listener.names" });
@@ -141,8 +151,9 @@ impl NodeConfig {
         let idle_interval_ms = idle_interval_ms(properties)?;
         let log = LogConfig::from_resolved(properties)?;
         let listeners = Listeners::from_properties(properties, &controller_listener_names)?;
-        let voters = voters(list(get("controller.quorum.voters")).unwrap_or_default())?;
-        let bootstrap_servers = list(get("controller.quorum.bootstrap.servers")).unwrap_or_default();
+        let voters = voters(get("controller.quorum.voters").map(split_list).unwrap_or_default())?;
+        let bootstrap_servers =
+            get("controller.quorum.bootstrap.servers").map(split_list).unwrap_or_default();
         if voters.is_empty() && bootstrap_servers.is_empty() {
             return Err(ConfigError::NoQuorum);
         }
@@ -344,7 +355,8 @@ fn check_roles(
 
 /// Returns `log.dirs` and the metadata directory.
 fn directories(properties: &Properties) -> Result<(Vec<PathBuf>, PathBuf), ConfigError> {
-    let dirs = list(properties.get("log.dirs")).or_else(|| list(properties.get("log.dir")));
+    let dirs =
+        properties.get("log.dirs").map(split_list).or_else(|| properties.get("log.dir").map(split_list));
     let dirs = dirs.unwrap_or_else(|| vec!["/tmp/kafka-logs".to_owned()]);
     let Some(first) = dirs.first() else { return Err(ConfigError::Empty { key: "log.dirs" }) };
     if dirs.iter().any(String::is_empty) {

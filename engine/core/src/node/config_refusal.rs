@@ -1,8 +1,8 @@
 //! Connects a refusal of a configuration with the lines that cause it, and keeps resolved values out of it.
 
 use super::config_error::ConfigError;
-use super::listeners::list;
 use crate::settings::Settings;
+use kraftlog_codecs::properties::split_list;
 
 const ROLES: &str = "process.roles";
 const LISTENERS: &str = "listeners";
@@ -85,5 +85,5 @@ impl ConfigError {
 
 /// A list as Kafka's message about listeners shows it.
 fn joined(value: &str) -> String {
-    list(Some(value)).unwrap_or_default().join(", ")
+    split_list(value).join(", ")
 }

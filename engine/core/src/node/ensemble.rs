@@ -4,7 +4,7 @@
 //! checks that all files belong to the same node. This file writes nothing.
 
 use crate::values::ids::NodeId;
-use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError, MetaVersion};
+use kraftlog_codecs::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::disk::read_file;
@@ -72,13 +72,8 @@ impl LogDir {
     /// Returns true if its `meta.properties` has version 0 and lacks the id of the broker or of the cluster. No KRaft node starts on
     /// it. With both ids, version 0 is as good as version 1: Kafka keeps it on a broker that was migrated from ZooKeeper.
     pub fn is_legacy(&self) -> bool {
-        self.props().is_some_and(is_legacy)
+        self.props().is_some_and(MetaProperties::is_legacy)
     }
-}
-
-/// See [`LogDir::is_legacy`].
-pub fn is_legacy(props: &MetaProperties) -> bool {
-    props.version == MetaVersion::V0 && (props.node_id.is_none_or(|id| id < 0) || props.cluster_id.is_none())
 }
 
 /// The state of a log directory.

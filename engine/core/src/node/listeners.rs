@@ -1,8 +1,7 @@
 //! The listeners of a node: `listeners`, `advertised.listeners`, and which of them are for controllers.
 
 use super::config_error::ConfigError;
-use crate::settings::trim;
-use kraftlog_codecs::properties::Properties;
+use kraftlog_codecs::properties::{Properties, split_list, trim};
 
 /// One entry of `listeners` or `advertised.listeners`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +70,7 @@ impl Listeners {
 /// names of the protocols and of the controller listeners. The latter are not changed to upper case. Kafka
 /// looks for the name in upper case, so it does not find one that is configured in lower case.
 fn names_with_protocol(map: Option<&str>, controller_names: &[String]) -> Vec<String> {
-    if let Some(entries) = list(map) {
+    if let Some(entries) = map.map(split_list) {
         let names = entries.iter().filter_map(|entry| entry.split_once(':'));
         return names.map(|(name, _)| trim(name).to_uppercase()).collect();
     }
@@ -80,7 +79,7 @@ fn names_with_protocol(map: Option<&str>, controller_names: &[String]) -> Vec<St
 }
 
 fn parse_all(text: &str, known: &[String]) -> Result<Vec<Listener>, ConfigError> {
-    let entries = list(Some(text)).unwrap_or_default();
+    let entries = split_list(text);
     let fail = |reason: String| ConfigError::Listeners { listeners: entries.join(", "), reason };
     let mut listeners = Vec::new();
     for entry in &entries {
@@ -107,13 +106,4 @@ pub fn parse(entry: &str) -> Option<Listener> {
     }
     let host = Some(host).filter(|host| !host.is_empty() && *host != "0.0.0.0").map(str::to_owned);
     Some(Listener { name: name.to_uppercase(), host, port })
-}
-
-/// Reads a list like Kafka: split at commas, elements trimmed, and no element for an empty text.
-pub fn list(text: Option<&str>) -> Option<Vec<String>> {
-    let text = trim(text?);
-    if text.is_empty() {
-        return Some(Vec::new());
-    }
-    Some(text.split(',').map(|part| trim(part).to_owned()).collect())
 }

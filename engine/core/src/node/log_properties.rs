@@ -1,9 +1,9 @@
 //! The options of the log from Kafka's `server.properties`.
 
 use super::config_error::ConfigError;
-use crate::settings::{Settings, trim};
+use crate::settings::Settings;
 use crate::values::config::LogConfig;
-use kraftlog_codecs::properties::Properties;
+use kraftlog_codecs::properties::{Properties, trim};
 use std::str::FromStr;
 
 /// Keys of Kafka that begin like those of the log and have no effect on it. The last one is a limit for the tests of Kafka 4.0.

@@ -15,7 +15,6 @@ use crate::recover::index_files::IndexFiles;
 use crate::recover::known_segment::KnownSegment;
 use crate::recover::scan::{Gathered, SegmentStart};
 use crate::values::config::{LogConfig, Role};
-use crate::values::decompress::with_decompressed;
 use crate::values::ids::Offset;
 use bytes::{Bytes, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, Batch, BatchHeader, HEADER_BYTES};
@@ -238,7 +237,7 @@ async fn search_control_batches(
                 let bytes = batches.bytes(&header);
                 let batch = Batch::check(bytes).ok().filter(|_| header.base_offset == left.start.0);
                 let Some(batch) = batch else { return Ok(None) };
-                with_decompressed(&batch, |batch| {
+                batch.with_decompressed(|batch| {
                     marks.extend(&header, Mark::of_batch(batch));
                     if changes_quorum(batch) {
                         found.push((left.start, Bytes::copy_from_slice(bytes)));

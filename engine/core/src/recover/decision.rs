@@ -1,9 +1,11 @@
 //! What open decides about the log before it changes a file.
 
 use crate::contents::control::ControlHistory;
+use crate::contents::vote::OwnId;
 use crate::recover::crash_states::LogEnd;
 use crate::recover::found::{self, FoundDir};
 use crate::recover::membership::{Membership, voter_ids};
+use crate::recover::node_id::own_id;
 use crate::recover::signs::{Conclusion, Signs};
 use crate::recover::snapshot_places;
 use crate::recover::survey::{Survey, lost_records, survey};
@@ -22,8 +24,14 @@ pub(crate) struct Decision {
     pub(crate) survey: Survey,
     /// The newest voter set in the log or in a snapshot.
     pub(crate) voters: Option<VoterSet>,
+    pub(crate) accepted: Accepted,
+}
+
+/// The result of the last checks of an open.
+pub(crate) struct Accepted {
     /// On a voter, this is never a proof.
     pub(crate) lost_end: Option<LostEnd>,
+    pub(crate) own_id: OwnId,
 }
 
 /// A log whose segments and snapshots can be used. Its other files and the configuration can still contradict them.
@@ -41,10 +49,10 @@ pub(crate) async fn decide(
 ) -> Result<Decision, OpenError> {
     let found = found::look(disk, part_dir, config).await?;
     let reading = Reading::of(disk, part_dir, config, found).await?;
-    let lost_end = reading.accept(disk, part_dir, config).await?;
+    let accepted = reading.accept(disk, part_dir, config).await?;
 
     let voters = reading.recorded_voters().cloned();
-    Ok(Decision { found: reading.found, survey: reading.survey, voters, lost_end })
+    Ok(Decision { found: reading.found, survey: reading.survey, voters, accepted })
 }
 
 /// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses each log that an open would
@@ -73,13 +81,13 @@ impl Reading {
         Ok(Reading { found, survey, control })
     }
 
-    /// Refuses other static voters, and a voter that has lost records. Returns the loss with which the log opens.
+    /// Refuses other static voters, a voter that has lost records, and the directory of another node.
     pub(crate) async fn accept(
         &self,
         disk: &dyn Disk,
         part_dir: &Path,
         config: &LogConfig,
-    ) -> Result<Option<LostEnd>, OpenError> {
+    ) -> Result<Accepted, OpenError> {
         let Reading { found, survey, control } = self;
         check_static_voters(config, part_dir, found.quorum.as_ref(), control.last_kraft_version())?;
 
@@ -89,16 +97,17 @@ impl Reading {
         }
 
         let is_proved = proof.is_some();
-        Ok(proof.or(hint).map(|sign| LostEnd {
+        let lost_end = proof.or(hint).map(|sign| LostEnd {
             end,
             reached: sign.reached,
             evidence: sign.evidence,
             is_proved,
-        }))
+        });
+        Ok(Accepted { lost_end, own_id: own_id(part_dir, config, found, self.recorded_voters())? })
     }
 
     /// The newest voter set in the log or in a snapshot.
-    pub(crate) fn recorded_voters(&self) -> Option<&VoterSet> {
+    fn recorded_voters(&self) -> Option<&VoterSet> {
         // The static voters have no offset.
         self.control.last_voters().and_then(|(offset, voters)| offset.map(|_| voters))
     }

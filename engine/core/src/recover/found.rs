@@ -27,12 +27,8 @@ use std::path::{Path, PathBuf};
 
 /// A restore writes the new log here until it is complete.
 pub const RESTORE_STAGE_DIR: &str = "kraftlog.new";
-/// This file exists while a restore moves the old files away.
-pub const RESTORE_MOVES_OLD: &str = "kraftlog.restore-old";
-/// This file exists while a restore moves the new files in.
-pub const RESTORE_MOVES_NEW: &str = "kraftlog.restore-new";
-/// One of these files exists while a restore moves files.
-pub const RESTORE_MARKS: [&str; 2] = [RESTORE_MOVES_OLD, RESTORE_MOVES_NEW];
+/// The first file exists while a restore moves the old files away, and the second while it moves the new files in.
+pub const RESTORE_MARKS: [&str; 2] = ["kraftlog.restore-old", "kraftlog.restore-new"];
 
 const SMALL_BYTES_MAX: usize = 16 << 20;
 

@@ -14,14 +14,15 @@ use std::path::Path;
 
 /// The configured id, or else that of the directory, unless its node is alone. `recorded` are the voters in the log or in a snapshot.
 pub(crate) fn own_id(
-    dir: &Path,
+    part_dir: &Path,
     config: &LogConfig,
     found: &FoundDir,
     recorded: Option<&VoterSet>,
 ) -> Result<OwnId, OpenError> {
     match (config.node_id, found.node_id) {
         (Some(expected), OwnId::Known(found)) if expected != found => {
-            Err(OpenError::NodeIdMismatch { path: dir.join(names::META_PROPERTIES), expected, found })
+            let path = part_dir.with_file_name(names::META_PROPERTIES);
+            Err(OpenError::NodeIdMismatch { path, expected, found })
         }
         (Some(configured), _) => Ok(OwnId::Known(configured)),
         (None, _) if is_alone(config, found, recorded) => Ok(OwnId::None),

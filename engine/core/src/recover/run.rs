@@ -4,9 +4,8 @@ use crate::contents::catalog::Catalog;
 use crate::contents::vote::OwnId;
 use crate::files::dir::MetadataDir;
 use crate::recover::apply::Applied;
-use crate::recover::decision::{Decision, decide};
+use crate::recover::decision::{Accepted, Decision, decide};
 use crate::recover::found::FoundDir;
-use crate::recover::node_id::own_id;
 use crate::recover::old_signs;
 use crate::recover::outdated_vote::outdated_vote;
 use crate::recover::partition_dir::Apply;
@@ -43,8 +42,8 @@ pub(crate) async fn recover(
     part_dir: &Path,
     config: &LogConfig,
 ) -> Result<Recovery, OpenError> {
-    let Decision { mut found, mut survey, lost_end, voters } = decide(disk, part_dir, config).await?;
-    let own_id = own_id(dir.path(), config, &found, voters.as_ref())?;
+    let Decision { mut found, mut survey, accepted, .. } = decide(disk, part_dir, config).await?;
+    let Accepted { lost_end, own_id } = accepted;
     if config.role == Role::Voter {
         dir.inner().check_log_is_back(Some(survey.gathered.end))?;
     }

@@ -8,7 +8,6 @@ use crate::contents::segment::Indexer;
 use crate::contents::state::{LastBatch, State};
 use crate::recover::batch_reader::{BatchReader, Crcs};
 use crate::recover::choose_snapshot::LogExtent;
-use crate::values::decompress::with_decompressed;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::open_error::OpenError;
 use bytes::Bytes;
@@ -253,7 +252,7 @@ fn take<'b>(
     if gathered.epochs.last().is_none_or(|last| last.epoch < epoch.0) {
         gathered.epochs.push(EpochEntry { epoch: epoch.0, start_offset: base.0 });
     }
-    with_decompressed(&batch, |batch| {
+    batch.with_decompressed(|batch| {
         if changes_quorum(batch) {
             gathered.control.push((base, Bytes::copy_from_slice(bytes)));
         }

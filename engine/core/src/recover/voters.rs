@@ -3,7 +3,6 @@
 use crate::contents::control::ControlHistory;
 use crate::recover::survey::Survey;
 use crate::values::config::{LogConfig, Role};
-use crate::values::decompress::with_decompressed;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::names;
@@ -21,7 +20,7 @@ pub(crate) fn control_history(config: &LogConfig, survey: &Survey) -> Result<Con
     }
     for (_, bytes) in &survey.gathered.control {
         if let Ok(batch) = Batch::parse(bytes) {
-            with_decompressed(&batch, |batch| control.apply(batch))?;
+            batch.with_decompressed(|batch| control.apply(batch))?;
         }
     }
     control.known_up_to(survey.gathered.end);

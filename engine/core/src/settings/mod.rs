@@ -27,5 +27,3 @@ pub use file::{FileError, FileFault, read_file, read_text};
 pub use providers::{ProviderError, ProviderFault, Unresolved};
 pub use remark::{Location, Mistake, Remark};
 pub use values::Settings;
-
-pub(crate) use values::trim;

@@ -170,8 +170,3 @@ impl fmt::Debug for Settings {
         f.debug_struct("Settings").field("path", &self.path).finish_non_exhaustive()
     }
 }
-
-/// Trims like Java. `str::trim` would also remove a no-break space, which Kafka keeps.
-pub fn trim(text: &str) -> &str {
-    text.trim_matches(|c| c <= ' ')
-}

@@ -39,13 +39,17 @@ pub struct Fenced {
 }
 
 /// The kind of an I/O error that did not fence the directory.
-pub fn io_kind(error: &IoError) -> ErrorKind {
-    match error.kind() {
-        _ if error.is_shortage() => ErrorKind::Retry,
-        IoErrorKind::NoSpace => ErrorKind::Retry,
-        IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
-        IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => ErrorKind::Invalid,
-        _ => ErrorKind::Corrupt,
+impl From<&IoError> for ErrorKind {
+    fn from(error: &IoError) -> ErrorKind {
+        match error.kind() {
+            _ if error.is_shortage() => ErrorKind::Retry,
+            IoErrorKind::NoSpace => ErrorKind::Retry,
+            IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
+            IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => {
+                ErrorKind::Invalid
+            }
+            _ => ErrorKind::Corrupt,
+        }
     }
 }
 

@@ -4,7 +4,6 @@
 
 pub(crate) mod config;
 pub(crate) mod conflict;
-pub(crate) mod decompress;
 pub(crate) mod error;
 pub(crate) mod hold;
 pub(crate) mod ids;

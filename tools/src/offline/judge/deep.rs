@@ -15,7 +15,6 @@ use crate::offline::replay::{conflict, replay, unusable};
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use crate::offline::walk::Walk;
-use kraftlog_core::internal::with_decompressed;
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{Offset, SnapshotId};
 use kraftlog_io::IoError;
@@ -130,7 +129,7 @@ impl Replay<'_> {
             self.state.take_if(|(_, end)| *end < base);
             if let Some((content, end)) = &mut self.state {
                 *end = Offset(batch.header().next_offset()).max(*end);
-                match with_decompressed(&batch, |batch| content.add_log_batch(batch)) {
+                match batch.with_decompressed(|batch| content.add_log_batch(batch)) {
                     Ok(()) => {}
                     Err(fault) if fault.is_not_understood() => {
                         report.add_all(

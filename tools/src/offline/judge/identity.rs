@@ -14,8 +14,7 @@ use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{names, properties};
 use kraftlog_core::NodeId;
 use kraftlog_core::internal::{
-    DirFault, IdentityFault, META_PROPERTIES_BYTES_MAX, cluster_id_fault, is_legacy, misplaced_log,
-    small_file,
+    DirFault, IdentityFault, META_PROPERTIES_BYTES_MAX, cluster_id_fault, misplaced_log, small_file,
 };
 use kraftlog_core::node::{DirState, Ensemble, IdentityError, LogDir, LogDirError, NodeConfig};
 use kraftlog_io::{Disk, IoError};
@@ -70,7 +69,7 @@ impl Ids {
 
     fn parse(bytes: &[u8]) -> Ids {
         if let Ok(props) = MetaProperties::parse(bytes)
-            && !is_legacy(&props)
+            && !props.is_legacy()
         {
             return Ids::of(&props);
         }

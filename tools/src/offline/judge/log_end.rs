@@ -9,7 +9,7 @@ use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
 use kraftlog_codecs::names::{self, Name};
 use kraftlog_core::inspect::{LogExtent, LogFiles, SnapshotPlan};
-use kraftlog_core::internal::{EndVerdict, Inspected, Sign, judge_end};
+use kraftlog_core::internal::{End, EndVerdict, Inspected, Sign, judge_end};
 use kraftlog_core::snapshot::checkpoint_path;
 use kraftlog_core::{Offset, SnapshotId};
 use kraftlog_io::IoError;
@@ -24,7 +24,7 @@ pub(super) async fn check(
     report: &mut NodeReport,
 ) -> Result<Option<SnapshotPlan>, IoError> {
     let (part_dir, sound) = (&job.place.part_dir, &report.map.snapshots);
-    let EndVerdict { plan, refusal, faults, reached, proof, hint, replaced_by, short_of } =
+    let EndVerdict { refusal, faults, reached, end } =
         judge_end(job.disk, found, &log.read, log.extent, snapshots, sound, report.membership()).await?;
 
     report.reached = reached;
@@ -35,16 +35,22 @@ pub(super) async fn check(
 
     // A repair from a copy fills this gap.
     let gap = gap_at_end(found, &report.map, log.extent.end);
-    if let Some(proof) = proof {
-        report.add(short_log(Kind::LostRecords, &proof, &gap, report));
-        report.map.add_gap(Gap { reached, ..gap });
-        log.is_whole = false;
-        return Ok(None);
-    }
+    let plan = match end {
+        End::Damaged => None,
+        End::Lost(proof) => {
+            report.add(short_log(Kind::LostRecords, &proof, &gap, report));
+            report.map.add_gap(Gap { reached, ..gap });
+            log.is_whole = false;
+            return Ok(None);
+        }
+        End::Accepted { plan, hint, replaced_by, short_of } => {
+            report.add_all(hint.map(|hint| short_log(Kind::LogMayBeShort, &hint, &gap, report)));
+            report.add_all(replaced_by.map(|id| snapshot_ahead(part_dir, id, log.extent)));
+            report.map.short_end = short_of.map(|end| Gap { reached: Some(end), ..gap });
+            plan
+        }
+    };
 
-    report.add_all(hint.map(|hint| short_log(Kind::LogMayBeShort, &hint, &gap, report)));
-    report.add_all(replaced_by.map(|id| snapshot_ahead(part_dir, id, log.extent)));
-    report.map.short_end = short_of.map(|end| Gap { reached: Some(end), ..gap });
     if log.read.is_torn() {
         log.torn.extend(files_of_torn_roll(part_dir, found, log.extent.end));
     }

@@ -13,7 +13,7 @@ use kraftlog_codecs::features::{METADATA_VERSION, replaces_metadata_version};
 use kraftlog_codecs::metadata::{Framed, MetadataRecord, PartitionRecord};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::control::{ControlError, KRAFT_VERSION_MAX};
-use kraftlog_core::internal::{check_kraft_version, refuse_migration, with_decompressed};
+use kraftlog_core::internal::{check_kraft_version, refuse_migration};
 use kraftlog_core::{NodeId, Offset, OpenError, VoterSet};
 use std::path::{Path, PathBuf};
 
@@ -76,7 +76,7 @@ impl Records {
 
     /// Returns true if the batch has a leader change.
     pub(super) fn check(&mut self, source: Source<'_>, batch: &Batch<'_>) -> bool {
-        let checked = with_decompressed(batch, |batch| {
+        let checked = batch.with_decompressed(|batch| {
             if batch.header().is_control() {
                 self.check_control(source, batch)
             } else {

@@ -1,6 +1,7 @@
 //! What a restore must know of the configuration of a broker.
 
-use kraftlog_core::internal::{list, parse_listener};
+use kraftlog_codecs::properties::split_list;
+use kraftlog_core::internal::parse_listener;
 use kraftlog_core::node::{NodeConfig, ProcessRole};
 use serde::{Deserialize, Serialize};
 
@@ -146,7 +147,7 @@ impl BrokerSettings {
 fn address(config: &NodeConfig) -> Option<String> {
     let entries = ["advertised.listeners", "listeners"]
         .into_iter()
-        .filter_map(|key| list(config.settings().get(key).ok()?));
+        .filter_map(|key| config.settings().get(key).ok()?.map(split_list));
     let mut listeners = entries.flatten().filter_map(|entry| parse_listener(&entry));
     let listener = listeners.find(|one| !config.controller_listener_names().contains(&one.name))?;
     let (host, port) = (listener.host?, listener.port);

@@ -4,7 +4,7 @@ use crate::base::quoting::quote;
 use crate::commands::restore::copies::KnownCopy;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_core::node::{NodeConfig, StaticVoter};
-use kraftlog_core::{Endpoint, Epoch, NodeId, Offset};
+use kraftlog_core::{Endpoint, Epoch, Offset};
 use kraftlog_tools::restore::{FitSummary, LogCopy};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -45,24 +45,12 @@ pub(crate) struct Situation<'a> {
 impl Situation<'_> {
     /// The other controllers of the old quorum, with their addresses if these are known.
     pub(crate) fn old_controllers(&self) -> BTreeMap<i32, Option<String>> {
-        let mut all: BTreeMap<i32, Option<String>> = BTreeMap::new();
-        for copy in self.copies.iter().filter(|copy| copy.report.role.is_controller()) {
-            all.extend(copy.report.node_id.map(|id| (id, None)));
-        }
-        all.extend(self.joined_controllers().into_iter().map(|id| (id, None)));
-
-        for (NodeId(id), endpoints) in &self.copy.controllers {
-            all.insert(*id, self.config.controller_endpoint(endpoints).map(Endpoint::address));
-        }
-        for voter in self.copy.voters.iter().flat_map(|set| &set.voters) {
-            all.insert(voter.id, self.config.controller_endpoint(&voter.endpoints).map(Endpoint::address));
-        }
-        for voter in self.config.static_voters() {
-            all.insert(voter.id.0, Some(static_address(voter)));
-        }
-
-        all.remove(&self.config.node_id().0);
-        all
+        let of_controllers = self.copies.iter().filter(|copy| copy.report.role.is_controller());
+        self.copy.other_controllers(
+            self.config,
+            self.fit,
+            of_controllers.filter_map(|copy| copy.report.node_id),
+        )
     }
 
     /// The other nodes with both roles that have a survey.
@@ -121,7 +109,7 @@ impl Situation<'_> {
         let in_log =
             in_log.filter_map(|endpoints| self.config.controller_endpoint(endpoints)).map(Endpoint::address);
         let addresses: BTreeSet<String> = in_log
-            .chain(self.config.static_voters().iter().map(static_address))
+            .chain(self.config.static_voters().iter().map(StaticVoter::address))
             .chain(self.config.bootstrap_servers().iter().cloned())
             .chain([self.address.clone()])
             .collect();
@@ -137,9 +125,5 @@ impl Situation<'_> {
 /// Where other nodes reach this controller: at its endpoint in the log, or else at that in `controller.quorum.voters`.
 pub(crate) fn own_address(config: &NodeConfig, in_log: Option<&Endpoint>) -> String {
     let configured = config.static_voters().iter().find(|voter| voter.id == config.node_id());
-    in_log.map(Endpoint::address).or(configured.map(static_address)).unwrap_or_default()
-}
-
-fn static_address(voter: &StaticVoter) -> String {
-    Endpoint { host: voter.host.clone(), port: voter.port, ..Endpoint::default() }.address()
+    in_log.map(Endpoint::address).or(configured.map(StaticVoter::address)).unwrap_or_default()
 }
