@@ -16,6 +16,7 @@ use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Offset;
 use kraftlog_core::node::IdentityError;
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError};
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -43,51 +44,54 @@ pub async fn relation(
 }
 
 /// Adds what it finds to the nodes.
-pub(crate) async fn all(
-    disk: &dyn Disk,
-    nodes: &mut [NodeReport],
-    progress: OnProgress<'_>,
-) -> Result<Vec<Comparison>, IoError> {
-    let mut pairs = Vec::new();
-    for second in 0..nodes.len() {
-        let finding = nodes[..second].iter().find_map(|first| identities(first, &nodes[second]));
-        nodes[second].add_all(finding);
-        for first in 0..second {
-            let (one, other) = (&nodes[first], &nodes[second]);
-            if one.log.is_some() && other.log.is_some() && clusters(one, other).is_none() {
-                pairs.push(Pair { nodes: [first, second], equal: None, difference: None });
+#[inline(never)]
+pub(crate) fn all<'a>(
+    disk: &'a dyn Disk,
+    nodes: &'a mut [NodeReport],
+    progress: OnProgress<'a>,
+) -> BoxFuture<'a, Result<Vec<Comparison>, IoError>> {
+    Box::pin(async move {
+        let mut pairs = Vec::new();
+        for second in 0..nodes.len() {
+            let finding = nodes[..second].iter().find_map(|first| identities(first, &nodes[second]));
+            nodes[second].add_all(finding);
+            for first in 0..second {
+                let (one, other) = (&nodes[first], &nodes[second]);
+                if one.log.is_some() && other.log.is_some() && clusters(one, other).is_none() {
+                    pairs.push(Pair { nodes: [first, second], equal: None, difference: None });
+                }
             }
         }
-    }
-    if pairs.is_empty() {
-        return Ok(Vec::new());
-    }
-    progress(Progress::Begin(
-        Task::Compare,
-        nodes.iter().flat_map(|node| &node.map.segments).map(|(_, end)| end).sum(),
-    ));
-    let mut walks = Vec::new();
-    for node in nodes.iter() {
-        walks.push(Walk::new(disk, node.map.runs(), progress).await?);
-    }
-    // The batch that ends first meets every batch with which it shares an offset.
-    while let Some((_, next)) =
-        walks.iter().zip(0..).filter_map(|(walk, n)| Some((walk.header()?.next_offset(), n))).min()
-    {
-        pairs
-            .iter_mut()
-            .filter(|pair| pair.nodes.contains(&next))
-            .for_each(|pair| pair.compare_batches(&walks));
-        walks[next].advance().await?;
-    }
-    drop(walks);
-    let mut comparisons = Vec::new();
-    for pair in pairs {
-        let comparison = pair.judge(disk, nodes).await?;
-        pair.report(comparison.relation, nodes);
-        comparisons.push(comparison);
-    }
-    Ok(comparisons)
+        if pairs.is_empty() {
+            return Ok(Vec::new());
+        }
+        progress(Progress::Begin(
+            Task::Compare,
+            nodes.iter().flat_map(|node| &node.map.segments).map(|(_, end)| end).sum(),
+        ));
+        let mut walks = Vec::new();
+        for node in nodes.iter() {
+            walks.push(Walk::new(disk, node.map.runs(), progress).await?);
+        }
+        // The batch that ends first meets every batch with which it shares an offset.
+        while let Some((_, next)) =
+            walks.iter().zip(0..).filter_map(|(walk, n)| Some((walk.header()?.next_offset(), n))).min()
+        {
+            pairs
+                .iter_mut()
+                .filter(|pair| pair.nodes.contains(&next))
+                .for_each(|pair| pair.compare_batches(&walks));
+            walks[next].advance().await?;
+        }
+        drop(walks);
+        let mut comparisons = Vec::new();
+        for pair in pairs {
+            let comparison = pair.judge(disk, nodes).await?;
+            pair.report(comparison.relation, nodes);
+            comparisons.push(comparison);
+        }
+        Ok(comparisons)
+    })
 }
 
 fn clusters(first: &NodeReport, second: &NodeReport) -> Option<Finding> {

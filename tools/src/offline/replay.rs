@@ -7,6 +7,7 @@ use super::kind::Kind;
 use super::load::Load;
 use kraftlog_core::Offset;
 use kraftlog_core::bootstrap::HistoryError;
+use kraftlog_io::disk::BoxFuture;
 use std::path::{Path, PathBuf};
 
 /// The first batch that a controller does not accept.
@@ -35,41 +36,44 @@ impl Refused {
 }
 
 /// Memory is that of the metadata image.
-pub(crate) async fn replay(load: Load<'_>, chain: &Chain) -> Result<Content, Stop<Refused>> {
-    // The records of the zero checkpoint count only when a leader has written them to the log.
-    let snapshot = chain.snapshot.as_ref().filter(|(id, _)| id.end_offset > Offset::ZERO);
-    let of_snapshot = |position, fault| Refused {
-        path: snapshot.map(|(_, path)| path.clone()).unwrap_or_default(),
-        position,
-        offset: None,
-        fault,
-    };
-    let mut content = Content::default();
-    if let Some((id, path)) = &chain.snapshot {
-        let loading = load.snapshot(*id, path, |loader, position, header, batch| {
-            let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, header, batch));
-            added.map_err(|fault| of_snapshot(position, fault))
+#[inline(never)]
+pub(crate) fn replay<'a>(load: Load<'a>, chain: &'a Chain) -> BoxFuture<'a, Result<Content, Stop<Refused>>> {
+    Box::pin(async move {
+        // The records of the zero checkpoint count only when a leader has written them to the log.
+        let snapshot = chain.snapshot.as_ref().filter(|(id, _)| id.end_offset > Offset::ZERO);
+        let of_snapshot = |position, fault| Refused {
+            path: snapshot.map(|(_, path)| path.clone()).unwrap_or_default(),
+            position,
+            offset: None,
+            fault,
+        };
+        let mut content = Content::default();
+        if let Some((id, path)) = &chain.snapshot {
+            let loading = load.snapshot(*id, path, |loader, position, header, batch| {
+                let added = snapshot.map_or(Ok(()), |_| content.add_snapshot_batch(loader, header, batch));
+                added.map_err(|fault| of_snapshot(position, fault))
+            });
+            let loaded = loading.await?;
+            let ended = snapshot.map_or(Ok(()), |_| content.end_snapshot(loaded, id.end_offset));
+            ended.map_err(|fault| Stop::Visitor(of_snapshot(0, fault)))?;
+        }
+        let read = chain.read_log(load.disk, load.progress, |path, position, batch| {
+            content.add_log_batch(batch).map_err(|fault| match fault {
+                RecordFault::History(HistoryError::EndOutside { at })
+                    if snapshot.is_some() && content.first_transaction.is_none() =>
+                {
+                    of_snapshot(0, RecordFault::InsideTransaction { end: at })
+                }
+                fault => Refused {
+                    path: path.to_path_buf(),
+                    position,
+                    offset: Some(Offset(batch.header().base_offset)),
+                    fault,
+                },
+            })
         });
-        let loaded = loading.await?;
-        let ended = snapshot.map_or(Ok(()), |_| content.end_snapshot(loaded, id.end_offset));
-        ended.map_err(|fault| Stop::Visitor(of_snapshot(0, fault)))?;
-    }
-    let read = chain.read_log(load.disk, load.progress, |path, position, batch| {
-        content.add_log_batch(batch).map_err(|fault| match fault {
-            RecordFault::History(HistoryError::EndOutside { at })
-                if snapshot.is_some() && content.first_transaction.is_none() =>
-            {
-                of_snapshot(0, RecordFault::InsideTransaction { end: at })
-            }
-            fault => Refused {
-                path: path.to_path_buf(),
-                position,
-                offset: Some(Offset(batch.header().base_offset)),
-                fault,
-            },
-        })
-    });
-    read.await.map(|()| content)
+        read.await.map(|()| content)
+    })
 }
 
 pub(super) fn conflict(segment: &Path, fault: &RecordFault) -> Finding {

@@ -13,6 +13,7 @@ use kraftlog_codecs::batch::Batch;
 use kraftlog_core::snapshot::{SnapshotFault, inspect};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_image::{Image, ReplayError, Replayer};
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError};
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -160,46 +161,53 @@ pub(super) async fn image_of(load: Load<'_>, id: SnapshotId, path: &Path) -> Res
     }
 }
 
-async fn build(load: Load<'_>, files: &StateFiles, point: Point) -> Result<State, StateError> {
-    let report = &files.report;
-    let mut doubts = files.doubts()?;
-    let snapshot = choose_snapshot(load.disk, files, point).await?;
-    let is_replaced =
-        report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
-    let chain = Chain::new(snapshot, if is_replaced { Vec::new() } else { report.map.runs() });
-    let mut log = Log {
-        replayer: Replayer::default(),
-        point,
-        is_after_time: false,
-        segment: PathBuf::new(),
-        staged_epoch: i32::MIN,
-        split_batch: None,
-    };
-    log.read(load, &chain).await.map_err(|error| match error {
-        StateError::Missing { path, offsets, .. } => {
-            StateError::Missing { path, damage: damage_at(files, offsets.start).map(Box::new), offsets }
+#[inline(never)]
+fn build<'a>(
+    load: Load<'a>,
+    files: &'a StateFiles,
+    point: Point,
+) -> BoxFuture<'a, Result<State, StateError>> {
+    Box::pin(async move {
+        let report = &files.report;
+        let mut doubts = files.doubts()?;
+        let snapshot = choose_snapshot(load.disk, files, point).await?;
+        let is_replaced =
+            report.is_replaced && snapshot.as_ref().map(|(id, _)| id) == report.map.snapshots.last();
+        let chain = Chain::new(snapshot, if is_replaced { Vec::new() } else { report.map.runs() });
+        let mut log = Log {
+            replayer: Replayer::default(),
+            point,
+            is_after_time: false,
+            segment: PathBuf::new(),
+            staged_epoch: i32::MIN,
+            split_batch: None,
+        };
+        log.read(load, &chain).await.map_err(|error| match error {
+            StateError::Missing { path, offsets, .. } => {
+                StateError::Missing { path, damage: damage_at(files, offsets.start).map(Box::new), offsets }
+            }
+            other => other,
+        })?;
+        let (end, is_at_point) = (Offset(log.replayer.next_offset()), log.is_at_point());
+        let stopped_at = damage_at(files, end).filter(|_| !is_at_point);
+        let has_later_snapshot = files.snapshots.last().is_some_and(|(id, _)| id.end_offset > end);
+        if !is_at_point && point != Point::End && (has_later_snapshot || matches!(point, Point::Offset(_))) {
+            return Err(StateError::TooLate { end, stopped_at: stopped_at.map(Box::new) });
         }
-        other => other,
-    })?;
-    let (end, is_at_point) = (Offset(log.replayer.next_offset()), log.is_at_point());
-    let stopped_at = damage_at(files, end).filter(|_| !is_at_point);
-    let has_later_snapshot = files.snapshots.last().is_some_and(|(id, _)| id.end_offset > end);
-    if !is_at_point && point != Point::End && (has_later_snapshot || matches!(point, Point::Offset(_))) {
-        return Err(StateError::TooLate { end, stopped_at: stopped_at.map(Box::new) });
-    }
-    doubts.retain(|doubt| Some(doubt) != stopped_at.as_ref());
-    let open_transaction = log.replayer.open_transaction().map(Offset);
-    let (image, cluster_id) = (log.replayer.image().clone(), report.cluster_id.clone());
-    Ok(State {
-        image,
-        end,
-        point,
-        open_transaction,
-        is_at_point,
-        stopped_at,
-        doubts,
-        cluster_id,
-        split_batch: log.split_batch,
+        doubts.retain(|doubt| Some(doubt) != stopped_at.as_ref());
+        let open_transaction = log.replayer.open_transaction().map(Offset);
+        let (image, cluster_id) = (log.replayer.image().clone(), report.cluster_id.clone());
+        Ok(State {
+            image,
+            end,
+            point,
+            open_transaction,
+            is_at_point,
+            stopped_at,
+            doubts,
+            cluster_id,
+            split_batch: log.split_batch,
+        })
     })
 }
 

@@ -18,7 +18,7 @@ use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_core::control::ControlError;
 use kraftlog_core::internal::intact_batch;
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, OpenError, VoterSet};
-use kraftlog_io::disk::{list_through_links, read_file};
+use kraftlog_io::disk::{BoxFuture, list_through_links, read_file};
 use kraftlog_io::{Disk, EntryKind, IoError, LockHolder, OpenHow};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -150,15 +150,22 @@ impl LogCopy {
         LogCopy::first_part(disk, path, directory).await
     }
 
-    async fn first_part(disk: &dyn Disk, path: &Path, directory: &Directory) -> Result<LogCopy, CopyError> {
-        let identity = read_identity(disk, &directory.place.home).await?;
-        let log = UsableLog::read(disk, path, directory).await?;
+    #[inline(never)]
+    fn first_part<'a>(
+        disk: &'a dyn Disk,
+        path: &'a Path,
+        directory: &'a Directory,
+    ) -> BoxFuture<'a, Result<LogCopy, CopyError>> {
+        Box::pin(async move {
+            let identity = read_identity(disk, &directory.place.home).await?;
+            let log = UsableLog::read(disk, path, directory).await?;
 
-        let mut facts = Facts::new(identity.as_ref().and_then(|props| props.node_id).map(NodeId));
-        log.chain.records(disk, |place, record| facts.add(place, record)).await?;
+            let mut facts = Facts::new(identity.as_ref().and_then(|props| props.node_id).map(NodeId));
+            log.chain.records(disk, |place, record| facts.add(place, record)).await?;
 
-        let owner = Owner::read(disk, directory, identity, &facts).await?;
-        Ok(LogCopy::from_parts(path, directory, owner, log, facts))
+            let owner = Owner::read(disk, directory, identity, &facts).await?;
+            Ok(LogCopy::from_parts(path, directory, owner, log, facts))
+        })
     }
 
     fn from_parts(path: &Path, directory: &Directory, owner: Owner, log: UsableLog, facts: Facts) -> LogCopy {

@@ -62,7 +62,8 @@ pub use voters::{
 pub use warning::FormatWarning;
 
 use crate::sync::on_lane::on_lane;
-use kraftlog_io::{BackendChoice, Rt, ThreadRt};
+use kraftlog_io::rt::LocalFuture;
+use kraftlog_io::{BackendChoice, Disk, Rt, ThreadRt};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -106,14 +107,21 @@ pub async fn format(request: &FormatRequest) -> Result<FormatPlan, FormatError> 
     let request = request.clone();
     let (rt, _) = ThreadRt::from_env_or_portable(request.config.metadata_dir(), BackendChoice::Portable)?;
     let own_rt = Arc::clone(&rt);
-    let formatted = on_lane(&*rt, Path::new("/"), move |disk| {
-        Box::pin(async move {
-            let plan = FormatPlan::make(&*disk, &request, &mut || own_rt.random()).await?;
-            plan.execute(&*disk, &*own_rt, |_| {}).await.map_err(|failure| failure.error)?;
-            Ok(plan)
-        })
-    });
+    let formatted = on_lane(&*rt, Path::new("/"), move |disk| plan_and_execute(disk, own_rt, request));
     formatted.await?.ok_or(FormatError::LaneGone)?
+}
+
+#[inline(never)]
+fn plan_and_execute(
+    disk: Arc<dyn Disk>,
+    rt: Arc<dyn Rt>,
+    request: FormatRequest,
+) -> LocalFuture<'static, Result<FormatPlan, FormatError>> {
+    Box::pin(async move {
+        let plan = FormatPlan::make(&*disk, &request, &mut || rt.random()).await?;
+        plan.execute(&*disk, &*rt, |_| {}).await.map_err(|failure| failure.error)?;
+        Ok(plan)
+    })
 }
 
 /// Like [`format()`], but blocks this thread.

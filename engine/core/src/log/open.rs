@@ -4,10 +4,12 @@ use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::log_lane::start::start;
 use crate::log::handle::MetadataLog;
 use crate::sync::blocking::block_on;
-use crate::sync::oneshot::oneshot;
+use crate::sync::oneshot::{Sender, oneshot};
 use crate::values::config::LogConfig;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
+use kraftlog_io::Disk;
+use kraftlog_io::rt::LocalFuture;
 use std::sync::{Arc, Weak};
 
 impl MetadataLog {
@@ -41,32 +43,7 @@ impl MetadataLog {
         rt.spawn_busy_lane(
             "kraftlog-log",
             &lane_dir,
-            Box::new(move |disk| {
-                Box::pin(async move {
-                    let opened = start(&disk, &dir, &lease, config).await.map(|(report, lane)| {
-                        (MetadataLog::new(Arc::clone(&lane.shared), &dir), report, lane)
-                    });
-                    // From now on the lanes hold the lock, through the lease.
-                    drop(dir);
-                    match opened {
-                        Ok((log, report, lane)) => {
-                            let running = lane.shared.running.enter();
-                            // If the caller does not wait any more, the handle is dropped here, and the lane ends.
-                            answer.send(Ok((log, report)));
-                            lane.run().await;
-                            drop(disk);
-                            drop(lease);
-                            drop(running);
-                        }
-                        Err(error) => {
-                            // The caller may try again at once.
-                            drop(disk);
-                            drop(lease);
-                            answer.send(Err(error));
-                        }
-                    }
-                })
-            }),
+            Box::new(move |disk| recover_and_serve(disk, dir, lease, config, answer)),
         )?;
         let opened = opened.into_answer().await.unwrap_or(Err(OpenError::LaneGone));
         opening.0 = Weak::new();
@@ -98,4 +75,39 @@ impl Drop for Opening {
             lease.drains();
         }
     }
+}
+
+/// The whole life of the log lane.
+#[inline(never)]
+fn recover_and_serve(
+    disk: Arc<dyn Disk>,
+    dir: MetadataDir,
+    lease: Arc<LogLease>,
+    config: LogConfig,
+    answer: Sender<Result<(MetadataLog, OpenReport), OpenError>>,
+) -> LocalFuture<'static, ()> {
+    Box::pin(async move {
+        let opened = start(&disk, &dir, &lease, config)
+            .await
+            .map(|(report, lane)| (MetadataLog::new(Arc::clone(&lane.shared), &dir), report, lane));
+        // From now on the lanes hold the lock, through the lease.
+        drop(dir);
+        match opened {
+            Ok((log, report, lane)) => {
+                let running = lane.shared.running.enter();
+                // If the caller does not wait any more, the handle is dropped here, and the lane ends.
+                answer.send(Ok((log, report)));
+                lane.run().await;
+                drop(disk);
+                drop(lease);
+                drop(running);
+            }
+            Err(error) => {
+                // The caller may try again at once.
+                drop(disk);
+                drop(lease);
+                answer.send(Err(error));
+            }
+        }
+    })
 }

@@ -355,8 +355,7 @@ fn check_roles(
 
 /// Returns `log.dirs` and the metadata directory.
 fn directories(properties: &Properties) -> Result<(Vec<PathBuf>, PathBuf), ConfigError> {
-    let dirs =
-        properties.get("log.dirs").map(split_list).or_else(|| properties.get("log.dir").map(split_list));
+    let dirs = properties.get("log.dirs").or(properties.get("log.dir")).map(split_list);
     let dirs = dirs.unwrap_or_else(|| vec!["/tmp/kafka-logs".to_owned()]);
     let Some(first) = dirs.first() else { return Err(ConfigError::Empty { key: "log.dirs" }) };
     if dirs.iter().any(String::is_empty) {

@@ -14,6 +14,7 @@ use crate::files::steps::{for_all, write_meta_properties};
 use crate::sync::on_lane::on_lane;
 use crate::values::target::target;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -94,9 +95,12 @@ impl Starting {
         completed.await?.ok_or(StartError::LaneGone)?
     }
 
-    async fn plan(&self, disk: &dyn Disk) -> Result<StartPlan, StartError> {
-        let found = StartFindings::read(disk, &self.config).await?;
-        found.plan(self.cluster_id.as_deref(), &mut || self.rt.random())
+    #[inline(never)]
+    fn plan<'a>(&'a self, disk: &'a dyn Disk) -> BoxFuture<'a, Result<StartPlan, StartError>> {
+        Box::pin(async move {
+            let found = StartFindings::read(disk, &self.config).await?;
+            found.plan(self.cluster_id.as_deref(), &mut || self.rt.random())
+        })
     }
 
     /// Writes the files of a plan, the metadata directory last.
@@ -104,58 +108,64 @@ impl Starting {
     /// On return, all files are durable, including those that did not change: a killed process may have renamed a
     /// file and not synced its directory. A data directory that fails is offline, unless it is new: without a
     /// `meta.properties`, the next start would take it for a lost disk.
-    async fn execute(
-        &self,
-        disk: &dyn Disk,
+    #[inline(never)]
+    fn execute<'a>(
+        &'a self,
+        disk: &'a dyn Disk,
         plan: StartPlan,
         mut offline: Vec<OfflineDir>,
-    ) -> Result<StartedDirs, StartError> {
-        for warning in plan.warnings() {
-            tracing::warn!(target: target!(), "{warning}");
-        }
-        let is_known = |path: &Path| offline.iter().any(|dir| dir.path == path);
-        let late: Vec<OfflineDir> =
-            plan.offline().iter().filter(|dir| !is_known(&dir.path)).cloned().collect();
-        offline.extend(late);
-        let online: Vec<_> =
-            plan.files().iter().filter(|file| !offline.iter().any(|dir| dir.path == file.dir)).collect();
-        // The files of one step are written together.
-        let (data, metadata): (Vec<_>, Vec<_>) =
-            online.into_iter().partition(|file| file.dir != self.config.metadata_dir());
-        // A cluster id beside a directory without a file means a lost disk. So no file gets the id before every
-        // directory has a file.
-        for step in [&data, &metadata] {
-            let new = step.iter().filter(|file| file.found.is_none() && plan.cluster_id().is_some());
-            let writes = for_all(new.collect(), |file| async move {
-                let props =
-                    MetaProperties { version: MetaVersion::V2, cluster_id: None, ..file.props.clone() };
-                write_meta_properties(disk, &*self.rt, &file.dir, &props).await
-            });
-            writes.await.into_iter().collect::<Result<(), _>>()?;
-        }
-        let mut files = Vec::new();
-        for step in [&data, &metadata] {
-            let writes = for_all(step.clone(), |file| async move {
-                if !file.needs_write() {
-                    return disk.sync_dir(&file.dir).await;
-                }
-                tracing::info!(target: target!(), dir = %file.dir.display(), "writing meta.properties");
-                write_meta_properties(disk, &*self.rt, &file.dir, &file.props).await
-            });
-            for (file, written) in step.iter().zip(writes.await) {
-                match written {
-                    Ok(()) => files.push((file.dir.clone(), file.props.clone())),
-                    Err(error) if error.is_shortage() => return Err(error.into()),
-                    Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {
-                        offline.push(OfflineDir { path: file.dir.clone(), cause: LogDirError::Io { error } });
+    ) -> BoxFuture<'a, Result<StartedDirs, StartError>> {
+        Box::pin(async move {
+            for warning in plan.warnings() {
+                tracing::warn!(target: target!(), "{warning}");
+            }
+            let is_known = |path: &Path| offline.iter().any(|dir| dir.path == path);
+            let late: Vec<OfflineDir> =
+                plan.offline().iter().filter(|dir| !is_known(&dir.path)).cloned().collect();
+            offline.extend(late);
+            let online: Vec<_> =
+                plan.files().iter().filter(|file| !offline.iter().any(|dir| dir.path == file.dir)).collect();
+            // The files of one step are written together.
+            let (data, metadata): (Vec<_>, Vec<_>) =
+                online.into_iter().partition(|file| file.dir != self.config.metadata_dir());
+            // A cluster id beside a directory without a file means a lost disk. So no file gets the id before every
+            // directory has a file.
+            for step in [&data, &metadata] {
+                let new = step.iter().filter(|file| file.found.is_none() && plan.cluster_id().is_some());
+                let writes = for_all(new.collect(), |file| async move {
+                    let props =
+                        MetaProperties { version: MetaVersion::V2, cluster_id: None, ..file.props.clone() };
+                    write_meta_properties(disk, &*self.rt, &file.dir, &props).await
+                });
+                writes.await.into_iter().collect::<Result<(), _>>()?;
+            }
+            let mut files = Vec::new();
+            for step in [&data, &metadata] {
+                let writes = for_all(step.clone(), |file| async move {
+                    if !file.needs_write() {
+                        return disk.sync_dir(&file.dir).await;
                     }
-                    Err(error) => return Err(error.into()),
+                    tracing::info!(target: target!(), dir = %file.dir.display(), "writing meta.properties");
+                    write_meta_properties(disk, &*self.rt, &file.dir, &file.props).await
+                });
+                for (file, written) in step.iter().zip(writes.await) {
+                    match written {
+                        Ok(()) => files.push((file.dir.clone(), file.props.clone())),
+                        Err(error) if error.is_shortage() => return Err(error.into()),
+                        Err(error) if file.found.is_some() && file.dir != self.config.metadata_dir() => {
+                            offline.push(OfflineDir {
+                                path: file.dir.clone(),
+                                cause: LogDirError::Io { error },
+                            });
+                        }
+                        Err(error) => return Err(error.into()),
+                    }
                 }
             }
-        }
-        for dir in &offline {
-            tracing::error!(target: target!(), dir = %dir.path.display(), cause = %dir.cause, "log directory is offline until the next start");
-        }
-        Ok(StartedDirs { files, offline })
+            for dir in &offline {
+                tracing::error!(target: target!(), dir = %dir.path.display(), cause = %dir.cause, "log directory is offline until the next start");
+            }
+            Ok(StartedDirs { files, offline })
+        })
     }
 }

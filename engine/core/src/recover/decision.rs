@@ -15,6 +15,7 @@ use crate::values::ids::{Offset, VoterSet};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::LostEnd;
 use kraftlog_codecs::names;
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 
@@ -42,17 +43,20 @@ pub(crate) struct Reading {
 }
 
 /// Reads the partition directory, and decides.
-pub(crate) async fn decide(
-    disk: &dyn Disk,
-    part_dir: &Path,
-    config: &LogConfig,
-) -> Result<Decision, OpenError> {
-    let found = found::look(disk, part_dir, config).await?;
-    let reading = Reading::of(disk, part_dir, config, found).await?;
-    let accepted = reading.accept(disk, part_dir, config).await?;
+#[inline(never)]
+pub(crate) fn decide<'a>(
+    disk: &'a dyn Disk,
+    part_dir: &'a Path,
+    config: &'a LogConfig,
+) -> BoxFuture<'a, Result<Decision, OpenError>> {
+    Box::pin(async move {
+        let found = found::look(disk, part_dir, config).await?;
+        let reading = Reading::of(disk, part_dir, config, found).await?;
+        let accepted = reading.accept(disk, part_dir, config).await?;
 
-    let voters = reading.recorded_voters().cloned();
-    Ok(Decision { found: reading.found, survey: reading.survey, voters, accepted })
+        let voters = reading.recorded_voters().cloned();
+        Ok(Decision { found: reading.found, survey: reading.survey, voters, accepted })
+    })
 }
 
 /// The newest voter set in the log or in a snapshot of this log directory. This changes nothing, and refuses each log that an open would

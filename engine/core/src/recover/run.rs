@@ -15,6 +15,7 @@ use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::{OpenReport, Scanned};
 use kraftlog_codecs::names;
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError, Op, atomic};
 use std::path::{Path, PathBuf};
 use tracing::{Span, field, instrument};
@@ -36,27 +37,30 @@ pub(crate) struct Recovery {
     skip_all,
     fields(scanned, batches, end)
 )]
-pub(crate) async fn recover(
-    disk: &dyn Disk,
-    dir: &MetadataDir,
-    part_dir: &Path,
-    config: &LogConfig,
-) -> Result<Recovery, OpenError> {
-    let Decision { mut found, mut survey, accepted, .. } = decide(disk, part_dir, config).await?;
-    let Accepted { lost_end, own_id } = accepted;
-    if config.role == Role::Voter {
-        dir.inner().check_log_is_back(Some(survey.gathered.end))?;
-    }
+#[inline(never)]
+pub(crate) fn recover<'a>(
+    disk: &'a dyn Disk,
+    dir: &'a MetadataDir,
+    part_dir: &'a Path,
+    config: &'a LogConfig,
+) -> BoxFuture<'a, Result<Recovery, OpenError>> {
+    Box::pin(async move {
+        let Decision { mut found, mut survey, accepted, .. } = decide(disk, part_dir, config).await?;
+        let Accepted { lost_end, own_id } = accepted;
+        if config.role == Role::Voter {
+            dir.inner().check_log_is_back(Some(survey.gathered.end))?;
+        }
 
-    let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
-    let span = Span::current();
-    span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
+        let mut report = OpenReport { lost_end, ..report(dir, part_dir, &found, &survey) };
+        let span = Span::current();
+        span.record("scanned", field::debug(report.scanned)).record("batches", report.batches);
 
-    old_signs::correct(disk, part_dir, &mut found, &survey).await?;
-    let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
-    let applied = apply.apply(&mut survey).await?;
-    span.record("end", survey.gathered.end.0);
-    Ok(Recovery { found, survey, report, applied, own_id })
+        old_signs::correct(disk, part_dir, &mut found, &survey).await?;
+        let mut apply = Apply { disk, rt: &**dir.rt(), part_dir, found: &found, report: &mut report };
+        let applied = apply.apply(&mut survey).await?;
+        span.record("end", survey.gathered.end.0);
+        Ok(Recovery { found, survey, report, applied, own_id })
+    })
 }
 
 /// The partition directory, which is created if it is missing. On return its name is durable, also if it existed: the

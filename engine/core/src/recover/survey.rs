@@ -16,6 +16,7 @@ use crate::values::outcome::open_error::{Evidence, OpenError};
 use crate::values::outcome::open_report::Scanned;
 use crate::values::snapshot::head::Inspected;
 use crate::values::snapshot::refusal::SnapshotRefusal;
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::{Disk, IoError, OpenHow};
 use std::path::Path;
 
@@ -50,59 +51,62 @@ impl Survey {
 }
 
 /// Reads the directory and decides.
-pub(crate) async fn survey(
-    disk: &dyn Disk,
-    part_dir: &Path,
-    config: &LogConfig,
-    found: &FoundDir,
-) -> Result<Survey, OpenError> {
-    let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
-    let resumed = begin_with_hints(disk, part_dir, config, found, &inspected).await?;
-    let is_resumed = resumed.is_some();
-    let begin = resumed.unwrap_or_else(|| from_scratch(&found.segments));
-    let begun_at = (begin.segment, begin.start.position);
+#[inline(never)]
+pub(crate) fn survey<'a>(
+    disk: &'a dyn Disk,
+    part_dir: &'a Path,
+    config: &'a LogConfig,
+    found: &'a FoundDir,
+) -> BoxFuture<'a, Result<Survey, OpenError>> {
+    Box::pin(async move {
+        let inspected = inspect_all(disk, part_dir, &found.catalog).await?;
+        let resumed = begin_with_hints(disk, part_dir, config, found, &inspected).await?;
+        let is_resumed = resumed.is_some();
+        let begin = resumed.unwrap_or_else(|| from_scratch(&found.segments));
+        let begun_at = (begin.segment, begin.start.position);
 
-    let mut pass = Pass {
-        disk,
-        part_dir,
-        config,
-        found,
-        // A pass resumes only if the state file knows all segments.
-        explained_gaps: if is_resumed { ExplainedGaps::None } else { explained_gaps(found, &inspected) },
-        segments: found.segments.clone(),
-        deleted: Vec::new(),
-        gathered: begin.gathered,
-        known: begin.before,
-        batches: 0,
-    };
-    let truncate_at = pass.run(begin.segment, begin.start).await?;
-    // These refusals come before those of the snapshots, because they say best what is wrong.
-    check_records(&pass)?;
+        let mut pass = Pass {
+            disk,
+            part_dir,
+            config,
+            found,
+            // A pass resumes only if the state file knows all segments.
+            explained_gaps: if is_resumed { ExplainedGaps::None } else { explained_gaps(found, &inspected) },
+            segments: found.segments.clone(),
+            deleted: Vec::new(),
+            gathered: begin.gathered,
+            known: begin.before,
+            batches: 0,
+        };
+        let truncate_at = pass.run(begin.segment, begin.start).await?;
+        // These refusals come before those of the snapshots, because they say best what is wrong.
+        check_records(&pass)?;
 
-    let extent = pass.gathered.extent(pass.segments.first().map(|first| first.base));
-    let plan = found.choose_start(extent, &inspected, config.role)?;
-    if let Some(id) = plan.truncate_fully_to {
-        check_replacement(&pass, id, extent).await?;
-    }
+        let extent = pass.gathered.extent(pass.segments.first().map(|first| first.base));
+        let plan = found.choose_start(extent, &inspected, config.role)?;
+        if let Some(id) = plan.truncate_fully_to {
+            check_replacement(&pass, id, extent).await?;
+        }
 
-    let is_clean = found.current_state().is_some_and(|state| state.clean) && truncate_at.is_none();
-    let scanned = match (is_resumed, is_clean) {
-        (false, _) => Scanned::All,
-        (true, false) => Scanned::SinceDurable,
-        (true, true) => Scanned::Tail,
-    };
-    let after_truncation = truncate_at.as_ref().map(|at| pass.segments.split_off(at.segment + 1));
-    Ok(Survey {
-        segments: pass.known,
-        deleted: pass.deleted,
-        truncate_at,
-        after_truncation: after_truncation.unwrap_or_default(),
-        gathered: pass.gathered,
-        plan,
-        inspected,
-        scanned,
-        batches: pass.batches,
-        rewrite_from: (scanned != Scanned::Tail).then_some(begun_at),
+        let is_clean = found.current_state().is_some_and(|state| state.clean) && truncate_at.is_none();
+        let scanned = match (is_resumed, is_clean) {
+            (false, _) => Scanned::All,
+            (true, false) => Scanned::SinceDurable,
+            (true, true) => Scanned::Tail,
+        };
+        let after_truncation = truncate_at.as_ref().map(|at| pass.segments.split_off(at.segment + 1));
+        Ok(Survey {
+            segments: pass.known,
+            deleted: pass.deleted,
+            truncate_at,
+            after_truncation: after_truncation.unwrap_or_default(),
+            gathered: pass.gathered,
+            plan,
+            inspected,
+            scanned,
+            batches: pass.batches,
+            rewrite_from: (scanned != Scanned::Tail).then_some(begun_at),
+        })
     })
 }
 

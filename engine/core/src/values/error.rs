@@ -38,7 +38,7 @@ pub struct Fenced {
     pub cause: IoError,
 }
 
-/// The kind of an I/O error that did not fence the directory.
+/// The kind of an I/O error that did not fence the directory. It is not for a failed sync, which must never be tried again.
 impl From<&IoError> for ErrorKind {
     fn from(error: &IoError) -> ErrorKind {
         match error.kind() {

@@ -18,6 +18,7 @@ use kraftlog_core::inspect::LogFiles;
 use kraftlog_core::internal::{Inspected, check_static_voters};
 use kraftlog_core::node::NodeConfig;
 use kraftlog_core::{ErrorKind, LogConfig, Offset, OpenError, SnapshotId, VoterSet};
+use kraftlog_io::disk::BoxFuture;
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{Entry, EntryKind, IoError};
 use std::collections::HashSet;
@@ -51,42 +52,48 @@ pub(crate) async fn check(job: Job<'_>) -> Result<NodeReport, IoError> {
     Ok(read(job).await?.0)
 }
 
-pub(crate) async fn read(job: Job<'_>) -> Result<(NodeReport, Details), IoError> {
-    let Job { disk, place, .. } = job;
-    let mut report =
-        NodeReport { path: place.home.clone(), part_dir: place.part_dir.clone(), ..NodeReport::default() };
-    let mut details = Details::default();
-    let has_log = place.has_log(disk).await?;
-    identity::check(job, has_log, &mut report).await?;
-    if has_log {
-        let mut config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
-        config.cluster_id = report.cluster_id.clone();
-        match LogFiles::read(disk, &place.part_dir, &config).await {
-            Ok((found, refusals)) => {
-                let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
-                let newer = refusals.iter().find(is_newer).cloned();
-                let unusable = refusals.iter().find(|error| !is_newer(error)).cloned();
-                for error in refusals {
-                    report.add_all(refusal::finding(&place.part_dir, error)?);
+#[inline(never)]
+pub(crate) fn read(job: Job<'_>) -> BoxFuture<'_, Result<(NodeReport, Details), IoError>> {
+    Box::pin(async move {
+        let Job { disk, place, .. } = job;
+        let mut report = NodeReport {
+            path: place.home.clone(),
+            part_dir: place.part_dir.clone(),
+            ..NodeReport::default()
+        };
+        let mut details = Details::default();
+        let has_log = place.has_log(disk).await?;
+        identity::check(job, has_log, &mut report).await?;
+        if has_log {
+            let mut config = place.config.as_ref().map(NodeConfig::log_config).unwrap_or_default();
+            config.cluster_id = report.cluster_id.clone();
+            match LogFiles::read(disk, &place.part_dir, &config).await {
+                Ok((found, refusals)) => {
+                    let is_newer = |error: &&OpenError| error.kind() == ErrorKind::Unsupported;
+                    let newer = refusals.iter().find(is_newer).cloned();
+                    let unusable = refusals.iter().find(|error| !is_newer(error)).cloned();
+                    for error in refusals {
+                        report.add_all(refusal::finding(&place.part_dir, error)?);
+                    }
+                    listing::check_partition(job, &found, &config, &mut report).await?;
+                    details = check_log(job, &found, &config, &mut report).await?;
+                    details.cannot_continue = newer.or(details.cannot_continue);
+                    (details.unusable, details.files) = (unusable, log_files(found.entries()));
                 }
-                listing::check_partition(job, &found, &config, &mut report).await?;
-                details = check_log(job, &found, &config, &mut report).await?;
-                details.cannot_continue = newer.or(details.cannot_continue);
-                (details.unusable, details.files) = (unusable, log_files(found.entries()));
-            }
-            // Everything else is a result of the interrupted restore.
-            Err(error) => {
-                details.unusable = Some(error.clone());
-                report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?);
+                // Everything else is a result of the interrupted restore.
+                Err(error) => {
+                    details.unusable = Some(error.clone());
+                    report.findings = Vec::from_iter(refusal::finding(&place.part_dir, error)?);
+                }
             }
         }
-    }
-    listing::check_home(job, details.is_bootstrapped, &mut report).await?;
-    no_log::check(job, &mut report).await?;
-    if has_log {
-        limit_promises(&disk.list(&place.part_dir).await?, &mut report);
-    }
-    Ok((report, details))
+        listing::check_home(job, details.is_bootstrapped, &mut report).await?;
+        no_log::check(job, &mut report).await?;
+        if has_log {
+            limit_promises(&disk.list(&place.part_dir).await?, &mut report);
+        }
+        Ok((report, details))
+    })
 }
 
 /// A finding says that a repair loses nothing only if the repair is possible, and if no record may be missing.
