@@ -3,6 +3,7 @@
 use super::place::Place;
 use super::progress::OnProgress;
 use kraftlog_core::ErrorKind;
+use kraftlog_core::internal::io_kind;
 use kraftlog_io::{Disk, IoError, LockError};
 use std::num::NonZeroUsize;
 
@@ -38,7 +39,7 @@ impl VerifyError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             VerifyError::Locked(_) => ErrorKind::Locked,
-            VerifyError::Io(cause) => ErrorKind::from(cause),
+            VerifyError::Io(cause) => io_kind(cause),
         }
     }
 }

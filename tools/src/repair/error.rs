@@ -2,6 +2,7 @@
 
 use crate::offline::VerifyError;
 use kraftlog_core::ErrorKind;
+use kraftlog_core::internal::io_kind;
 use kraftlog_io::{IoError, LockError};
 use std::path::PathBuf;
 
@@ -49,7 +50,7 @@ impl RepairError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             RepairError::Locked(_) => ErrorKind::Locked,
-            RepairError::Io(cause) | RepairError::Interrupted(cause) => ErrorKind::from(cause),
+            RepairError::Io(cause) | RepairError::Interrupted(cause) => io_kind(cause),
             RepairError::NoSpace { .. } | RepairError::Changed { .. } => ErrorKind::Retry,
             RepairError::KeptInvalid { .. } => ErrorKind::Corrupt,
             _ => ErrorKind::Refused,

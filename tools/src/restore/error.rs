@@ -6,6 +6,7 @@ use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
 use kraftlog_core::control::ControlError;
+use kraftlog_core::internal::io_kind;
 use kraftlog_core::node::{IdentityError, LogDirError};
 use kraftlog_core::{
     AppendError, CloseError, DirError, Epoch, EpochError, ErrorKind, NodeId, Offset, OpenError,
@@ -73,7 +74,7 @@ impl CopyError {
             | CopyError::Unsound(_) => ErrorKind::Corrupt,
             CopyError::NotUnderstood(_) => ErrorKind::Unsupported,
             CopyError::Log(error) => error.kind(),
-            CopyError::Io(cause) => ErrorKind::from(cause),
+            CopyError::Io(cause) => io_kind(cause),
         }
     }
 }
@@ -377,7 +378,7 @@ impl RestoreError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             RestoreError::Running { .. } => ErrorKind::Locked,
-            RestoreError::Locked(LockError::Io(cause)) | RestoreError::Io(cause) => ErrorKind::from(cause),
+            RestoreError::Locked(LockError::Io(cause)) | RestoreError::Io(cause) => io_kind(cause),
             RestoreError::Locked(_) => ErrorKind::Locked,
             RestoreError::Dir(error) => error.kind(),
             RestoreError::Open(error) => error.kind(),

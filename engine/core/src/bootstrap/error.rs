@@ -1,6 +1,6 @@
 //! Why a file of bootstrap records cannot be used.
 
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_io::IoError;
@@ -62,7 +62,7 @@ impl BootstrapError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             BootstrapError::Invalid { .. } => ErrorKind::Corrupt,
-            BootstrapError::Io(cause) => ErrorKind::from(cause),
+            BootstrapError::Io(cause) => io_kind(cause),
             BootstrapError::LaneGone => ErrorKind::Fenced,
         }
     }

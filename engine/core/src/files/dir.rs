@@ -7,7 +7,7 @@
 //! This file takes the lock and chooses the back end. It reads and writes nothing in the directory.
 
 use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
@@ -46,7 +46,7 @@ impl DirError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             DirError::Lock(LockError::Io(cause)) | DirError::Backend(BackendError::Io(cause)) => {
-                ErrorKind::from(cause)
+                io_kind(cause)
             }
             DirError::Lock(_) => ErrorKind::Locked,
             DirError::OfTheLog { .. } => ErrorKind::Invalid,

@@ -3,7 +3,7 @@
 use crate::bootstrap::HistoryError;
 use crate::log::replay::ReplayError;
 use crate::node::LearnError;
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::SnapshotId;
 use crate::values::snapshot::write_error::SnapshotWriteError;
 use kraftlog_io::IoError;
@@ -58,7 +58,7 @@ impl LoadError {
             LoadError::ClusterId(cause) => cause.kind(),
             LoadError::Image(_) => ErrorKind::Refused,
             LoadError::Snapshot(cause) => cause.kind(),
-            LoadError::Io(cause) => ErrorKind::from(cause),
+            LoadError::Io(cause) => io_kind(cause),
             LoadError::Closed | LoadError::LaneGone => ErrorKind::Fenced,
         }
     }

@@ -3,7 +3,7 @@
 use super::ensemble::{IdentityError, LogDirError};
 use super::learned::ControllerAnswer;
 use crate::files::dir::DirError;
-use crate::values::error::{ErrorKind, fences};
+use crate::values::error::{ErrorKind, fences, io_kind};
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::uuid::Uuid;
@@ -154,7 +154,7 @@ impl StartError {
                 ErrorKind::Corrupt
             }
             StartError::MetadataDirUnavailable { .. } => ErrorKind::Refused,
-            StartError::Locked(LockError::Io(cause)) | StartError::Io(cause) => ErrorKind::from(cause),
+            StartError::Locked(LockError::Io(cause)) | StartError::Io(cause) => io_kind(cause),
             StartError::Locked(_) => ErrorKind::Locked,
             StartError::Dir(error) => error.kind(),
             StartError::LaneGone => ErrorKind::Fenced,
@@ -254,7 +254,7 @@ impl LearnError {
             LearnError::NoAnswer => ErrorKind::Retry,
             LearnError::InvalidId { .. } => ErrorKind::Invalid,
             LearnError::Mismatch { .. } | LearnError::Disagreement { .. } => ErrorKind::Refused,
-            LearnError::Io(cause) => ErrorKind::from(cause),
+            LearnError::Io(cause) => io_kind(cause),
             LearnError::SyncFailed { .. } | LearnError::LaneGone => ErrorKind::Fenced,
         }
     }

@@ -38,18 +38,14 @@ pub struct Fenced {
     pub cause: IoError,
 }
 
-/// The kind of an I/O error that did not fence the directory. It is not for a failed sync, which must never be tried again.
-impl From<&IoError> for ErrorKind {
-    fn from(error: &IoError) -> ErrorKind {
-        match error.kind() {
-            _ if error.is_shortage() => ErrorKind::Retry,
-            IoErrorKind::NoSpace => ErrorKind::Retry,
-            IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
-            IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => {
-                ErrorKind::Invalid
-            }
-            _ => ErrorKind::Corrupt,
-        }
+/// The kind of an I/O error that did not fence the directory.
+pub fn io_kind(error: &IoError) -> ErrorKind {
+    match error.kind() {
+        _ if error.is_shortage() => ErrorKind::Retry,
+        IoErrorKind::NoSpace => ErrorKind::Retry,
+        IoErrorKind::PermissionDenied | IoErrorKind::ReadOnly => ErrorKind::Refused,
+        IoErrorKind::NotFound | IoErrorKind::AlreadyExists | IoErrorKind::NotADirectory => ErrorKind::Invalid,
+        _ => ErrorKind::Corrupt,
     }
 }
 

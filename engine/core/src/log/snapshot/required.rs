@@ -5,7 +5,7 @@
 
 use crate::contents::marks::{Essentials, Mark};
 use crate::log::handle::MetadataLog;
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Offset, SnapshotId};
 use crate::values::outcome::read::Isolation;
 use crate::values::snapshot::fault::SnapshotError;
@@ -55,7 +55,7 @@ impl MetadataLog {
         {
             match self.read_essentials(earlier, &mut found).await {
                 Ok(()) => break,
-                Err(SnapshotError::Io(cause)) if ErrorKind::from(&cause) == ErrorKind::Retry => {
+                Err(SnapshotError::Io(cause)) if io_kind(&cause) == ErrorKind::Retry => {
                     return Err(SnapshotWriteError::Io(cause));
                 }
                 Err(SnapshotError::Closed) => return Err(SnapshotWriteError::Closed),

@@ -1,6 +1,6 @@
 //! The answer to an append.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::control::ControlError;
 use kraftlog_codecs::error::DecodeError;
@@ -205,7 +205,7 @@ impl AppendError {
             AppendError::Truncated | AppendError::QueueFull { .. } | AppendError::NoSpace { .. } => {
                 ErrorKind::Retry
             }
-            AppendError::Io(cause) => ErrorKind::from(cause),
+            AppendError::Io(cause) => io_kind(cause),
             AppendError::EarlierFailed(cause) => cause.kind(),
             AppendError::BadBatch { .. } => ErrorKind::Corrupt,
             AppendError::Fenced(_) | AppendError::Closed => ErrorKind::Fenced,

@@ -1,6 +1,6 @@
 //! The answers to flush and close.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::Offset;
 use kraftlog_io::IoError;
 
@@ -38,7 +38,7 @@ impl CloseError {
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            CloseError::Io(cause) => ErrorKind::from(cause),
+            CloseError::Io(cause) => io_kind(cause),
             CloseError::Fenced(_) | CloseError::Closed => ErrorKind::Fenced,
         }
     }

@@ -1,7 +1,7 @@
 //! The answer to the removal of old records.
 
 use crate::values::conflict::ReplayConflict;
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::snapshot::fault::SnapshotError;
 use kraftlog_io::{IoError, Op};
@@ -65,7 +65,7 @@ impl DeleteError {
             DeleteError::NotCommitted { .. } | DeleteError::Fetched { .. } => ErrorKind::Retry,
             DeleteError::WrongEpoch { .. } | DeleteError::Conflict(_) => ErrorKind::Refused,
             DeleteError::Snapshot(error) => error.kind(),
-            DeleteError::Io(cause) => ErrorKind::from(cause),
+            DeleteError::Io(cause) => io_kind(cause),
             DeleteError::Fenced(_) | DeleteError::Closed => ErrorKind::Fenced,
         }
     }

@@ -1,6 +1,6 @@
 //! The answer to the begin of an epoch.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
 use crate::values::outcome::control::LeaderChangeRefusal;
@@ -85,7 +85,7 @@ impl EpochError {
             | EpochError::HasLeader { .. }
             | EpochError::NoNodeId { .. }
             | EpochError::Ended { .. } => ErrorKind::Refused,
-            EpochError::Io(cause) => ErrorKind::from(cause),
+            EpochError::Io(cause) => io_kind(cause),
             EpochError::Fenced(_) | EpochError::Closed => ErrorKind::Fenced,
         }
     }

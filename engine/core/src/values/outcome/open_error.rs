@@ -1,7 +1,7 @@
 //! Why a log was not opened. Unless the variant says otherwise, no byte of it was changed.
 
 use crate::values::config::LogConfigError;
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::control::ControlError;
 use crate::values::snapshot::refusal::SnapshotRefusal;
@@ -402,7 +402,7 @@ impl OpenError {
             | OpenError::UnsupportedQuorumStateVersion { .. } => ErrorKind::Unsupported,
             OpenError::Control(_) => ErrorKind::Corrupt,
             OpenError::NoSpace { .. } => ErrorKind::Retry,
-            OpenError::Io(cause) => ErrorKind::from(cause),
+            OpenError::Io(cause) => io_kind(cause),
             OpenError::LaneGone => ErrorKind::Fenced,
         }
     }

@@ -1,6 +1,6 @@
 //! The answer to a read.
 
-use crate::values::error::{ErrorKind, QueueClosed};
+use crate::values::error::{ErrorKind, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset};
 use bytes::Bytes;
 use kraftlog_codecs::batch::{Batches, Record};
@@ -115,7 +115,7 @@ impl ReadError {
         match self {
             ReadError::OutOfRange { .. } => ErrorKind::Invalid,
             ReadError::CorruptBatch { .. } | ReadError::WrongEpoch { .. } => ErrorKind::Corrupt,
-            ReadError::Io(cause) => ErrorKind::from(cause),
+            ReadError::Io(cause) => io_kind(cause),
             ReadError::Closed => ErrorKind::Fenced,
         }
     }

@@ -1,6 +1,6 @@
 //! The answer to a truncation.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::read::ReadError;
 use crate::values::position::EpochEnd;
@@ -68,7 +68,7 @@ impl TruncateError {
             TruncateError::Damaged(_) => ErrorKind::Corrupt,
             TruncateError::Snapshot(cause) => cause.kind(),
             TruncateError::DamagedSnapshot(cause) => cause.kind(),
-            TruncateError::Io(cause) => ErrorKind::from(cause),
+            TruncateError::Io(cause) => io_kind(cause),
             TruncateError::Fenced(_) | TruncateError::Closed => ErrorKind::Fenced,
         }
     }

@@ -1,6 +1,6 @@
 //! The answer to a write of `quorum-state`.
 
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::position::EpochEnd;
 use kraftlog_io::IoError;
@@ -143,7 +143,7 @@ impl QuorumWriteError {
             | QuorumWriteError::NegativeId { .. }
             | QuorumWriteError::Invalid { .. }
             | QuorumWriteError::OtherCluster { .. } => ErrorKind::Invalid,
-            QuorumWriteError::Io(cause) => ErrorKind::from(cause),
+            QuorumWriteError::Io(cause) => io_kind(cause),
             QuorumWriteError::Fenced(_) | QuorumWriteError::Closed => ErrorKind::Fenced,
         }
     }

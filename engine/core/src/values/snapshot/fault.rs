@@ -1,6 +1,6 @@
 //! What can be wrong with a snapshot file, and the errors of reading one.
 
-use crate::values::error::ErrorKind;
+use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::SnapshotId;
 use kraftlog_codecs::batch::BATCH_BYTES_MAX;
 use kraftlog_codecs::error::DecodeError;
@@ -173,7 +173,7 @@ impl SnapshotError {
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            SnapshotError::Io(cause) => ErrorKind::from(cause),
+            SnapshotError::Io(cause) => io_kind(cause),
             SnapshotError::Unknown { .. } | SnapshotError::PositionOutOfRange { .. } => ErrorKind::Invalid,
             SnapshotError::Invalid { fault, .. } => fault.kind(),
             SnapshotError::Closed => ErrorKind::Fenced,

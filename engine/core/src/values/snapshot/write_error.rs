@@ -1,7 +1,7 @@
 //! The errors of writing a snapshot.
 
 use crate::values::conflict::ReplayConflict;
-use crate::values::error::{ErrorKind, Fenced, QueueClosed};
+use crate::values::error::{ErrorKind, Fenced, QueueClosed, io_kind};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
 use crate::values::outcome::control::ControlError;
 use crate::values::outcome::read::ReadError;
@@ -179,7 +179,7 @@ impl SnapshotWriteError {
             | SnapshotWriteError::Records(_) => ErrorKind::Invalid,
             SnapshotWriteError::Read { cause, .. } => cause.kind(),
             SnapshotWriteError::NoSpace { .. } => ErrorKind::Retry,
-            SnapshotWriteError::Io(cause) => ErrorKind::from(cause),
+            SnapshotWriteError::Io(cause) => io_kind(cause),
             SnapshotWriteError::Damaged { .. } => ErrorKind::Corrupt,
             SnapshotWriteError::Fenced(_) | SnapshotWriteError::Closed => ErrorKind::Fenced,
         }
