@@ -203,7 +203,6 @@ fn invalid(key: &'static str, value: &str, expected: &'static str) -> MetaProper
 
 fn version(properties: &Properties) -> Result<MetaVersion, MetaPropertiesError> {
     let Some(text) = properties.get(VERSION) else { return Ok(MetaVersion::V0) };
-    // Java's `String.trim` removes all characters up to the space.
     match properties::trim(text).parse::<i32>() {
         Ok(0) => Ok(MetaVersion::V0),
         Ok(1) => Ok(MetaVersion::V1),

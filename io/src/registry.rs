@@ -47,7 +47,7 @@ impl<K: Ord + Copy> Registry<K> {
 }
 
 /// A model of the registry with all orders of threads:
-/// `RUSTFLAGS="--cfg loom" cargo test -p kraftlog-io --no-default-features --lib loom_models`.
+/// `RUSTFLAGS="--cfg loom" cargo test --profile loom -p kraftlog-io --no-default-features --lib loom_models`.
 #[cfg(all(test, loom))]
 mod loom_models {
     use super::Registry;

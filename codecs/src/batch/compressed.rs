@@ -5,8 +5,6 @@ use super::view::Batch;
 use crate::compress::{Compression, decompress};
 use crate::error::DecodeError;
 
-const COMPRESSION_BITS: i16 = 0b111;
-
 impl Batch<'_> {
     /// The bytes of the same batch without compression, or `None` if it is not compressed. They have a new CRC, so check the old one first.
     ///
@@ -21,7 +19,7 @@ impl Batch<'_> {
         let (mut header, mut bytes) = (*self.header(), vec![0; HEADER_BYTES]);
         decompress(compression, self.records_bytes(), BATCH_BYTES_MAX - HEADER_BYTES, &mut bytes)?;
 
-        header.attributes = Attributes(header.attributes.0 & !COMPRESSION_BITS);
+        header.attributes = Attributes(header.attributes.0 & !Attributes::COMPRESSION_BITS);
         header.batch_length =
             i32::try_from(bytes.len() - LENGTH_OVERHEAD).map_err(|_| DecodeError::DecompressedTooLong)?;
         header.seal(&mut bytes);

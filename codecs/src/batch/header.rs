@@ -32,6 +32,7 @@ impl Attributes {
     pub const DATA: Attributes = Attributes(0);
     /// The attributes of KRaft's control batches.
     pub const CONTROL: Attributes = Attributes(0x20);
+    pub(super) const COMPRESSION_BITS: i16 = 0x07;
 
     /// Compression of the records.
     ///
@@ -39,7 +40,7 @@ impl Attributes {
     /// [`DecodeError::BadCompression`] for ids 5 to 7.
     #[inline]
     pub const fn compression(self) -> Result<Compression, DecodeError> {
-        match Compression::from_id((self.0 & 0x07).cast_unsigned()) {
+        match Compression::from_id((self.0 & Attributes::COMPRESSION_BITS).cast_unsigned()) {
             Some(compression) => Ok(compression),
             None => Err(DecodeError::BadCompression),
         }

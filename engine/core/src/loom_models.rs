@@ -2,7 +2,7 @@
 //! types that the lanes use.
 //!
 //! ```text
-//! RUSTFLAGS="--cfg loom" cargo test -p kraftlog-core --no-default-features --lib loom_models
+//! RUSTFLAGS="--cfg loom" cargo test --profile loom -p kraftlog-core --no-default-features --lib loom_models
 //! ```
 //!
 //! In one run, a thread is interrupted at most three times where it could continue, unless `LOOM_MAX_PREEMPTIONS` is set;
