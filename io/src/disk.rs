@@ -208,6 +208,14 @@ pub trait File: Send + Sync {
         written: Option<Box<dyn FnOnce() + Send + 'a>>,
     ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>>;
 
+    /// True if an [append](File::append_and_sync) of this many bytes would now be much faster without `written`, and needs no new
+    /// space. A caller that has the bytes in memory can then give them to its readers from there.
+    ///
+    /// The default says false. A file that wraps another one should pass the call on.
+    fn prefers_one_step(&self, _position: u64, _bytes: usize) -> bool {
+        false
+    }
+
     /// Writes the bytes of `range` from the page cache to the disk, and waits for it. Nothing is durable on return: a later sync is
     /// needed, and has less left to do. A failure means the same as for [`sync_data`](File::sync_data).
     fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>>;

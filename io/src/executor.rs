@@ -5,6 +5,7 @@
 //! that consumes the token of the park, such as a channel of std, cannot hide a wake-up either, because
 //! `notified` is still set.
 
+use crate::place::ExecutorThread;
 use std::any::Any;
 use std::cell::Cell;
 use std::future::Future;
@@ -44,8 +45,12 @@ impl Wake for Parker {
 /// # Panics
 /// Inside a lane, another `block_on` of this crate, or a task of tokio, because it would block the executor that
 /// must complete the future. On tokio, use `spawn_blocking` for blocking functions. Tokio is detected with the
-/// feature `uring`; other executors cannot be detected.
+/// feature `uring`; other executors cannot be detected. Also on the thread of a [`LocalExecutor`](crate::LocalExecutor).
 pub fn block_on<F: Future>(future: F) -> F::Output {
+    assert!(
+        !ExecutorThread::is_current(),
+        "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or call it on another thread"
+    );
     let _inside = Inside::enter();
     // On a thread of tokio, its own `block_on` panics inside a task, and works inside `spawn_blocking`.
     #[cfg(all(target_os = "linux", feature = "uring"))]

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | [`BackendChoice`] | Chooses the back end: portable system calls, io_uring, or an automatic choice. |
 //! | [`ThreadRt`] | Starts the threads that do I/O with that back end. |
+//! | [`LocalExecutor`] | Your executor, on which a log can append as a task. |
 //! | [`PortableDisk`] | A disk on the calling thread, for a program that needs no such threads. |
 //! | [`DirLock`] | Locks a directory, also against a JVM. |
 //! | [`Disk`], [`File`] | The operations on directories and files. |
@@ -73,6 +74,8 @@ pub mod probe;
 pub mod rt;
 #[cfg(all(unix, feature = "sim"))]
 pub mod sim;
+#[cfg(unix)]
+pub mod task;
 
 #[cfg(unix)]
 mod deprecated;
@@ -80,6 +83,8 @@ mod deprecated;
 mod executor;
 #[cfg(unix)]
 mod file_system;
+#[cfg(unix)]
+mod place;
 #[cfg(unix)]
 mod refusal;
 #[cfg(unix)]
@@ -115,6 +120,8 @@ pub use probe::{BackendChoice, BackendError, BackendReport, UringRefusal};
 pub use rt::{LaneFn, LocalFuture, Rt};
 #[cfg(unix)]
 pub use system::SystemDisk as PortableDisk;
+#[cfg(unix)]
+pub use task::LocalExecutor;
 #[cfg(unix)]
 pub use thread_rt::ThreadRt;
 #[cfg(unix)]

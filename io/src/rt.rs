@@ -8,6 +8,7 @@
 use crate::disk::{self, Disk};
 use crate::error::Result;
 use crate::lock::{DirId, DirLock, HeldLock, LockError};
+use crate::place::{self, Place};
 use std::future::{Future, poll_fn};
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -50,10 +51,9 @@ pub trait Rt: Send + Sync {
     }
 
     /// As [`spawn_lane`](Rt::spawn_lane), for a lane that makes many calls, one after the other. With io_uring, it gets a ring on its
-    /// own thread, which makes each call faster. Other threads may use its disk and its files too.
+    /// own thread, which makes each call faster. Other threads may use its disk and its files too; they make plain calls.
     ///
-    /// The lane must not block its thread while it waits for such a thread. If it drops a write or another change that has begun,
-    /// later ones may overtake it.
+    /// If the lane drops a write or another change that has begun, later ones may overtake it.
     ///
     /// The default calls [`spawn_shared_lane`](Rt::spawn_shared_lane). A runtime that wraps another one must forward this, or the
     /// log does not use io_uring.
@@ -62,6 +62,14 @@ pub trait Rt: Send + Sync {
     /// Those of [`spawn_lane`](Rt::spawn_lane).
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.spawn_shared_lane(name, dir, lane)
+    }
+
+    /// Runs the rest of the calling lane as a [task of the caller](crate::task), if this runtime was
+    /// [opened for that](crate::ThreadRt::open_on). Await the result to its end, on the thread of the lane.
+    ///
+    /// The default returns `rest`. A runtime that wraps another one must forward this, or the log lane stays on its thread.
+    fn run_as_task(&self, rest: disk::BoxFuture<'static, ()>) -> LocalFuture<'static, ()> {
+        rest
     }
 
     /// How many lanes can compute at the same time.
@@ -81,9 +89,20 @@ pub trait Rt: Send + Sync {
 
     /// Lets other threads run for a moment. A lane repeats this in a wait that is too short for a [`sleep`](Rt::sleep).
     ///
-    /// The default yields the processor. A simulation lets a few microseconds pass instead, in which its other tasks run. A runtime that
+    /// The default yields the processor, or in a [task](crate::task) the executor. A simulation lets a few microseconds pass instead, in which its other tasks run. A runtime that
     /// wraps a simulated one must forward this, or the log forms smaller groups.
     fn yield_now(&self) -> disk::BoxFuture<'static, ()> {
+        if place::current() == Some(Place::Task) {
+            let mut has_yielded = false;
+            return Box::pin(poll_fn(move |context| {
+                if std::mem::replace(&mut has_yielded, true) {
+                    return Poll::Ready(());
+                }
+                context.waker().wake_by_ref();
+                Poll::Pending
+            }));
+        }
+
         // This future has no size, so its box allocates nothing.
         Box::pin(poll_fn(|_| {
             std::thread::yield_now();

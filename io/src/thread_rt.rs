@@ -12,6 +12,7 @@ use crate::file_system::FileSystem;
 use crate::probe::{self, BackendChoice, BackendError, BackendReport};
 use crate::rt::{LaneFn, LocalFuture, Rt};
 use crate::system::{Route, SystemDisk};
+use crate::task::{LocalExecutor, Tasks, unblock};
 use crate::timer::{self, Sleep, Timer};
 use crate::uring;
 use std::future::Future;
@@ -29,6 +30,7 @@ use std::time::Duration;
 pub struct ThreadRt {
     route: Route,
     timer: Arc<Timer>,
+    tasks: Option<Tasks>,
 }
 
 impl ThreadRt {
@@ -43,6 +45,31 @@ impl ThreadRt {
         dir: &Path,
         choice: BackendChoice,
     ) -> std::result::Result<(Arc<dyn Rt>, BackendReport), BackendError> {
+        let (rt, report) = ThreadRt::choose(dir, choice)?;
+        Ok((Arc::new(rt), report))
+    }
+
+    /// As [`open`](ThreadRt::open), but the log lane becomes a task of `executor`. Unless `choice` is `Portable`, it appends through
+    /// the ring of that executor, if there is one. The report says which way it takes.
+    ///
+    /// # Errors
+    /// Those of [`open`](ThreadRt::open).
+    pub async fn open_on(
+        executor: &LocalExecutor,
+        dir: &Path,
+        choice: BackendChoice,
+    ) -> std::result::Result<(Arc<dyn Rt>, BackendReport), BackendError> {
+        let dir = dir.to_path_buf();
+        let (rt, _) = unblock(move || ThreadRt::choose(&dir, choice)).await?;
+
+        let (tasks, report) = Tasks::choose(executor, choice, &rt.timer).await;
+        Ok((Arc::new(ThreadRt { tasks: Some(tasks), ..rt }), report))
+    }
+
+    fn choose(
+        dir: &Path,
+        choice: BackendChoice,
+    ) -> std::result::Result<(ThreadRt, BackendReport), BackendError> {
         let (route, report) = probe::choose(dir, choice)?;
 
         match FileSystem::at(dir) {
@@ -74,7 +101,7 @@ impl ThreadRt {
             tracing::warn!("the back end is {report}");
             (Route::Plain, report)
         });
-        Ok((ThreadRt::start(dir, route)?, report))
+        Ok((Arc::new(ThreadRt::start(dir, route)?), report))
     }
 
     /// A disk with this back end, for a tool without lanes. It works on every thread.
@@ -82,9 +109,9 @@ impl ThreadRt {
         SystemDisk::with(self.route.clone())
     }
 
-    fn start(dir: &Path, route: Route) -> Result<Arc<ThreadRt>> {
+    fn start(dir: &Path, route: Route) -> Result<ThreadRt> {
         let timer = timer::start().map_err(|e| IoError::new(Op::StartLane, dir, e))?;
-        Ok(Arc::new(ThreadRt { route, timer }))
+        Ok(ThreadRt { route, timer, tasks: None })
     }
 }
 
@@ -102,11 +129,18 @@ impl Rt for ThreadRt {
         let route @ Route::Ring(_) = self.route.clone() else { return self.spawn_lane(name, dir, lane) };
         start_thread(name, dir, move || match uring::own() {
             Some(driver) => {
-                let route = Route::Ring(driver.ring());
+                let route = Route::OwnRing(driver.ring());
                 driver.run(guarded(lane, route));
             }
             None => executor::block_on(guarded(lane, route)),
         })
+    }
+
+    fn run_as_task(&self, rest: BoxFuture<'static, ()>) -> LocalFuture<'static, ()> {
+        match &self.tasks {
+            Some(tasks) => tasks.run(rest, &self.timer),
+            None => rest,
+        }
     }
 
     fn parallelism(&self) -> NonZeroUsize {

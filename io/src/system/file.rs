@@ -1,6 +1,7 @@
 //! An open file of a real disk.
 
 use super::handle::Handle;
+use super::route::{Kind, blocking};
 use super::zeros::ZerosEnd;
 use super::{plain, write};
 use crate::disk::{Allocate, AppendSyncError, BoxFuture, File};
@@ -10,6 +11,9 @@ use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
 use std::ops::Range;
 use std::path::Path;
+
+/// A larger append gains more from its pieces than from a hand-over less.
+const ONE_STEP_BYTES_MAX: usize = 512 * 1024;
 
 pub(super) struct SystemFile {
     handle: Handle,
@@ -28,11 +32,11 @@ impl File for SystemFile {
     }
 
     fn len<'a>(&'a self) -> BoxFuture<'a, Result<u64>> {
-        Box::pin(async move { plain::len(self.handle.fd(), self.path()) })
+        Box::pin(blocking(move || plain::len(self.handle.fd(), self.path())))
     }
 
     fn is_at_path<'a>(&'a self) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move { plain::is_at_path(self.handle.fd(), self.path()) })
+        Box::pin(blocking(move || plain::is_at_path(self.handle.fd(), self.path())))
     }
 
     fn len_max(&self) -> u64 {
@@ -52,7 +56,7 @@ impl File for SystemFile {
     }
 
     fn next_data<'a>(&'a self, position: u64) -> BoxFuture<'a, Result<Option<Range<u64>>>> {
-        Box::pin(async move { plain::next_data(self.handle.fd(), self.path(), position) })
+        Box::pin(blocking(move || plain::next_data(self.handle.fd(), self.path(), position)))
     }
 
     fn write_at<'a>(&'a self, position: u64, bufs: Vec<Bytes>) -> BoxFuture<'a, Result<()>> {
@@ -66,24 +70,23 @@ impl File for SystemFile {
         written: Option<Box<dyn FnOnce() + Send + 'a>>,
     ) -> BoxFuture<'a, std::result::Result<(), AppendSyncError>> {
         Box::pin(async move {
-            let (file, is_prepared) = (&self.handle, self.zeros.contain(position, bufs));
-            if is_prepared
-                && written.is_none()
+            let (file, bytes) = (&self.handle, write::total(bufs));
+            if written.is_none()
+                && (self.zeros.contain(position, bytes) || self.prefers_one_step(position, bytes))
                 && write::overwrite_and_sync(file, position, bufs).await.map_err(AppendSyncError::Sync)?
             {
                 return Ok(());
             }
-            match written {
-                Some(written) if is_prepared && write::is_twice_faster(file, bufs) => {
-                    // On the heap, so that the future of the other appends stays small.
-                    let twice = Box::pin(write::overwrite_twice(file, position, bufs, written));
-                    return twice.await.map_err(AppendSyncError::Sync);
-                }
-                written => write::append_and_sync(file, position, bufs, written).await?,
-            }
+            write::append_and_sync(file, position, bufs, written).await?;
             self.zeros.synced();
             Ok(())
         })
+    }
+
+    fn prefers_one_step(&self, position: u64, bytes: usize) -> bool {
+        self.handle.route.ring(Kind::Sync).is_some()
+            && bytes <= ONE_STEP_BYTES_MAX
+            && (self.zeros.contain(position, bytes) || self.zeros.is_reserved(position, bytes))
     }
 
     fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
@@ -107,7 +110,11 @@ impl File for SystemFile {
             let failed = |cause| self.handle.failed(Op::Allocate, cause);
             let end = position.checked_add(len).ok_or_else(|| failed(Errno::FBIG.into()))?;
             if how != Allocate::Zeros {
-                return self.handle.allocate(position..end, how == Allocate::KeepSize).await.map_err(failed);
+                self.handle.allocate(position..end, how == Allocate::KeepSize).await.map_err(failed)?;
+                if self.handle.overwrites_blocks().await.unwrap_or(false) {
+                    self.zeros.reserved(end);
+                }
+                return Ok(());
             }
             write::write_zeros(&self.handle, position..end).await?;
             self.zeros.written(end);
@@ -118,11 +125,11 @@ impl File for SystemFile {
     fn set_len<'a>(&'a self, len: u64) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             self.zeros.truncated(len);
-            plain::set_len(self.handle.fd(), self.path(), len)
+            blocking(|| plain::set_len(self.handle.fd(), self.path(), len)).await
         })
     }
 
     fn set_mode<'a>(&'a self, mode: u32) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { plain::set_mode(self.handle.fd(), self.path(), mode) })
+        Box::pin(blocking(move || plain::set_mode(self.handle.fd(), self.path(), mode)))
     }
 }

@@ -2,18 +2,20 @@
 //! is a plain call otherwise.
 
 use super::plain;
-use super::route::{Kind, Route, failed};
+use super::route::{Kind, Route, blocking, failed, or_plain};
 use crate::buf::reserve;
 use crate::error::{IoError, Op, Result};
+use crate::file_system::FileSystem;
+use crate::place::{self, Place};
 use crate::uring::Ring;
-use crate::uring::call::{Call, Value};
+use crate::uring::call::{Answer, Call, Value};
 use bytes::{Bytes, BytesMut};
 use rustix::fd::{AsFd, BorrowedFd};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// An open file or directory.
 #[derive(Clone)]
@@ -21,11 +23,17 @@ pub(super) struct Handle {
     file: Arc<File>,
     pub(super) path: PathBuf,
     pub(super) route: Route,
+    overwrites_blocks: OnceLock<bool>,
 }
 
 impl Handle {
     pub(super) fn new(file: File, path: &Path, route: &Route) -> Handle {
-        Handle { file: Arc::new(file), path: path.to_path_buf(), route: route.clone() }
+        Handle {
+            file: Arc::new(file),
+            path: path.to_path_buf(),
+            route: route.clone(),
+            overwrites_blocks: OnceLock::new(),
+        }
     }
 
     pub(super) fn fd(&self) -> BorrowedFd<'_> {
@@ -43,8 +51,8 @@ impl Handle {
         while done < len {
             let (at, left) = (position.saturating_add(done as u64), len - done);
             let read = match self.route.ring(Kind::Read) {
-                Some(ring) => self.read_with(ring, at, left, buf).await,
-                None => plain::read(self.fd(), at, left, buf),
+                Some(ring) => self.read_with(&ring, at, left, buf).await,
+                None => blocking(|| plain::read(self.fd(), at, left, buf)).await,
             };
             match read {
                 Ok(0) => break,
@@ -88,7 +96,7 @@ impl Handle {
             let Value::Count(count) = value else { unreachable!("a write returns a count") };
             return Ok(count);
         }
-        plain::write(self.fd(), position, bufs, is_synced)
+        blocking(|| plain::write(self.fd(), position, bufs, is_synced)).await
     }
 
     pub(super) fn sync_data(&self) -> impl Future<Output = Result<()>> {
@@ -102,8 +110,8 @@ impl Handle {
     /// The first result is final, because after a failed sync the kernel may forget what it did not write.
     async fn sync(&self, is_data_only: bool) -> Result<()> {
         let answer = self.through_ring(Kind::Sync, |file| Call::Sync { file, is_data_only }).await;
-        answer
-            .unwrap_or_else(|| plain::sync(self.fd(), is_data_only))
+        or_plain(answer, || plain::sync(self.fd(), is_data_only))
+            .await
             .map_err(|cause| self.failed(Op::Sync, cause))
     }
 
@@ -113,17 +121,32 @@ impl Handle {
         let (position, len) = (range.start, u32::try_from(range.end - range.start).unwrap_or(0));
         let answer =
             self.through_ring(Kind::Sync, |file| Call::SyncRange { file, position, len, flags }).await;
-        answer.unwrap_or_else(|| plain::sync_range(self.fd(), range, flags))
+        or_plain(answer, || plain::sync_range(self.fd(), range, flags)).await
     }
 
     /// `fallocate`.
     pub(super) async fn allocate(&self, range: Range<u64>, keeps_size: bool) -> io::Result<()> {
         let call = |file| Call::Allocate { file, range: range.clone(), keeps_size };
         let answer = self.through_ring(Kind::Buffered, call).await;
-        answer.unwrap_or_else(|| plain::allocate(self.fd(), range, keeps_size))
+        or_plain(answer, || plain::allocate(self.fd(), range, keeps_size)).await
     }
 
-    async fn through_ring(&self, kind: Kind, call: impl FnOnce(Arc<File>) -> Call) -> Option<io::Result<()>> {
-        Some(self.route.ring(kind)?.call(call(Arc::clone(&self.file))).await?.map(drop))
+    /// True if the file system [overwrites blocks in place](FileSystem::overwrites_blocks).
+    pub(super) async fn overwrites_blocks(&self) -> io::Result<bool> {
+        if let Some(known) = self.overwrites_blocks.get() {
+            return Ok(*known);
+        }
+
+        let is_in_task = place::current() == Some(Place::Task);
+        let found = blocking(|| FileSystem::of_file(self.fd())).await?;
+        if is_in_task {
+            // A write follows.
+            place::to_writer().await;
+        }
+        Ok(*self.overwrites_blocks.get_or_init(|| found.overwrites_blocks))
+    }
+
+    async fn through_ring(&self, kind: Kind, call: impl FnOnce(Arc<File>) -> Call) -> Answer {
+        self.route.ring(kind)?.call(call(Arc::clone(&self.file))).await
     }
 }

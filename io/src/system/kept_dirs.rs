@@ -3,7 +3,7 @@
 //! Without them, a process that has used all its file handles could rename a file and then not make the new name durable.
 
 use super::handle::Handle;
-use super::route::Route;
+use super::route::{Route, blocking};
 use super::{names, plain};
 use crate::error::{IoError, Op, Result};
 use crate::sync::Mutex;
@@ -33,7 +33,7 @@ impl KeptDirs {
             }
             return Ok(());
         };
-        match plain::is_at(handle.fd(), dir) {
+        match blocking(|| plain::is_at(handle.fd(), dir)).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(replaced(dir, Op::Open)),
             Err(cause) => Err(IoError::new(Op::Open, dir, cause)),
@@ -44,7 +44,7 @@ impl KeptDirs {
     pub(super) async fn sync(&self, route: &Route, dir: &Path) -> Result<()> {
         let failed = |error| IoError { op: Op::SyncDir, ..error };
         let handle = match self.get(dir) {
-            Some(handle) if plain::is_at(handle.fd(), dir) == Ok(false) => {
+            Some(handle) if blocking(|| plain::is_at(handle.fd(), dir)).await == Ok(false) => {
                 return Err(replaced(dir, Op::SyncDir));
             }
             Some(handle) => handle,

@@ -1,7 +1,8 @@
 //! The disk of the operating system, for both back ends. They take the same steps; `route.rs` says whether a step is a plain
 //! system call or goes through io_uring.
 //!
-//! A plain call does all of its work at the first poll, on the thread that polls. There is no thread pool.
+//! A plain call does all of its work at the first poll, on the thread that polls. There is no thread pool. Each one is inside
+//! `route::blocking`, which keeps it out of the caller's executor.
 
 mod file;
 mod handle;
@@ -19,6 +20,7 @@ use crate::disk::{BoxFuture, Disk, Entry, File, OpenHow};
 use crate::error::{IoError, Op, Result};
 use file::SystemFile;
 use kept_dirs::KeptDirs;
+use route::blocking;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -54,7 +56,7 @@ impl Disk for SystemDisk {
     }
 
     fn list<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<Vec<Entry>>> {
-        Box::pin(async move { plain::list(dir) })
+        Box::pin(blocking(move || plain::list(dir)))
     }
 
     fn stat<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Entry>>> {
@@ -62,17 +64,17 @@ impl Disk for SystemDisk {
     }
 
     fn free_bytes<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<u64>> {
-        Box::pin(async move { plain::free_bytes(path) })
+        Box::pin(blocking(move || plain::free_bytes(path)))
     }
 
     fn ownership<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<Option<Ownership>>> {
-        Box::pin(
-            async move { Ownership::of(path).map(Some).map_err(|cause| IoError::new(Op::Stat, path, cause)) },
-        )
+        Box::pin(blocking(move || {
+            Ownership::of(path).map(Some).map_err(|cause| IoError::new(Op::Stat, path, cause))
+        }))
     }
 
     fn set_owner<'a>(&'a self, path: &'a Path, owner: Ownership) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { owner.give(path).map_err(|cause| IoError::new(Op::SetMode, path, cause)) })
+        Box::pin(blocking(move || owner.give(path).map_err(|cause| IoError::new(Op::SetMode, path, cause))))
     }
 
     fn create_dir<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, Result<()>> {

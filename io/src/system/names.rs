@@ -3,7 +3,7 @@
 
 use super::handle::Handle;
 use super::plain;
-use super::route::{Kind, Route, failed};
+use super::route::{Kind, Route, blocking, failed, or_plain};
 use crate::disk::{Entry, OpenHow};
 use crate::error::{Op, Result};
 use crate::uring::call::{Answer, Call, Value};
@@ -38,7 +38,7 @@ async fn open_with(route: &Route, path: &Path, flags: OFlags, mode: u32) -> io::
     {
         Some(Value::Opened(file)) => file,
         Some(_) => unreachable!("an open returns a file"),
-        None => plain::open(path, flags, mode)?,
+        None => blocking(|| plain::open(path, flags, mode)).await?,
     };
     Ok(Handle::new(file, path, route))
 }
@@ -48,7 +48,7 @@ pub(super) async fn stat(route: &Route, path: &Path) -> Result<Option<Entry>> {
     let found = match through_ring(route, || Some(Call::Stat { path: c_path(path)? })).await {
         Some(Ok(Value::Found { kind, len })) => Ok(Entry { name: name(), kind, len }),
         Some(Err(cause)) => Err(cause),
-        _ => fs::metadata(path).map(|meta| plain::describe(name(), &meta)),
+        _ => blocking(|| fs::metadata(path)).await.map(|meta| plain::describe(name(), &meta)),
     };
     match found {
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -58,32 +58,28 @@ pub(super) async fn stat(route: &Route, path: &Path) -> Result<Option<Entry>> {
 
 pub(super) async fn create_dir(route: &Route, path: &Path) -> Result<()> {
     let answer = through_ring(route, || Some(Call::CreateDir { path: c_path(path)? })).await;
-    or_plain(answer, || fs::create_dir(path)).map_err(|cause| failed(Op::CreateDir, path, cause))
+    or_plain(answer, || fs::create_dir(path)).await.map_err(|cause| failed(Op::CreateDir, path, cause))
 }
 
 #[expect(clippy::disallowed_methods, reason = "this is the `Disk` that other code must use for renames")]
 pub(super) async fn rename(route: &Route, from: &Path, to: &Path) -> Result<()> {
     let answer = through_ring(route, || Some(Call::Rename { from: c_path(from)?, to: c_path(to)? })).await;
-    or_plain(answer, || fs::rename(from, to)).map_err(|cause| failed(Op::Rename, from, cause))
+    or_plain(answer, || fs::rename(from, to)).await.map_err(|cause| failed(Op::Rename, from, cause))
 }
 
 pub(super) async fn remove(route: &Route, path: &Path) -> Result<()> {
     let answer = through_ring(route, || Some(Call::Remove { path: c_path(path)?, is_dir: false })).await;
-    or_plain(answer, || fs::remove_file(path)).map_err(|cause| failed(Op::Remove, path, cause))
+    or_plain(answer, || fs::remove_file(path)).await.map_err(|cause| failed(Op::Remove, path, cause))
 }
 
 pub(super) async fn remove_dir(route: &Route, path: &Path) -> Result<()> {
     let answer = through_ring(route, || Some(Call::Remove { path: c_path(path)?, is_dir: true })).await;
-    or_plain(answer, || fs::remove_dir(path)).map_err(|cause| failed(Op::Remove, path, cause))
+    or_plain(answer, || fs::remove_dir(path)).await.map_err(|cause| failed(Op::Remove, path, cause))
 }
 
 async fn through_ring(route: &Route, call: impl FnOnce() -> Option<Call>) -> Answer {
-    let pending = route.ring(Kind::Buffered)?.call(call()?);
+    let pending = route.ring(Kind::Name)?.call(call()?);
     pending.await
-}
-
-fn or_plain(answer: Answer, plain: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
-    answer.map_or_else(plain, |result| result.map(drop))
 }
 
 /// `None` for a path with a zero byte. The plain call refuses it.

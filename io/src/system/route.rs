@@ -1,9 +1,12 @@
 //! Which calls go through a ring. This is the only difference between the back ends of a real disk.
+//!
+//! A lane with a [task](crate::task) ignores the route of its disk. Only its writes and syncs in the task use a ring, that of the caller.
 
 use crate::error::{IoError, Op};
+use crate::place::{self, Place};
 use crate::together::is_together;
-use crate::uring::Ring;
-use crate::uring::call::OutcomeUnknown;
+use crate::uring::call::{Answer, OutcomeUnknown};
+use crate::uring::{self, Ring};
 use std::path::Path;
 use std::sync::Arc;
 use std::{fmt, io};
@@ -15,6 +18,8 @@ pub(crate) enum Route {
     Plain,
     /// Everything goes through the ring.
     Ring(Arc<Ring>),
+    /// Everything on the thread of the ring goes through it. Another thread would have to wake that one, so it makes plain calls.
+    OwnRing(Arc<Ring>),
     /// Only reads go through the ring, because the kernel is too old for more.
     RingForReads(Arc<Ring>),
     /// The ring for calls that wait for the disk [`together`](crate::together()), and plain calls for all others.
@@ -26,8 +31,10 @@ pub(crate) enum Route {
 pub(super) enum Kind {
     Read,
     Sync,
-    /// It usually needs only the memory of the kernel, and takes less time than a hand-over to another thread.
+    /// A write that usually needs only the memory of the kernel, and takes less time than a hand-over to another thread.
     Buffered,
+    /// A call on a path. It is usually as short.
+    Name,
 }
 
 impl Route {
@@ -35,19 +42,27 @@ impl Route {
     pub(crate) fn backend(&self) -> &'static str {
         match self {
             Route::Plain | Route::RingIfTogether(_) => "portable",
-            Route::Ring(_) | Route::RingForReads(_) => "uring",
+            Route::Ring(_) | Route::OwnRing(_) | Route::RingForReads(_) => "uring",
         }
     }
 
     /// The ring for a call that begins now; `None` for a plain call.
     #[inline]
-    pub(super) fn ring(&self, kind: Kind) -> Option<&Ring> {
-        match self {
-            Route::Ring(ring) => Some(ring),
-            Route::RingForReads(ring) if kind == Kind::Read => Some(ring),
-            Route::RingIfTogether(ring) if kind != Kind::Buffered && is_together() => Some(ring),
-            _ => None,
+    pub(super) fn ring(&self, kind: Kind) -> Option<Arc<Ring>> {
+        match place::current() {
+            Some(Place::Task) if matches!(kind, Kind::Sync | Kind::Buffered) => return uring::of_task(),
+            Some(_) => return None,
+            None => {}
         }
+
+        let ring = match self {
+            Route::Ring(ring) => ring,
+            Route::OwnRing(ring) if ring.is_driven_here() => ring,
+            Route::RingForReads(ring) if kind == Kind::Read => ring,
+            Route::RingIfTogether(ring) if matches!(kind, Kind::Read | Kind::Sync) && is_together() => ring,
+            _ => return None,
+        };
+        Some(Arc::clone(ring))
     }
 
     /// True if a read first takes what the page cache has with a plain call, and uses the ring only for the rest.
@@ -59,6 +74,22 @@ impl Route {
 impl fmt::Debug for Route {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.backend())
+    }
+}
+
+/// Makes a plain call. A lane that runs in a task first moves to its helper thread.
+#[inline]
+pub(super) async fn blocking<T>(call: impl FnOnce() -> T) -> T {
+    place::to_helper().await;
+    call()
+}
+
+/// The result from the ring, or that of a plain call if the ring has not made it.
+#[inline]
+pub(super) async fn or_plain(answer: Answer, plain: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    match answer {
+        Some(result) => result.map(drop),
+        None => blocking(plain).await,
     }
 }
 

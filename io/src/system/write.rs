@@ -6,15 +6,11 @@
 //! A small append over prepared zeros can be written and synced in one call. If its error suggests that the system refuses this
 //! kind of call, the call is repeated without any bytes. If that fails too, nothing was synced, and a separate write and sync
 //! replace it.
-//!
-//! With a ring, an append of up to 64 KiB over prepared zeros is submitted twice if its caller wants to know when the bytes can
-//! be read. The answer waits for both writes, and an error of either counts as a failed sync.
 
 use super::handle::Handle;
 use super::route::Kind;
 use crate::disk::AppendSyncError;
 use crate::error::{IoError, IoErrorKind, Op, Result};
-use crate::file_system::FileSystem;
 use bytes::{Buf, Bytes};
 use futures_util::future::{join, join_all};
 use rustix::io::Errno;
@@ -29,8 +25,6 @@ const BUFFERS_PER_WRITE_MAX: usize = 1024;
 ///
 /// A piece ends at a multiple of this size in the file. If it ended inside a memory page, this page would be written twice.
 const PIECE_BYTES: usize = 256 * 1024;
-/// A second copy of this many bytes takes less time than a hand-over to a thread of the kernel.
-const TWICE_BYTES_MAX: usize = 64 * 1024;
 /// Flags of `sync_file_range`: begin to write.
 const BEGIN: u32 = 2;
 /// Flags of `sync_file_range`: wait for earlier writes, write, and wait again.
@@ -76,31 +70,11 @@ pub(super) async fn overwrite_and_sync(file: &Handle, position: u64, bufs: &[Byt
     if is_refused(&error) && file.write(position, &[], true).await.is_err() { Ok(false) } else { Err(error) }
 }
 
-/// True if [`overwrite_twice`] is faster than a write and then a sync.
-pub(super) fn is_twice_faster(file: &Handle, bufs: &[Bytes]) -> bool {
-    file.route.ring(Kind::Buffered).is_some() && total(bufs) <= TWICE_BYTES_MAX
-}
-
-/// As [`overwrite_and_sync`], and calls `written` as soon as the bytes can be read.
-///
-/// A ring gets two writes of the same bytes with one hand-over: one ends when they can be read, and one when they are durable. So
-/// their order does not matter. A sync that is linked to its write would depend on it, and a partial submission cuts such a link.
-pub(super) async fn overwrite_twice(
-    file: &Handle,
-    position: u64,
-    bufs: &[Bytes],
-    written: impl FnOnce(),
-) -> Result<()> {
-    let readable = async { write_all(file, position, bufs, false).await.map(|()| written()) };
-    let (readable, durable) = join(readable, write_all(file, position, bufs, true)).await;
-    durable.and(readable).map_err(|cause| file.failed(Op::Sync, cause))
-}
-
 /// Writes a range from the page cache to the disk, and waits for it. A complete sync would also write metadata of the file system and
 /// empty the cache of the disk: with pieces of 256 KiB, that took five times as long in a measurement on ext4.
 pub(super) async fn write_out(file: &Handle, range: Range<u64>) -> Result<()> {
     // On some others, such as overlayfs, the call does nothing.
-    if FileSystem::of_file(file.fd()).is_ok_and(|found| found.overwrites_blocks) {
+    if file.overwrites_blocks().await.unwrap_or(false) {
         let Err(cause) = file.sync_range(range.clone(), WRITE_AND_WAIT).await else { return Ok(()) };
         // The kernel reports a failed write only once, with any error number. Without flags, the call writes nothing, and fails only
         // if it is refused.
@@ -118,7 +92,7 @@ pub(super) async fn write_zeros(file: &Handle, range: Range<u64>) -> Result<()> 
     static PIECE: [u8; 16 * 1024] = [0; 16 * 1024];
 
     let failed = |cause| file.failed(Op::Allocate, cause);
-    if !FileSystem::of_file(file.fd()).map_err(failed)?.overwrites_blocks {
+    if !file.overwrites_blocks().await.map_err(failed)? {
         return Err(failed(Errno::OPNOTSUPP.into()));
     }
     let mut next = range.start;
@@ -207,7 +181,7 @@ fn skip(bufs: &mut Vec<Bytes>, mut count: usize) {
     });
 }
 
-fn total(bufs: &[Bytes]) -> usize {
+pub(super) fn total(bufs: &[Bytes]) -> usize {
     bufs.iter().map(Bytes::len).sum()
 }
 
@@ -227,6 +201,7 @@ fn is_refused(error: &IoError) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::file_system::FileSystem;
     use crate::system::Route;
 
     #[test]

@@ -5,8 +5,9 @@
 //!
 //! Before the zeros are durable, the call is not used: their blocks may not be allocated yet, and then its sync costs as much as a
 //! complete one, and can fail for lack of space.
+//!
+//! An append to reserved blocks needs no space either. There, the one call saves time only with a ring.
 
-use bytes::Bytes;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The zeros of one file. A file has one writer, so no order between threads is needed.
@@ -15,12 +16,18 @@ pub(super) struct ZerosEnd {
     /// The engine keeps it too, as `zeroed` in `engine/core/src/files/active_segment.rs`, to know when zeros are missing.
     written: AtomicU64,
     durable: AtomicU64,
+    reserved: AtomicU64,
 }
 
 impl ZerosEnd {
     /// Zeros were written up to `end`.
     pub(super) fn written(&self, end: u64) {
         self.written.store(end, Ordering::Relaxed);
+    }
+
+    /// Blocks were reserved up to `end`, on a file system that writes into them.
+    pub(super) fn reserved(&self, end: u64) {
+        self.reserved.store(end, Ordering::Relaxed);
     }
 
     /// Everything that was written to the file is durable.
@@ -32,12 +39,18 @@ impl ZerosEnd {
     pub(super) fn truncated(&self, len: u64) {
         self.written.fetch_min(len, Ordering::Relaxed);
         self.durable.fetch_min(len, Ordering::Relaxed);
+        self.reserved.fetch_min(len, Ordering::Relaxed);
     }
 
     /// True if these bytes end before the end of the durable zeros.
-    pub(super) fn contain(&self, position: u64, bufs: &[Bytes]) -> bool {
-        let bytes: usize = bufs.iter().map(Bytes::len).sum();
+    pub(super) fn contain(&self, position: u64, bytes: usize) -> bool {
         position.saturating_add(bytes as u64) <= self.durable.load(Ordering::Relaxed)
+    }
+
+    /// True if these bytes end in the reserved blocks, and no zeros wait for a complete sync.
+    pub(super) fn is_reserved(&self, position: u64, bytes: usize) -> bool {
+        position.saturating_add(bytes as u64) <= self.reserved.load(Ordering::Relaxed)
+            && self.written.load(Ordering::Relaxed) == self.durable.load(Ordering::Relaxed)
     }
 }
 
@@ -47,16 +60,28 @@ mod tests {
 
     #[test]
     fn only_durable_zeros_that_were_not_truncated_are_used() {
-        let (zeros, ten_bytes) =
-            (ZerosEnd::default(), [Bytes::from_static(&[1; 4]), Bytes::from_static(&[2; 6])]);
+        let zeros = ZerosEnd::default();
         zeros.written(100);
-        assert!(!zeros.contain(0, &ten_bytes), "they are not durable yet");
+        assert!(!zeros.contain(0, 10), "they are not durable yet");
         zeros.synced();
-        assert!(zeros.contain(0, &ten_bytes) && zeros.contain(90, &ten_bytes));
-        assert!(!zeros.contain(91, &ten_bytes), "the last byte is after them");
+        assert!(zeros.contain(0, 10) && zeros.contain(90, 10));
+        assert!(!zeros.contain(91, 10), "the last byte is after them");
         zeros.truncated(5);
-        assert!(!zeros.contain(0, &ten_bytes), "only 5 are left");
+        assert!(!zeros.contain(0, 10), "only 5 are left");
         zeros.synced();
-        assert!(!zeros.contain(0, &ten_bytes), "a sync does not bring them back");
+        assert!(!zeros.contain(0, 10), "a sync does not bring them back");
+    }
+
+    #[test]
+    fn reserved_blocks_are_used_until_a_truncation_and_not_while_zeros_wait_for_their_sync() {
+        let zeros = ZerosEnd::default();
+        zeros.reserved(100);
+        assert!(zeros.is_reserved(90, 10) && !zeros.is_reserved(91, 10));
+        zeros.written(50);
+        assert!(!zeros.is_reserved(0, 10));
+        zeros.synced();
+        assert!(zeros.is_reserved(0, 10));
+        zeros.truncated(5);
+        assert!(!zeros.is_reserved(0, 10));
     }
 }

@@ -6,9 +6,11 @@ pub(crate) mod call;
 
 use crate::refusal::UringRefusal;
 use crate::rt::LocalFuture;
+use crate::timer::Timer;
 use call::{Answer, Call};
 use std::future::Ready;
 use std::sync::Arc;
+use std::task::Context;
 
 pub(crate) const IS_BUILT: bool = false;
 
@@ -17,6 +19,33 @@ pub(crate) enum Ring {}
 impl Ring {
     pub(crate) fn call(&self, _call: Call) -> Ready<Answer> {
         match *self {}
+    }
+
+    pub(crate) fn is_driven_here(&self) -> bool {
+        match *self {}
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum RingFd {}
+
+pub(crate) struct CallersRing(RingFd);
+
+impl CallersRing {
+    pub(crate) fn new(fd: RingFd, _timer: Arc<Timer>) -> CallersRing {
+        CallersRing(fd)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        match self.0 {}
+    }
+
+    pub(crate) fn serve(&mut self, _context: &mut Context<'_>, _poll_lane: impl FnOnce(&mut Context<'_>)) {
+        match self.0 {}
+    }
+
+    pub(crate) fn leave(self) -> Ready<()> {
+        match self.0 {}
     }
 }
 
@@ -42,4 +71,18 @@ pub(crate) fn own() -> Option<Driver> {
 
 pub(crate) fn test_kernel() -> Result<bool, UringRefusal> {
     Err(UringRefusal::NotBuilt)
+}
+
+pub(crate) fn of_task() -> Option<Arc<Ring>> {
+    None
+}
+
+pub(crate) struct OpenRings;
+
+pub(crate) fn open_rings() -> OpenRings {
+    OpenRings
+}
+
+pub(crate) async fn ring_of_runtime(_rings: OpenRings, _timer: Arc<Timer>) -> Result<RingFd, String> {
+    Err(UringRefusal::NotBuilt.to_string())
 }

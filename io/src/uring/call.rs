@@ -93,9 +93,15 @@ pub(crate) enum Value {
 /// The result of a call. `None` if the ring could not make it and nothing has changed: then a plain call does the work.
 pub(crate) type Answer = Option<io::Result<Value>>;
 
-/// The error of a change that was in a ring when the ring stopped. It means the same as a failed sync.
+/// The error of a change whose result was lost with its ring. It means the same as a failed sync.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "the kernel takes no more work from io_uring, so the result is unknown; check free memory and seccomp filters, or set KRAFTLOG_IO=portable; restart the process before you open the log again"
-)]
-pub(crate) struct OutcomeUnknown;
+pub(crate) enum OutcomeUnknown {
+    #[error(
+        "the kernel takes no more work from io_uring, so the result is unknown; check free memory and seccomp filters, or set KRAFTLOG_IO=portable; restart the process before you open the log again"
+    )]
+    RingStopped,
+    #[error(
+        "the runtime has dropped the task of the log during this call, so the result is unknown; open the log again, and close it before its runtime ends"
+    )]
+    RuntimeDropped,
+}

@@ -4,11 +4,11 @@
 //! every [`TICK`] while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
 //! takes no entries: it ends as soon as it is submitted. If it does not end in [`REFUSED_TICKS_MAX`] ticks, the ring stops.
 //!
-//! The drop of tokio-uring's runtime frees the buffers first, and only then cancels the entries. So the runtime is dropped only if
+//! The drop of tokio-uring's runtime submits what is left, and waits for it. So the runtime is dropped only if
 //! nothing is in flight. After a panic, or if the ring has stopped, it is leaked with its buffers.
 
 use super::call::Call;
-use super::entry::{InRing, push};
+use super::entry::{InRing, begin};
 use super::queue::{Reply, Ring};
 use super::signal::Signal;
 use crate::executor::{self, Inside, panic_text};
@@ -28,7 +28,7 @@ use tokio::task::unconstrained;
 pub(super) const RING_ENTRIES: u32 = 64;
 /// With the empty entry, the ring is never more than full. Otherwise tokio-uring would submit at once, and panic after an error.
 const IN_FLIGHT_MAX: usize = RING_ENTRIES as usize - 1;
-const TICK: Duration = Duration::from_millis(10);
+pub(super) const TICK: Duration = Duration::from_millis(10);
 /// Five seconds. These are ticks and not a time, so that a process that was stopped for a while keeps its ring.
 const REFUSED_TICKS_MAX: u32 = 500;
 
@@ -160,13 +160,6 @@ impl InFlight {
         }
         Poll::Pending
     }
-}
-
-/// Adds a call to the ring. Its completion wakes `context`.
-fn begin(call: Call, context: &mut Context<'_>) -> InRing {
-    let mut entry = push(call);
-    assert!(entry.poll_unpin(context).is_pending(), "an entry ended before it was submitted");
-    entry
 }
 
 #[cfg(test)]

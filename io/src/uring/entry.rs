@@ -1,17 +1,24 @@
 //! Turns a call into an entry of the ring, and its completion into an answer.
 //!
 //! The entry contains addresses. All of them point into heap memory that [`Held`] owns, so moving it does not move them.
-//! tokio-uring keeps it until the completion, also if the future is dropped, but not if its runtime is dropped: see `drive.rs`.
+//! It is freed only after the end of the call. tokio-uring does not get it, because the drop of its runtime would free it earlier.
 //!
 //! `trial.rs` tests each operation that is used here.
 
 use super::call::{Answer, Call, Value};
 use crate::disk::EntryKind;
+use futures_util::FutureExt;
 use io_uring::types::{Fd, FsyncFlags};
 use io_uring::{cqueue, opcode, squeue};
 use rustix::io::Errno;
+use std::cell::RefCell;
 use std::fs::File;
+use std::mem::ManuallyDrop;
 use std::os::fd::{AsRawFd, FromRawFd};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Wake, Waker, ready};
 use tokio_uring::{InFlightOneshot, OneshotOutputTransform, UnsubmittedOneshot};
 
 /// The ring has 32-bit lengths, and the kernel transfers less than 2 GiB at a time.
@@ -19,18 +26,100 @@ const READ_BYTES_MAX: usize = 1 << 30;
 /// Relative paths begin in the working directory.
 const HERE: Fd = Fd(libc::AT_FDCWD);
 
-/// A call in the ring.
-pub(super) type InRing = InFlightOneshot<Held, Completion>;
+/// An entry in the ring, without its memory. It returns the result of its completion.
+pub(super) type Bare = InFlightOneshot<(), Completion>;
 
-/// Adds a call to the ring of this thread. The kernel gets it when the thread next sleeps.
-pub(super) fn push(call: Call) -> InRing {
+/// Adds an entry to the ring of this thread. It may have only addresses that are valid until its completion.
+pub(super) fn push_bare(entry: squeue::Entry) -> Bare {
+    UnsubmittedOneshot::new((), Completion, entry).submit()
+}
+
+pub(super) struct Completion;
+
+impl OneshotOutputTransform for Completion {
+    type Output = i32;
+    type StoredData = ();
+
+    fn transform_oneshot_output(self, (): (), completion: cqueue::Entry) -> i32 {
+        completion.result()
+    }
+}
+
+/// A call in the ring. If it is dropped before its end, its memory is leaked.
+pub(super) struct InRing {
+    entry: Bare,
+    held: ManuallyDrop<Option<Held>>,
+}
+
+/// Adds a call to the ring of this thread. The kernel gets it with the next submission, and its completion wakes `context`.
+pub(super) fn begin(call: Call, context: &mut Context<'_>) -> InRing {
     let mut held = Held { call, slices: Vec::new(), found: Vec::new() };
-    let entry = held.entry();
-    UnsubmittedOneshot::new(held, Completion, entry).submit()
+    let mut call = InRing { entry: push_bare(held.entry()), held: ManuallyDrop::new(Some(held)) };
+    assert!(call.poll_unpin(context).is_pending(), "an entry ended before it was submitted");
+    call
+}
+
+impl Future for InRing {
+    type Output = Answer;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer> {
+        let result = ready!(self.entry.poll_unpin(context));
+        Poll::Ready(self.held.take().expect("an entry ends once").answer(result))
+    }
+}
+
+impl InRing {
+    /// The answer, if it has arrived. Otherwise it is lost, but another thread can wait for the end of the call.
+    pub(super) fn abandon(mut self, is_ring_closed: bool) -> Result<Answer, Abandoned> {
+        thread_local! {
+            /// The drop of an entry would remove its waker.
+            static KEPT: RefCell<Vec<Bare>> = const { RefCell::new(Vec::new()) };
+        }
+
+        let ended = Arc::new(Ended(AtomicBool::new(false)));
+        let waker = Waker::from(Arc::clone(&ended));
+        if !is_ring_closed && let Poll::Ready(answer) = self.poll_unpin(&mut Context::from_waker(&waker)) {
+            return Ok(answer);
+        }
+
+        // This fails only while the thread ends, with its runtime.
+        let _ = KEPT.try_with(|kept| kept.borrow_mut().push(self.entry));
+        Err(Abandoned { held: Box::new(self.held), ended })
+    }
+}
+
+/// The memory of a call whose task was dropped. It is leaked unless it is [freed](Abandoned::free).
+pub(super) struct Abandoned {
+    held: Box<ManuallyDrop<Option<Held>>>,
+    ended: Arc<Ended>,
+}
+
+// SAFETY: only the kernel follows the addresses in `Held`, and everything else in it is `Send`.
+unsafe impl Send for Abandoned {}
+
+impl Abandoned {
+    /// True if the runtime has delivered the completion. Its drop does not.
+    pub(super) fn has_ended(&self) -> bool {
+        self.ended.0.load(Ordering::Acquire)
+    }
+
+    /// # Safety
+    /// The kernel has ended the call.
+    pub(super) unsafe fn free(mut self) {
+        self.held.take();
+    }
+}
+
+struct Ended(AtomicBool);
+
+impl Wake for Ended {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::Release);
+    }
 }
 
 /// What the kernel uses until the completion.
-pub(super) struct Held {
+struct Held {
     call: Call,
     /// The buffers of a write.
     slices: Vec<libc::iovec>,
@@ -96,22 +185,13 @@ impl Held {
             Call::Nothing => opcode::Nop::new().build(),
         }
     }
-}
 
-/// Converts a completion into an answer.
-pub(super) struct Completion;
-
-impl OneshotOutputTransform for Completion {
-    type Output = Answer;
-    type StoredData = Held;
-
-    fn transform_oneshot_output(self, held: Held, completion: cqueue::Entry) -> Answer {
-        let result = completion.result();
+    fn answer(self, result: i32) -> Answer {
         let Ok(count) = usize::try_from(result) else {
             let errno = Errno::from_raw_os_error(-result);
-            return (!was_not_made(&held.call, errno)).then(|| Err(errno.into()));
+            return (!was_not_made(&self.call, errno)).then(|| Err(errno.into()));
         };
-        Some(Ok(match held.call {
+        Some(Ok(match self.call {
             Call::Read { len, mut buf, .. } => {
                 assert!(count <= len.min(READ_BYTES_MAX), "a read of {len} bytes reported {count}");
                 // SAFETY: the kernel has written `count` bytes to the spare capacity that `entry` gave it.
@@ -120,8 +200,8 @@ impl OneshotOutputTransform for Completion {
             }
             // SAFETY: the kernel has opened this descriptor for this call, and nobody else knows it.
             Call::Open { .. } => Value::Opened(unsafe { File::from_raw_fd(result) }),
-            Call::Stat { .. } => match u32::from(held.found[0].stx_mode) & libc::S_IFMT {
-                libc::S_IFREG => Value::Found { kind: EntryKind::File, len: held.found[0].stx_size },
+            Call::Stat { .. } => match u32::from(self.found[0].stx_mode) & libc::S_IFMT {
+                libc::S_IFREG => Value::Found { kind: EntryKind::File, len: self.found[0].stx_size },
                 libc::S_IFDIR => Value::Found { kind: EntryKind::Dir, len: 0 },
                 _ => Value::Found { kind: EntryKind::Other, len: 0 },
             },
@@ -147,7 +227,6 @@ fn was_not_made(call: &Call, errno: Errno) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::Arc;
 
     #[test]
     fn a_sync_is_made_again_only_if_it_never_began() {

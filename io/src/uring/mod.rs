@@ -4,9 +4,10 @@
 //! ring on its own thread, which saves two wake-ups for each call. No files or buffers are registered with a ring, so it needs no
 //! locked memory except its own.
 //!
-//! A `call` waits in `queue`, and `drive` moves it into the ring. `entry` owns its buffers until the completion.
+//! A `call` waits in `queue`, and `drive` moves it into the ring. `entry` owns its buffers until the completion. For a lane that is a
+//! task of the caller's runtime, `callers_ring` replaces `drive`.
 //!
-//! When a call or a ring fails:
+//! When a call or one of our own rings fails:
 //!
 //! - A short write continues, and a full disk fails as in a plain write.
 //! - The ring owns the file and the buffers of a call until the call ends. If the future of a write or another change is
@@ -21,14 +22,18 @@
 #![expect(unsafe_code, reason = "the kernel uses buffers without the knowledge of the compiler")]
 
 pub(crate) mod call;
+mod callers_ring;
 mod drive;
 mod entry;
 mod queue;
+mod ring_fd;
 mod signal;
 mod trial;
 
+pub(crate) use callers_ring::{CallersRing, of_task, ring_of_runtime};
 pub(crate) use drive::Driver;
 pub(crate) use queue::Ring;
+pub(crate) use ring_fd::{RingFd, open_rings};
 pub(crate) use trial::test_kernel;
 
 use crate::refusal::UringRefusal;

@@ -38,9 +38,9 @@ impl Ring {
     }
 
     /// Queues a call at once.
-    pub(crate) fn call(&self, call: Call) -> Pending<'_> {
+    pub(crate) fn call(&self, call: Call) -> Pending {
         let slot = Arc::new(Slot::default());
-        let pending = Pending { ring: self, slot: Arc::clone(&slot), is_change: call.is_change() };
+        let pending = Pending { driver: self.thread, slot: Arc::clone(&slot), is_change: call.is_change() };
         let reply = Reply { slot, answer: None, may_have_changed: false };
         let mut queue = self.queue.lock();
         if !queue.is_closed {
@@ -74,7 +74,7 @@ impl Ring {
         self.queue.lock().is_closed
     }
 
-    fn is_driven_here(&self) -> bool {
+    pub(crate) fn is_driven_here(&self) -> bool {
         thread::current().id() == self.thread
     }
 }
@@ -109,7 +109,7 @@ impl Reply {
 impl Drop for Reply {
     fn drop(&mut self) {
         let answer = if self.may_have_changed {
-            Some(Err(io::Error::other(OutcomeUnknown)))
+            Some(Err(io::Error::other(OutcomeUnknown::RingStopped)))
         } else {
             self.answer.take()
         };
@@ -121,13 +121,14 @@ impl Drop for Reply {
 }
 
 /// The answer to a call. Dropping it does not stop the call.
-pub(crate) struct Pending<'a> {
-    ring: &'a Ring,
+pub(crate) struct Pending {
+    /// The thread that drives the ring.
+    driver: ThreadId,
     slot: Arc<Slot>,
     is_change: bool,
 }
 
-impl Future for Pending<'_> {
+impl Future for Pending {
     type Output = Answer;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer> {
@@ -142,10 +143,10 @@ impl Future for Pending<'_> {
 
 /// Waits for the end of a change, as a plain call does. Otherwise it could overtake later changes, or reach the disk after the
 /// caller has unlocked the directory. The thread of the ring cannot wait for itself.
-impl Drop for Pending<'_> {
+impl Drop for Pending {
     fn drop(&mut self) {
         let mut state = self.slot.state.lock();
-        while self.is_change && !state.has_ended && !self.ring.is_driven_here() {
+        while self.is_change && !state.has_ended && thread::current().id() != self.driver {
             self.slot.ended.wait(&mut state);
         }
     }

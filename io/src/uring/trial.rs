@@ -4,6 +4,7 @@
 //! completes a denied one at once. So the test waits for nothing. Its entries name a descriptor that cannot exist, and touch no file.
 
 use super::drive::RING_ENTRIES;
+use super::entry::push_bare;
 use crate::refusal::UringRefusal;
 use io_uring::types::Fd;
 use io_uring::{IoUring, opcode, squeue};
@@ -44,7 +45,7 @@ fn try_each_operation(mut ring: IoUring) -> Result<bool, UringRefusal> {
     let mut empty_ended = 0;
     for completion in ring.completion() {
         let number = completion.user_data() as usize;
-        if [libc::EACCES, libc::EPERM].contains(&-completion.result()) {
+        if is_denied(completion.result()) {
             return Err(UringRefusal::Denied { operation: entries[number].0 });
         }
         empty_ended += usize::from(number < EMPTY_ENTRIES);
@@ -55,6 +56,21 @@ fn try_each_operation(mut ring: IoUring) -> Result<bool, UringRefusal> {
         return Err(UringRefusal::Silent);
     }
     Ok(ring.params().is_feature_native_workers())
+}
+
+/// Tries what a task does with the ring of the runtime on this thread. The caller submits the entries.
+pub(super) async fn test_ring_of_runtime() -> Result<(), UringRefusal> {
+    for (operation, entry) in entries() {
+        let is_used = matches!(operation, "WRITEV" | "FSYNC" | "SYNC_FILE_RANGE" | "FALLOCATE");
+        if is_used && is_denied(push_bare(entry).await) {
+            return Err(UringRefusal::Denied { operation });
+        }
+    }
+    Ok(())
+}
+
+fn is_denied(result: i32) -> bool {
+    [libc::EACCES, libc::EPERM].contains(&-result)
 }
 
 /// A submission stops after an entry that is denied, or that an old kernel does not know. `EAGAIN` and `EINTR` do not last.

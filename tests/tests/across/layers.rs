@@ -19,12 +19,12 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "io",
         &[
-            "error access buf heap sync executor timer together refusal deprecated",
+            "error access buf heap sync place executor timer together refusal deprecated",
             "registry lock file_system",
             "disk rt atomic conformance",
             "uring",
             "system probe",
-            "thread_rt sim",
+            "task thread_rt sim",
         ],
     ),
     (

@@ -76,6 +76,8 @@ pub(crate) struct Contents {
     /// Epoch of the record before the log start, and so the last one of an empty log; 0 if there is none.
     epoch_before: Epoch,
     durable_end: Offset,
+    /// The batches above the durable end are in `recent`, and may be missing in the segment.
+    pub(crate) has_unwritten_group: bool,
     high_watermark: Offset,
     /// The log was told a high watermark since it was opened.
     #[cfg_attr(not(feature = "metrics"), allow(dead_code, reason = "only a gauge shows it"))]
@@ -142,6 +144,7 @@ impl Contents {
             end,
             epoch_before,
             durable_end: end,
+            has_unwritten_group: false,
             high_watermark: snapshot_end.clamp(start, end),
             is_high_watermark_told: false,
             first_high_watermark: None,
@@ -202,7 +205,7 @@ impl Contents {
     /// Everything below `end` is durable.
     pub(crate) fn synced(&mut self, end: Offset) {
         assert!(end >= self.durable_end, "durable end {} goes back to {end}", self.durable_end);
-        self.durable_end = end;
+        (self.durable_end, self.has_unwritten_group) = (end, false);
         self.check_end();
     }
 
@@ -385,6 +388,11 @@ impl Contents {
             generation: self.generation,
             is_fenced: self.fence.get().is_some(),
         }
+    }
+
+    /// Everything below can be read from the segments.
+    pub(crate) fn end_in_files(&self) -> Offset {
+        if self.has_unwritten_group { self.durable_end } else { self.end }
     }
 
     /// Never to be truncated, also not after a restart.
@@ -602,6 +610,10 @@ impl Contents {
         assert!(
             recent.is_none_or(|(_, next)| next == end),
             "recent batches {recent:?}, the log ends at {end}"
+        );
+        assert!(
+            recent.map_or(end, |(base, _)| base) <= self.end_in_files(),
+            "recent batches {recent:?} lack the unwritten ones from {durable_end} on"
         );
     }
 

@@ -4,22 +4,23 @@
 //! a closed log frees the directory, even if clones of its handle are left. Another open of the same directory in this
 //! process waits while only lanes are left, and is refused (`Locked`) while there are handles of an open log.
 //!
-//! This file takes the lock and chooses the back end. It reads and writes nothing in the directory.
+//! `dir_lock.rs` takes the lock, and this file chooses the back end. It reads and writes nothing in the directory.
 
-use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
+use crate::files::dir_lock::{Held, Lock, Use, adopt, lock};
+use crate::sync::{AtomicU64, Mutex, Ordering};
 use crate::values::error::{ErrorKind, io_kind};
 use crate::values::ids::Offset;
 use crate::values::outcome::open_error::OpenError;
 use kraftlog_codecs::names;
+use kraftlog_io::task::{UnblockDrop, unblock};
 use kraftlog_io::{
-    BackendChoice, BackendError, BackendReport, DirId, DirLock, HeldLock, IoError, LockError, Op, Rt,
+    BackendChoice, BackendError, BackendReport, DirId, DirLock, IoError, LocalExecutor, LockError, Op, Rt,
     ThreadRt,
 };
-use std::collections::HashMap;
 use std::future::poll_fn;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
-use std::task::{Poll, Waker};
+use std::task::Poll;
 
 /// Why a directory could not be locked. Nothing was changed in it.
 ///
@@ -75,9 +76,7 @@ pub(crate) struct DirInner {
     end_of_lost_log: Mutex<Option<Offset>>,
     use_: Arc<Use>,
     /// `None` for a directory that was freed; see [`DirInUse::get`].
-    lock: Option<Box<dyn HeldLock>>,
-    /// Last field, so that it is dropped after the lock.
-    _freed: Freed,
+    lock: Option<UnblockDrop<Lock>>,
 }
 
 /// Whether a log is open in a directory.
@@ -88,57 +87,6 @@ enum LogPlace {
     Open(u64),
     /// Only lanes are left.
     Draining,
-}
-
-/// What a later open of the same directory in this process waits for.
-struct Use {
-    handles_gone: AtomicBool,
-    freed: AtomicBool,
-    waiting: Mutex<Vec<Waker>>,
-}
-
-impl Use {
-    async fn freed(&self) {
-        poll_fn(|context| {
-            self.waiting.lock().push(context.waker().clone());
-            match self.freed.load(Ordering::SeqCst) {
-                true => Poll::Ready(()),
-                false => Poll::Pending,
-            }
-        })
-        .await;
-    }
-
-    fn wake(&self) {
-        let waiting = std::mem::take(&mut *self.waiting.lock());
-        waiting.into_iter().for_each(Waker::wake);
-    }
-}
-
-/// Held by handles only, never by lanes: when the last one is dropped, only lanes are left.
-struct Held {
-    use_: Arc<Use>,
-}
-
-impl Drop for Held {
-    fn drop(&mut self) {
-        self.use_.handles_gone.store(true, Ordering::SeqCst);
-    }
-}
-
-/// Wakes waiting opens after the lock is free.
-struct Freed(Arc<Use>);
-
-impl Drop for Freed {
-    fn drop(&mut self) {
-        self.0.freed.store(true, Ordering::SeqCst);
-        self.0.wake();
-    }
-}
-
-fn in_use() -> &'static Mutex<HashMap<DirId, Weak<Use>>> {
-    static IN_USE: OnceLock<Mutex<HashMap<DirId, Weak<Use>>>> = OnceLock::new();
-    IN_USE.get_or_init(|| Mutex::new(HashMap::new()))
 }
 
 impl MetadataDir {
@@ -155,13 +103,37 @@ impl MetadataDir {
     /// # Cancel safety
     /// Dropping the future frees the lock.
     pub async fn open(path: &Path, choice: BackendChoice) -> Result<MetadataDir, DirError> {
-        let real = real_path(path)?;
-        let path = real.as_path();
-        check_path(path)?;
-        let acquire = || DirLock::acquire_new(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>);
-        let (lock, id) = lock(|| DirId::of(path), acquire).await?;
-        let (rt, backend) = ThreadRt::open(path, BackendChoice::from_env_or(choice)?)?;
-        Ok(MetadataDir::held(path, rt, backend, lock, id))
+        MetadataDir::lock_and_choose(None, path, choice).await
+    }
+
+    /// As [`open`](MetadataDir::open), but the log runs its log lane as a task of `executor`. Tasks of that executor then append with
+    /// fewer wake-ups of threads. [`LocalExecutor`] has the rules.
+    ///
+    /// # Errors
+    /// Those of [`open`](MetadataDir::open).
+    ///
+    /// # Cancel safety
+    /// Dropping the future frees the lock. The next open in this process waits for that.
+    pub async fn open_on(
+        executor: &LocalExecutor,
+        path: &Path,
+        choice: BackendChoice,
+    ) -> Result<MetadataDir, DirError> {
+        MetadataDir::lock_and_choose(Some(executor), path, choice).await
+    }
+
+    async fn lock_and_choose(
+        executor: Option<&LocalExecutor>,
+        path: &Path,
+        choice: BackendChoice,
+    ) -> Result<MetadataDir, DirError> {
+        let path = path.to_path_buf();
+        let path = unblock(move || real_path(&path)).await?;
+        check_path(&path)?;
+
+        let (held, lock) = lock(&path, None).await?;
+        let (rt, backend) = open_rt(executor, path.clone(), choice).await?;
+        Ok(MetadataDir::new(&path, rt, backend, held, Some(lock)))
     }
 
     /// As [`open`](MetadataDir::open), blocking this thread.
@@ -183,7 +155,8 @@ impl MetadataDir {
         let id = DirId::of(&path).map_err(LockError::from)?;
 
         let (rt, backend) = ThreadRt::open(&path, BackendChoice::from_env_or(choice)?)?;
-        Ok(MetadataDir::held(&path, rt, backend, Box::new(lock), id))
+        let (held, lock) = adopt(lock, id);
+        Ok(MetadataDir::new(&path, rt, backend, held, Some(lock)))
     }
 
     /// Opens a directory on the caller's runtime, for example a simulated one. Takes the lock.
@@ -196,36 +169,17 @@ impl MetadataDir {
         backend: BackendReport,
     ) -> Result<MetadataDir, DirError> {
         check_path(path)?;
-        let (lock, id) = lock(|| rt.dir_id(path), || rt.lock_dir(path)).await?;
-        Ok(MetadataDir::held(path, rt, backend, lock, id))
-    }
-
-    fn held(
-        path: &Path,
-        rt: Arc<dyn Rt>,
-        backend: BackendReport,
-        lock: Box<dyn HeldLock>,
-        id: DirId,
-    ) -> MetadataDir {
-        let dir = MetadataDir::new(path, rt, backend, Some(lock));
-        let mut in_use = in_use().lock();
-        in_use.retain(|_, held| held.strong_count() > 0);
-        in_use.insert(id, Arc::downgrade(&dir.inner.use_));
-        dir
+        let (held, lock) = lock(path, Some(&rt)).await?;
+        Ok(MetadataDir::new(path, rt, backend, held, Some(lock)))
     }
 
     fn new(
         path: &Path,
         rt: Arc<dyn Rt>,
         backend: BackendReport,
-        lock: Option<Box<dyn HeldLock>>,
+        held: Held,
+        lock: Option<UnblockDrop<Lock>>,
     ) -> MetadataDir {
-        let use_ = Arc::new(Use {
-            handles_gone: AtomicBool::new(false),
-            freed: AtomicBool::new(false),
-            waiting: Mutex::new(Vec::new()),
-        });
-        let held = Arc::new(Held { use_: Arc::clone(&use_) });
         let inner = Arc::new(DirInner {
             path: path.to_path_buf(),
             rt,
@@ -233,11 +187,10 @@ impl MetadataDir {
             log: Mutex::new(LogPlace::Free),
             next_log: AtomicU64::new(0),
             end_of_lost_log: Mutex::new(None),
-            use_: Arc::clone(&use_),
+            use_: Arc::clone(&held.use_),
             lock,
-            _freed: Freed(use_),
         });
-        MetadataDir { inner, held }
+        MetadataDir { inner, held: Arc::new(held) }
     }
 
     /// The path of the directory. [`open`](MetadataDir::open) has replaced all links in it.
@@ -277,7 +230,7 @@ impl DirInUse {
     pub(crate) fn get(&self, path: &Path, rt: &Arc<dyn Rt>, backend: &BackendReport) -> &MetadataDir {
         self.kept.get_or_init(|| match self.inner.upgrade() {
             Some(inner) => MetadataDir { inner, held: Arc::clone(&self.held) },
-            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), None),
+            None => MetadataDir::new(path, Arc::clone(rt), backend.clone(), Held::new(), None),
         })
     }
 }
@@ -325,7 +278,7 @@ impl DirInner {
     /// and the others then find an open log.
     pub(crate) async fn log_freed(&self) {
         poll_fn(|context| {
-            self.use_.waiting.lock().push(context.waker().clone());
+            self.use_.wake_later(context.waker());
             // This look comes after the entry in the list, so that no change between the two is missed.
             match *self.log.lock() {
                 LogPlace::Free | LogPlace::Open(_) => Poll::Ready(()),
@@ -377,31 +330,15 @@ pub(crate) fn check_path(path: &Path) -> Result<(), DirError> {
     }
 }
 
-/// Takes the lock. Waits for lanes of this process that are still closing a log.
-async fn lock(
-    id: impl Fn() -> Result<DirId, IoError>,
-    acquire: impl Fn() -> Result<Box<dyn HeldLock>, LockError>,
-) -> Result<(Box<dyn HeldLock>, DirId), DirError> {
-    loop {
-        // Looked up before the lock is tried, so that a lock that is freed in between shows as `freed`.
-        let id = id().map_err(LockError::from)?;
-        let used = used_here(id);
-        match acquire() {
-            Ok(lock) => return Ok((lock, id)),
-            Err(error @ LockError::Locked { .. }) => {
-                let draining = used.filter(|used| used.handles_gone.load(Ordering::SeqCst));
-                match draining {
-                    Some(used) => used.freed().await,
-                    None => return Err(error.into()),
-                }
-            }
-            Err(error) => return Err(error.into()),
-        }
-    }
-}
-
-/// The use of a directory in this process, if there is one that has not freed its lock yet.
-fn used_here(id: DirId) -> Option<Arc<Use>> {
-    let used = in_use().lock().get(&id).and_then(Weak::upgrade)?;
-    (!used.freed.load(Ordering::SeqCst)).then_some(used)
+/// The runtime for the existing directory `dir`. `KRAFTLOG_IO` overrides `choice`.
+pub(crate) async fn open_rt(
+    executor: Option<&LocalExecutor>,
+    dir: PathBuf,
+    choice: BackendChoice,
+) -> Result<(Arc<dyn Rt>, BackendReport), DirError> {
+    let choice = BackendChoice::from_env_or(choice)?;
+    Ok(match executor {
+        Some(executor) => ThreadRt::open_on(executor, &dir, choice).await?,
+        None => unblock(move || ThreadRt::open(&dir, choice)).await?,
+    })
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod active_segment;
 pub(crate) mod dir;
+mod dir_lock;
 pub(crate) mod foreign_change;
 pub(crate) mod open_files;
 pub(crate) mod read_groups;

@@ -86,8 +86,10 @@ impl ReadLane {
     async fn serve(&self, wanted: Wanted) -> Result<Fetched, ReadError> {
         let mut wanted = wanted;
         loop {
-            let (ends, placed) =
-                self.shared.contents.with(|contents| (contents.ends(), contents.place(wanted.from)));
+            let (ends, end_in_files, placed) = self
+                .shared
+                .contents
+                .with(|contents| (contents.ends(), contents.end_in_files(), contents.place(wanted.from)));
             if wanted.from == ends.end {
                 // The log ended later at the time of the call.
                 return Ok(Fetched::nothing(wanted.from));
@@ -99,9 +101,10 @@ impl ReadLane {
                 // The limit was that of another history. Only what is committed in this one is certain.
                 wanted.limit = wanted.limit.min(ends.high_watermark);
                 wanted.generation = ends.generation;
-                if wanted.from >= wanted.limit {
-                    return Ok(Fetched::nothing(wanted.from));
-                }
+            }
+            wanted.limit = wanted.limit.min(end_in_files);
+            if wanted.from >= wanted.limit {
+                return Ok(Fetched::nothing(wanted.from));
             }
             let read = self.read(wanted, &placed).await;
             if self.shared.contents.view().generation == wanted.generation {

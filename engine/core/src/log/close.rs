@@ -45,10 +45,11 @@ impl MetadataLog {
     /// Dropping the future loses only the report.
     pub async fn close(self) -> Result<CloseReport, CloseError> {
         let (answer, closed) = oneshot();
-        self.shared().log_queue.push_last(LogOp::Close { answer })?;
+        // This comes first, so that the lanes have the last reference and free the directory.
         if let Some(lease) = self.shared().lease.upgrade() {
             lease.drains();
         }
+        self.shared().log_queue.push_last(LogOp::Close { answer })?;
         let closed = closed.into_answer().await.unwrap_or(Err(CloseError::Closed));
         // The lanes hold the lock of the directory.
         self.shared().running.ended().await;

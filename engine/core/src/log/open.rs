@@ -97,7 +97,8 @@ fn recover_and_serve(
                 let running = lane.shared.running.enter();
                 // If the caller does not wait any more, the handle is dropped here, and the lane ends.
                 answer.send(Ok((log, report)));
-                lane.run().await;
+                let serving = Arc::clone(&lane.shared.rt).run_as_task(Box::pin(lane.run()));
+                serving.await;
                 drop(disk);
                 drop(lease);
                 drop(running);

@@ -15,31 +15,17 @@ use super::ensemble::LogDirError;
 use super::error::LearnError;
 use super::learned::LearnedClusterId;
 use super::plan::OfflineDir;
-use super::start::StartedDirs;
-use crate::files::dir::{DirInner, MetadataDir};
+use super::start::{DirLocks, StartedDirs};
 use crate::files::steps::{for_all, write_meta_properties};
 use crate::sync::Mutex;
 use crate::sync::oneshot::{Receiver, oneshot};
 use crate::values::error::fences;
 use crate::values::target::target;
 use kraftlog_codecs::meta_properties::MetaProperties;
-use kraftlog_io::{DirId, Disk, HeldLock, IoError, Op, Rt};
+use kraftlog_io::task::UnblockDrop;
+use kraftlog_io::{DirId, Disk, IoError, Op, Rt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// The locks of all log directories of a node.
-pub(super) struct DirLocks {
-    // Fields are dropped in this order. The next start waits for the lock of the metadata directory only, and
-    // expects the others to be free then.
-    _data: Vec<Box<dyn HeldLock>>,
-    _metadata: Arc<DirInner>,
-}
-
-impl DirLocks {
-    pub(super) fn new(metadata_dir: &MetadataDir, data: Vec<Box<dyn HeldLock>>) -> DirLocks {
-        DirLocks { _data: data, _metadata: Arc::clone(metadata_dir.inner()) }
-    }
-}
 
 /// The `meta.properties` files of a started node.
 pub(crate) struct IdentityFiles {
@@ -48,7 +34,7 @@ pub(crate) struct IdentityFiles {
     offline_at_start: Vec<OfflineDir>,
     metadata_dir: PathBuf,
     rt: Arc<dyn Rt>,
-    _locks: Arc<DirLocks>,
+    _locks: Arc<UnblockDrop<DirLocks>>,
 }
 
 struct State {
@@ -96,7 +82,7 @@ impl IdentityFiles {
         started: StartedDirs,
         metadata_dir: &Path,
         rt: Arc<dyn Rt>,
-        locks: Arc<DirLocks>,
+        locks: Arc<UnblockDrop<DirLocks>>,
     ) -> Arc<IdentityFiles> {
         let file = |(dir, props): (PathBuf, _)| File { id: rt.dir_id(&dir).ok(), dir, props, failed: None };
         let files: Vec<File> = started.files.into_iter().map(file).collect();

@@ -63,15 +63,15 @@ pub(crate) use ensemble::{FORMAT_MARKER, JOIN_INTERRUPTED};
 pub(crate) use identity_files::IdentityFiles;
 pub(crate) use survey::{DirSurvey, survey};
 
-use crate::files::dir::{DirError, MetadataDir, real_path};
+use crate::files::dir::{DirError, MetadataDir, open_rt, real_path};
 use crate::log::handle::MetadataLog;
 use crate::values::config::LogConfig;
 use crate::values::ids::NodeId;
 use crate::values::outcome::open_error::OpenError;
 use crate::values::outcome::open_report::OpenReport;
-use identity_files::DirLocks;
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_io::{BackendChoice, BackendReport, Rt, ThreadRt};
+use kraftlog_io::task::unblock;
+use kraftlog_io::{BackendChoice, BackendReport, LocalExecutor, Rt};
 use start::Starting;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -83,6 +83,8 @@ use std::sync::Arc;
 pub struct StartOptions {
     /// Back end of the metadata log and of `meta.properties`. `KRAFTLOG_IO` overrides it.
     pub backend: BackendChoice,
+    /// The executor on which the metadata log runs its log lane, as with [`MetadataDir::open_on`]. Without one, the lane has a thread.
+    pub executor: Option<LocalExecutor>,
     /// The expected cluster id. Directories of another cluster are refused. A node that does not know its cluster stores this id
     /// and need not learn it.
     pub cluster_id: Option<String>,
@@ -119,7 +121,8 @@ impl Identity {
 /// A started node.
 ///
 /// It holds the locks of its log directories until it is dropped. The metadata directory stays locked until
-/// its log is closed, too.
+/// its log is closed, too. A drop on the thread of a [`LocalExecutor`] leaves the release to another thread: a new start in this
+/// process waits for it, but another process may find the locks for a moment.
 pub struct Node {
     config: NodeConfig,
     identity: Identity,
@@ -158,15 +161,18 @@ impl Node {
     /// A write that has begun continues, and the next start in this process waits for it.
     pub async fn start_with(config: NodeConfig, options: StartOptions) -> Result<Node, StartError> {
         // The start may have to create the directory.
-        let existing = config.metadata_dir().ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
-        let (rt, backend) = BackendChoice::from_env_or(options.backend)
-            .and_then(|choice| ThreadRt::open(existing, choice))
-            .map_err(|error| StartError::Dir(error.into()))?;
+        let dir = config.metadata_dir().to_path_buf();
+        let existing =
+            unblock(move || dir.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new(".")).to_path_buf())
+                .await;
+
+        let (rt, backend) =
+            open_rt(options.executor.as_ref(), existing, options.backend).await.map_err(StartError::Dir)?;
         Node::start_in(config, options, rt, backend, real_path).await
     }
 
     /// Like [`start_with`](Node::start_with), but with the caller's runtime, for example a simulated one. The
-    /// log uses it too, and `options.backend` has no effect.
+    /// log uses it too, and `options.backend` and `options.executor` have no effect.
     ///
     /// # Errors
     /// See [`start_with`](Node::start_with).
@@ -208,21 +214,21 @@ impl Node {
     ) -> Result<Node, StartError> {
         let start = Starting { config, cluster_id: options.cluster_id, rt };
         let plan = start.look().await?;
-        let Starting { config, rt, .. } = &start;
-        let metadata_dir =
-            MetadataDir::with_rt(&resolve(config.metadata_dir())?, Arc::clone(rt), backend).await?;
-        let mut offline = plan.offline().to_vec();
-        let data_locks = start.lock_data_dirs(&plan, &mut offline)?;
-        let locks = Arc::new(DirLocks::new(&metadata_dir, data_locks));
+
+        let dir = start.config.metadata_dir().to_path_buf();
+        let dir = unblock(move || resolve(&dir)).await?;
+        let metadata_dir = MetadataDir::with_rt(&dir, Arc::clone(&start.rt), backend).await?;
+        let (locking, metadata_lock) = (start.clone(), Arc::clone(metadata_dir.inner()));
+        let (locks, offline) = unblock(move || locking.lock_data_dirs(&plan, metadata_lock)).await?;
+
         let started = start.complete(offline, Arc::clone(&locks)).await?;
         let Starting { config, rt, .. } = start;
         let dirs = started.files.iter().filter_map(|(path, props)| Some((path.clone(), props.directory_id?)));
-        Ok(Node {
-            identity: Identity { node_id: config.node_id(), dirs: dirs.collect() },
-            files: IdentityFiles::new(started, config.metadata_dir(), rt, locks),
-            metadata_dir,
-            config,
-        })
+        let identity = Identity { node_id: config.node_id(), dirs: dirs.collect() };
+
+        let dir = config.metadata_dir().to_path_buf();
+        let files = unblock(move || IdentityFiles::new(started, &dir, rt, locks)).await;
+        Ok(Node { config, identity, files, metadata_dir })
     }
 
     /// Returns the identity of this node.

@@ -10,11 +10,13 @@ use super::ensemble::LogDirError;
 use super::error::StartError;
 use super::findings::StartFindings;
 use super::plan::{OfflineDir, StartPlan};
+use crate::files::dir::DirInner;
 use crate::files::steps::{for_all, write_meta_properties};
 use crate::sync::on_lane::on_lane;
 use crate::values::target::target;
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_io::disk::BoxFuture;
+use kraftlog_io::task::UnblockDrop;
 use kraftlog_io::{Disk, HeldLock, LockError, Rt, atomic};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,6 +33,14 @@ pub(super) struct Starting {
 pub(super) struct StartedDirs {
     pub(super) files: Vec<(PathBuf, MetaProperties)>,
     pub(super) offline: Vec<OfflineDir>,
+}
+
+/// The locks of all log directories of a node.
+pub(super) struct DirLocks {
+    // Fields are dropped in this order. The next start waits for the lock of the metadata directory only, and
+    // expects the others to be free then.
+    _data: Vec<Box<dyn HeldLock>>,
+    _metadata: Arc<DirInner>,
 }
 
 impl Starting {
@@ -50,16 +60,16 @@ impl Starting {
         looked.await?.ok_or(StartError::LaneGone)?
     }
 
-    /// Locks the data directories of a plan. Adds those whose lock file cannot be created to `offline`.
+    /// Locks the data directories of a plan. Also returns the offline ones, with those whose lock file cannot be created.
     ///
     /// # Errors
     /// If somebody else uses one of them, or after a shortage of this process, which is no fault of a directory.
     pub(super) fn lock_data_dirs(
         &self,
         plan: &StartPlan,
-        offline: &mut Vec<OfflineDir>,
-    ) -> Result<Vec<Box<dyn HeldLock>>, StartError> {
-        let mut locks = Vec::new();
+        metadata: Arc<DirInner>,
+    ) -> Result<(Arc<UnblockDrop<DirLocks>>, Vec<OfflineDir>), StartError> {
+        let (mut locks, mut offline) = (Vec::new(), plan.offline().to_vec());
         let data_files = plan.files().iter().filter(|file| file.dir != self.config.metadata_dir());
         for file in data_files {
             match self.rt.lock_dir(&file.dir) {
@@ -70,7 +80,7 @@ impl Starting {
                 Err(error) => return Err(error.into()),
             }
         }
-        Ok(locks)
+        Ok((Arc::new(UnblockDrop::new(DirLocks { _data: locks, _metadata: metadata })), offline))
     }
 
     /// Looks again, now under the locks, and writes what is missing. Directories in `offline` are left out, because

@@ -6,6 +6,9 @@
 //! write and sync a small group in one step, and both ends move together. One group is in flight at a time; `gather.rs` may
 //! delay the next one for a moment.
 //!
+//! With a ring, a second step costs a second hand-over. So a watched group that fits into the tail cache is published from there, before
+//! its one step. Until it is durable, no read takes it from the file.
+//!
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log
 //!   continues when a caller has received the failure (`lane/shared/failure.rs`).
 //! - A sync that fails fences the directory: this log never writes again.
@@ -26,6 +29,7 @@ use crate::metrics::Metrics;
 use crate::values::ids::Epoch;
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
+use kraftlog_io::task::{to_helper, to_task, to_writer};
 use kraftlog_io::{AppendSyncError, IoError, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -64,6 +68,7 @@ impl LogLane {
             let Some(prepared) = Box::pin(self.prepare(group, begun)).await else { return };
             (group, begun) = (prepared, self.shared.rt.monotonic());
         }
+        to_writer().await;
         match self.write_and_sync(group).await {
             Ok(()) => {
                 let now = self.shared.rt.monotonic();
@@ -72,6 +77,7 @@ impl LogLane {
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
                 self.patience.synced(spent);
 
+                to_task().await;
                 let appends = self.appends_to_expect();
                 self.answer(group, now);
                 self.expected =
@@ -80,6 +86,7 @@ impl LogLane {
             Err(AppendSyncError::Write(cause)) => self.failed_before_sync(group, cause).await,
             Err(AppendSyncError::Sync(cause)) => {
                 let fenced = self.shared.fence(cause);
+                to_helper().await;
                 self.fail_appends(group, AppendError::Fenced(fenced));
             }
         }
@@ -118,6 +125,7 @@ impl LogLane {
 
     /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
     async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
+        to_helper().await;
         if let Err(cause) = self.look_before_group(now).await {
             // Nothing was written, and what is in the file may belong to another process: it is not truncated.
             self.fail_group(self.first_append(group), cause);
@@ -139,6 +147,7 @@ impl LogLane {
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
         self.allow_group_bytes(group.bytes as u64).await?;
+        to_writer().await;
         self.active.reserve(group.position, group.bytes as u64, &self.shared.config).await
     }
 
@@ -180,13 +189,30 @@ impl LogLane {
             }
         };
         let is_early = contents.is_watched() || group.bytes > LARGE_GROUP_BYTES;
-        let publish = || {
+        let publish = |is_written: bool| {
             contents.change(|contents| {
+                contents.has_unwritten_group = !is_written;
                 ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
             });
         };
-        let written = is_early.then(|| Box::new(publish) as Box<dyn FnOnce() + Send>);
-        self.active.file.append_and_sync(group.position, bufs, written).await?;
+
+        let file = &self.active.file;
+        if is_early
+            && group.bytes <= self.shared.config.tail_cache_bytes_max
+            && file.prefers_one_step(group.position, group.bytes)
+        {
+            publish(false);
+            // Readers may have the group, so no failure can take it back.
+            if let Err(AppendSyncError::Write(cause) | AppendSyncError::Sync(cause)) =
+                file.append_and_sync(group.position, bufs, None).await
+            {
+                return Err(AppendSyncError::Sync(cause));
+            }
+        } else {
+            let written = is_early.then(|| Box::new(|| publish(true)) as Box<dyn FnOnce() + Send>);
+            file.append_and_sync(group.position, bufs, written).await?;
+        }
+
         self.active.wrote_group(bufs, group.end());
         let ops = self.pending.iter_mut().take(group.appends);
         contents.change(|contents| {
@@ -228,6 +254,7 @@ impl LogLane {
     async fn failed_before_sync(&mut self, group: Group, cause: IoError) {
         // A roll and the state file have their own syncs.
         self.fence_if_unknown(&cause);
+        to_helper().await;
         if self.shared.fenced().is_none() {
             // Otherwise, complete batches of the failed write could follow a later one and look valid.
             let written = self.shared.contents.with(|contents| contents.active().bytes);

@@ -1,0 +1,111 @@
+//! Where the lane runs that this thread polls, and how it asks for its other place.
+//!
+//! This is not an argument of the operations, so that it also passes through a disk that wraps another one.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::marker::PhantomData;
+use std::task::Poll;
+
+/// One of the two places of a lane that has a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Place {
+    /// On the caller's executor. Nothing may block here.
+    Task,
+    /// On the lane's own thread, which makes plain calls.
+    Helper,
+}
+
+/// What the caller's executor offers to a lane.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Offer {
+    /// The executor has dropped the task.
+    Nothing,
+    Task,
+    TaskWithRing,
+}
+
+#[derive(Clone, Copy)]
+struct Polled {
+    place: Place,
+    offer: Offer,
+    wants_to_move: bool,
+}
+
+thread_local! {
+    static POLLED: Cell<Option<Polled>> = const { Cell::new(None) };
+    /// The number of [`ExecutorThread`]s.
+    static EXECUTORS: Cell<usize> = const { Cell::new(0) };
+}
+
+/// `None` unless the caller is a lane that has two places.
+#[inline]
+pub(crate) fn current() -> Option<Place> {
+    POLLED.get().map(|polled| polled.place)
+}
+
+/// Polls a lane. Also returns true if it must be polled at its other place next.
+pub(crate) fn poll_at<T>(place: Place, offer: Offer, poll: impl FnOnce() -> T) -> (T, bool) {
+    struct Restore(Option<Polled>);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            POLLED.set(self.0);
+        }
+    }
+
+    let _outer = Restore(POLLED.replace(Some(Polled { place, offer, wants_to_move: false })));
+    (poll(), POLLED.get().is_some_and(|polled| polled.wants_to_move))
+}
+
+/// Continues the calling lane in its task, if it has one.
+#[inline]
+pub fn to_task() -> impl Future<Output = ()> {
+    to_task_if(|offer| offer >= Offer::Task)
+}
+
+/// Continues the calling lane where its writes belong: in its task if that has a ring, and otherwise on its thread.
+#[inline]
+pub fn to_writer() -> impl Future<Output = ()> {
+    to_task_if(|offer| offer == Offer::TaskWithRing)
+}
+
+/// Continues the calling lane on its thread. Await this before long work, and before the lane closes a file.
+#[inline]
+pub fn to_helper() -> impl Future<Output = ()> {
+    to_task_if(|_| false)
+}
+
+#[inline]
+fn to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()> {
+    poll_fn(move |context| match POLLED.get() {
+        Some(polled) if is_enough(polled.offer) != (polled.place == Place::Task) => {
+            POLLED.set(Some(Polled { wants_to_move: true, ..polled }));
+            // In a set of futures, only those that were woken are polled again.
+            context.waker().wake_by_ref();
+            Poll::Pending
+        }
+        _ => Poll::Ready(()),
+    })
+}
+
+/// While this exists, lanes may need its thread, so the thread must not block.
+pub(crate) struct ExecutorThread(PhantomData<*const ()>);
+
+impl ExecutorThread {
+    pub(crate) fn mark() -> ExecutorThread {
+        EXECUTORS.set(EXECUTORS.get() + 1);
+        ExecutorThread(PhantomData)
+    }
+
+    #[inline]
+    pub(crate) fn is_current() -> bool {
+        EXECUTORS.get() > 0
+    }
+}
+
+impl Drop for ExecutorThread {
+    fn drop(&mut self) {
+        EXECUTORS.set(EXECUTORS.get() - 1);
+    }
+}

@@ -1,0 +1,27 @@
+//! A lane as a task of the caller's executor.
+//!
+//! A program needs only [`LocalExecutor`]. The other items are for the code of a lane.
+//!
+//! Such a lane is one future with two places, and runs at one of them at a time:
+//!
+//! - In its **task**, it takes requests and answers them without waking a thread. If the executor has a ring, the lane writes
+//!   and syncs through it.
+//! - On its own thread, the **helper**, it makes plain system calls.
+//!
+//! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits [`to_task`] or
+//! [`to_writer`], so many calls share one move. In any other lane, these functions do nothing.
+//!
+//! If the executor drops the task, the lane continues on the helper.
+
+mod executor;
+mod lane;
+#[cfg(all(test, loom))]
+mod loom_models;
+mod mailbox;
+mod unblock;
+
+pub use crate::place::{to_helper, to_task, to_writer};
+pub use executor::LocalExecutor;
+pub use unblock::{UnblockDrop, unblock};
+
+pub(crate) use executor::Tasks;

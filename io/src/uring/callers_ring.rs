@@ -1,0 +1,150 @@
+//! The calls of a lane in the ring of the caller's runtime.
+//!
+//! The task submits them at once, because a runtime that is never idle would not. The runtime delivers the completions. While a call is
+//! in flight, the task submits again at each [`TICK`]: the kernel may have refused, or the program may have filled the ring.
+//!
+//! Unlike our own rings, this one never stops. Its owner can submit a refused entry at any later time, so the lane must wait for it.
+
+use super::call::OutcomeUnknown;
+use super::drive::TICK;
+use super::entry::{Abandoned, InRing, begin};
+use super::queue::{Reply, Ring};
+use super::ring_fd::{OpenRings, RingFd};
+use super::trial;
+use crate::disk::BoxFuture;
+use crate::timer::{Sleep, Timer};
+use futures_util::FutureExt;
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+thread_local! {
+    static OF_TASK: RefCell<Option<Arc<Ring>>> = const { RefCell::new(None) };
+}
+
+/// The ring of the task that polls the calling lane.
+pub(crate) fn of_task() -> Option<Arc<Ring>> {
+    OF_TASK.with_borrow(Clone::clone)
+}
+
+/// Finds and tests the ring of the runtime on this thread. The error says why it cannot be used.
+pub(crate) async fn ring_of_runtime(rings: OpenRings, timer: Arc<Timer>) -> Result<RingFd, String> {
+    let fd = RingFd::find(rings)?;
+    fd.submit().map_err(|error| format!("the kernel takes no work from the ring: {error}"))?;
+
+    let (mut submitter, mut test) = (Submitter::new(fd, timer), pin!(trial::test_ring_of_runtime()));
+    let tested = poll_fn(|context| {
+        let tested = test.as_mut().poll(context);
+        submitter.submit();
+        submitter.poll_ticks(context);
+        tested
+    });
+    tested.await.map(|()| fd).map_err(|refusal| refusal.to_string())
+}
+
+/// What one lane has in the ring.
+pub(crate) struct CallersRing {
+    queue: Arc<Ring>,
+    calls: Vec<(InRing, Reply)>,
+    submitter: Submitter,
+}
+
+impl CallersRing {
+    /// For a task of the runtime that owns `fd`.
+    pub(crate) fn new(fd: RingFd, timer: Arc<Timer>) -> CallersRing {
+        CallersRing { queue: Ring::new(), calls: Vec::new(), submitter: Submitter::new(fd, timer) }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.calls.is_empty()
+    }
+
+    /// Answers the calls that have ended, polls the lane, and submits its new calls.
+    pub(crate) fn serve(&mut self, context: &mut Context<'_>, poll_lane: impl FnOnce(&mut Context<'_>)) {
+        self.calls.retain_mut(|(call, reply)| {
+            call.poll_unpin(context).map(|answer| reply.set(answer)).is_pending()
+        });
+
+        let outer = OF_TASK.replace(Some(Arc::clone(&self.queue)));
+        poll_lane(context);
+        OF_TASK.set(outer);
+
+        let before = self.calls.len();
+        while let Some((call, reply)) = self.queue.next(context.waker()) {
+            self.calls.push((begin(call, context), reply));
+        }
+        if self.calls.len() > before {
+            self.submitter.submit();
+        }
+        if !self.is_empty() {
+            self.submitter.poll_ticks(context);
+        }
+    }
+
+    /// For a task that is dropped. The future works on any thread. It waits until the kernel has ended each call, and only then
+    /// frees the buffers and answers.
+    pub(crate) fn leave(self) -> BoxFuture<'static, ()> {
+        let CallersRing { queue, calls, submitter: Submitter { fd, timer, .. } } = self;
+        queue.close();
+
+        let mut left = Vec::new();
+        for (call, mut reply) in calls {
+            reply.set(Some(Err(io::Error::other(OutcomeUnknown::RuntimeDropped))));
+            match call.abandon(fd.is_closed()) {
+                Ok(answer) => reply.set(answer),
+                Err(abandoned) => left.push((abandoned, reply)),
+            }
+        }
+
+        Box::pin(async move {
+            for (abandoned, _reply) in left {
+                wait_for(abandoned, fd, &timer).await;
+            }
+        })
+    }
+}
+
+/// A runtime that goes on delivers the completion. One that is dropped waits for it, and then closes its ring.
+async fn wait_for(call: Abandoned, fd: RingFd, timer: &Arc<Timer>) {
+    while !call.has_ended() && !fd.is_closed() {
+        Sleep::new(timer, TICK).await;
+    }
+    // SAFETY: the kernel has ended the call.
+    unsafe { call.free() };
+}
+
+struct Submitter {
+    fd: RingFd,
+    timer: Arc<Timer>,
+    /// One tick serves many calls, so a call does not pay for a timer.
+    tick: Option<Sleep>,
+    is_refused: bool,
+}
+
+impl Submitter {
+    fn new(fd: RingFd, timer: Arc<Timer>) -> Submitter {
+        Submitter { fd, timer, tick: None, is_refused: false }
+    }
+
+    fn submit(&mut self) {
+        let submitted = self.fd.submit();
+        if let (Err(error), false) = (&submitted, self.is_refused) {
+            tracing::warn!(%error, "the kernel takes no work from the ring of this runtime; appends wait until it does");
+        }
+        self.is_refused = submitted.is_err();
+    }
+
+    fn poll_ticks(&mut self, context: &mut Context<'_>) {
+        while let Poll::Ready(()) =
+            self.tick.get_or_insert_with(|| Sleep::new(&self.timer, TICK)).poll_unpin(context)
+        {
+            self.tick = None;
+            // The submission reports a ring that refuses calls.
+            let _ = self.fd.flush_completions();
+            self.submit();
+        }
+    }
+}
