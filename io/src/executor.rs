@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::Thread;
+use std::time::Duration;
 
 struct Parker {
     thread: Thread,
@@ -66,15 +67,32 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
         if let Poll::Ready(output) = future.as_mut().poll(&mut context) {
             return output;
         }
+        let nap = NAP.take();
         while !parker.notified.swap(false, Ordering::AcqRel) {
-            std::thread::park();
+            let Some(time) = nap else {
+                std::thread::park();
+                continue;
+            };
+            std::thread::park_timeout(time);
+            parker.notified.swap(true, Ordering::AcqRel);
         }
     }
+}
+
+/// If `waker` is that of the [`block_on`] on this thread, its future is polled again after `time` at the latest. False for any other waker.
+pub(crate) fn poll_again_after(waker: &Waker, time: Duration) -> bool {
+    let is_ours = PARKER.try_with(|parker| Arc::as_ptr(parker).cast() == waker.data()).unwrap_or(false);
+    if is_ours {
+        NAP.set(Some(NAP.get().map_or(time, |earlier| earlier.min(time))));
+    }
+    is_ours
 }
 
 thread_local! {
     /// Used again for each future of this thread. A late wake-up for an earlier one only causes one more poll.
     static PARKER: Arc<Parker> = Parker::new();
+    /// The longest time that this thread may park after the current poll.
+    static NAP: Cell<Option<Duration>> = const { Cell::new(None) };
     static INSIDE: Cell<bool> = const { Cell::new(false) };
 }
 

@@ -5,7 +5,8 @@
 use std::cell::Cell;
 use std::future::poll_fn;
 use std::marker::PhantomData;
-use std::task::Poll;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 
 /// One of the two places of a lane that has a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,6 +30,8 @@ pub(crate) enum Offer {
 struct Polled {
     place: Place,
     offer: Offer,
+    /// Identifies the waker of the whole lane.
+    waker: *const (),
     wants_to_move: bool,
 }
 
@@ -45,7 +48,12 @@ pub(crate) fn current() -> Option<Place> {
 }
 
 /// Polls a lane. Also returns true if it must be polled at its other place next.
-pub(crate) fn poll_at<T>(place: Place, offer: Offer, poll: impl FnOnce() -> T) -> (T, bool) {
+pub(crate) fn poll_at(
+    place: Place,
+    offer: Offer,
+    lane: Pin<&mut dyn Future<Output = ()>>,
+    context: &mut Context<'_>,
+) -> (Poll<()>, bool) {
     struct Restore(Option<Polled>);
 
     impl Drop for Restore {
@@ -54,8 +62,9 @@ pub(crate) fn poll_at<T>(place: Place, offer: Offer, poll: impl FnOnce() -> T) -
         }
     }
 
-    let _outer = Restore(POLLED.replace(Some(Polled { place, offer, wants_to_move: false })));
-    (poll(), POLLED.get().is_some_and(|polled| polled.wants_to_move))
+    let polled = Polled { place, offer, waker: context.waker().data(), wants_to_move: false };
+    let _outer = Restore(POLLED.replace(Some(polled)));
+    (lane.poll(context), POLLED.get().is_some_and(|polled| polled.wants_to_move))
 }
 
 /// Continues the calling lane in its task, if it has one.
@@ -81,11 +90,27 @@ fn to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()> {
     poll_fn(move |context| match POLLED.get() {
         Some(polled) if is_enough(polled.offer) != (polled.place == Place::Task) => {
             POLLED.set(Some(Polled { wants_to_move: true, ..polled }));
-            // In a set of futures, only those that were woken are polled again.
-            context.waker().wake_by_ref();
+            // In a set of futures, only those that were woken are polled again. The task itself must not be woken: it would go to
+            // the end of its executor's queue, where the return of the lane cannot advance it.
+            if context.waker().data() != polled.waker {
+                context.waker().wake_by_ref();
+            }
             Poll::Pending
         }
         _ => Poll::Ready(()),
+    })
+}
+
+/// In the task of a lane: submits the calls that it has begun, and lets the other tasks run.
+#[inline]
+pub fn yield_task() -> impl Future<Output = ()> {
+    let mut has_yielded = false;
+    poll_fn(move |context| {
+        if current() != Some(Place::Task) || std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
     })
 }
 

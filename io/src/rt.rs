@@ -93,14 +93,7 @@ pub trait Rt: Send + Sync {
     /// wraps a simulated one must forward this, or the log forms smaller groups.
     fn yield_now(&self) -> disk::BoxFuture<'static, ()> {
         if place::current() == Some(Place::Task) {
-            let mut has_yielded = false;
-            return Box::pin(poll_fn(move |context| {
-                if std::mem::replace(&mut has_yielded, true) {
-                    return Poll::Ready(());
-                }
-                context.waker().wake_by_ref();
-                Poll::Pending
-            }));
+            return Box::pin(place::yield_task());
         }
 
         // This future has no size, so its box allocates nothing.

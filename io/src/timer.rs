@@ -3,7 +3,7 @@
 //! The thread starts with the first [`ThreadRt`](crate::ThreadRt) of a process, which fails if no thread is available.
 //! Dropping a sleep removes its entry, so there are never more entries than sleeping futures.
 
-use crate::executor::wake_guarded;
+use crate::executor::{poll_again_after, wake_guarded};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::Future;
@@ -13,6 +13,9 @@ use std::pin::Pin;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
+
+/// A lane waits for a shorter sleep itself. That saves two wake-ups of the timer's thread.
+const SHORT: Duration = Duration::from_millis(1);
 
 /// The deadlines of one process.
 #[derive(Default)]
@@ -112,8 +115,12 @@ impl Future for Sleep {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let Some(deadline) = self.deadline else { return Poll::Pending };
-        if deadline <= now() {
+        let left = deadline.saturating_duration_since(now());
+        if left.is_zero() {
             return Poll::Ready(());
+        }
+        if left < SHORT && poll_again_after(cx.waker(), left) {
+            return Poll::Pending;
         }
         if self.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
             // The entry is in the list until the deadline.

@@ -6,6 +6,7 @@
 //! - It leaves the task only when it has nothing in the ring.
 //! - A task that is dropped gives the lane to the helper. The helper first waits until the kernel has ended the calls in the ring.
 
+use super::linger::Linger;
 use super::mailbox::{Closing, Mailbox};
 use crate::disk::BoxFuture;
 use crate::executor::CatchPanic;
@@ -43,9 +44,16 @@ impl Helper {
             ended.unwrap_or_else(|panic| resume_unwind(panic));
         });
 
+        let mut linger = Linger::default();
         while self.run_until_move(&mut lane).await {
             lane = match self.for_task.0.send(lane) {
-                Ok(()) => self.inbox.receive().await.expect("nobody closes the inbox of the helper"),
+                Ok(()) => {
+                    // A model of loom must not depend on the clock.
+                    if self.offer == Offer::Task && !cfg!(loom) {
+                        linger.until(|| !self.inbox.is_empty());
+                    }
+                    self.inbox.receive().await.expect("nobody closes the inbox of the helper")
+                }
                 Err(lane) => {
                     self.offer = Offer::Nothing;
                     lane
@@ -56,7 +64,7 @@ impl Helper {
 
     /// False if the lane has ended.
     async fn run_until_move(&self, lane: &mut Lane) -> bool {
-        poll_fn(|context| match poll_at(Place::Helper, self.offer, || lane.as_mut().poll(context)) {
+        poll_fn(|context| match poll_at(Place::Helper, self.offer, lane.as_mut(), context) {
             (Poll::Ready(()), _) => Poll::Ready(false),
             (Poll::Pending, true) => Poll::Ready(true),
             (Poll::Pending, false) => Poll::Pending,
@@ -109,8 +117,7 @@ impl RunningTask {
         let mut poll = |context: &mut Context<'_>| {
             if !self.wants_to_move {
                 let polled;
-                (polled, self.wants_to_move) =
-                    poll_at(Place::Task, self.task.offer, || lane.as_mut().poll(context));
+                (polled, self.wants_to_move) = poll_at(Place::Task, self.task.offer, lane.as_mut(), context);
                 assert!(polled.is_pending(), "a lane has ended in its task");
             }
         };
@@ -122,9 +129,10 @@ impl RunningTask {
         let may_move = self.wants_to_move && self.ring.as_ref().is_none_or(CallersRing::is_empty);
         if let Some(lane) = self.lane.take_if(|_| may_move) {
             self.wants_to_move = false;
+            // The inbox is empty now, so this only asks to be woken when the lane returns.
+            let returned = self.task.inbox.poll_receive(context);
             self.task.give_back(lane);
-            // The next poll waits for its return.
-            context.waker().wake_by_ref();
+            return returned.map(drop);
         }
         Poll::Pending
     }

@@ -53,6 +53,10 @@ impl<T> Mailbox<T> {
         poll_fn(|context| self.poll_receive(context)).await
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.lock().values.is_empty()
+    }
+
     /// Returns what was not received.
     pub(super) fn close(&self) -> VecDeque<T> {
         let closed = State { values: VecDeque::new(), receiver: None, is_closed: true };

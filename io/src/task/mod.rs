@@ -15,12 +15,13 @@
 
 mod executor;
 mod lane;
+mod linger;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod mailbox;
 mod unblock;
 
-pub use crate::place::{to_helper, to_task, to_writer};
+pub use crate::place::{to_helper, to_task, to_writer, yield_task};
 pub use executor::LocalExecutor;
 pub use unblock::{UnblockDrop, unblock};
 

@@ -65,7 +65,10 @@ impl CallersRing {
     /// Answers the calls that have ended, polls the lane, and submits its new calls.
     pub(crate) fn serve(&mut self, context: &mut Context<'_>, poll_lane: impl FnOnce(&mut Context<'_>)) {
         self.calls.retain_mut(|(call, reply)| {
-            call.poll_unpin(context).map(|answer| reply.set(answer)).is_pending()
+            let Poll::Ready(answer) = call.poll_unpin(context) else { return true };
+            reply.set(answer);
+            reply.skip_waker(context.waker());
+            false
         });
 
         let outer = OF_TASK.replace(Some(Arc::clone(&self.queue)));

@@ -101,6 +101,11 @@ pub(super) struct Reply {
 }
 
 impl Reply {
+    /// If the caller has this waker, it is not woken. Its driver polls it next.
+    pub(super) fn skip_waker(&self, waker: &Waker) {
+        self.slot.state.lock().caller.take_if(|caller| caller.will_wake(waker));
+    }
+
     pub(super) fn set(&mut self, answer: Answer) {
         (self.answer, self.may_have_changed) = (answer, false);
     }

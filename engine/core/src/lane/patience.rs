@@ -7,6 +7,9 @@
 //! So the lane keeps an account. A wait that brought the clients back adds to it, a useless one costs about its duration, and the lane
 //! waits only while it has no debt. Each group repays a little, so the lane tries again from time to time.
 //!
+//! The lane waits by yielding its processor. On a busy machine, each yield costs a whole time slice. If that has caused the debt, the lane
+//! sleeps instead, until the last client wakes it. These waits have an account of their own.
+//!
 //! This file has only the rules. `log_lane/gather.rs` waits.
 
 use std::time::Duration;
@@ -50,11 +53,20 @@ pub(crate) struct Wait {
     time: Duration,
     /// Time since the last append came.
     gap: Duration,
+    /// The longest time between two looks at the queue.
+    longest_step: Duration,
 }
 
 impl Wait {
     pub(crate) fn new(expected: usize, present: usize) -> Wait {
-        Wait { expected, at_start: present, present, time: Duration::ZERO, gap: Duration::ZERO }
+        Wait {
+            expected,
+            at_start: present,
+            present,
+            time: Duration::ZERO,
+            gap: Duration::ZERO,
+            longest_step: Duration::ZERO,
+        }
     }
 
     /// Some more time has passed, and this many appends are there now.
@@ -64,11 +76,16 @@ impl Wait {
         // The wait also ends if the clock stands still.
         let passed = passed.max(Duration::from_nanos(100));
         self.time += passed;
+        self.longest_step = self.longest_step.max(passed);
         self.gap = if present > self.present { Duration::ZERO } else { self.gap + passed };
         self.present = present;
     }
 
-    fn missing(&self) -> usize {
+    fn most_came(&self) -> bool {
+        self.missing() <= self.expected / 4
+    }
+
+    pub(crate) fn missing(&self) -> usize {
         self.expected.saturating_sub(self.present)
     }
 }
@@ -78,6 +95,9 @@ impl Wait {
 pub(crate) struct Patience {
     sync: Duration,
     account: i32,
+    /// In the last wait that was a loss, the lane got its processor back late.
+    is_machine_busy: bool,
+    sleep_account: i32,
 }
 
 impl Patience {
@@ -86,11 +106,13 @@ impl Patience {
         // One stalled sync must not allow long waits.
         self.sync = if self.sync.is_zero() { took } else { (self.sync * 7 + took.min(self.sync * 2)) / 8 };
         self.account += i32::from(self.account < 0);
+        self.sleep_account += i32::from(self.sleep_account < 0);
     }
 
     /// There were more clients than one group takes. Near that limit, any arrivals fill a group, and waits only seem to pay.
     pub(crate) fn overflowed(&mut self) {
         self.account = self.account.min(-LOSS_MIN);
+        self.sleep_account = self.sleep_account.min(-LOSS_MIN);
     }
 
     /// True if a wait may begin for clients that got their answers this long ago.
@@ -107,17 +129,33 @@ impl Patience {
     /// Records a wait that has ended by these rules.
     pub(crate) fn waited(&mut self, wait: &Wait) {
         let joined = wait.present - wait.at_start;
-        let most_came = wait.missing() <= wait.expected / 4;
         // On a busy machine, a thread that gives its processor away can get it back much later.
         let was_short = wait.time <= times(self.gap_max(), joined.max(1)).min(self.sync);
 
         // A short wait for a few last clients is no loss. It must not prevent the next wait, which is for all the others.
-        if !most_came || !was_short {
+        if !wait.most_came() || !was_short {
             let loss = wait.time.div_duration_f32(self.sync) * UNITS_PER_SYNC as f32;
             self.account -= (loss as i32).clamp(LOSS_MIN, LOSS_MAX);
+            self.is_machine_busy = wait.longest_step > WAIT_MAX;
         } else if joined > 0 {
             let gain = if wait.expected > 1 && wait.missing() == 0 { FULL_GROUP_GAIN } else { GAIN };
             self.account = (self.account + gain).min(CREDIT_MAX);
+        }
+    }
+
+    /// How long the lane may sleep for these clients, if it may not [yield](Patience::may_begin) for them.
+    pub(crate) fn sleep_max(&self, expected: usize, since_answers: Duration) -> Option<Duration> {
+        let pays = self.is_machine_busy && self.sleep_account >= 0 && expected > 1;
+        (pays && since_answers < self.gap_max()).then(|| self.sync.min(WAIT_MAX))
+    }
+
+    /// Records a wait in which the lane slept.
+    pub(crate) fn slept(&mut self, wait: &Wait) {
+        if wait.missing() == 0 {
+            self.sleep_account = (self.sleep_account + FULL_GROUP_GAIN).min(CREDIT_MAX);
+        } else if wait.present > 0 {
+            // Only an append that is there loses time.
+            self.sleep_account -= UNITS_PER_SYNC;
         }
     }
 

@@ -25,11 +25,20 @@ struct Inner<T, S, L> {
     waiting: VecDeque<T>,
     /// Wakes the task of the lane. Set while the task waits, and only then.
     waker: Option<Waker>,
+    /// Set while the lane waits for several operations.
+    gathering: Option<Gathering<T>>,
     lane: Place<L>,
     closed: bool,
     /// The lane has something to do that is not an operation.
     nudged: bool,
     state: S,
+}
+
+/// See [`Queue::gather`].
+struct Gathering<T> {
+    count: usize,
+    may_wait: fn(&T) -> bool,
+    waker: Waker,
 }
 
 /// Where a lane is that clients may borrow.
@@ -61,6 +70,7 @@ impl<T, S, L> Queue<T, S, L> {
             inner: Mutex::new(Inner {
                 waiting: VecDeque::new(),
                 waker: None,
+                gathering: None,
                 lane: Place::Task,
                 closed: false,
                 nudged: false,
@@ -143,6 +153,27 @@ impl<T, S, L> Queue<T, S, L> {
             Poll::Pending
         })
         .await
+    }
+
+    /// For the lane: sleeps until `count` operations are queued, or one that may not wait, or until `time` ends. The operations before
+    /// do not wake it.
+    pub(crate) async fn gather(
+        &self,
+        count: usize,
+        may_wait: fn(&T) -> bool,
+        mut time: BoxFuture<'static, ()>,
+    ) {
+        poll_fn(|context| {
+            let mut inner = self.inner.lock();
+            if inner.closed || inner.waiting.len() >= count || !inner.waiting.iter().all(may_wait) {
+                return Poll::Ready(());
+            }
+            inner.gathering = Some(Gathering { count, may_wait, waker: context.waker().clone() });
+            drop(inner);
+            time.as_mut().poll(context)
+        })
+        .await;
+        self.inner.lock().gathering = None;
     }
 
     /// Accepts no more operations. The lane still gets those that are queued, then ends.
@@ -242,6 +273,11 @@ impl<T, S, L> Inner<T, S, L> {
 
     /// The waker to call after a change, if the lane sleeps. A client that has borrowed the lane calls it later.
     fn waker_of_lane(&mut self) -> Option<Waker> {
+        if let Some(Gathering { count, may_wait, .. }) = self.gathering {
+            let goes_on =
+                !self.closed && self.waiting.len() < count && self.waiting.back().is_none_or(may_wait);
+            return self.gathering.take_if(|_| !goes_on).map(|gathering| gathering.waker);
+        }
         if matches!(self.lane, Place::Client) { None } else { self.waker.take() }
     }
 }

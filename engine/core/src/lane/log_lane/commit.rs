@@ -29,7 +29,8 @@ use crate::metrics::Metrics;
 use crate::values::ids::Epoch;
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
-use kraftlog_io::task::{to_helper, to_task, to_writer};
+use futures_util::future::{FutureExt, join};
+use kraftlog_io::task::{to_helper, to_task, to_writer, yield_task};
 use kraftlog_io::{AppendSyncError, IoError, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -201,11 +202,10 @@ impl LogLane {
             && group.bytes <= self.shared.config.tail_cache_bytes_max
             && file.prefers_one_step(group.position, group.bytes)
         {
-            publish(false);
+            let publish = yield_task().map(|()| publish(false));
+            let (durable, ()) = join(file.append_and_sync(group.position, bufs, None), publish).await;
             // Readers may have the group, so no failure can take it back.
-            if let Err(AppendSyncError::Write(cause) | AppendSyncError::Sync(cause)) =
-                file.append_and_sync(group.position, bufs, None).await
-            {
+            if let Err(AppendSyncError::Write(cause) | AppendSyncError::Sync(cause)) = durable {
                 return Err(AppendSyncError::Sync(cause));
             }
         } else {

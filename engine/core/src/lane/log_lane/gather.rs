@@ -8,6 +8,8 @@
 use crate::lane::patience::Wait;
 use crate::lane::shared::ops::{AnswerTo, AppendOp, LogOp};
 use crate::lane::shared::state::LogLane;
+use kraftlog_io::task::yield_task;
+use std::time::Duration;
 
 /// The time of a larger group depends on its bytes, not on its sync. It is better to write it while the clients build the next one.
 const ENOUGH_BYTES: usize = 512 * 1024;
@@ -48,7 +50,10 @@ impl LogLane {
     pub(crate) async fn gather(&mut self) {
         let Some(expected) = self.expected.take() else { return };
         let mut looked_at = self.shared.rt.monotonic();
-        if !self.patience.may_begin(looked_at.saturating_sub(expected.since)) {
+        let since_answers = looked_at.saturating_sub(expected.since);
+        let may_yield = self.patience.may_begin(since_answers);
+        let sleep_max = self.patience.sleep_max(expected.appends, since_answers).filter(|_| !may_yield);
+        if !may_yield && sleep_max.is_none() {
             return;
         }
 
@@ -66,6 +71,9 @@ impl LogLane {
         }
 
         let mut wait = Wait::new(expected.appends, gathered.appends);
+        if let Some(time) = sleep_max {
+            return self.sleep_for_clients(wait, gathered, time).await;
+        }
         while gathered.bytes < bytes_max && self.patience.may_continue(&wait) {
             self.shared.rt.yield_now().await;
             self.take_gathered(&mut gathered);
@@ -79,6 +87,19 @@ impl LogLane {
             looked_at = now;
         }
         self.patience.waited(&wait);
+    }
+
+    async fn sleep_for_clients(&mut self, mut wait: Wait, mut gathered: Gathered, time: Duration) {
+        // Clients on the lane's own executor need no timer.
+        yield_task().await;
+        let is_append = |op: &LogOp| matches!(op, LogOp::Append(_));
+        self.shared.log_queue.gather(wait.missing(), is_append, self.shared.rt.sleep(time)).await;
+
+        self.take_gathered(&mut gathered);
+        if !gathered.has_other {
+            wait.advance(time, gathered.appends);
+            self.patience.slept(&wait);
+        }
     }
 
     /// Takes what is queued, and counts the new appends.
