@@ -57,13 +57,18 @@ parts_with_random_tests() {
         "200 sequences of random operations agree with a plain list" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=200 test_crates kraftlog --test behaviour model::
     $part careless-caller evening,more 3 "$caller" "1,000 histories of a caller that makes any calls in any order" \
-        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=1000 test_crates kraftlog --test behaviour careless_caller::
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=1000 test_crates kraftlog --test behaviour a_careless_caller
+    $part careless-task evening,more 3 "$caller $ENGINE_TESTS/task_ends.rs" "100 such histories on the executor of the log, and 100 ends of it" \
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=100 test_crates kraftlog --test behaviour -- a_careless_task task_ends::
+    $part slow-disk rare 3 "io/src/task io/src/system $ENGINE_TESTS/task_never_waits.rs tests/slow-disk" \
+        "A timer ticks beside a log whose disk takes 200 ms for each call" tests/slow-disk
     $part mistakes-caller evening 4 "$caller $(below tests/mistakes run careless)" "The careless caller finds each planted mistake" \
         tests/mistakes/careless/run
     $part careless-neighbour evening,more 2 "$LOG_CODE $(modules $ENGINE_TESTS careless_neighbour support)" \
         "300 times, another program removes, replaces, moves, or truncates a file of an open log" \
         with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=300 test_crates kraftlog --test behaviour careless_neighbour::
-    $part kills evening,more 2 "$LOG_CODE tests/Cargo.toml $(below tests/tests process_death.rs support)" "1,000 kills on each back end" \
+    $part kills evening,more 5 "$LOG_CODE tests/Cargo.toml $(below tests/tests process_death.rs support) $ENGINE_TESTS/support/way.rs" \
+        "1,000 kills in each way to append" \
         with KRAFTLOG_KILLS=1000 test_crates kraftlog-tests --test process_death
 
     local obstacles

@@ -1,10 +1,13 @@
-//! Durable appends of 512 B and 4 KiB by 1 and 64 clients, with each back end and with bare system calls.
+//! Durable appends of 512 B and 4 KiB by 1 and 64 clients, with each back end, with the lane as a task, and with bare system calls.
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::measurement::WallTime;
+use criterion::{BatchSize, BenchmarkGroup, Criterion, Throughput, criterion_group, criterion_main};
 use kraftlog_benches::bare::{BareLog, Layout};
+use kraftlog_benches::runtime::{Runtime, TASK_WAYS};
 use kraftlog_benches::subject::{BACKENDS, Subject, refusal};
 use kraftlog_benches::{clients, input, place};
 use std::time::Duration;
+use tokio::task::spawn_local;
 
 const CLIENTS: usize = 64;
 /// Number of appends of each of the 64 clients in one iteration.
@@ -57,7 +60,47 @@ fn append(criterion: &mut Criterion) {
             });
             log.close();
         }
+        for (name, new_runtime) in TASK_WAYS {
+            let Some(runtime) = new_runtime() else {
+                println!("{name}: skipped, it is not available");
+                continue;
+            };
+            place::in_new_dir(base, |dir| {
+                Subject::with_task(&runtime, dir, |log| in_task(&mut group, name, &runtime, log, &batch))
+            });
+        }
         group.finish();
+    }
+}
+
+/// The clients are tasks beside the lane of a watched log.
+fn in_task(
+    group: &mut BenchmarkGroup<'_, WallTime>,
+    name: &str,
+    runtime: &Runtime,
+    log: &Subject,
+    batch: &[u8],
+) {
+    let _watch = log.log().watch();
+    let run = async |batches: Vec<Vec<Vec<u8>>>| {
+        let tasks: Vec<_> = batches.into_iter().map(|own| spawn_local(client(log.clone(), own))).collect();
+        for task in tasks {
+            task.await.expect("the client has not failed");
+        }
+    };
+
+    for (what, clients, each) in [("1 tokio task", 1, 1), (&format!("{CLIENTS} clients"), CLIENTS, EACH)] {
+        group.throughput(Throughput::Elements((clients * each) as u64));
+        group.bench_function(format!("{what}/{name}"), |bencher| {
+            let batches = || vec![vec![batch.to_vec(); each]; clients];
+            bencher.iter_batched(batches, |batches| runtime.block_on(run(batches)), BatchSize::LargeInput);
+        });
+    }
+}
+
+async fn client(log: Subject, batches: Vec<Vec<u8>>) {
+    for batch in batches {
+        log.append_durably_as_task(batch).await;
     }
 }
 

@@ -4,7 +4,7 @@
 //! - [`bare`]: the system calls; [`direct`]: appends that do not use the page cache;
 //! - [`subject`]: the log and the snapshots, used through the public API;
 //! - [`pairs`], [`guard`]: how two sides are compared on a machine that runs other work;
-//! - [`clients`]: many clients at the same time; [`sustained`]: appends without rests;
+//! - [`clients`]: many clients at the same time; [`sustained`]: appends without rests; [`runtime`]: where their tasks run;
 //! - [`swap`], [`bootstrap`]: a new `meta.properties`, and the first transaction of a cluster;
 //! - [`input`]: records, batches, and snapshots for the benches; [`broker`]: the replicas of a stopped broker;
 //! - [`cluster`]: the snapshot and the log of a cluster with mixed topics;
@@ -31,6 +31,7 @@ pub mod page;
 pub mod pairs;
 pub mod place;
 pub mod process;
+pub mod runtime;
 pub mod subject;
 pub mod sustained;
 pub mod swap;

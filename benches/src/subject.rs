@@ -2,6 +2,7 @@
 
 use crate::input::Records;
 use crate::place::must;
+use crate::runtime::Runtime;
 use kraftlog::image::{Image, Replayer};
 use kraftlog::offline::snapshot_image;
 use kraftlog::snapshot::{SnapshotFile, fold_file};
@@ -65,6 +66,21 @@ impl Subject {
         let path = base.join(name);
         must(std::fs::create_dir(&path), &path);
         Subject::lead(&path, choice, LogConfig::default())
+    }
+
+    /// Gives `work` a new log in the empty directory `path`, whose lane is a task of `runtime`. Then it closes the log.
+    pub fn with_task<T>(runtime: &Runtime, path: &Path, work: impl FnOnce(&Subject) -> T) -> T {
+        let dir = must(
+            runtime.block_on(MetadataDir::open_on(&runtime.executor(), path, BackendChoice::Auto)),
+            path,
+        );
+        let (log, _report) = must(runtime.block_on(MetadataLog::open(dir, LogConfig::default())), path);
+        let subject = Subject { path: path.to_path_buf(), epoch: Epoch(1), log };
+        must(runtime.block_on(subject.log.initialize_leader_epoch(subject.epoch)), path);
+
+        let result = work(&subject);
+        must(runtime.block_on(subject.log.close()), path);
+        result
     }
 
     /// Opens the log in the directory `path`, and starts the next epoch.

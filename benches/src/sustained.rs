@@ -5,9 +5,10 @@
 
 use crate::clock::{self, Spent};
 use crate::pairs::quantile;
+use crate::runtime::Runtime;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
-use tokio::task::LocalSet;
+use tokio::task::spawn_local;
 
 /// The first part of a turn, which does not count.
 pub const WARM_UP: Duration = Duration::from_millis(200);
@@ -33,15 +34,18 @@ pub fn alone(mut append: impl FnMut()) -> Spent {
 
 /// One turn of clients that are tasks of tokio, all on this thread.
 pub fn tasks(clients: usize, append: impl AsyncFn() + 'static) -> Spent {
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+    tasks_on(&Runtime::tokio(), clients, append)
+}
+
+/// One turn of clients that are tasks of `runtime`.
+pub fn tasks_on(runtime: &Runtime, clients: usize, append: impl AsyncFn() + 'static) -> Spent {
     let append = Rc::new(append);
 
     turn(|end| {
-        let tasks = LocalSet::new();
-        let spawn = |_| tasks.spawn_local(repeat_as_task(end, Rc::clone(&append)));
-        let running: Vec<_> = (0..clients).map(spawn).collect();
+        runtime.block_on(async {
+            let spawn = |_| spawn_local(repeat_as_task(end, Rc::clone(&append)));
+            let running: Vec<_> = (0..clients).map(spawn).collect();
 
-        tasks.block_on(&runtime, async {
             let mut seconds = Vec::new();
             for task in running {
                 seconds.extend(task.await.expect("the client has not failed"));

@@ -53,12 +53,12 @@ struct Acknowledged {
 
 #[test]
 fn directories_of_earlier_versions_open_and_continue_on_the_portable_back_end() {
-    open_and_continue(BackendChoice::Portable);
+    open_and_continue(support::Way::Portable);
 }
 
 #[test]
 fn directories_of_earlier_versions_open_and_continue_on_io_uring() {
-    open_and_continue(BackendChoice::Uring);
+    open_and_continue(support::Way::Uring);
 }
 
 #[test]
@@ -80,8 +80,9 @@ fn an_observer_reads_everything_only_if_an_earlier_version_has_recorded_damage()
     }
 }
 
-fn open_and_continue(backend: BackendChoice) {
-    if !support::can_be_had(backend, &std::env::temp_dir()) {
+fn open_and_continue(way: support::Way) {
+    let backend = way.choice();
+    if !way.is_available() {
         return;
     }
     for name in FIXTURES {

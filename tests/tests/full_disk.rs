@@ -10,7 +10,7 @@
 mod support;
 
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
-use kraftlog::io::{BackendChoice, IoError, IoErrorKind};
+use kraftlog::io::{IoError, IoErrorKind};
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{
     AppendError, CloseError, Epoch, EpochError, ErrorKind, Isolation, MetadataLog, OpenError,
@@ -23,7 +23,7 @@ use support::acknowledged::{Acknowledged, record};
 use support::child::Node;
 use support::loop_disk::{Mounted, NotRun, make_ext4};
 use support::node::say;
-use support::{can_be_had, chain, try_open};
+use support::{Way, chain, try_open};
 
 /// Sizes that appends are tried with: when one is refused, a smaller one may still fit.
 const APPEND_BYTES: [usize; 4] = [30_000, 3_000, 300, 1];
@@ -36,8 +36,8 @@ const LIMIT_KIB: u64 = 256;
 /// for its end.
 #[test]
 fn node() {
-    let Some((dir, choice)) = support::node::asked() else { return };
-    let mut filling = Filling::new(dir, choice, 1 << 20, "under a limit".to_owned());
+    let Some((dir, way)) = support::node::asked() else { return };
+    let mut filling = Filling::new(dir, way, 1 << 20, "under a limit".to_owned());
     filling.tells = true;
     let log = filling.open_and_lead();
     assert!(filling.append(&log, 1) && filling.vote(&log) && filling.checkpoint(&log, 1));
@@ -56,7 +56,7 @@ fn node() {
 /// One log on a small file system, and what was acknowledged in it.
 struct Filling {
     dir: PathBuf,
-    choice: BackendChoice,
+    way: Way,
     segment_bytes_max: u64,
     epoch: Epoch,
     vote: i32,
@@ -68,10 +68,10 @@ struct Filling {
 }
 
 impl Filling {
-    fn new(dir: PathBuf, choice: BackendChoice, segment_bytes_max: u64, context: String) -> Filling {
+    fn new(dir: PathBuf, way: Way, segment_bytes_max: u64, context: String) -> Filling {
         Filling {
             dir,
-            choice,
+            way,
             segment_bytes_max,
             epoch: Epoch(0),
             vote: 0,
@@ -99,7 +99,7 @@ impl Filling {
     }
 
     fn open(&self) -> Result<MetadataLog, OpenError> {
-        try_open(&self.dir, self.choice, self.segment_bytes_max).map(|(log, _)| log)
+        try_open(&self.dir, self.way, self.segment_bytes_max).map(|(log, _)| log)
     }
 
     /// Opens, looks for everything, and leads a new epoch.
@@ -238,15 +238,15 @@ fn put_ballast(mounted: &Mounted, name: &str) -> PathBuf {
     path
 }
 
-fn fill_to_the_last_block(mounted: &Mounted, choice: BackendChoice, segment_bytes_max: u64) {
-    if !can_be_had(choice, mounted.at()) {
+fn fill_to_the_last_block(mounted: &Mounted, way: Way, segment_bytes_max: u64) {
+    if !way.is_available() {
         return;
     }
     let dir = mounted.at().join("node");
     std::fs::create_dir(&dir).expect("a directory");
     let [first, second] = ["first", "second"].map(|name| put_ballast(mounted, name));
-    let context = format!("{choice:?} in {}", mounted.at().display());
-    let mut log_on = Filling::new(dir, choice, segment_bytes_max, context);
+    let context = format!("{way:?} in {}", mounted.at().display());
+    let mut log_on = Filling::new(dir, way, segment_bytes_max, context);
     let log = log_on.open_and_lead();
     log_on.vote(&log);
     log_on.fill(&log);
@@ -278,7 +278,7 @@ fn fill_to_the_last_block(mounted: &Mounted, choice: BackendChoice, segment_byte
     let log = log_on.open_and_lead();
     log_on.goes_on(&log);
     log.close_blocking().unwrap_or_else(|error| panic!("{}; {}", chain(&error), log_on.context));
-    log_on.acknowledged.check(&log_on.dir, choice, &log_on.context);
+    log_on.acknowledged.check(&log_on.dir, way, &log_on.context);
     assert!(full_at > 3, "the disk was full after {full_at} appends; {}", log_on.context);
     println!(
         "{}: full after {full_at} appends; {} appends, {} checkpoints and vote {} acknowledged and there, {} appends refused and not there",
@@ -290,59 +290,79 @@ fn fill_to_the_last_block(mounted: &Mounted, choice: BackendChoice, segment_byte
     );
 }
 
-fn on_ext4(choice: BackendChoice) -> Result<(), NotRun> {
+fn on_ext4(way: Way) -> Result<(), NotRun> {
     let place = tempfile::tempdir().expect("a temporary directory");
     let image = place.path().join("disk.img");
     make_ext4(&image, 16)?;
     let mounted = Mounted::ext4(&image, &place.path().join("disk"), "data=ordered")?;
-    fill_to_the_last_block(&mounted, choice, 1 << 20);
+    fill_to_the_last_block(&mounted, way, 1 << 20);
     Ok(())
 }
 
-fn on_tmpfs(choice: BackendChoice) -> Result<(), NotRun> {
+fn on_tmpfs(way: Way) -> Result<(), NotRun> {
     let place = tempfile::tempdir().expect("a temporary directory");
     let mounted = Mounted::tmpfs(2 << 10, &place.path().join("disk"))?;
-    fill_to_the_last_block(&mounted, choice, 128 << 10);
+    fill_to_the_last_block(&mounted, way, 128 << 10);
     Ok(())
 }
 
-fn run(test: fn(BackendChoice) -> Result<(), NotRun>, choice: BackendChoice) {
-    if let Err(reason) = test(choice) {
-        kraftlog_not_run::not_run!("{reason} ({choice:?})");
+fn run(test: fn(Way) -> Result<(), NotRun>, way: Way) {
+    if let Err(reason) = test(way) {
+        kraftlog_not_run::not_run!("{reason} ({way:?})");
     }
 }
 
 #[test]
 fn a_full_ext4_costs_what_does_not_fit_and_nothing_else_portable() {
-    run(on_ext4, BackendChoice::Portable);
+    run(on_ext4, Way::Portable);
 }
 
 #[test]
 fn a_full_ext4_costs_what_does_not_fit_and_nothing_else_uring() {
-    run(on_ext4, BackendChoice::Uring);
+    run(on_ext4, Way::Uring);
+}
+
+#[test]
+fn a_full_ext4_costs_what_does_not_fit_and_nothing_else_task_helper() {
+    run(on_ext4, Way::TaskHelper);
+}
+
+#[test]
+fn a_full_ext4_costs_what_does_not_fit_and_nothing_else_task_uring() {
+    run(on_ext4, Way::TaskUring);
 }
 
 #[test]
 fn a_full_tmpfs_costs_what_does_not_fit_and_nothing_else_portable() {
-    run(on_tmpfs, BackendChoice::Portable);
+    run(on_tmpfs, Way::Portable);
 }
 
 #[test]
 fn a_full_tmpfs_costs_what_does_not_fit_and_nothing_else_uring() {
-    run(on_tmpfs, BackendChoice::Uring);
+    run(on_tmpfs, Way::Uring);
+}
+
+#[test]
+fn a_full_tmpfs_costs_what_does_not_fit_and_nothing_else_task_helper() {
+    run(on_tmpfs, Way::TaskHelper);
+}
+
+#[test]
+fn a_full_tmpfs_costs_what_does_not_fit_and_nothing_else_task_uring() {
+    run(on_tmpfs, Way::TaskUring);
 }
 
 /// Above its limit a process gets `EFBIG`, but only if it ignores the signal that comes first.
-fn meet_a_limit_on_the_size_of_files(backend: &str, choice: BackendChoice) {
+fn meet_a_limit_on_the_size_of_files(way: Way) {
     let place = tempfile::tempdir().expect("a temporary directory");
-    if !can_be_had(choice, place.path()) {
+    if !way.is_available() {
         return;
     }
     let limited = format!("trap '' XFSZ; ulimit -f {LIMIT_KIB}; exec \"$0\" \"$@\"");
     let mut bash = Command::new("bash");
     bash.arg("-c").arg(limited).arg(std::env::current_exe().expect("this test"));
     let mut node = match bash_is_there() {
-        true => Node::start_with(bash, place.path(), backend),
+        true => Node::start_with(bash, place.path(), way),
         false => {
             return kraftlog_not_run::not_run!(
                 "a limit on the size of files is set with bash, which is not here"
@@ -353,15 +373,15 @@ fn meet_a_limit_on_the_size_of_files(backend: &str, choice: BackendChoice) {
     node.hear_until("limited", &mut acknowledged);
     node.kill(&mut acknowledged);
     assert!(acknowledged.refusals() > 1, "{} appends were refused", acknowledged.refusals());
-    let context = format!("{backend} after a limit of {LIMIT_KIB} KiB a file");
-    let mut free = Filling::new(place.path().to_path_buf(), choice, 1 << 20, context);
+    let context = format!("{way:?} after a limit of {LIMIT_KIB} KiB a file");
+    let mut free = Filling::new(place.path().to_path_buf(), way, 1 << 20, context);
     std::mem::swap(&mut free.acknowledged, &mut acknowledged);
     (free.vote, free.names) = (free.acknowledged.vote(), 1_000_000);
     let log = free.open_and_lead();
     free.goes_on(&log);
     assert!(free.append(&log, 30_000), "an append beyond the old limit");
     log.close_blocking().expect("it closes");
-    free.acknowledged.check(place.path(), choice, &free.context);
+    free.acknowledged.check(place.path(), way, &free.context);
     println!(
         "{}: {} appends acknowledged and there, {} refused and not there",
         free.context,
@@ -376,10 +396,20 @@ fn bash_is_there() -> bool {
 
 #[test]
 fn a_limit_on_the_size_of_files_is_a_full_disk_to_a_log_portable() {
-    meet_a_limit_on_the_size_of_files("portable", BackendChoice::Portable);
+    meet_a_limit_on_the_size_of_files(Way::Portable);
 }
 
 #[test]
 fn a_limit_on_the_size_of_files_is_a_full_disk_to_a_log_uring() {
-    meet_a_limit_on_the_size_of_files("uring", BackendChoice::Uring);
+    meet_a_limit_on_the_size_of_files(Way::Uring);
+}
+
+#[test]
+fn a_limit_on_the_size_of_files_is_a_full_disk_to_a_log_task_helper() {
+    meet_a_limit_on_the_size_of_files(Way::TaskHelper);
+}
+
+#[test]
+fn a_limit_on_the_size_of_files_is_a_full_disk_to_a_log_task_uring() {
+    meet_a_limit_on_the_size_of_files(Way::TaskUring);
 }

@@ -14,13 +14,12 @@
 
 mod support;
 
-use kraftlog::io::BackendChoice;
 use std::path::Path;
 use std::time::Duration;
 use support::acknowledged::Acknowledged;
 use support::child::Node;
 use support::loop_disk::{Mounted, NotRun, make_ext4};
-use support::{can_be_had, number, seed};
+use support::{Way, number, seed};
 
 const CUTS_DEFAULT: u64 = 25;
 /// After so many cuts of one node the machine comes back with what the last one left.
@@ -60,9 +59,9 @@ fn make_disk(place: &Path, disk: &Path, options: &str) -> Result<(), NotRun> {
     Ok(())
 }
 
-fn cut_again_and_again(backend: &str, choice: BackendChoice, options: &str, cuts: u64) -> Result<(), NotRun> {
+fn cut_again_and_again(way: Way, options: &str, cuts: u64) -> Result<(), NotRun> {
     let seed = seed();
-    let what = format!("{backend} on ext4 {options}, seed {seed}");
+    let what = format!("{way:?} on ext4 {options}, seed {seed}");
     println!("{what}: {cuts} power cuts");
     let mut random = fastrand::Rng::with_seed(seed);
     let place = tempfile::tempdir().expect("a temporary directory");
@@ -73,10 +72,10 @@ fn cut_again_and_again(backend: &str, choice: BackendChoice, options: &str, cuts
     let mut cut = 0;
     while cut < cuts {
         let machine = Mounted::ext4(&disk, &place.path().join("machine"), options)?;
-        if !can_be_had(choice, machine.at()) {
+        if !way.is_available() {
             return Ok(());
         }
-        let mut node = Node::start(&node_dir(&machine), backend);
+        let mut node = Node::start(&node_dir(&machine), way);
         let last = cuts.min(cut + CUTS_A_LIFE);
         while cut < last {
             cut += 1;
@@ -90,7 +89,7 @@ fn cut_again_and_again(backend: &str, choice: BackendChoice, options: &str, cuts
                 std::fs::copy(&cut_off, place.path().join("next.img")).expect("room for an image");
             }
             let seen = Mounted::ext4(&cut_off, &place.path().join("seen"), options)?;
-            let report = acknowledged.check(&node_dir(&seen), choice, &context);
+            let report = acknowledged.check(&node_dir(&seen), way, &context);
             mended += u64::from(report.torn_tail.is_some());
             written_again += report.rewritten_bytes;
             node.go_on();
@@ -111,9 +110,9 @@ fn cut_again_and_again(backend: &str, choice: BackendChoice, options: &str, cuts
     Ok(())
 }
 
-fn run(backend: &str, choice: BackendChoice, options: &str, cuts: u64) {
-    if let Err(reason) = cut_again_and_again(backend, choice, options, cuts) {
-        kraftlog_not_run::not_run!("{reason} ({backend} on ext4 {options})");
+fn run(way: Way, options: &str, cuts: u64) {
+    if let Err(reason) = cut_again_and_again(way, options, cuts) {
+        kraftlog_not_run::not_run!("{reason} ({way:?} on ext4 {options})");
     }
 }
 
@@ -123,17 +122,22 @@ fn cuts() -> u64 {
 
 #[test]
 fn nothing_acknowledged_is_lost_in_a_power_cut_on_ext4_portable() {
-    run("portable", BackendChoice::Portable, "data=ordered", cuts());
+    run(Way::Portable, "data=ordered", cuts());
 }
 
 #[test]
 fn nothing_acknowledged_is_lost_in_a_power_cut_on_ext4_uring() {
-    run("uring", BackendChoice::Uring, "data=ordered", cuts());
+    run(Way::Uring, "data=ordered", cuts());
+}
+
+#[test]
+fn nothing_acknowledged_is_lost_in_a_power_cut_on_ext4_task_uring() {
+    run(Way::TaskUring, "data=ordered", cuts());
 }
 
 /// Names and lengths may be on the disk before the bytes that they stand for, also of a file that
 /// replaces another.
 #[test]
 fn nothing_acknowledged_is_lost_in_a_power_cut_on_ext4_that_does_not_order_data() {
-    run("portable", BackendChoice::Portable, "data=writeback,noauto_da_alloc", cuts().div_ceil(2));
+    run(Way::Portable, "data=writeback,noauto_da_alloc", cuts().div_ceil(2));
 }

@@ -11,12 +11,11 @@
 
 mod support;
 
-use kraftlog::io::BackendChoice;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use support::acknowledged::Acknowledged;
 use support::child::Node;
-use support::{can_be_had, number, seed};
+use support::{Way, number, seed};
 
 const KILLS_DEFAULT: u64 = 20;
 /// A directory lives through so many kills: looking for everything takes longer with each.
@@ -56,30 +55,30 @@ fn live(node: &mut Node, random: &mut fastrand::Rng, acknowledged: &mut Acknowle
     node.hear_for(more, acknowledged);
 }
 
-fn kill_again_and_again(backend: &str, choice: BackendChoice) {
+fn kill_again_and_again(way: Way) {
     let kills = number("KRAFTLOG_KILLS").unwrap_or(KILLS_DEFAULT);
     let seed = seed();
-    println!("{backend}: {kills} kills, seed {seed}");
+    println!("{way:?}: {kills} kills, seed {seed}");
     let mut random = fastrand::Rng::with_seed(seed);
     let mut killed_while: BTreeMap<String, u64> = BTreeMap::new();
     let (mut appends, mut checkpoints, mut recovered) = (0, 0, 0);
     let mut kill = 0;
     while kill < kills {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        if !can_be_had(choice, dir.path()) {
+        if !way.is_available() {
             return;
         }
         let mut acknowledged = Acknowledged::default();
         let last = kills.min(kill + KILLS_A_DIRECTORY);
         while kill < last {
             kill += 1;
-            let mut node = Node::start(dir.path(), backend);
+            let mut node = Node::start(dir.path(), way);
             live(&mut node, &mut random, &mut acknowledged);
             let was = node.kill(&mut acknowledged);
             *killed_while.entry(was).or_default() += 1;
             if kill == last || random.u32(0..3) > 0 {
                 let context = format!("seed {seed}, kill {kill}");
-                let report = acknowledged.check(dir.path(), choice, &context);
+                let report = acknowledged.check(dir.path(), way, &context);
                 recovered += u64::from(report.rewritten_bytes > 0 || report.torn_tail.is_some());
             }
         }
@@ -89,16 +88,26 @@ fn kill_again_and_again(backend: &str, choice: BackendChoice) {
     }
     assert!(appends > 10, "only {appends} appends were acknowledged; seed {seed}");
     let moments: Vec<String> = killed_while.iter().map(|(was, times)| format!("{was} {times}")).collect();
-    println!("{backend}: killed while (last word) {}; {recovered} opens had to mend", moments.join(", "));
-    println!("{backend}: {appends} appends and {checkpoints} checkpoints acknowledged, all there");
+    println!("{way:?}: killed while (last word) {}; {recovered} opens had to mend", moments.join(", "));
+    println!("{way:?}: {appends} appends and {checkpoints} checkpoints acknowledged, all there");
 }
 
 #[test]
 fn nothing_acknowledged_is_lost_when_the_node_is_killed_portable() {
-    kill_again_and_again("portable", BackendChoice::Portable);
+    kill_again_and_again(Way::Portable);
 }
 
 #[test]
 fn nothing_acknowledged_is_lost_when_the_node_is_killed_uring() {
-    kill_again_and_again("uring", BackendChoice::Uring);
+    kill_again_and_again(Way::Uring);
+}
+
+#[test]
+fn nothing_acknowledged_is_lost_when_the_node_is_killed_task_helper() {
+    kill_again_and_again(Way::TaskHelper);
+}
+
+#[test]
+fn nothing_acknowledged_is_lost_when_the_node_is_killed_task_uring() {
+    kill_again_and_again(Way::TaskUring);
 }

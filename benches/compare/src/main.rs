@@ -13,6 +13,7 @@
 
 mod blocking;
 mod kafka;
+mod lanes;
 mod logs;
 mod node;
 mod options;
@@ -43,6 +44,10 @@ fn main() -> ExitCode {
         node::bootstrap_once(backend, checkpoint.as_ref(), dir.as_ref());
         return ExitCode::SUCCESS;
     }
+    if words == [lanes::BUSY_LOOP] {
+        lanes::busy_loop();
+        return ExitCode::SUCCESS;
+    }
     let Some(options) = Options::parse(&words) else {
         eprintln!("{}", Options::usage());
         return ExitCode::from(2);
@@ -63,6 +68,9 @@ fn measure(options: &Options, base: &Path, mut kafka: Option<Kafka>) {
 
     if options.has_part("async") {
         tasks::compare(&mut table, base, &options.shapes());
+    }
+    if options.has_part("lanes") {
+        lanes::compare(&mut table, base);
     }
     if options.has_part("blocking") {
         blocking::compare(&mut table, base, kafka.as_mut());

@@ -4,7 +4,7 @@ use crate::logs::RIVALS;
 use crate::shape::Shape;
 use kraftlog_benches::page::Selection;
 
-const PARTS: [&str; 6] = ["blocking", "async", "swap", "bootstrap", "snapshot", "files"];
+const PARTS: [&str; 7] = ["blocking", "async", "lanes", "swap", "bootstrap", "snapshot", "files"];
 
 /// What the command line asks for. An empty list selects everything.
 #[derive(Default)]

@@ -6,21 +6,24 @@ use crate::shape::Shape;
 use crate::table::{Table, Unit};
 use kraftlog_benches::clock::Spent;
 use kraftlog_benches::place::{in_new_dir, must};
+use kraftlog_benches::runtime::{NewRuntime, Runtime};
 use kraftlog_benches::subject::{Subject, available_backends};
 use kraftlog_benches::{pairs, sustained};
 use kraftlog_io::BackendChoice;
 use std::path::Path;
 use writeahead::{SimpleFile, WriteAhead, WriteAheadOptions};
 
-const RIVAL: &str = "writeahead";
+pub(crate) const RIVAL: &str = "writeahead";
 /// Each of the five sides starts one round.
 const ROUNDS: usize = 5;
 
 /// One way to use our log.
 #[derive(Clone, Copy)]
-struct Side {
-    choice: BackendChoice,
-    is_watched: bool,
+pub(crate) enum Side {
+    /// The log lane has a thread.
+    Thread { choice: BackendChoice, is_watched: bool },
+    /// The log lane is a task beside the clients. The log is watched.
+    Task(NewRuntime),
 }
 
 pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
@@ -34,8 +37,11 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
     for &shape in shapes {
         let mut sides = Vec::new();
         for &(backend, choice) in &backends {
-            sides.push((format!("async {shape}, {backend}"), Side { choice, is_watched: false }));
-            sides.push((format!("async {shape}, {backend}, watched"), Side { choice, is_watched: true }));
+            sides.push((format!("async {shape}, {backend}"), Side::Thread { choice, is_watched: false }));
+            sides.push((
+                format!("async {shape}, {backend}, watched"),
+                Side::Thread { choice, is_watched: true },
+            ));
         }
 
         table.add_sides(sides, RIVAL, Unit::Rate(shape.records), |sides| {
@@ -45,23 +51,34 @@ pub(crate) fn compare(table: &mut Table<'_>, base: &Path, shapes: &[Shape]) {
     }
 }
 
-fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {
-    let records = shape.payload();
-    let subject = Subject::create(dir, "log", side.choice);
-    let _watch = side.is_watched.then(|| subject.log().watch());
+pub(crate) fn our_turn(dir: &Path, shape: Shape, side: Side) -> Spent {
+    let measure = |runtime: &Runtime, subject: &Subject, is_watched: bool| {
+        let _watch = is_watched.then(|| subject.log().watch());
+        let (log, epoch, records, dir) =
+            (subject.log().clone(), subject.epoch(), shape.payload(), dir.to_path_buf());
 
-    let (log, epoch, dir) = (subject.log().clone(), subject.epoch(), dir.to_path_buf());
-    let spent = sustained::tasks(shape.tasks, async move || {
-        let ticket = must(log.append_records(epoch, &records), &dir);
-        must(ticket.durable().await, &dir);
-    });
+        sustained::tasks_on(runtime, shape.tasks, async move || {
+            let ticket = must(log.append_records(epoch, &records), &dir);
+            must(ticket.durable().await, &dir);
+        })
+    };
 
-    subject.close();
-    spent
+    match side {
+        Side::Thread { choice, is_watched } => {
+            let subject = Subject::create(dir, "log", choice);
+            let spent = measure(&Runtime::tokio(), &subject, is_watched);
+            subject.close();
+            spent
+        }
+        Side::Task(new_runtime) => {
+            let runtime = new_runtime().expect("the runtime was available before");
+            Subject::with_task(&runtime, dir, |subject| measure(&runtime, subject, true))
+        }
+    }
 }
 
 /// Dropping the log waits for its thread.
-fn their_turn(dir: &Path, shape: Shape) -> Spent {
+pub(crate) fn their_turn(dir: &Path, shape: Shape) -> Spent {
     let records = shape.payload();
     let options = WriteAheadOptions { log_dir: dir.to_path_buf(), ..WriteAheadOptions::default() };
     let mut log = WriteAhead::<SimpleFile>::with_options(options);

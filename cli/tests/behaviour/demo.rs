@@ -30,7 +30,8 @@ fn all_checks_pass_with_every_back_end() {
             names[..9],
             ["format", "open", "lead", "append", "freeze", "kill", "recover", "load", "close"]
         );
-        assert_eq!(names[9..], ["identity", "bootstrap", "image"]);
+        assert_eq!(names[9..], ["identity", "bootstrap", "image", "task"]);
+        assert!(report["steps"][12]["reason"].as_str().unwrap().contains("a task of the caller"), "{report}");
         assert!(report["steps"][5]["acknowledged"].as_u64().unwrap() >= 100, "{report}");
         assert_eq!(report["steps"][6]["missing"], 0, "{report}");
         assert_eq!(report["steps"][9]["clusterId"], report["steps"][0]["clusterId"], "{report}");

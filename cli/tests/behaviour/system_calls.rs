@@ -24,7 +24,7 @@ fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
         return None;
     }
     let output = Command::new("strace")
-        .args(["-f", "-y", "-s", "0", "-o", "calls"])
+        .args(["-f", "-y", "-Y", "-s", "0", "-o", "calls"])
         .args(options)
         // A demo that hangs must not stop all tests.
         .args(["timeout", "-s", "KILL", "600"])
@@ -37,7 +37,7 @@ fn traced(backend: &str, options: &[&str]) -> Option<(Ran, String)> {
 }
 
 #[test]
-fn with_uring_no_plain_call_uses_a_file_of_the_node() {
+fn with_uring_only_a_thread_that_blocks_for_its_append_makes_plain_calls() {
     let trace = format!("trace={FILE_CALLS},io_uring_setup");
     let Some((_, calls)) = traced("portable", &["-e", &trace]) else { return };
     for seen in ["the-node", ".log>", ".part>", ".tmp>"] {
@@ -50,12 +50,20 @@ fn with_uring_no_plain_call_uses_a_file_of_the_node() {
     // The command itself removes the temporary directory of the other nodes.
     let is_removal = |call: &str| call.contains("unlinkat(") && call.contains("kraftlog.tmp-");
     let of_nodes = calls.lines().filter(|call| call.contains("the-node") && !call.contains("/.lock"));
-    let plain: Vec<&str> = of_nodes.filter(|call| !is_removal(call)).collect();
-    assert!(plain.is_empty(), "{plain:#?}");
+    // In the last step, the lane has a helper for plain calls.
+    let plain: Vec<&str> = of_nodes.filter(|call| !is_removal(call) && !call.contains("/as-task/")).collect();
+    // A client has the name of the program. Its append may have to replace the state file first.
+    let is_of_append = |call: &&str| {
+        call.contains("<kraftlog> ")
+            && [".log>", "index>", "kraftlog.state", "metadata-0>"].iter().any(|file| call.contains(file))
+    };
+    assert!(plain.iter().all(is_of_append), "{plain:#?}");
+    assert!(plain.iter().any(|call| call.contains("pwritev")), "no client has written its own append");
+
     // Two for each of two processes and of four opens, and one for each snapshot that is written or read: 15.
-    // The second cluster needs 8 more.
+    // The second cluster needs 8 more, and the last step 5.
     let rings = calls.matches("io_uring_setup(").count();
-    assert!((1..=15 + 8).contains(&rings), "{rings} rings in two processes");
+    assert!((1..=15 + 8 + 5).contains(&rings), "{rings} rings in two processes");
 }
 
 /// A read waited for ever after one submission had failed.

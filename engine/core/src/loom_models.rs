@@ -7,7 +7,7 @@
 //!
 //! In one run, a thread is interrupted at most three times where it could continue, unless `LOOM_MAX_PREEMPTIONS` is set;
 //! no known fault needs more. A lost wake-up shows as loom's `deadlock`: a future is polled again only after it was woken.
-//! The registry of locked directories has its own model in `kraftlog-io`.
+//! The registry of locked directories and the task of a lane have their models in `kraftlog-io`.
 
 use crate::contents::log::Ends;
 use crate::contents::observed::{Observed, View};
@@ -91,6 +91,26 @@ async fn serve(queue: &Queue<u32, (), Vec<u32>>, count: usize) -> Option<Vec<u32
 fn start_lane(queue: &Arc<Queue<u32, (), Vec<u32>>>) -> thread::JoinHandle<Option<Vec<u32>>> {
     let queue = Arc::clone(queue);
     thread::spawn(move || block_on(serve(&queue, 2)))
+}
+
+#[test]
+fn a_lane_that_gathers_is_woken_by_the_last_operation_by_one_that_may_not_wait_and_by_the_close() {
+    let clients: [fn(&Queue<u32>); 3] = [
+        |queue| [1, 2].into_iter().for_each(|op| queue.push(op).expect("open")),
+        |queue| queue.push(0).expect("open"),
+        |queue| queue.close(),
+    ];
+    for (client, queued) in clients.into_iter().zip([2, 1, 0]) {
+        model(move || {
+            let queue = Arc::new(Queue::new(()));
+            let other = Arc::clone(&queue);
+            let client = thread::spawn(move || client(&other));
+
+            block_on(queue.gather(2, |op| *op > 0, Box::pin(std::future::pending())));
+            assert_eq!(queue.with(|(), waiting| waiting.len()), queued);
+            client.join().expect("no panic");
+        });
+    }
 }
 
 #[test]

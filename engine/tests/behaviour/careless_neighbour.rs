@@ -5,12 +5,11 @@
 //! enough if the directory is still the same: then the next open must not accept a log without these records either.
 
 use crate::support::snapshots::{commit_and_snapshot, numbered};
-use crate::support::{Place, chain, run_on, seeds};
+use crate::support::{Place, Way, chain, run_on, seeds};
 use fastrand::Rng;
 use kraftlog::{
     Epoch, ErrorKind, Isolation, LogConfig, MetadataLog, NodeId, Offset, Preallocation, SnapshotId,
 };
-use kraftlog_io::BackendChoice;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -223,10 +222,16 @@ fn no_loss_is_silent(place: &Place) {
 
 #[test]
 fn no_loss_is_silent_with_plain_calls() {
-    run_on(BackendChoice::Portable, no_loss_is_silent);
+    run_on(Way::Portable, no_loss_is_silent);
 }
 
 #[test]
 fn no_loss_is_silent_with_io_uring() {
-    run_on(BackendChoice::Uring, no_loss_is_silent);
+    run_on(Way::Uring, no_loss_is_silent);
+}
+
+in_both_tasks! {
+    fn no_loss_is_silent_in_a_task(way: Way) {
+        no_loss_is_silent(&Place::new(way));
+    }
 }

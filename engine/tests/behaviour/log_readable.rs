@@ -1,8 +1,9 @@
 //! A node reads its own append before the sync has ended.
 
+use crate::support::answer::answer;
 use crate::support::sim_node::{leader, machine};
-use crate::support::{append, batch, lead};
-use kraftlog::{AppendError, Isolation, Offset};
+use crate::support::{append, batch, batch_at, lead};
+use kraftlog::{AppendError, Isolation, LogConfig, Offset};
 use kraftlog_io::Op;
 use kraftlog_io::sim::Latency;
 use std::sync::atomic::Ordering;
@@ -34,6 +35,50 @@ fn the_watch_of_another_log_is_a_bug() {
 }
 
 on_every_backend! {
+    fn a_group_that_is_published_before_its_write_is_never_read_from_the_file(place: &Place) {
+        let (place, faults) = place.faulty();
+        faults.prefers_one_step.store(true, Ordering::SeqCst);
+        let mut config = LogConfig::default();
+        config.tail_cache_bytes_max = batch(0, 1, 1).len();
+        let (log, _) = place.open_with(config);
+        let watch = log.watch();
+        let read = |from| log.read_blocking(Offset(from), Isolation::Uncommitted, 1 << 20).unwrap().bytes;
+        lead(&log, 1, 1);
+
+        let (release, released) = answer();
+        *faults.before_append.lock().unwrap() = Some(Box::pin(released.get()));
+        let ticket = append(&log, 1, 1);
+        ticket.readable_blocking(&watch).unwrap();
+        // A read from the file would return this other batch.
+        place.patch(&place.segment(0), batch(0, 1, 1).len(), &batch_at(1, 1, 1, 5));
+        assert_eq!((read(0), read(1)), (batch(0, 1, 1).into(), batch(1, 1, 1).into()));
+        assert_eq!(log.durable_end(), Offset(1));
+
+        release.give(());
+        ticket.durable_blocking().unwrap();
+        assert_eq!(read(0), [batch(0, 1, 1), batch(1, 1, 1)].concat());
+
+        // This group is too large for the cache, so it is written first, and its failure takes it back.
+        faults.full.store(true, Ordering::SeqCst);
+        assert!(matches!(append(&log, 1, 2).readable_blocking(&watch), Err(AppendError::NoSpace { .. })));
+    }
+
+    fn a_failed_write_of_a_published_group_fences_the_log(place: &Place) {
+        let (place, faults) = place.faulty();
+        faults.prefers_one_step.store(true, Ordering::SeqCst);
+        let (log, _) = place.open();
+        let _watch = log.watch();
+        lead(&log, 1, 1);
+
+        faults.full.store(true, Ordering::SeqCst);
+        assert!(matches!(append(&log, 1, 1).durable_blocking(), Err(AppendError::Fenced(_))));
+        assert!(log.read_blocking(Offset(1), Isolation::Uncommitted, 1).unwrap().bytes.is_empty());
+
+        drop(log);
+        faults.full.store(false, Ordering::SeqCst);
+        assert_eq!(place.open().0.end_offset(), Offset(1));
+    }
+
     fn a_failed_append_is_not_readable_although_another_has_got_its_offsets(place: &Place) {
         let (place, faults) = place.faulty();
         let (log, _) = place.open();

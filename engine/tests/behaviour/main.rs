@@ -110,4 +110,6 @@ mod snapshot_order;
 mod snapshot_receive;
 mod snapshot_received_content;
 mod snapshot_streams;
+mod task_ends;
+mod task_never_waits;
 mod unseen_failure;

@@ -1,8 +1,7 @@
 //! Prepared space never makes the active segment longer than a segment, or a file of this process, may become.
 
-use crate::support::{Place, big_batch, chain, run_on};
+use crate::support::{Place, Way, big_batch, chain, run_on};
 use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, Preallocation};
-use kraftlog_io::BackendChoice;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::time::Duration;
 
@@ -69,8 +68,8 @@ fn fill_a_segment_up_to_the_limit(place: &Place) {
 #[test]
 fn appends_work_up_to_the_limit_for_files_and_then_find_no_space() {
     if std::env::var_os(HAS_OWN_PROCESS).is_some() {
-        run_on(BackendChoice::Portable, fill_a_segment_up_to_the_limit);
-        return run_on(BackendChoice::Uring, fill_a_segment_up_to_the_limit);
+        run_on(Way::Portable, fill_a_segment_up_to_the_limit);
+        return run_on(Way::Uring, fill_a_segment_up_to_the_limit);
     }
 
     let name = "prepared_space::appends_work_up_to_the_limit_for_files_and_then_find_no_space";

@@ -1,1 +1,69 @@
+//! A task and its helper in every order. A lost lane or wake-up shows as loom's `deadlock`. `.ci/background` has the command.
 
+use super::lane::{Task, places};
+use super::mailbox::Mailbox;
+use crate::place::{self, Place, to_helper, to_task};
+use futures_util::FutureExt;
+use loom::future::block_on;
+use loom::thread;
+use std::sync::{Arc, mpsc};
+
+/// Runs a lane that visits its task twice. Returns its place after each move.
+fn visits(executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
+    let (helper, task) = places(None);
+    let (note, noted) = mpsc::channel();
+    let lane = async move {
+        to_task().await;
+        note.send(place::current()).unwrap();
+        to_helper().await;
+        note.send(place::current()).unwrap();
+        to_task().await;
+        note.send(place::current()).unwrap();
+    };
+
+    let helper = thread::spawn(|| block_on(helper.run(Box::pin(lane))));
+    executor(task);
+    helper.join().unwrap();
+    noted.try_iter().collect()
+}
+
+fn model(run: impl Fn() + Sync + Send + 'static) {
+    let mut builder = loom::model::Builder::new();
+    builder.preemption_bound.get_or_insert(3);
+    builder.check(run);
+}
+
+#[test]
+fn a_lane_runs_where_it_asks_to_and_its_task_ends_with_it() {
+    model(|| {
+        assert_eq!(visits(|task| block_on(task.run())), [Place::Task, Place::Helper, Place::Task].map(Some))
+    });
+}
+
+#[test]
+fn a_lane_reaches_its_end_whenever_its_task_is_dropped() {
+    for polls in 0..4 {
+        model(move || {
+            let visits = visits(|task| {
+                let mut task = Box::pin(task.run().fuse());
+                for _ in 0..polls {
+                    task.as_mut().now_or_never();
+                }
+            });
+            assert!(matches!(visits[..], [Some(_), Some(Place::Helper), Some(_)]), "{visits:?}");
+        });
+    }
+}
+
+#[test]
+fn a_value_that_meets_the_close_is_with_its_sender_or_with_the_closer() {
+    model(|| {
+        let mailbox = Mailbox::new();
+        let other = Arc::clone(&mailbox);
+        let sender = thread::spawn(move || other.send(7));
+
+        let mut found = mailbox.close();
+        found.extend(sender.join().unwrap().err());
+        assert_eq!(found, [7]);
+    });
+}

@@ -14,6 +14,7 @@ use super::trial;
 use crate::disk::BoxFuture;
 use crate::timer::{Sleep, Timer};
 use futures_util::FutureExt;
+use rustix::io::Errno;
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
@@ -33,7 +34,11 @@ pub(crate) fn of_task() -> Option<Arc<Ring>> {
 /// Finds and tests the ring of the runtime on this thread. The error says why it cannot be used.
 pub(crate) async fn ring_of_runtime(rings: OpenRings, timer: Arc<Timer>) -> Result<RingFd, String> {
     let fd = RingFd::find(rings)?;
-    fd.submit().map_err(|error| format!("the kernel takes no work from the ring: {error}"))?;
+    if let Err(error) = fd.submit()
+        && !matches!(Errno::from_io_error(&error), Some(Errno::AGAIN | Errno::INTR | Errno::BUSY))
+    {
+        return Err(format!("the kernel takes no work from the ring: {error}"));
+    }
 
     let (mut submitter, mut test) = (Submitter::new(fd, timer), pin!(trial::test_ring_of_runtime()));
     let tested = poll_fn(|context| {

@@ -4,10 +4,10 @@
 //! `appended OFFSET NAME`, `frozen END_OFFSET EPOCH`, `vote EPOCH`, `refused NAME`. Other lines are
 //! ignored.
 
+use super::Way;
 use super::{chain, open};
 use kraftlog::codecs::batch::Batches;
 use kraftlog::codecs::metadata::{MetadataRecord, TopicRecord};
-use kraftlog::io::BackendChoice;
 use kraftlog::{Isolation, MetadataLog, Offset, OpenReport, SnapshotId, snapshot};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -83,8 +83,8 @@ impl Acknowledged {
     }
 
     /// Opens the directory, checks that the log has everything, and closes it.
-    pub(crate) fn check(&self, dir: &Path, choice: BackendChoice, context: &str) -> OpenReport {
-        let (log, report) = open(dir, choice, context);
+    pub(crate) fn check(&self, dir: &Path, way: Way, context: &str) -> OpenReport {
+        let (log, report) = open(dir, way, context);
         assert!(
             report.set_aside.is_empty(),
             "an incomplete checkpoint had its final name: {report}; {context}"

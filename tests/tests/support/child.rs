@@ -1,6 +1,7 @@
 //! The node as the parent process sees it. The parent starts this test binary again as a node, reads its output,
 //! and stops, continues, or kills it. When the test ends, also by a panic, the node is killed.
 
+use super::Way;
 use super::acknowledged::Acknowledged;
 use super::node::{NODE_BACKEND, NODE_DIR};
 use rustix::fs::OFlags;
@@ -30,16 +31,16 @@ pub(crate) struct Node {
 
 impl Node {
     /// Starts the node of this test binary; its test must have the name `node`.
-    pub(crate) fn start(dir: &Path, backend: &str) -> Node {
-        Node::start_with(Command::new(std::env::current_exe().expect("this test")), dir, backend)
+    pub(crate) fn start(dir: &Path, way: Way) -> Node {
+        Node::start_with(Command::new(std::env::current_exe().expect("this test")), dir, way)
     }
 
     /// Starts it with a command that passes its last arguments to this test binary.
-    pub(crate) fn start_with(mut command: Command, dir: &Path, backend: &str) -> Node {
+    pub(crate) fn start_with(mut command: Command, dir: &Path, way: Way) -> Node {
         let mut child = command
             .args(["--exact", "node", "--nocapture", "--test-threads=1"])
             .env(NODE_DIR, dir)
-            .env(NODE_BACKEND, backend)
+            .env(NODE_BACKEND, format!("{way:?}"))
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

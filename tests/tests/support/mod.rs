@@ -11,8 +11,12 @@ pub(crate) mod acknowledged;
 pub(crate) mod child;
 pub(crate) mod loop_disk;
 pub(crate) mod node;
+#[path = "../../../engine/tests/behaviour/support/way.rs"]
+mod way;
 
-use kraftlog::io::{BackendChoice, BackendError, ThreadRt, rt};
+pub(crate) use way::Way;
+
+use kraftlog::io::{BackendError, rt};
 use kraftlog::{LogConfig, MetadataDir, MetadataLog, OpenError, OpenReport};
 use std::error::Error;
 use std::path::Path;
@@ -23,10 +27,10 @@ pub(crate) const SEGMENT_BYTES_MAX: u64 = 16 << 10;
 /// Opens the log of a directory on this back end. `KRAFTLOG_IO` has no effect.
 pub(crate) fn try_open(
     dir: &Path,
-    choice: BackendChoice,
+    way: Way,
     segment_bytes_max: u64,
 ) -> Result<(MetadataLog, OpenReport), OpenError> {
-    let (runtime, backend) = match ThreadRt::open(dir, choice) {
+    let (runtime, backend) = match way.open_rt(dir) {
         Ok(opened) => opened,
         Err(BackendError::Io(cause)) => return Err(OpenError::Io(cause)),
         Err(error) => panic!("{}", chain(&error)),
@@ -41,21 +45,9 @@ pub(crate) fn try_open(
 }
 
 /// As [`try_open`]. A refusal fails the test with `context` in the message.
-pub(crate) fn open(dir: &Path, choice: BackendChoice, context: &str) -> (MetadataLog, OpenReport) {
-    try_open(dir, choice, SEGMENT_BYTES_MAX)
+pub(crate) fn open(dir: &Path, way: Way, context: &str) -> (MetadataLog, OpenReport) {
+    try_open(dir, way, SEGMENT_BYTES_MAX)
         .unwrap_or_else(|error| panic!("the log does not open: {}; {context}", chain(&error)))
-}
-
-/// False if this machine does not have the back end. Prints the reason.
-pub(crate) fn can_be_had(choice: BackendChoice, dir: &Path) -> bool {
-    match ThreadRt::open(dir, choice) {
-        Ok(_) => true,
-        Err(BackendError::Unsupported { reason }) => {
-            kraftlog_not_run::not_run!("{choice:?} is not available: {reason}");
-            false
-        }
-        Err(error) => panic!("{}", chain(&error)),
-    }
 }
 
 /// The message of an error and of all its causes.

@@ -4,10 +4,10 @@
 //! The parent starts it through `child::Node`. It never ends by itself. An error is a panic, which the parent
 //! finds on its standard error.
 
+use super::Way;
 use super::acknowledged::record;
 use super::{chain, open};
 use kraftlog::codecs::quorum::{QuorumState, VersionData};
-use kraftlog::io::BackendChoice;
 use kraftlog::snapshot::SnapshotWriteError;
 use kraftlog::{Epoch, ErrorKind, MetadataLog, SnapshotId};
 use std::io::Write;
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// Set for the node: its directory.
 pub(crate) const NODE_DIR: &str = "KRAFTLOG_NODE_DIR";
-/// Set for the node: `portable` or `uring`.
+/// Set for the node: the name of a [`Way`].
 pub(crate) const NODE_BACKEND: &str = "KRAFTLOG_NODE_BACKEND";
 
 const WRITERS: u32 = 8;
@@ -28,23 +28,21 @@ const ROUND: Duration = Duration::from_millis(5);
 const LARGE_EVERY: u32 = 8;
 
 /// Directory and back end of the node, if this process was started as one.
-pub(crate) fn asked() -> Option<(PathBuf, BackendChoice)> {
+pub(crate) fn asked() -> Option<(PathBuf, Way)> {
     let dir = std::env::var_os(NODE_DIR)?;
-    let choice = match std::env::var(NODE_BACKEND).as_deref() {
-        Ok("portable") => BackendChoice::Portable,
-        Ok("uring") => BackendChoice::Uring,
-        other => panic!("{NODE_BACKEND} is {other:?}"),
-    };
+    let name = std::env::var(NODE_BACKEND).expect("the parent names the way");
+    let mut ways = [Way::Portable, Way::Uring, Way::TaskHelper, Way::TaskUring].into_iter();
+    let way = ways.find(|way| format!("{way:?}") == name).expect("a known way");
     // The harness has begun a line. End it, so that our lines are complete.
     say("");
-    Some((PathBuf::from(dir), choice))
+    Some((PathBuf::from(dir), way))
 }
 
 /// Runs the node until it is killed, if this process was started as one.
 pub(crate) fn live_if_asked() {
-    let Some((dir, choice)) = asked() else { return };
+    let Some((dir, way)) = asked() else { return };
     loop {
-        live_once(&dir, choice);
+        live_once(&dir, way);
     }
 }
 
@@ -58,9 +56,9 @@ pub(crate) fn say(line: &str) {
 const EPOCHS_APART: i32 = 1000;
 
 /// Opens the log, leads a new epoch for some rounds, and closes the log.
-fn live_once(dir: &Path, choice: BackendChoice) {
+fn live_once(dir: &Path, way: Way) {
     say("opening");
-    let (log, report) = open(dir, choice, "in the node");
+    let (log, report) = open(dir, way, "in the node");
     say("opened");
     // The votes stay below the epoch that is led: a vote in a newer one would end the leadership.
     let voted = vote(&log);

@@ -1,10 +1,11 @@
 //! `demo`: runs the storage of one controller from `format` to a recovery after SIGKILL. Then it shows a start without a
-//! format, a large bootstrap, and the load of a checkpoint.
+//! format, a large bootstrap, the load of a checkpoint, and appends on the caller's runtime.
 //!
 //! Every step checks its result and is printed when it ends; `--output json` prints one object at the
-//! end instead. The exit status is 0 only if every check passed. The steps are in `steps`, and the last three in `identity` and `large_cluster`.
+//! end instead. The exit status is 0 only if every check passed. The steps are in `steps`, and the last four in `identity`, `large_cluster`, and `as_task`.
 
 mod args;
+mod as_task;
 mod error;
 mod identity;
 mod kill;

@@ -13,7 +13,7 @@ use kraftlog_core::{
 use kraftlog_io::{BackendChoice, Rt};
 use std::path::Path;
 
-const NODE_ID: NodeId = NodeId(1);
+pub(crate) const NODE_ID: NodeId = NodeId(1);
 /// The address of the controller. Nothing listens there.
 pub(crate) const ADDRESS: &str = "localhost:9093";
 const READ_BYTES: usize = 4 << 20;
@@ -66,11 +66,15 @@ pub(crate) fn format(dir: &Path, scram_users: Vec<String>, rt: &dyn Rt) -> Resul
 pub(crate) fn open(dir: &Path) -> Result<(MetadataLog, OpenReport)> {
     let choice = BackendChoice::from_env_or(BackendChoice::Auto)?;
     let dir = MetadataDir::open_blocking(dir, choice)?;
+    Ok(MetadataLog::open_blocking(dir, log_config())?)
+}
+
+pub(crate) fn log_config() -> LogConfig {
     let mut config = LogConfig::default();
     config.node_id = Some(NODE_ID);
     // A real node keeps space for later appends. The demo must also run in a small /tmp.
     config.disk_free_bytes_min = 0;
-    Ok(MetadataLog::open_blocking(dir, config)?)
+    config
 }
 
 /// Closes the log, so that another process can open the directory. Returns whether the close was clean.

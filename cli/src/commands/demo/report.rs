@@ -85,6 +85,13 @@ pub(crate) enum Figures {
         users: usize,
         ms: f64,
     },
+    Task {
+        backend: &'static str,
+        reason: Option<String>,
+        records: u64,
+        seconds: f64,
+        syncs: u64,
+    },
 }
 
 #[derive(Serialize)]

@@ -1,4 +1,4 @@
-//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of two other nodes.
+//! The steps of the demo: the storage of one controller from `format` to the last restart, and then those of three other nodes.
 //!
 //! Each step does one thing, checks the result, and reports it.
 
@@ -7,7 +7,7 @@ use super::error::Result;
 use super::node::Formatted;
 use super::report::{Figures, Report};
 use super::workload::{self, Ack, Appended, RECORDS_PER_APPEND};
-use super::{identity, kill, large_cluster, node};
+use super::{as_task, identity, kill, large_cluster, node};
 use crate::base::clock::{latency, per_mille};
 use crate::base::output::say;
 use crate::base::temporary_dir::TemporaryDir;
@@ -52,7 +52,9 @@ pub(crate) fn run(args: &DemoArgs, dir: &Path, report: &mut Report<'_>) -> Resul
 
     let large = others.path().join("controller");
     let log = large_cluster::bootstrap(&large, &*steps.machine, steps.report)?;
-    large_cluster::load_checkpoint(log, &large, steps.report)
+    large_cluster::load_checkpoint(log, &large, steps.report)?;
+
+    as_task::append(&others.path().join("as-task"), args, &*steps.machine, steps.report)
 }
 
 impl Steps<'_, '_> {

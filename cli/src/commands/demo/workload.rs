@@ -33,7 +33,7 @@ pub(crate) struct Ack {
 }
 
 /// The encoded records of one append.
-fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
+pub(crate) fn records(epoch: i32, task: u64, number: u64) -> Result<Vec<Vec<u8>>> {
     let version = MetadataVersion::LATEST_PRODUCTION.partition_version();
     let name = format!("demo-{epoch}-{task}-{number}");
     // No reserved id begins with these bits.

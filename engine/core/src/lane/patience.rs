@@ -253,4 +253,19 @@ mod tests {
         }
         assert!(!patience.may_begin(Duration::ZERO));
     }
+
+    #[test]
+    fn the_lane_sleeps_only_on_a_busy_machine_and_only_while_its_clients_come() {
+        let mut patience = with_sync(120);
+        wait_for(&mut patience, 8, u128::MAX, micros(1));
+        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
+
+        wait_for(&mut patience, 8, 5, micros(3000));
+        assert_eq!(patience.sleep_max(1, Duration::ZERO), None);
+        for present in [8, 0, 3] {
+            assert_eq!(patience.sleep_max(8, Duration::ZERO), Some(micros(120)));
+            patience.slept(&Wait::new(8, present));
+        }
+        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
+    }
 }

@@ -1,10 +1,11 @@
 //! What a task does next. Each action is possible at any time; the node's role only makes some more likely.
 
-use super::caller::{Caller, Phase, Rules};
+use super::caller::{Caller, Ground, Phase, Rules};
 use super::outcome::NoResult;
 use crate::support::sim_node::used_bytes;
 use kraftlog_io::Op;
 use kraftlog_io::sim::{Errno, Fault};
+use std::sync::atomic::Ordering;
 
 #[derive(Debug, Clone, Copy)]
 enum Action {
@@ -192,7 +193,17 @@ impl Caller<'_> {
     }
 
     fn break_disk(&self) {
-        let disk = self.machine.disk();
+        if let Ground::Real(faults) = self.ground {
+            let (event, fault) = if self.one_in(20) {
+                ("a sync fails", &faults.sync_fails)
+            } else {
+                ("a write finds no space", &faults.full)
+            };
+            self.trace.event(event);
+            return fault.store(true, Ordering::SeqCst);
+        }
+
+        let disk = self.machine().disk();
         let (event, ops, fault): (_, &[Op], _) = match self.below(20) {
             0..8 => {
                 self.trace.event("the disk is nearly full");
@@ -212,7 +223,15 @@ impl Caller<'_> {
 
     pub(super) fn mend_disk(&self) {
         self.trace.step("the disk works and has space".to_owned());
-        self.machine.disk().set_capacity(None);
-        self.machine.disk().clear_hook();
+        match self.ground {
+            Ground::Sim(machine) => {
+                machine.disk().set_capacity(None);
+                machine.disk().clear_hook();
+            }
+            Ground::Real(faults) => {
+                faults.full.store(false, Ordering::SeqCst);
+                faults.sync_fails.store(false, Ordering::SeqCst);
+            }
+        }
     }
 }

@@ -9,6 +9,7 @@ use super::outcome::{NoResult, Outcome, variant};
 use super::quorum::Quorum;
 use super::reading::Subscriber;
 use super::trace::Trace;
+use crate::support::faulty::Faults;
 use crate::support::sim_node::part;
 use fastrand::Rng;
 use kraftlog::bootstrap::ReplayedState;
@@ -29,8 +30,8 @@ use std::time::Duration;
 /// Simulated time after which the lanes have done all that was queued.
 const SETTLED: Duration = Duration::from_millis(100);
 
-/// Simulated time after which a call counts as endless.
-const ENDLESS: Duration = Duration::from_secs(10);
+/// Time after which a call counts as endless.
+const ENDLESS: Duration = Duration::from_secs(600);
 
 /// These refusals look only at the arguments, so a closed log may give them, too.
 const WRONG_FOR_ANY_LOG: [&str; 4] = ["BadRecord", "Incomplete", "NegativeId", "OwnId"];
@@ -44,6 +45,18 @@ pub(super) struct World {
     pub(super) states: RefCell<Vec<ReplayedState>>,
     /// Answers of any age, for `apply_fetch`.
     pub(super) answers: RefCell<Vec<Answer>>,
+}
+
+impl World {
+    pub(super) fn new(rng: &mut Rng) -> World {
+        World {
+            rng: RefCell::new(rng.fork()),
+            quorum: RefCell::new(Quorum::new(rng.fork())),
+            ledger: RefCell::default(),
+            states: RefCell::default(),
+            answers: RefCell::default(),
+        }
+    }
 }
 
 /// What calls have returned, and a later action of any task may use or drop.
@@ -91,10 +104,17 @@ struct View {
     quorum_state: Option<String>,
 }
 
+/// What the node runs on.
+#[derive(Clone, Copy)]
+pub(super) enum Ground<'a> {
+    Sim(&'a Machine),
+    Real(&'a Faults),
+}
+
 pub(super) struct Caller<'a> {
     pub(super) world: &'a World,
     pub(super) trace: &'a Trace,
-    pub(super) machine: &'a Machine,
+    pub(super) ground: Ground<'a>,
     pub(super) log: MetadataLog,
     pub(super) has_node_id: bool,
     pub(super) held: RefCell<Held>,
@@ -103,7 +123,23 @@ pub(super) struct Caller<'a> {
     pub(super) is_alone: Cell<bool>,
 }
 
-impl Caller<'_> {
+impl<'a> Caller<'a> {
+    pub(super) fn new(
+        world: &'a World,
+        trace: &'a Trace,
+        ground: Ground<'a>,
+        log: MetadataLog,
+        has_node_id: bool,
+    ) -> Caller<'a> {
+        let (phase, is_alone) = (Cell::new(Phase::Open), Cell::new(false));
+        Caller { world, trace, ground, log, has_node_id, held: RefCell::default(), phase, is_alone }
+    }
+
+    pub(super) fn machine(&self) -> &Machine {
+        let Ground::Sim(machine) = self.ground else { panic!("this step needs a simulated machine") };
+        machine
+    }
+
     pub(super) fn quorum(&self) -> RefMut<'_, Quorum> {
         self.world.quorum.borrow_mut()
     }
@@ -154,7 +190,10 @@ impl Caller<'_> {
     }
 
     pub(super) async fn settle(&self) {
-        self.log.rt().sleep(SETTLED).await;
+        // On a real disk, no time is sure to be enough, and so no check relies on this.
+        if let Ground::Sim(_) = self.ground {
+            self.log.rt().sleep(SETTLED).await;
+        }
     }
 
     pub(super) async fn call<T, E: Debug>(
@@ -231,7 +270,7 @@ impl Caller<'_> {
     }
 
     fn view(&self) -> View {
-        let quorum_state = self.machine.disk().read(&part(names::QUORUM_STATE));
+        let quorum_state = self.machine().disk().read(&part(names::QUORUM_STATE));
         let mut ends = self.log.ends();
         // The failed sync may be that of a loader, or of a file that the log writes at intervals.
         ends.is_fenced = false;

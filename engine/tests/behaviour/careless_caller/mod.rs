@@ -1,4 +1,4 @@
-//! A careless caller: several tasks make any public calls in any order, on one node with a simulated disk.
+//! A careless caller: several tasks make any public calls in any order, on one node with a simulated disk. `in_task.rs` has a real one.
 //!
 //! They use old epochs, old answers, and old states. They drop futures and tickets, and go on after a close. The disk fills or
 //! fails, the power is cut, and the next open may find an outdated `quorum-state`, or none. Each call is refused without a change,
@@ -23,6 +23,7 @@ mod coverage;
 mod elections;
 mod following;
 mod history;
+mod in_task;
 mod leading;
 mod ledger;
 mod outcome;
@@ -32,19 +33,18 @@ mod run;
 mod snapshots;
 mod trace;
 
-use crate::support;
+use crate::support::{self, Way};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use trace::Trace;
 
 const DEFAULT_SEEDS: u64 = 40;
 
-#[test]
-fn a_careless_caller_loses_nothing() {
-    let seeds = support::seeds(DEFAULT_SEEDS);
+fn try_seeds(seeds: Range<u64>, run: impl Fn(u64, &Trace)) -> Trace {
     let trace = Trace::default();
 
-    for seed in seeds.clone() {
-        let ran = catch_unwind(AssertUnwindSafe(|| run::run(seed, &trace)));
+    for seed in seeds {
+        let ran = catch_unwind(AssertUnwindSafe(|| run(seed, &trace)));
         let steps = trace.take_steps();
 
         if let Err(panic) = ran {
@@ -54,9 +54,22 @@ fn a_careless_caller_loses_nothing() {
             panic!("violation: KRAFTLOG_SEED={seed}: {why}");
         }
     }
+    trace
+}
+
+#[test]
+fn a_careless_caller_loses_nothing() {
+    let seeds = support::seeds(DEFAULT_SEEDS);
+    let trace = try_seeds(seeds.clone(), run::run);
 
     // A few other seeds may miss a rare outcome.
     if seeds.start == 0 && seeds.end >= DEFAULT_SEEDS {
         coverage::check(&trace.counts());
+    }
+}
+
+in_both_tasks! {
+    fn a_careless_task_loses_nothing(way: Way) {
+        try_seeds(support::seeds(3), |seed, trace| in_task::run(way, seed, trace));
     }
 }

@@ -1,9 +1,9 @@
 //! The course of one seed: the node is opened several times. Each time it has a few rounds of calls, and then it stops in some way.
 
 use super::audit::check_loader;
-use super::caller::{Caller, Phase, World, until};
+use super::caller::{Caller, Ground, World, until};
 use super::ledger::Election;
-use super::quorum::{ME, Quorum, voters};
+use super::quorum::{ME, voters};
 use super::trace::Trace;
 use crate::support::sim_node::{Work, part, together, try_open};
 use crate::support::{NO_OP, chain};
@@ -12,7 +12,6 @@ use kraftlog::{LogConfig, Preallocation, SnapshotId};
 use kraftlog_codecs::names;
 use kraftlog_codecs::quorum::QuorumState;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
-use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 const OPENS: usize = 6;
@@ -22,13 +21,7 @@ const ACTIONS: usize = 48;
 
 pub(super) fn run(seed: u64, trace: &Trace) {
     let mut rng = Rng::with_seed(seed);
-    let world = World {
-        rng: RefCell::new(rng.fork()),
-        quorum: RefCell::new(Quorum::new(rng.fork())),
-        ledger: RefCell::default(),
-        states: RefCell::default(),
-        answers: RefCell::default(),
-    };
+    let world = World::new(&mut rng);
     let mut disk = format(&world, &mut rng);
     // The file `quorum-state` at each audit.
     let mut copies = Vec::new();
@@ -75,7 +68,7 @@ fn format(world: &World, rng: &mut Rng) -> SimDisk {
 }
 
 /// Small limits, so that segments roll, the queue fills, and a bootstrap has several batches.
-fn config(world: &World, rng: &mut Rng) -> LogConfig {
+pub(super) fn config(world: &World, rng: &mut Rng) -> LogConfig {
     let mut config = LogConfig::default();
     config.node_id = (rng.u8(..3) > 0).then_some(ME);
     config.static_voters = (!world.quorum.borrow().is_dynamic).then(voters);
@@ -116,24 +109,15 @@ fn open_log<'a>(world: &'a World, trace: &'a Trace, machine: &'a Machine, config
 
     let opened = machine.block_on(try_open(machine, config.clone()));
     let (log, _) = opened.unwrap_or_else(|error| panic!("the log does not open: {}", chain(&error)));
-    Caller {
-        world,
-        trace,
-        machine,
-        log,
-        has_node_id,
-        held: RefCell::default(),
-        phase: Cell::new(Phase::Open),
-        is_alone: Cell::new(false),
-    }
+    Caller::new(world, trace, Ground::Sim(machine), log, has_node_id)
 }
 
 /// False if the log is fenced.
 fn audit(caller: &Caller<'_>, config: &LogConfig, copies: &mut Vec<Option<Vec<u8>>>) -> bool {
-    let is_audited = caller.machine.block_on(caller.audit());
+    let is_audited = caller.machine().block_on(caller.audit());
     if is_audited {
-        check_loader(caller.machine.disk(), config.clone());
-        copies.push(caller.machine.disk().read(&part(names::QUORUM_STATE)));
+        check_loader(caller.machine().disk(), config.clone());
+        copies.push(caller.machine().disk().read(&part(names::QUORUM_STATE)));
     }
     is_audited
 }
@@ -149,10 +133,20 @@ async fn round(caller: &Caller<'_>) {
     }
 }
 
-async fn several_tasks(caller: &Caller<'_>) {
+pub(super) async fn several_tasks(caller: &Caller<'_>) {
     let count = 2 + caller.below(3);
     caller.trace.step(format!("{count} tasks"));
     together((0..count).map(|_| Box::pin(caller.act(ACTIONS / count)) as Work<'_>).collect()).await;
+}
+
+pub(super) async fn close_during_round(caller: &Caller<'_>, moment: impl Future<Output = ()>) {
+    let closing = async {
+        moment.await;
+        caller.close().await;
+        caller.act(ACTIONS / 3).await;
+        caller.close().await;
+    };
+    together(vec![Box::pin(several_tasks(caller)), Box::pin(closing)]).await;
 }
 
 /// The last round, during which the node stops. Returns the disk that the next open finds.
@@ -161,15 +155,7 @@ fn stop(caller: Caller<'_>, machine: &Machine, rng: &mut Rng) -> SimDisk {
     let moment = rt.sleep(Duration::from_micros(rng.u64(..20_000)));
 
     match rng.u8(..5) {
-        0 | 1 => {
-            let closing = async {
-                moment.await;
-                caller.close().await;
-                caller.act(ACTIONS / 3).await;
-                caller.close().await;
-            };
-            machine.block_on(together(vec![Box::pin(several_tasks(&caller)), Box::pin(closing)]));
-        }
+        0 | 1 => machine.block_on(close_during_round(&caller, moment)),
         2 => {
             machine.block_on(several_tasks(&caller));
             trace.event("the handles are dropped");

@@ -7,9 +7,8 @@ mod node;
 mod operation;
 mod reference;
 
-use crate::support::{self, Place, run_on};
+use crate::support::{self, Place, Way, run_on};
 use kraftlog::{LogConfig, Preallocation};
-use kraftlog_io::BackendChoice;
 use kraftlog_io::sim::Latency;
 use node::Node;
 use operation::{Operation, operation};
@@ -127,12 +126,17 @@ fn every_operation_changes_the_log_in_some_sequence() {
 
 #[test]
 fn the_log_agrees_with_a_list_of_batches_with_portable_system_calls() {
-    run_on(BackendChoice::Portable, |place| {
-        seeds(10).for_each(|seed| drop(try_seed(seed, || place.another())))
-    });
+    run_on(Way::Portable, |place| seeds(10).for_each(|seed| drop(try_seed(seed, || place.another()))));
 }
 
 #[test]
 fn the_log_agrees_with_a_list_of_batches_on_io_uring() {
-    run_on(BackendChoice::Uring, |place| seeds(10).for_each(|seed| drop(try_seed(seed, || place.another()))));
+    run_on(Way::Uring, |place| seeds(10).for_each(|seed| drop(try_seed(seed, || place.another()))));
+}
+
+in_both_tasks! {
+    fn the_log_agrees_with_a_list_of_batches_in_a_task(way: Way) {
+        let place = Place::new(way);
+        seeds(5).for_each(|seed| drop(try_seed(seed, || place.another())));
+    }
 }

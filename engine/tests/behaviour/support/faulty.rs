@@ -3,7 +3,7 @@
 use super::wrapped::{Appended, Layer, Step, Written, with_layer, wrap_lanes};
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::error::Result;
-use kraftlog_io::{AppendSyncError, Disk, File, IoError, Op, OpenHow};
+use kraftlog_io::{AppendSyncError, BoxFuture, Disk, File, IoError, Op, OpenHow};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,6 +16,10 @@ pub(crate) struct Faults {
     pub(crate) full: AtomicBool,
     /// `append_and_sync` writes, then its sync fails.
     pub(crate) sync_fails: AtomicBool,
+    /// The files say that they prefer one step for write and sync, as with a ring.
+    pub(crate) prefers_one_step: AtomicBool,
+    /// The next append waits for this before it writes.
+    pub(crate) before_append: Mutex<Option<BoxFuture<'static, ()>>>,
     /// Bytes given out by `read_at`.
     pub(crate) bytes_read: AtomicU64,
     /// The thread of the last append.
@@ -56,6 +60,10 @@ impl Layer for Faults {
         if is_refused { Err(no_space(op, path)) } else { step.take(disk).await }
     }
 
+    fn prefers_one_step(&self) -> bool {
+        self.prefers_one_step.load(Ordering::SeqCst)
+    }
+
     async fn append_and_sync(
         &self,
         _disk: &dyn Disk,
@@ -64,6 +72,11 @@ impl Layer for Faults {
         bufs: &[Bytes],
         written: Written<'_>,
     ) -> Appended {
+        let before = self.before_append.lock().unwrap().take();
+        if let Some(before) = before {
+            before.await;
+        }
+
         *self.appended_by.lock().unwrap() = Some(std::thread::current().id());
         if self.full.load(Ordering::SeqCst) {
             // A full disk takes what fits.

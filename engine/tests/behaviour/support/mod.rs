@@ -1,6 +1,6 @@
 //! What the tests of the engine share: each test runs on every back end, in a directory of its own.
 
-mod answer;
+pub(crate) mod answer;
 mod batches;
 pub(crate) mod faulty;
 mod files;
@@ -10,21 +10,22 @@ pub(crate) mod records;
 pub(crate) mod sim_node;
 pub(crate) mod snapshots;
 pub(crate) mod traced;
+mod way;
 pub(crate) mod wrapped;
 
 pub(crate) use batches::{
     NO_OP, append, append_from_leader, batch, batch_at, big_batch, case, lead, voters, voters_batch,
 };
 pub(crate) use place::{Client, Place};
+pub(crate) use way::Way;
 
 use kraftlog::node::NodeConfig;
 use kraftlog_codecs::properties::Properties;
-use kraftlog_io::BackendChoice;
 use kraftlog_io::sim::Latency;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// Makes three tests of each function, one for each back end, in the modules `portable`, `uring` and `sim`.
+/// Makes five tests of each function: one for each [`Way`] and one on a simulated machine, each in a module of that name.
 ///
 /// `#[not_on_sim = "reason"]` is for what a simulated machine cannot have; the test is reported as ignored
 /// there, for that reason. `tests/backends` counts them.
@@ -35,14 +36,28 @@ macro_rules! on_every_backend {
         mod portable {
             $(#[test]
             fn $name() {
-                $crate::support::run_on(kraftlog_io::BackendChoice::Portable, super::$name);
+                $crate::support::run_on($crate::support::Way::Portable, super::$name);
             })*
         }
 
         mod uring {
             $(#[test]
             fn $name() {
-                $crate::support::run_on(kraftlog_io::BackendChoice::Uring, super::$name);
+                $crate::support::run_on($crate::support::Way::Uring, super::$name);
+            })*
+        }
+
+        mod task_helper {
+            $(#[test]
+            fn $name() {
+                $crate::support::run_on($crate::support::Way::TaskHelper, super::$name);
+            })*
+        }
+
+        mod task_uring {
+            $(#[test]
+            fn $name() {
+                $crate::support::run_on($crate::support::Way::TaskUring, super::$name);
             })*
         }
 
@@ -51,6 +66,31 @@ macro_rules! on_every_backend {
             $(#[ignore = $reason])?
             fn $name() {
                 $crate::support::run_on_sim(super::$name);
+            })*
+        }
+    };
+}
+
+/// Makes two tests of each function, for the two ways with a task. The function starts its own executors.
+macro_rules! in_both_tasks {
+    ($($(#[doc = $doc:literal])* fn $name:ident($way:ident: Way) $body:block)*) => {
+        $($(#[doc = $doc])* fn $name($way: Way) $body)*
+
+        mod on_tokio {
+            $(#[test]
+            fn $name() {
+                if super::Way::TaskHelper.is_available() {
+                    super::$name(super::Way::TaskHelper);
+                }
+            })*
+        }
+
+        mod on_tokio_uring {
+            $(#[test]
+            fn $name() {
+                if super::Way::TaskUring.is_available() {
+                    super::$name(super::Way::TaskUring);
+                }
             })*
         }
     };
@@ -73,10 +113,9 @@ pub(crate) fn broker_config(log_dirs: &str, metadata_log_dir: &str) -> NodeConfi
 }
 
 /// Runs a test on a back end, if this machine has it.
-pub(crate) fn run_on(choice: BackendChoice, test: fn(&Place)) {
-    match Place::new(choice) {
-        Ok(place) => test(&place),
-        Err(reason) => kraftlog_not_run::not_run!("{choice:?} is not available: {reason}"),
+pub(crate) fn run_on(way: Way, test: fn(&Place)) {
+    if way.is_available() {
+        test(&Place::new(way));
     }
 }
 

@@ -1,10 +1,10 @@
 //! A directory of one test, on one back end, and the ways to run something there.
 
 use super::answer::answer;
-use super::chain;
+use super::{Way, chain};
 use kraftlog::{DirError, LogConfig, MetadataDir, MetadataLog, OpenError, OpenReport};
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
-use kraftlog_io::{BackendChoice, BackendError, BackendReport, Disk, Rt, ThreadRt};
+use kraftlog_io::{BackendReport, Disk, Rt};
 use std::cell::Cell;
 use std::future::Future;
 use std::path::{Path, PathBuf};
@@ -35,17 +35,11 @@ pub(super) enum Ground {
 }
 
 impl Place {
-    /// Fails with the reason where this machine lacks the back end.
-    pub(super) fn new(choice: BackendChoice) -> Result<Place, String> {
+    pub(crate) fn new(way: Way) -> Place {
         let temporary = tempfile::tempdir().expect("a temporary directory");
-        match ThreadRt::open(temporary.path(), choice) {
-            Ok((rt, backend)) => {
-                let root = temporary.path().to_path_buf();
-                Ok(Place::on(Ground::Real(temporary), rt, backend, &root))
-            }
-            Err(BackendError::Unsupported { reason }) => Err(reason.to_string()),
-            Err(error) => panic!("{error}"),
-        }
+        let root = temporary.path().to_path_buf();
+        let (rt, backend) = way.open_rt(&root).expect("the way is available");
+        Place::on(Ground::Real(temporary), rt, backend, &root)
     }
 
     pub(crate) fn simulated(seed: u64, latency: Latency) -> Place {

@@ -5,8 +5,8 @@
 use bytes::{Bytes, BytesMut};
 use kraftlog_io::error::Result;
 use kraftlog_io::{
-    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, LaneFn, LockError, Op, OpenHow,
-    Rt,
+    Allocate, AppendSyncError, BoxFuture, DirId, Disk, Entry, File, HeldLock, LaneFn, LocalFuture, LockError,
+    Op, OpenHow, Rt,
 };
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -37,6 +37,11 @@ pub(crate) trait Layer: Send + Sync + 'static {
     ) -> impl Future<Output = Result<BytesMut>> + Send;
 
     fn take(&self, disk: &dyn Disk, step: Step) -> impl Future<Output = Result<()>> + Send;
+
+    /// The inner file is not asked, because it does not know the faults of the layer.
+    fn prefers_one_step(&self) -> bool {
+        false
+    }
 
     fn append_and_sync(
         &self,
@@ -128,6 +133,9 @@ impl<W: Fn(&str, LaneFn) -> Result<LaneFn> + Send + Sync> Rt for WrappedRt<W> {
     }
     fn spawn_busy_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<()> {
         self.inner.spawn_busy_lane(name, dir, (self.wrap)(name, lane)?)
+    }
+    fn run_as_task(&self, rest: BoxFuture<'static, ()>) -> LocalFuture<'static, ()> {
+        self.inner.run_as_task(rest)
     }
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         self.inner.sleep(time)
@@ -237,6 +245,9 @@ impl<L: Layer> File for WrappedFile<L> {
         written: Written<'a>,
     ) -> BoxFuture<'a, Appended> {
         Box::pin(self.disk.layer.append_and_sync(&*self.disk.inner, &self.inner, position, bufs, written))
+    }
+    fn prefers_one_step(&self, _position: u64, _bytes: usize) -> bool {
+        self.disk.layer.prefers_one_step()
     }
     fn write_at<'a>(&'a self, position: u64, bufs: Vec<Bytes>) -> BoxFuture<'a, Result<()>> {
         self.disk.take(Step::Write(Arc::clone(&self.inner), position, bufs))

@@ -1,0 +1,202 @@
+//! A log whose lane is a task, when its executor ends, is never idle, or is used in a wrong way. `io/tests/callers_ring.rs` has the buffers.
+
+use crate::support::{Place, Way, append, batch, big_batch, broker_config, chain, seeds};
+use futures_util::FutureExt;
+use kraftlog::node::{Node, StartOptions};
+use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
+use kraftlog_io::{LocalExecutor, ThreadRt};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::task::Poll;
+use std::time::Duration;
+use tokio::task::{LocalSet, spawn_blocking, spawn_local, yield_now};
+
+async fn leader(way: Way, executor: &LocalExecutor, place: &Place) -> MetadataLog {
+    let (rt, report) = ThreadRt::open_on(executor, place.path(), way.choice()).await.unwrap();
+    let dir = MetadataDir::with_rt(place.path(), rt, report).await.unwrap();
+    let (log, report) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
+
+    let words = if way == Way::TaskUring { "through the ring" } else { "through a helper thread" };
+    assert!(report.backend.to_string().contains(words), "{}", report.backend);
+    log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+    log
+}
+
+async fn commit_and_close(log: MetadataLog) {
+    for offset in 0..20 {
+        assert_eq!(append(&log, 1, 1).durable().await.unwrap().first, Offset(offset));
+    }
+    assert!(log.close().await.unwrap().clean);
+}
+
+/// tokio-uring submits nothing while these run.
+fn never_rest() {
+    spawn_local(async {
+        loop {
+            yield_now().await;
+        }
+    });
+    tokio::spawn(std::future::poll_fn(|context| {
+        context.waker().wake_by_ref();
+        Poll::<()>::Pending
+    }));
+}
+
+/// True if the end of the executor has fenced the log.
+fn end_during_appends(way: Way, seed: u64) -> bool {
+    let (place, mut rng) = (Place::new(Way::Portable), fastrand::Rng::with_seed(seed));
+    let (panics, bytes) = (rng.bool(), [100, 20_000, 400_000][rng.usize(..3)]);
+    let (mut kept, mut tickets) = (None, Vec::new());
+
+    let program = async |executor| {
+        let log = kept.insert(leader(way, &executor, &place).await);
+        let mut watch = log.watch();
+        for _ in 0..rng.usize(1..8) {
+            tickets.push(log.append_as_leader(Epoch(1), big_batch(0, 1, bytes)).unwrap());
+            if rng.u8(..4) > 0 {
+                watch.changed().await;
+            }
+        }
+        assert!(!panics, "a bug of the program");
+    };
+    assert_eq!(catch_unwind(AssertUnwindSafe(|| way.run(program))).is_err(), panics);
+
+    // The directory is locked again before any ticket is asked.
+    drop(kept);
+    let lock = place.lock();
+    let files = place.everything();
+    let acknowledged = tickets.iter().take_while(|ticket| ticket.durable_blocking().is_ok()).count();
+    for ticket in &tickets[acknowledged..] {
+        let error = ticket.durable_blocking().unwrap_err();
+        assert!(
+            matches!(error, AppendError::Fenced(_)) && chain(&error).contains("open the log again"),
+            "{error:?}"
+        );
+    }
+    place.run(place.rt.sleep(Duration::from_millis(10)));
+    assert!(files == place.everything(), "a write has landed after the unlock; KRAFTLOG_SEED={seed}");
+
+    let (log, _) = MetadataLog::open_blocking(lock, LogConfig::default()).unwrap();
+    assert!(log.end_offset().0 >= acknowledged as i64, "KRAFTLOG_SEED={seed}");
+    for offset in 0..log.end_offset().0 {
+        let read = log.read_blocking(Offset(offset), Isolation::Uncommitted, 1).unwrap();
+        assert!(read.bytes == big_batch(offset, 1, bytes), "offset {offset}; KRAFTLOG_SEED={seed}");
+    }
+    acknowledged < tickets.len()
+}
+
+in_both_tasks! {
+    fn each_ticket_gets_an_answer_when_the_executor_is_dropped_or_panics(way: Way) {
+        let fenced = seeds(20).filter(|seed| end_during_appends(way, *seed)).count();
+        println!("{fenced} ends had an append in the ring");
+        assert!(way == Way::TaskUring || fenced == 0, "a helper loses no result");
+    }
+
+    fn a_log_outlives_its_executor(way: Way) {
+        let place = Place::new(Way::Portable);
+        let (log, executor) = way.run(async |executor| (leader(way, &executor, &place).await, executor));
+        place.run(commit_and_close(log));
+
+        let dir = place.run(MetadataDir::open_on(&executor, place.path(), way.choice())).unwrap();
+        let (log, report) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
+        assert!(report.backend.to_string().contains("a thread appends"), "{}", report.backend);
+        assert_eq!(log.close_blocking().unwrap().durable_end, Offset(20));
+    }
+
+    fn an_executor_that_is_never_idle_commits(way: Way) {
+        let place = Place::new(Way::Portable);
+        way.run(async |executor| {
+            never_rest();
+            commit_and_close(leader(way, &executor, &place).await).await;
+        });
+    }
+
+    fn other_threads_append_beside_the_tasks(way: Way) {
+        let place = Place::new(Way::Portable);
+        way.run(async |executor| {
+            let log = leader(way, &executor, &place).await;
+            let other = log.clone();
+            let thread = spawn_blocking(move || {
+                for _ in 0..50 {
+                    other.append_and_wait(Epoch(1), batch(0, 1, 1)).unwrap();
+                    append(&other, 1, 1).durable_blocking().unwrap();
+                }
+            });
+            for _ in 0..50 {
+                append(&log, 1, 1).durable().await.unwrap();
+            }
+            thread.await.unwrap();
+            assert_eq!(log.close().await.unwrap().durable_end, Offset(150));
+        });
+    }
+
+    /// Other threads take and release the locks, so they may still do that for the start before.
+    fn a_node_starts_at_once_after_a_dropped_start_or_node(way: Way) {
+        let place = Place::new(Way::Portable);
+        let [data, metadata] = ["data", "metadata"].map(|name| place.path().join(name).display().to_string());
+
+        way.run(async |executor| {
+            let mut options = StartOptions::default();
+            (options.executor, options.backend) = (Some(executor), way.choice());
+            let start = || Box::pin(Node::start_with(broker_config(&data, &metadata), options.clone()));
+
+            for polls in (0..14).cycle().take(42) {
+                let (mut dropped, mut left) = (start(), 0..polls);
+                std::future::poll_fn(move |context| match dropped.poll_unpin(context) {
+                    Poll::Pending if left.next().is_some() => Poll::Pending,
+                    _ => Poll::Ready(()),
+                })
+                .await;
+
+                let node = start().await.unwrap_or_else(|error| panic!("{polls} polls: {}", chain(&error)));
+                assert!(node.metadata_dir().backend().to_string().contains("a task of the caller"));
+            }
+        });
+    }
+}
+
+/// Between two runs of its executor, nothing else shows that a thread is async.
+#[test]
+fn a_blocking_call_on_the_thread_of_the_lane_is_refused_and_changes_nothing() {
+    let place = Place::new(Way::Portable);
+    let (tokio, tasks) = (tokio::runtime::Builder::new_current_thread().build().unwrap(), LocalSet::new());
+    let log = tasks
+        .block_on(&tokio, async { leader(Way::TaskHelper, &LocalExecutor::new(spawn_local), &place).await });
+
+    let calls: [&dyn Fn(); 4] = [
+        &|| drop(log.append_and_wait(Epoch(1), batch(0, 1, 1))),
+        &|| drop(log.flush_blocking()),
+        &|| drop(log.clone().close_blocking()),
+        &|| drop(MetadataDir::open_blocking(place.path(), Way::Portable.choice())),
+    ];
+    for call in calls {
+        let refusal = || catch_unwind(AssertUnwindSafe(call)).unwrap_err();
+        for refusal in [refusal(), tasks.block_on(&tokio, async { refusal() })] {
+            assert!(refusal.downcast_ref::<&str>().unwrap().contains("await instead"));
+        }
+    }
+    tasks.block_on(&tokio, commit_and_close(log));
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn the_log_commits_while_the_program_fills_the_ring_of_tokio_uring() {
+    if !Way::TaskUring.is_available() {
+        return;
+    }
+    let fill = async || loop {
+        tokio_uring::no_op().await.unwrap();
+    };
+
+    for (entries, others, is_never_idle) in [(1, 0, true), (2, 30, true), (2, 30, false), (256, 600, false)] {
+        let place = Place::new(Way::Portable);
+        tokio_uring::builder().entries(entries).start(async {
+            (0..others).for_each(|_| drop(spawn_local(fill())));
+            if is_never_idle {
+                never_rest();
+            }
+
+            let log = leader(Way::TaskUring, &LocalExecutor::tokio_uring(), &place).await;
+            commit_and_close(log).await;
+        });
+    }
+}

@@ -1,0 +1,188 @@
+//! A lane in the ring of the caller's runtime, at the moments when that runtime or the task ends.
+//!
+//! A sanitizer cannot see what the kernel does with a buffer. So the buffers here overwrite themselves when they are freed.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
+#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use kraftlog_io::task::{to_writer, unblock, yield_task};
+use kraftlog_io::{BackendChoice, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt};
+use std::io::Read;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+use tokio::task::LocalSet;
+
+/// What happens to a lane, in order.
+#[derive(Debug)]
+enum Event {
+    /// With the length of the file at that moment.
+    BufferFreed(u64),
+    Answered(Result<(), IoError>),
+    /// A log would now unlock its directory.
+    Ended,
+}
+
+struct OnDrop<F: FnMut()>(F);
+
+impl<F: FnMut()> Drop for OnDrop<F> {
+    fn drop(&mut self) {
+        self.0();
+    }
+}
+
+struct Buffer<F: FnMut()>(Vec<u8>, F);
+
+impl<F: FnMut()> AsRef<[u8]> for Buffer<F> {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl<F: FnMut()> Drop for Buffer<F> {
+    fn drop(&mut self) {
+        self.1();
+        self.0.fill(0);
+        std::hint::black_box(&self.0);
+    }
+}
+
+async fn open_rt() -> Result<Arc<dyn Rt>, String> {
+    let (rt, report) =
+        ThreadRt::open_on(&LocalExecutor::tokio_uring(), Path::new("."), BackendChoice::Auto).await.unwrap();
+    if report.backend == "uring" { Ok(rt) } else { Err(report.to_string()) }
+}
+
+/// `None` if this machine cannot give its ring to a task.
+fn runtime() -> Option<tokio_uring::Runtime> {
+    let runtime = tokio_uring::Runtime::new(&tokio_uring::builder()).map_err(|error| error.to_string());
+    let usable = runtime.and_then(|runtime| runtime.block_on(open_rt()).map(|_| runtime));
+    usable.map_err(|reason| kraftlog_not_run::not_run!("{reason}")).ok()
+}
+
+/// Starts a lane that writes `bytes` ones, and returns when the kernel has that call. The lane then calls `in_flight`.
+async fn begin_write(path: &Path, bytes: usize, in_flight: fn()) -> mpsc::Receiver<Event> {
+    let (events, happened) = mpsc::channel();
+    let (tell, submitted) = futures_channel::oneshot::channel();
+    let (rt, path) = (open_rt().await.unwrap(), path.to_owned());
+
+    let (own_rt, at_end, at_free) = (Arc::clone(&rt), events.clone(), events.clone());
+    let lane: LaneFn = Box::new(move |disk| {
+        let rest = async move {
+            let file = disk.open(&path, OpenHow::Write).await.unwrap();
+            let freed = move || at_free.send(Event::BufferFreed(path.metadata().unwrap().len())).unwrap();
+            let mut write = file.write_at(0, vec![Bytes::from_owner(Buffer(vec![1; bytes], freed))]);
+
+            to_writer().await;
+            assert!(write.as_mut().now_or_never().is_none(), "it was a plain call");
+            yield_task().await;
+            tell.send(()).unwrap();
+            in_flight();
+            events.send(Event::Answered(write.await)).unwrap();
+        };
+        Box::pin(async move {
+            let _lock = OnDrop(|| at_end.send(Event::Ended).unwrap());
+            own_rt.run_as_task(Box::pin(rest)).await;
+        })
+    });
+
+    rt.spawn_lane("test", Path::new("."), lane).unwrap();
+    submitted.await.unwrap();
+    happened
+}
+
+#[test]
+fn a_runtime_that_is_dropped_or_panics_ends_the_write_before_its_buffer_is_freed() {
+    for panics in [false, true] {
+        let Some(runtime) = runtime() else { return };
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let len = || file.path().metadata().unwrap().len();
+
+        let events = runtime.block_on(begin_write(file.path(), 128 << 20, || ()));
+        while len() == 0 {
+            std::thread::yield_now();
+        }
+        let ended = catch_unwind(AssertUnwindSafe(move || runtime.block_on(async { assert!(!panics) })));
+        assert_eq!(ended.is_err(), panics);
+
+        let events = Vec::from_iter(events);
+        let [Event::BufferFreed(len_then), Event::Answered(answer), Event::Ended] = &events[..] else {
+            panic!("{events:?}")
+        };
+        assert_eq!(*len_then, len());
+        assert!(!std::fs::read(&file).unwrap().contains(&0));
+        assert!(
+            answer.as_ref().map_or_else(|error| error.op == Op::Sync, |()| len() == 128 << 20),
+            "{answer:?}"
+        );
+    }
+}
+
+/// Lets `begin` write four bytes to a full pipe, where the call stays in flight. Nothing may happen until the pipe is read.
+fn with_stuck_write(
+    runtime: &tokio_uring::Runtime,
+    begin: impl AsyncFnOnce(&Path) -> mpsc::Receiver<Event>,
+) -> Vec<Event> {
+    let (mut reader, writer) = std::io::pipe().unwrap();
+    rustix::io::ioctl_fionbio(&writer, true).unwrap();
+    let filled: usize = std::iter::from_fn(|| rustix::io::write(&writer, &[9; 4096]).ok()).sum();
+    let path = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&writer));
+
+    runtime.block_on(async {
+        let rt = open_rt().await.unwrap();
+        let events = begin(Path::new(&path)).await;
+        rt.sleep(Duration::from_millis(100)).await;
+        events.try_recv().expect_err("the write is still in flight");
+
+        unblock(move || {
+            let mut bytes = vec![0; filled + 4];
+            reader.read_exact(&mut bytes).unwrap();
+            assert_eq!(bytes[filled..], [1; 4]);
+            Vec::from_iter(events)
+        })
+        .await
+    })
+}
+
+#[test]
+fn a_task_that_is_dropped_in_a_living_runtime_waits_for_its_write() {
+    let Some(runtime) = runtime() else { return };
+    let events =
+        with_stuck_write(&runtime, async |path| LocalSet::new().run_until(begin_write(path, 4, || ())).await);
+
+    let [Event::BufferFreed(_), Event::Answered(Err(error)), Event::Ended] = &events[..] else {
+        panic!("{events:?}")
+    };
+    assert!(error.op == Op::Sync && error.cause.to_string().contains("open the log again"), "{error:?}");
+}
+
+#[test]
+fn a_lane_that_panics_ends_only_after_its_write() {
+    let Some(runtime) = runtime() else { return };
+    let events =
+        with_stuck_write(&runtime, async |path| begin_write(path, 4, || panic!("a bug in the lane")).await);
+    assert!(matches!(events[..], [Event::BufferFreed(_), Event::Ended]), "{events:?}");
+}
+
+#[test]
+fn outside_of_tokio_uring_the_helper_writes_although_the_process_has_a_ring() {
+    let Some(_other) = runtime() else { return };
+    let tokio = tokio::runtime::Builder::new_current_thread().build().unwrap();
+
+    let report = LocalSet::new().block_on(&tokio, open_rt()).err().unwrap();
+    assert!(report.contains("helper thread") && report.contains("no runtime of tokio-uring"), "{report}");
+}
+
+/// Otherwise a fault in the search would only skip the other tests.
+#[test]
+fn the_ring_is_found_if_the_kernel_lists_its_entries() {
+    let Ok(ring) = io_uring::IoUring::new(1) else {
+        return kraftlog_not_run::not_run!("io_uring is not available");
+    };
+    let info =
+        std::fs::read_to_string(format!("/proc/self/fdinfo/{}", std::os::fd::AsRawFd::as_raw_fd(&ring)));
+    assert_eq!(runtime().is_some(), info.is_ok_and(|info| info.contains("SQEs:")));
+}
