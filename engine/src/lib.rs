@@ -39,7 +39,8 @@
 //! Most async functions have a `_blocking` twin; for the others there is [`io::rt::block_on`]. Handles are `Clone + Send + Sync`.
 //! A thread that appends and waits in one call may write to the log itself, also the batches of other clients. So it must have the same
 //! permissions and file descriptors as the rest of the process. A thread with a sandbox of its own should use tickets.
-//! Futures are `Send` and run on any runtime: each open log has its own threads. A thread that may block appends fastest with
+//! Futures are `Send` and run on any runtime: each open log has its own threads. It can also append as a task of your
+//! [executor](io::LocalExecutor). A thread that may block appends fastest with
 //! [`MetadataLog::append_records_and_wait`].
 //! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has one. A function that takes
 //! a [`Disk`](io::Disk) makes the system calls of that disk in the task of its caller.

@@ -155,3 +155,14 @@ impl IoErrorKind {
 
 /// Shorthand for results of this crate.
 pub type Result<T> = std::result::Result<T, IoError>;
+
+/// An error and its causes in one line.
+pub(crate) fn with_causes(error: &dyn std::error::Error) -> String {
+    let mut text = error.to_string();
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        text = format!("{text}: {error}");
+        cause = error.source();
+    }
+    text
+}

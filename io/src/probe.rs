@@ -5,11 +5,10 @@
 
 pub use crate::refusal::UringRefusal;
 
-use crate::error::IoError;
+use crate::error::{IoError, with_causes};
 use crate::file_system::FileSystem;
 use crate::system::Route;
 use crate::uring;
-use std::error::Error;
 use std::ffi::OsString;
 use std::fmt;
 use std::path::Path;
@@ -184,17 +183,6 @@ fn seccomp_risk() -> Option<&'static str> {
     };
     let mode = status.split(|byte| *byte == b'\n').find_map(|line| line.strip_prefix(b"Seccomp:"))?;
     (mode.trim_ascii() != b"0").then_some("a seccomp filter may end the process for it")
-}
-
-/// An error and its causes in one line.
-pub(crate) fn with_causes(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        text = format!("{text}: {error}");
-        cause = error.source();
-    }
-    text
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! What a lane needs from its environment: a thread, clocks, and random numbers.
 //!
 //! A **lane** is a future that owns a [`Disk`] and serves a queue. With the portable and the io_uring back
-//! end, each lane has its own thread. A simulated [`Rt`] runs all lanes and clients on one executor with a
+//! end, each lane has its own thread, and may also have a [task](crate::task). A simulated [`Rt`] runs all lanes and clients on one executor with a
 //! seed, so that a seed repeats a run. Code that uses this crate takes time and random numbers only from
 //! here.
 
@@ -28,6 +28,8 @@ pub type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 pub type LaneFn = Box<dyn FnOnce(Arc<dyn Disk>) -> LocalFuture<'static, ()> + Send>;
 
 /// The environment of a lane.
+///
+/// A runtime that wraps another one must forward each method, also those that have a default. The same holds for a [`Disk`] and its files.
 pub trait Rt: Send + Sync {
     /// Starts a lane that will work in `dir`. It ends when its future ends.
     ///

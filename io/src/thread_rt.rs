@@ -6,7 +6,7 @@
 //! lane itself may drop the last handle of a directory.
 
 use crate::disk::{BoxFuture, Disk};
-use crate::error::{IoError, Op, Result};
+use crate::error::{IoError, Op, Result, with_causes};
 use crate::executor::{self, CatchPanic};
 use crate::file_system::FileSystem;
 use crate::probe::{self, BackendChoice, BackendError, BackendReport};
@@ -96,8 +96,7 @@ impl ThreadRt {
         let existing = dir.ancestors().find(|above| above.exists()).unwrap_or(Path::new("."));
         let chosen = BackendChoice::from_env_or(choice).and_then(|choice| probe::choose(existing, choice));
         let (route, report) = chosen.unwrap_or_else(|error| {
-            let report =
-                BackendReport { backend: Route::Plain.backend(), reason: Some(probe::with_causes(&error)) };
+            let report = BackendReport { backend: Route::Plain.backend(), reason: Some(with_causes(&error)) };
             tracing::warn!("the back end is {report}");
             (Route::Plain, report)
         });

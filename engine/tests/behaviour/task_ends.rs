@@ -179,6 +179,19 @@ fn a_blocking_call_on_the_thread_of_the_lane_is_refused_and_changes_nothing() {
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
+fn tasks_that_move_from_tokio_uring_to_another_runtime_continue_with_the_helper() {
+    if !Way::TaskUring.is_available() {
+        return;
+    }
+    let (place, tasks) = (Place::new(Way::Portable), LocalSet::new());
+    let open = async { leader(Way::TaskUring, &LocalExecutor::tokio_uring(), &place).await };
+
+    let log = tokio_uring::start(tasks.run_until(open));
+    tasks.block_on(&tokio::runtime::Builder::new_current_thread().build().unwrap(), commit_and_close(log));
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
 fn the_log_commits_while_the_program_fills_the_ring_of_tokio_uring() {
     if !Way::TaskUring.is_available() {
         return;

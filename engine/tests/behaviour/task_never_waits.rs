@@ -2,6 +2,7 @@
 //!
 //! The node also counts the ticks of a timer in each step. `tests/slow-disk` runs this on a disk whose every call takes 200 ms.
 
+use crate::support::sim_node::state;
 use crate::support::snapshots::commit_and_snapshot;
 use crate::support::{Way, append_from_leader, big_batch, broker_config};
 use kraftlog::node::{Node, StartOptions};
@@ -45,6 +46,7 @@ async fn live(way: Way, executor: LocalExecutor, dir: &str) {
     (config.segment_bytes_max, config.tail_cache_bytes_max, config.disk_free_bytes_min) = (4096, 2048, 0);
     let (log, _) = ticking("open", MetadataLog::open(node.metadata_dir(), config)).await.unwrap();
     let _watch = log.watch();
+    ticking("vote", log.quorum_state().write(&state(1, Some(2), None))).await.unwrap();
 
     let appends = async {
         for offset in 0..APPENDS {

@@ -12,6 +12,7 @@ use super::queue::{Reply, Ring};
 use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
 use crate::disk::BoxFuture;
+use crate::error::with_causes;
 use crate::timer::{Sleep, Timer};
 use futures_util::FutureExt;
 use rustix::io::Errno;
@@ -47,7 +48,7 @@ pub(crate) async fn ring_of_runtime(rings: OpenRings, timer: Arc<Timer>) -> Resu
         submitter.poll_ticks(context);
         tested
     });
-    tested.await.map(|()| fd).map_err(|refusal| refusal.to_string())
+    tested.await.map(|()| fd).map_err(|refusal| with_causes(&refusal))
 }
 
 /// What one lane has in the ring.
@@ -76,7 +77,7 @@ impl CallersRing {
             false
         });
 
-        let outer = OF_TASK.replace(Some(Arc::clone(&self.queue)));
+        let outer = OF_TASK.replace(self.submitter.fd.is_current().then(|| Arc::clone(&self.queue)));
         poll_lane(context);
         OF_TASK.set(outer);
 

@@ -13,14 +13,17 @@ use std::io::{self, Read, Seek};
 use std::os::fd::RawFd;
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU32, Ordering};
+use tokio::runtime;
 
 /// A ring that we do not own. A copy of the descriptor would not tell when the runtime closes its own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct RingFd {
     fd: RawFd,
-    device: libc::dev_t,
-    inode: libc::ino64_t,
+    file: FileId,
+    runtime: runtime::Id,
 }
+
+type FileId = (libc::dev_t, libc::ino64_t);
 
 /// The descriptors of the rings of this process, each with its file in `/proc/self/fdinfo`.
 pub(crate) struct OpenRings(io::Result<Vec<(RawFd, File)>>);
@@ -56,25 +59,23 @@ impl RingFd {
 
         let listed = format!(" fd:{mark},");
         let found = (0..ATTEMPTS).flat_map(|_| &rings).find(|(_, info)| contains(info, &listed));
-        found.and_then(|(fd, _)| RingFd::of(*fd).ok()).ok_or_else(|| {
-            "the ring was not found in /proc/self/fdinfo, which needs Linux 5.16 and a ring without SQPOLL".to_owned()
+        let ring = found
+            .and_then(|&(fd, _)| Some(RingFd { fd, file: file_id(fd).ok()?, runtime: current_runtime()? }));
+        ring.ok_or_else(|| {
+            "the ring was not found in /proc/self/fdinfo, which needs Linux 5.16 and a ring without SQPOLL"
+                .to_owned()
         })
     }
 
-    fn of(fd: RawFd) -> io::Result<RingFd> {
-        // SAFETY: the struct has only integers.
-        let mut found: libc::stat64 = unsafe { std::mem::zeroed() };
-        // SAFETY: the call writes only to `found`. It changes no file, whatever `fd` is by now.
-        match unsafe { libc::fstat64(fd, &raw mut found) } {
-            0 => Ok(RingFd { fd, device: found.st_dev, inode: found.st_ino }),
-            _ => Err(io::Error::last_os_error()),
-        }
+    /// False if new entries would go to another ring, or to none. A program can run one `LocalSet` in several runtimes.
+    pub(super) fn is_current(self) -> bool {
+        current_runtime() == Some(self.runtime)
     }
 
     /// True if the runtime was dropped. It closes its ring after the kernel has ended each call in it.
     pub(super) fn is_closed(self) -> bool {
-        match RingFd::of(self.fd) {
-            Ok(found) => found != self,
+        match file_id(self.fd) {
+            Ok(found) => found != self.file,
             Err(error) => Errno::from_io_error(&error) == Some(Errno::BADF),
         }
     }
@@ -97,6 +98,20 @@ impl RingFd {
             0.. => Ok(()),
             _ => Err(io::Error::last_os_error()),
         }
+    }
+}
+
+fn current_runtime() -> Option<runtime::Id> {
+    runtime::Handle::try_current().ok().map(|runtime| runtime.id())
+}
+
+fn file_id(fd: RawFd) -> io::Result<FileId> {
+    // SAFETY: the struct has only integers.
+    let mut found: libc::stat64 = unsafe { std::mem::zeroed() };
+    // SAFETY: the call writes only to `found`. It changes no file, whatever `fd` is by now.
+    match unsafe { libc::fstat64(fd, &raw mut found) } {
+        0 => Ok((found.st_dev, found.st_ino)),
+        _ => Err(io::Error::last_os_error()),
     }
 }
 

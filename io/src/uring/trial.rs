@@ -61,9 +61,14 @@ fn try_each_operation(mut ring: IoUring) -> Result<bool, UringRefusal> {
 /// Tries what a task does with the ring of the runtime on this thread. The caller submits the entries.
 pub(super) async fn test_ring_of_runtime() -> Result<(), UringRefusal> {
     for (operation, entry) in entries() {
-        let is_used = matches!(operation, "WRITEV" | "FSYNC" | "SYNC_FILE_RANGE" | "FALLOCATE");
-        if is_used && is_denied(push_bare(entry).await) {
-            return Err(UringRefusal::Denied { operation });
+        if !matches!(operation, "WRITEV" | "FSYNC" | "SYNC_FILE_RANGE" | "FALLOCATE") {
+            continue;
+        }
+        // The program has chosen the flags of this ring, and some of them exclude these operations.
+        match push_bare(entry).await {
+            result if result == -libc::EBADF => {}
+            result if is_denied(result) => return Err(UringRefusal::Denied { operation }),
+            result => return Err(UringRefusal::Failed(Arc::new(std::io::Error::from_raw_os_error(-result)))),
         }
     }
     Ok(())

@@ -3,7 +3,8 @@
 //! Recovery creates it. `kraftlog.state` is written from it. Lanes and handles share it under one lock, which is
 //! held only to move prepared data (see [`Observed`](crate::contents::observed::Observed)).
 //!
-//! An operation that adds data changes it *after* its I/O: [`append`](Contents::append) when the bytes can be read,
+//! An operation that adds data changes it *after* its I/O: [`append`](Contents::append) when the bytes can be read
+//! (perhaps only from memory, see [`end_in_files`](Contents::end_in_files)),
 //! [`synced`](Contents::synced) when they are durable. An operation that removes data changes it *before* its first
 //! I/O, so that no reader looks for bytes that are being removed.
 //!

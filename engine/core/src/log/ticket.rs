@@ -54,7 +54,7 @@ impl Ticket {
         block_on(&*self.rt, self.durable())
     }
 
-    /// Waits until the batch is written: then the log ends after it, and an uncommitted read returns it. Its sync may still run,
+    /// Waits until the batch can be read: then the log ends after it, and an uncommitted read returns it. Its write and sync may still run,
     /// and may fail, so **acknowledge nothing** before [`durable`](Ticket::durable).
     ///
     /// Keep one `watch` while the log is open: a batch that is appended while there is no [`Watch`]

@@ -3,10 +3,11 @@
 //! A group is everything that waits, up to [`LogConfig::group_bytes_max`](crate::LogConfig) and `group_batches_max`. Its
 //! batches are written together. The end of the log moves when the bytes can be read, the durable end
 //! after the sync. While there is no [`Watch`](crate::Watch), nobody replicates what is not durable: the back end may then
-//! write and sync a small group in one step, and both ends move together. One group is in flight at a time; `gather.rs` may
+//! write and sync a small group in one step, and both ends move together. One group is in flight at a time, because a write during a
+//! sync makes the slowest appends many times slower. `gather.rs` may
 //! delay the next one for a moment.
 //!
-//! With a ring, a second step costs a second hand-over. So a watched group that fits into the tail cache is published from there, before
+//! With a ring, a second step costs a second hand-over. So a watched group that fits into the tail cache is published from there, during
 //! its one step. Until it is durable, no read takes it from the file.
 //!
 //! - A write that fails before the sync is truncated. Its group and all appends queued after it fail, and the log

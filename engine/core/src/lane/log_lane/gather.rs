@@ -1,6 +1,6 @@
 //! The wait for the clients that the last group has answered, so that their next appends share one sync.
 //!
-//! The lane does not sleep in this wait, because a wake-up takes about as long as the wait itself. It lets other threads run and
+//! The lane sleeps in this wait only on a busy machine, because a wake-up takes about as long as the wait itself. Otherwise it lets other threads run and
 //! looks at the queue again, so one processor is enough. `lane/patience.rs` limits the time.
 //!
 //! The wait changes nothing on the disk, and no order. It ends as soon as anything other than an append is queued.
