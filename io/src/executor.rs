@@ -50,7 +50,7 @@ impl Wake for Parker {
 pub fn block_on<F: Future>(future: F) -> F::Output {
     assert!(
         !ExecutorThread::is_current(),
-        "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or call it on another thread"
+        "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or first drop the runtime or `LocalSet` of that task"
     );
     let _inside = Inside::enter();
     // On a thread of tokio, its own `block_on` panics inside a task, and works inside `spawn_blocking`.
@@ -67,9 +67,9 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
         if let Poll::Ready(output) = future.as_mut().poll(&mut context) {
             return output;
         }
-        let nap = NAP.take();
+        let time_max = PARK_TIME_MAX.take();
         while !parker.notified.swap(false, Ordering::AcqRel) {
-            let Some(time) = nap else {
+            let Some(time) = time_max else {
                 std::thread::park();
                 continue;
             };
@@ -83,7 +83,7 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
 pub(crate) fn poll_again_after(waker: &Waker, time: Duration) -> bool {
     let is_ours = PARKER.try_with(|parker| Arc::as_ptr(parker).cast() == waker.data()).unwrap_or(false);
     if is_ours {
-        NAP.set(Some(NAP.get().map_or(time, |earlier| earlier.min(time))));
+        PARK_TIME_MAX.set(Some(PARK_TIME_MAX.get().map_or(time, |earlier| earlier.min(time))));
     }
     is_ours
 }
@@ -92,7 +92,7 @@ thread_local! {
     /// Used again for each future of this thread. A late wake-up for an earlier one only causes one more poll.
     static PARKER: Arc<Parker> = Parker::new();
     /// The longest time that this thread may park after the current poll.
-    static NAP: Cell<Option<Duration>> = const { Cell::new(None) };
+    static PARK_TIME_MAX: Cell<Option<Duration>> = const { Cell::new(None) };
     static INSIDE: Cell<bool> = const { Cell::new(false) };
 }
 

@@ -1,4 +1,4 @@
-//! Where the lane runs that this thread polls, and how it asks for its other place.
+//! Tells a lane whether it runs in its task or on its helper, and moves it.
 //!
 //! This is not an argument of the operations, so that it also passes through a disk that wraps another one.
 
@@ -69,24 +69,24 @@ pub(crate) fn poll_at(
 
 /// Continues the calling lane in its task, if it has one.
 #[inline]
-pub fn to_task() -> impl Future<Output = ()> {
-    to_task_if(|offer| offer >= Offer::Task)
+pub fn move_to_task() -> impl Future<Output = ()> {
+    move_to_task_if(|offer| offer >= Offer::Task)
 }
 
 /// Continues the calling lane where its writes belong: in its task if that has a ring, and otherwise on its thread.
 #[inline]
-pub fn to_writer() -> impl Future<Output = ()> {
-    to_task_if(|offer| offer == Offer::TaskWithRing)
+pub fn move_for_write() -> impl Future<Output = ()> {
+    move_to_task_if(|offer| offer == Offer::TaskWithRing)
 }
 
 /// Continues the calling lane on its thread. Await this before long work, and before the lane closes a file.
 #[inline]
-pub fn to_helper() -> impl Future<Output = ()> {
-    to_task_if(|_| false)
+pub fn move_to_helper() -> impl Future<Output = ()> {
+    move_to_task_if(|_| false)
 }
 
 #[inline]
-fn to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()> {
+fn move_to_task_if(is_enough: impl Fn(Offer) -> bool) -> impl Future<Output = ()> {
     poll_fn(move |context| match POLLED.get() {
         Some(polled) if is_enough(polled.offer) != (polled.place == Place::Task) => {
             POLLED.set(Some(Polled { wants_to_move: true, ..polled }));

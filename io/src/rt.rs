@@ -53,7 +53,7 @@ pub trait Rt: Send + Sync {
     }
 
     /// As [`spawn_lane`](Rt::spawn_lane), for a lane that makes many calls, one after the other. With io_uring, it gets a ring on its
-    /// own thread, which makes each call faster. Other threads may use its disk and its files too; they make plain calls.
+    /// own thread, which makes each call faster. Other threads may use its disk and its files too; they do not wait for that ring.
     ///
     /// If the lane drops a write or another change that has begun, later ones may overtake it.
     ///

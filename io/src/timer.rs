@@ -4,18 +4,19 @@
 //! Dropping a sleep removes its entry, so there are never more entries than sleeping futures.
 
 use crate::executor::{poll_again_after, wake_guarded};
+use futures_util::future::{Either, select};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::Future;
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 // Not those of parking_lot: it lists the threads that wait, and the child of a `fork` would inherit the entry of this one.
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-/// A lane waits for a shorter sleep itself. That saves two wake-ups of the timer's thread.
-const SHORT: Duration = Duration::from_millis(1);
+/// Below this time, the thread of a lane parks with a timeout. That saves two wake-ups of the timer's thread.
+const OWN_SLEEP_MAX: Duration = Duration::from_millis(1);
 
 /// The deadlines of one process.
 #[derive(Default)]
@@ -119,7 +120,7 @@ impl Future for Sleep {
         if left.is_zero() {
             return Poll::Ready(());
         }
-        if left < SHORT && poll_again_after(cx.waker(), left) {
+        if left < OWN_SLEEP_MAX && poll_again_after(cx.waker(), left) {
             return Poll::Pending;
         }
         if self.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
@@ -155,6 +156,17 @@ impl Drop for Sleep {
         if let (Some(deadline), Some(id)) = (self.deadline, self.id) {
             let waker = self.timer.lock().by_deadline.remove(&(deadline, id));
             drop(waker);
+        }
+    }
+}
+
+/// Awaits something that only the program can bring about. If that takes seconds, this tells it once what to do.
+pub(crate) async fn warn_if_stuck<T>(timer: &Arc<Timer>, advice: &str, future: impl Future<Output = T>) -> T {
+    match select(pin!(future), Sleep::new(timer, Duration::from_secs(5))).await {
+        Either::Left((output, _)) => output,
+        Either::Right(((), future)) => {
+            tracing::warn!("{advice}");
+            future.await
         }
     }
 }

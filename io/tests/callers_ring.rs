@@ -7,8 +7,8 @@
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use kraftlog_io::task::{to_writer, unblock, yield_task};
-use kraftlog_io::{BackendChoice, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt};
+use kraftlog_io::task::{move_for_write, unblock, yield_task};
+use kraftlog_io::{Allocate, BackendChoice, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt};
 use std::io::Read;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -24,6 +24,14 @@ enum Event {
     Answered(Result<(), IoError>),
     /// A log would now unlock its directory.
     Ended,
+}
+
+fn until_the_end(events: &mpsc::Receiver<Event>) -> Vec<Event> {
+    let mut all = Vec::new();
+    while !matches!(all.last(), Some(Event::Ended)) {
+        all.push(events.recv_timeout(Duration::from_secs(120)).expect("the lane hangs"));
+    }
+    all
 }
 
 struct OnDrop<F: FnMut()>(F);
@@ -51,8 +59,12 @@ impl<F: FnMut()> Drop for Buffer<F> {
 }
 
 async fn open_rt() -> Result<Arc<dyn Rt>, String> {
-    let (rt, report) =
-        ThreadRt::open_on(&LocalExecutor::tokio_uring(), Path::new("."), BackendChoice::Auto).await.unwrap();
+    open_on(&LocalExecutor::tokio_uring(), BackendChoice::Auto).await
+}
+
+/// Without a ring, the error is the report.
+async fn open_on(executor: &LocalExecutor, choice: BackendChoice) -> Result<Arc<dyn Rt>, String> {
+    let (rt, report) = ThreadRt::open_on(executor, Path::new("."), choice).await.unwrap();
     if report.backend == "uring" { Ok(rt) } else { Err(report.to_string()) }
 }
 
@@ -65,9 +77,18 @@ fn runtime() -> Option<tokio_uring::Runtime> {
 
 /// Starts a lane that writes `bytes` ones, and returns when the kernel has that call. The lane then calls `in_flight`.
 async fn begin_write(path: &Path, bytes: usize, in_flight: fn()) -> mpsc::Receiver<Event> {
+    begin_write_on(&LocalExecutor::tokio_uring(), path, bytes, in_flight).await
+}
+
+async fn begin_write_on(
+    executor: &LocalExecutor,
+    path: &Path,
+    bytes: usize,
+    in_flight: fn(),
+) -> mpsc::Receiver<Event> {
     let (events, happened) = mpsc::channel();
     let (tell, submitted) = futures_channel::oneshot::channel();
-    let (rt, path) = (open_rt().await.unwrap(), path.to_owned());
+    let (rt, path) = (open_on(executor, BackendChoice::Auto).await.unwrap(), path.to_owned());
 
     let (own_rt, at_end, at_free) = (Arc::clone(&rt), events.clone(), events.clone());
     let lane: LaneFn = Box::new(move |disk| {
@@ -76,7 +97,7 @@ async fn begin_write(path: &Path, bytes: usize, in_flight: fn()) -> mpsc::Receiv
             let freed = move || at_free.send(Event::BufferFreed(path.metadata().unwrap().len())).unwrap();
             let mut write = file.write_at(0, vec![Bytes::from_owner(Buffer(vec![1; bytes], freed))]);
 
-            to_writer().await;
+            move_for_write().await;
             assert!(write.as_mut().now_or_never().is_none(), "it was a plain call");
             yield_task().await;
             tell.send(()).unwrap();
@@ -102,13 +123,11 @@ fn a_runtime_that_is_dropped_or_panics_ends_the_write_before_its_buffer_is_freed
         let len = || file.path().metadata().unwrap().len();
 
         let events = runtime.block_on(begin_write(file.path(), 128 << 20, || ()));
-        while len() == 0 {
-            std::thread::yield_now();
-        }
+        assert!((0..100_000_000).any(|_| len() > 0), "the task has not submitted its write");
         let ended = catch_unwind(AssertUnwindSafe(move || runtime.block_on(async { assert!(!panics) })));
         assert_eq!(ended.is_err(), panics);
 
-        let events = Vec::from_iter(events);
+        let events = until_the_end(&events);
         let [Event::BufferFreed(len_then), Event::Answered(answer), Event::Ended] = &events[..] else {
             panic!("{events:?}")
         };
@@ -141,7 +160,7 @@ fn with_stuck_write(
             let mut bytes = vec![0; filled + 4];
             reader.read_exact(&mut bytes).unwrap();
             assert_eq!(bytes[filled..], [1; 4]);
-            Vec::from_iter(events)
+            until_the_end(&events)
         })
         .await
     })
@@ -165,6 +184,68 @@ fn a_lane_that_panics_ends_only_after_its_write() {
     let events =
         with_stuck_write(&runtime, async |path| begin_write(path, 4, || panic!("a bug in the lane")).await);
     assert!(matches!(events[..], [Event::BufferFreed(_), Event::Ended]), "{events:?}");
+}
+
+#[test]
+fn a_task_that_outlives_its_runtime_with_a_write_in_flight_does_not_panic() {
+    let Some(first) = runtime() else { return };
+    let (file, tasks) = (tempfile::NamedTempFile::new().unwrap(), LocalSet::new());
+    let (executor, events) = first.block_on(tasks.run_until(async {
+        let executor = LocalExecutor::tokio_uring();
+        (executor.clone(), begin_write_on(&executor, file.path(), 32 << 20, || ()).await)
+    }));
+    drop(first);
+
+    tokio_uring::start(tasks.run_until(async {
+        let events = unblock(move || until_the_end(&events)).await;
+        assert!(
+            matches!(events[..], [Event::BufferFreed(_), Event::Answered(_), Event::Ended]),
+            "{events:?}"
+        );
+        open_on(&executor, BackendChoice::Auto).await.expect("a panic has ended the task");
+    }));
+}
+
+#[test]
+fn the_helper_writes_with_portable_and_beside_a_ring_that_the_kernel_polls() {
+    let Some(runtime) = runtime() else { return };
+    let report =
+        runtime.block_on(async { open_on(&LocalExecutor::tokio_uring(), BackendChoice::Portable).await });
+    assert!(report.err().unwrap().contains("`portable` was chosen"));
+
+    let polled = tokio_uring::Runtime::new(
+        tokio_uring::builder().uring_builder(tokio_uring::uring_builder().setup_sqpoll(1)),
+    );
+    let Ok(polled) = polled else { return kraftlog_not_run::not_run!("SQPOLL is not available") };
+    // While the thread of the kernel sleeps, the ring lists its entries like any other.
+    runtime.block_on(async { open_rt().await.unwrap().sleep(Duration::from_millis(100)).await });
+    assert!(polled.block_on(open_rt()).err().unwrap().contains("SQPOLL"));
+}
+
+#[test]
+fn one_step_is_preferred_only_with_a_ring_and_for_a_small_append_to_prepared_space() {
+    let (temporary, (rt, report)) = (
+        tempfile::NamedTempFile::new().unwrap(),
+        ThreadRt::from_env_or_portable(Path::new("."), BackendChoice::Uring).unwrap(),
+    );
+    let has_ring = report.backend == "uring" && report.reason.is_none();
+
+    kraftlog_io::rt::block_on(async {
+        for (disk, has_ring) in [(rt.disk(), has_ring), (kraftlog_io::PortableDisk::new(), false)] {
+            let file = disk.open(temporary.path(), OpenHow::Write).await.unwrap();
+            if let Err(error) = file.allocate(Allocate::Zeros, 0, 4096).await {
+                return kraftlog_not_run::not_run!("{error}");
+            }
+            file.sync_data().await.unwrap();
+            let preferred = || [4096, 512 << 10, 513 << 10].map(|bytes| file.prefers_one_step(0, bytes));
+            assert_eq!(preferred(), [has_ring, false, false]);
+
+            file.allocate(Allocate::Extend, 4096, 1 << 20).await.unwrap();
+            assert_eq!(preferred(), [has_ring, has_ring, false]);
+            file.set_len(0).await.unwrap();
+            assert_eq!(preferred(), [false; 3]);
+        }
+    });
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! The lane waits for the clients that it has just answered, and only while that pays. All times are simulated.
 
-use crate::support::sim_node::{Work, leader, machine, open, part, state, together, try_open};
+use crate::support::sim_node::{DIR, Work, leader, machine, open, part, state, together, try_open};
 use crate::support::{big_batch, seeds};
-use kraftlog::{AppendError, Epoch, LogConfig, MetadataLog, Offset, Ticket};
-use kraftlog_io::Op;
+use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Offset, Ticket};
 use kraftlog_io::sim::{Latency, Machine};
+use kraftlog_io::{BoxFuture, DirId, HeldLock, IoError, LaneFn, LockError, Op, Rt};
 use parking_lot::Mutex;
 use std::cell::Cell;
+use std::path::Path;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -327,5 +329,55 @@ fn a_single_client_that_blocks_borrows_the_lane_again_after_it_was_busy() {
         let last = block(&log);
         let look = async { assert_eq!(log.end_offset(), Offset(7)) };
         together(vec![Box::pin(last), Box::pin(look)]).await;
+    });
+}
+
+/// A machine on which a thread that yields gets its processor back after a time slice.
+struct Busy(Arc<dyn Rt>);
+
+impl Rt for Busy {
+    fn yield_now(&self) -> BoxFuture<'static, ()> {
+        self.0.sleep(Duration::from_millis(3))
+    }
+    fn spawn_lane(&self, name: &str, dir: &Path, lane: LaneFn) -> Result<(), IoError> {
+        self.0.spawn_lane(name, dir, lane)
+    }
+    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
+        self.0.sleep(time)
+    }
+    fn now(&self) -> Duration {
+        self.0.now()
+    }
+    fn monotonic(&self) -> Duration {
+        self.0.monotonic()
+    }
+    fn random(&self) -> u64 {
+        self.0.random()
+    }
+    fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>) {
+        self.0.block_on(future);
+    }
+    fn dir_id(&self, dir: &Path) -> Result<DirId, IoError> {
+        self.0.dir_id(dir)
+    }
+    fn lock_dir(&self, dir: &Path) -> Result<Box<dyn HeldLock>, LockError> {
+        self.0.lock_dir(dir)
+    }
+}
+
+#[test]
+fn on_a_busy_machine_returning_clients_share_a_sync_and_lose_no_time_slice() {
+    let machine = machine(DISK);
+    machine.block_on(async {
+        let dir = MetadataDir::with_rt(DIR.as_ref(), Arc::new(Busy(machine.rt())), machine.backend())
+            .await
+            .unwrap();
+        let (log, _) = MetadataLog::open(dir, LogConfig::default()).await.unwrap();
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+
+        let begun = now_us(&machine);
+        let groups = returning_clients(&machine, &log, 8, 300).await;
+        let each_round = (now_us(&machine) - begun) / 300;
+        assert!(groups < 310 && each_round < SYNC_US + 60, "{groups} groups, {each_round} us");
     });
 }

@@ -6,7 +6,10 @@ use kraftlog::node::{Node, StartOptions};
 use kraftlog::{AppendError, Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset};
 use kraftlog_io::{LocalExecutor, ThreadRt};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::task::Poll;
+use std::pin::pin;
+use std::sync::{Arc, mpsc};
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread::{self, ThreadId};
 use std::time::Duration;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local, yield_now};
 
@@ -87,8 +90,8 @@ fn end_during_appends(way: Way, seed: u64) -> bool {
 in_both_tasks! {
     fn each_ticket_gets_an_answer_when_the_executor_is_dropped_or_panics(way: Way) {
         let fenced = seeds(20).filter(|seed| end_during_appends(way, *seed)).count();
-        println!("{fenced} ends had an append in the ring");
         assert!(way == Way::TaskUring || fenced == 0, "a helper loses no result");
+        assert!(way == Way::TaskHelper || fenced > 0 || (0..1000).any(|seed| end_during_appends(way, seed)), "no end has met a write");
     }
 
     fn a_log_outlives_its_executor(way: Way) {
@@ -100,6 +103,28 @@ in_both_tasks! {
         let (log, report) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
         assert!(report.backend.to_string().contains("a thread appends"), "{}", report.backend);
         assert_eq!(log.close_blocking().unwrap().durable_end, Offset(20));
+    }
+
+    fn tickets_are_answered_on_the_thread_of_the_executor(way: Way) {
+        struct TellThread(mpsc::Sender<ThreadId>);
+
+        impl Wake for TellThread {
+            fn wake(self: Arc<Self>) {
+                self.0.send(thread::current().id()).unwrap();
+            }
+        }
+
+        let (place, (tell, told)) = (Place::new(Way::Portable), mpsc::channel());
+        let waker = Waker::from(Arc::new(TellThread(tell)));
+        way.run(async |executor| {
+            let log = leader(way, &executor, &place).await;
+            for _ in 0..5 {
+                let ticket = append(&log, 1, 1);
+                assert!(pin!(ticket.durable()).poll(&mut Context::from_waker(&waker)).is_pending());
+                ticket.durable().await.unwrap();
+                assert_eq!(told.recv(), Ok(thread::current().id()));
+            }
+        });
     }
 
     fn an_executor_that_is_never_idle_commits(way: Way) {

@@ -1,8 +1,8 @@
 //! An open file of a real disk.
 
 use super::handle::Handle;
+use super::prepared::PreparedSpace;
 use super::route::{Kind, blocking};
-use super::zeros::ZerosEnd;
 use super::{plain, write};
 use crate::disk::{Allocate, AppendSyncError, BoxFuture, File};
 use crate::error::{Op, Result};
@@ -12,17 +12,17 @@ use rustix::process::{Resource, getrlimit};
 use std::ops::Range;
 use std::path::Path;
 
-/// A larger append gains more from its pieces than from a hand-over less.
+/// Above this size, a second hand-over is only a small part of the time.
 const ONE_STEP_BYTES_MAX: usize = 512 * 1024;
 
 pub(super) struct SystemFile {
     handle: Handle,
-    zeros: ZerosEnd,
+    prepared: PreparedSpace,
 }
 
 impl SystemFile {
     pub(super) fn new(handle: Handle) -> SystemFile {
-        SystemFile { handle, zeros: ZerosEnd::default() }
+        SystemFile { handle, prepared: PreparedSpace::default() }
     }
 }
 
@@ -72,13 +72,13 @@ impl File for SystemFile {
         Box::pin(async move {
             let (file, bytes) = (&self.handle, write::total(bufs));
             if written.is_none()
-                && (self.zeros.contain(position, bytes) || self.prefers_one_step(position, bytes))
+                && (self.prepared.has_zeros_for(position, bytes) || self.prefers_one_step(position, bytes))
                 && write::overwrite_and_sync(file, position, bufs).await.map_err(AppendSyncError::Sync)?
             {
                 return Ok(());
             }
             write::append_and_sync(file, position, bufs, written).await?;
-            self.zeros.synced();
+            self.prepared.synced();
             Ok(())
         })
     }
@@ -86,7 +86,8 @@ impl File for SystemFile {
     fn prefers_one_step(&self, position: u64, bytes: usize) -> bool {
         self.handle.route.ring(Kind::Sync).is_some()
             && bytes <= ONE_STEP_BYTES_MAX
-            && (self.zeros.contain(position, bytes) || self.zeros.is_reserved(position, bytes))
+            && (self.prepared.has_zeros_for(position, bytes)
+                || self.prepared.may_use_reserve_for(position, bytes))
     }
 
     fn write_out<'a>(&'a self, range: Range<u64>) -> BoxFuture<'a, Result<()>> {
@@ -96,7 +97,7 @@ impl File for SystemFile {
     fn sync_data<'a>(&'a self) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             self.handle.sync_data().await?;
-            self.zeros.synced();
+            self.prepared.synced();
             Ok(())
         })
     }
@@ -112,19 +113,19 @@ impl File for SystemFile {
             if how != Allocate::Zeros {
                 self.handle.allocate(position..end, how == Allocate::KeepSize).await.map_err(failed)?;
                 if self.handle.overwrites_blocks().await.unwrap_or(false) {
-                    self.zeros.reserved(end);
+                    self.prepared.reserved(end);
                 }
                 return Ok(());
             }
             write::write_zeros(&self.handle, position..end).await?;
-            self.zeros.written(end);
+            self.prepared.written(end);
             Ok(())
         })
     }
 
     fn set_len<'a>(&'a self, len: u64) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            self.zeros.truncated(len);
+            self.prepared.truncated(len);
             blocking(|| plain::set_len(self.handle.fd(), self.path(), len)).await
         })
     }

@@ -71,6 +71,7 @@ impl Handle {
         len: usize,
         buf: &mut BytesMut,
     ) -> io::Result<usize> {
+        debug_assert!(place::current() != Some(Place::Task), "a task has no ring for reads");
         if self.route.reads_cache_first()
             && let Some(count) = plain::read_cached(self.fd(), position, len, buf)
         {
@@ -131,7 +132,7 @@ impl Handle {
         or_plain(answer, || plain::allocate(self.fd(), range, keeps_size)).await
     }
 
-    /// True if the file system [overwrites blocks in place](FileSystem::overwrites_blocks).
+    /// True if the file system [overwrites blocks in place](FileSystem::overwrites_blocks). A lane returns to its place.
     pub(super) async fn overwrites_blocks(&self) -> io::Result<bool> {
         if let Some(known) = self.overwrites_blocks.get() {
             return Ok(*known);
@@ -140,8 +141,7 @@ impl Handle {
         let is_in_task = place::current() == Some(Place::Task);
         let found = blocking(|| FileSystem::of_file(self.fd())).await?;
         if is_in_task {
-            // A write follows.
-            place::to_writer().await;
+            place::move_to_task().await;
         }
         Ok(*self.overwrites_blocks.get_or_init(|| found.overwrites_blocks))
     }

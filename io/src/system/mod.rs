@@ -9,9 +9,9 @@ mod handle;
 mod kept_dirs;
 mod names;
 mod plain;
+mod prepared;
 mod route;
 mod write;
-mod zeros;
 
 pub(crate) use route::Route;
 

@@ -33,7 +33,7 @@ pub(super) enum Kind {
     Sync,
     /// A write that usually needs only the memory of the kernel, and takes less time than a hand-over to another thread.
     Buffered,
-    /// A call on a path. It is usually as short.
+    /// A call on a path. It usually takes as little time as a buffered write.
     Name,
 }
 
@@ -80,7 +80,7 @@ impl fmt::Debug for Route {
 /// Makes a plain call. A lane that runs in a task first moves to its helper thread.
 #[inline]
 pub(super) async fn blocking<T>(call: impl FnOnce() -> T) -> T {
-    place::to_helper().await;
+    place::move_to_helper().await;
     call()
 }
 

@@ -11,6 +11,7 @@ use super::handle::Handle;
 use super::route::Kind;
 use crate::disk::AppendSyncError;
 use crate::error::{IoError, IoErrorKind, Op, Result};
+use crate::place::{self, Place};
 use bytes::{Buf, Bytes};
 use futures_util::future::{join, join_all};
 use rustix::io::Errno;
@@ -42,7 +43,8 @@ pub(super) async fn append_and_sync(
     bufs: &[Bytes],
     written: Option<Box<dyn FnOnce() + Send + '_>>,
 ) -> std::result::Result<(), AppendSyncError> {
-    let result = if total(bufs) > PIECE_BYTES {
+    // In a task, each piece would wait for a turn of the executor.
+    let result = if total(bufs) > PIECE_BYTES && place::current() != Some(Place::Task) {
         // On the heap, so that the future of a small append stays small.
         Box::pin(write_pieces(file, position, bufs)).await
     } else {

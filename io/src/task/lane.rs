@@ -10,7 +10,7 @@ use super::linger::Linger;
 use super::mailbox::{Closing, Mailbox};
 use crate::disk::BoxFuture;
 use crate::executor::CatchPanic;
-use crate::place::{Offer, Place, poll_at, to_helper};
+use crate::place::{Offer, Place, move_to_helper, poll_at};
 use crate::timer::Timer;
 use crate::uring::{CallersRing, RingFd};
 use std::future::poll_fn;
@@ -40,7 +40,7 @@ impl Helper {
     pub(super) async fn run(mut self, lane: Lane) {
         let mut lane: Lane = Box::pin(async {
             let ended = CatchPanic::new(lane).await;
-            to_helper().await;
+            move_to_helper().await;
             ended.unwrap_or_else(|panic| resume_unwind(panic));
         });
 
@@ -109,6 +109,9 @@ struct RunningTask {
 impl RunningTask {
     /// Polls the lane at most once, so that the other tasks run between its steps.
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if self.ring.as_ref().is_some_and(CallersRing::is_gone) {
+            return Poll::Ready(());
+        }
         if self.lane.is_none() {
             self.lane = ready!(self.task.inbox.poll_receive(context));
         }

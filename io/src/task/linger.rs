@@ -7,6 +7,7 @@
 use crate::timer::monotonic;
 use std::time::Duration;
 
+/// Enough for the wake-up of the executor and the appends of eight clients, measured on a virtual machine.
 const TIME_MAX: Duration = Duration::from_micros(70);
 /// Each move repays one unit of a debt, so at most one move in this many pays for an attempt.
 const LOSS: i32 = 256;

@@ -2,7 +2,7 @@
 
 use super::lane::{Task, places};
 use super::mailbox::Mailbox;
-use crate::place::{self, Place, to_helper, to_task};
+use crate::place::{self, Place, move_to_helper, move_to_task};
 use futures_util::FutureExt;
 use loom::future::block_on;
 use loom::thread;
@@ -13,11 +13,11 @@ fn visits(executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
     let (helper, task) = places(None);
     let (note, noted) = mpsc::channel();
     let lane = async move {
-        to_task().await;
+        move_to_task().await;
         note.send(place::current()).unwrap();
-        to_helper().await;
+        move_to_helper().await;
         note.send(place::current()).unwrap();
-        to_task().await;
+        move_to_task().await;
         note.send(place::current()).unwrap();
     };
 

@@ -1,4 +1,6 @@
 //! Values for one receiver on another thread. None is lost: after a close, each one is with its sender or with the closer.
+//!
+//! loom could not look into the channel of another crate.
 
 use crate::executor::wake_guarded;
 use crate::sync::Mutex;

@@ -8,21 +8,21 @@
 //!   and syncs through it.
 //! - On its own thread, the **helper**, it makes plain system calls.
 //!
-//! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits [`to_task`] or
-//! [`to_writer`], so many calls share one move. In any other lane, these functions do nothing.
+//! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits [`move_to_task`] or
+//! [`move_for_write`], so many calls share one move. In any other lane, these functions do nothing.
 //!
 //! If the executor drops the task, the lane continues on the helper.
 
-mod executor;
 mod lane;
 mod linger;
+mod local_executor;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod mailbox;
 mod unblock;
 
-pub use crate::place::{to_helper, to_task, to_writer, yield_task};
-pub use executor::LocalExecutor;
+pub use crate::place::{move_for_write, move_to_helper, move_to_task, yield_task};
+pub use local_executor::LocalExecutor;
 pub use unblock::{UnblockDrop, unblock};
 
-pub(crate) use executor::Tasks;
+pub(crate) use local_executor::Tasks;

@@ -1,4 +1,6 @@
-//! Keeps blocking calls outside of lanes, such as those of a lock, away from the thread of a [`LocalExecutor`](super::LocalExecutor).
+//! Some blocking calls belong to no lane, such as those of a lock. They must not stop a [`LocalExecutor`](super::LocalExecutor).
+//!
+//! They are rare, so there is no pool of threads. They must also run if no thread is available.
 
 use crate::place::ExecutorThread;
 use futures_channel::oneshot;
@@ -54,7 +56,7 @@ impl<T: Send + 'static> Drop for UnblockDrop<T> {
 type Work = Box<dyn FnOnce() + Send>;
 
 fn on_new_thread(work: Work) {
-    // A thread that cannot start drops its function, so it gets the work afterwards.
+    // A failed spawn drops its closure. The work is sent after the spawn, so that it can still run here.
     let (give, given) = mpsc::channel::<Work>();
     let _ = std::thread::Builder::new()
         .name("kraftlog-files".into())

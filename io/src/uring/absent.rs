@@ -40,6 +40,10 @@ impl CallersRing {
         match self.0 {}
     }
 
+    pub(crate) fn is_gone(&self) -> bool {
+        match self.0 {}
+    }
+
     pub(crate) fn serve(&mut self, _context: &mut Context<'_>, _poll_lane: impl FnOnce(&mut Context<'_>)) {
         match self.0 {}
     }

@@ -101,7 +101,7 @@ pub(crate) enum OutcomeUnknown {
     )]
     RingStopped,
     #[error(
-        "the runtime has dropped the task of the log during this call, so the result is unknown; open the log again, and close it before its runtime ends"
+        "the runtime has dropped the task of the log during this call, so the result is unknown; open the log again; in future, close a log before its runtime ends"
     )]
-    RuntimeDropped,
+    TaskDropped,
 }

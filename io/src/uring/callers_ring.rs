@@ -7,13 +7,13 @@
 
 use super::call::OutcomeUnknown;
 use super::drive::TICK;
-use super::entry::{Abandoned, InRing, begin};
+use super::entry::{Abandoned, AtDrop, InRing, begin};
 use super::queue::{Reply, Ring};
 use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
 use crate::disk::BoxFuture;
 use crate::error::with_causes;
-use crate::timer::{Sleep, Timer};
+use crate::timer::{Sleep, Timer, warn_if_stuck};
 use futures_util::FutureExt;
 use rustix::io::Errno;
 use std::cell::RefCell;
@@ -68,6 +68,11 @@ impl CallersRing {
         self.calls.is_empty()
     }
 
+    /// True if the task has outlived the runtime of the ring, in another one.
+    pub(crate) fn is_gone(&self) -> bool {
+        !self.submitter.fd.is_current() && self.submitter.fd.is_closed()
+    }
+
     /// Answers the calls that have ended, polls the lane, and submits its new calls.
     pub(crate) fn serve(&mut self, context: &mut Context<'_>, poll_lane: impl FnOnce(&mut Context<'_>)) {
         self.calls.retain_mut(|(call, reply)| {
@@ -77,6 +82,7 @@ impl CallersRing {
             false
         });
 
+        // The lane catches its own panics.
         let outer = OF_TASK.replace(self.submitter.fd.is_current().then(|| Arc::clone(&self.queue)));
         poll_lane(context);
         OF_TASK.set(outer);
@@ -101,16 +107,17 @@ impl CallersRing {
 
         let mut left = Vec::new();
         for (call, mut reply) in calls {
-            reply.set(Some(Err(io::Error::other(OutcomeUnknown::RuntimeDropped))));
+            reply.set(Some(Err(io::Error::other(OutcomeUnknown::TaskDropped))));
             match call.abandon(fd.is_closed()) {
-                Ok(answer) => reply.set(answer),
-                Err(abandoned) => left.push((abandoned, reply)),
+                AtDrop::Ended(answer) => reply.set(answer),
+                AtDrop::InFlight(abandoned) => left.push((abandoned, reply)),
             }
         }
 
         Box::pin(async move {
             for (abandoned, _reply) in left {
-                wait_for(abandoned, fd, &timer).await;
+                let advice = "the task of a log was dropped during a write; the log waits until that runtime of tokio-uring runs or is dropped";
+                warn_if_stuck(&timer, advice, wait_for(abandoned, fd, &timer)).await;
             }
         })
     }

@@ -4,8 +4,8 @@
 //! every [`TICK`] while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
 //! takes no entries: it ends as soon as it is submitted. If it does not end in [`REFUSED_TICKS_MAX`] ticks, the ring stops.
 //!
-//! The drop of tokio-uring's runtime submits what is left, and waits for it. So the runtime is dropped only if
-//! nothing is in flight. After a panic, or if the ring has stopped, it is leaked with its buffers.
+//! The drop of tokio-uring's runtime submits what is left, and waits for it. That fails if the kernel refuses the entries.
+//! So the runtime is dropped only if nothing is in flight. After a panic, or if the ring has stopped, it is leaked with its buffers.
 
 use super::call::Call;
 use super::entry::{InRing, begin};

@@ -23,6 +23,8 @@ use tokio_uring::{InFlightOneshot, OneshotOutputTransform, UnsubmittedOneshot};
 
 /// The ring has 32-bit lengths, and the kernel transfers less than 2 GiB at a time.
 const READ_BYTES_MAX: usize = 1 << 30;
+/// Some file systems copy a write during its submission. A larger one goes to a thread of the kernel from the start.
+const COPY_BYTES_MAX: usize = 256 << 10;
 /// Relative paths begin in the working directory.
 const HERE: Fd = Fd(libc::AT_FDCWD);
 
@@ -70,22 +72,28 @@ impl Future for InRing {
 
 impl InRing {
     /// The answer, if it has arrived. Otherwise it is lost, but another thread can wait for the end of the call.
-    pub(super) fn abandon(mut self, is_ring_closed: bool) -> Result<Answer, Abandoned> {
+    pub(super) fn abandon(mut self, is_ring_closed: bool) -> AtDrop {
         thread_local! {
-            /// The drop of an entry would remove its waker.
+            /// The drop of an entry would remove its waker. So each one stays here until the thread ends.
             static KEPT: RefCell<Vec<Bare>> = const { RefCell::new(Vec::new()) };
         }
 
         let ended = Arc::new(Ended(AtomicBool::new(false)));
         let waker = Waker::from(Arc::clone(&ended));
         if !is_ring_closed && let Poll::Ready(answer) = self.poll_unpin(&mut Context::from_waker(&waker)) {
-            return Ok(answer);
+            return AtDrop::Ended(answer);
         }
 
         // This fails only while the thread ends, with its runtime.
         let _ = KEPT.try_with(|kept| kept.borrow_mut().push(self.entry));
-        Err(Abandoned { held: Box::new(self.held), ended })
+        AtDrop::InFlight(Abandoned { held: Box::new(self.held), ended })
     }
+}
+
+/// The state of a call when its task is dropped.
+pub(super) enum AtDrop {
+    Ended(Answer),
+    InFlight(Abandoned),
 }
 
 /// The memory of a call whose task was dropped. It is leaked unless it is [freed](Abandoned::free).
@@ -98,7 +106,7 @@ pub(super) struct Abandoned {
 unsafe impl Send for Abandoned {}
 
 impl Abandoned {
-    /// True if the runtime has delivered the completion. Its drop does not.
+    /// True if the runtime has delivered the completion. A runtime that is dropped delivers none.
     pub(super) fn has_ended(&self) -> bool {
         self.ended.0.load(Ordering::Acquire)
     }
@@ -143,12 +151,14 @@ impl Held {
                 let slice =
                     |buf: &[u8]| libc::iovec { iov_base: buf.as_ptr().cast_mut().cast(), iov_len: buf.len() };
                 self.slices.extend(bufs.iter().map(|buf| slice(buf)));
+                // A sync always waits, and a long copy would stop the tasks of this thread.
+                let needs_worker =
+                    *is_synced || bufs.iter().map(|buf| buf.len()).sum::<usize>() > COPY_BYTES_MAX;
                 opcode::Writev::new(fd(file), self.slices.as_ptr(), self.slices.len() as u32)
                     .offset(at(*position))
                     .rw_flags(if *is_synced { libc::RWF_DSYNC } else { 0 })
                     .build()
-                    // A sync always waits, so it runs on a thread of the kernel from the start, in one attempt.
-                    .flags(if *is_synced { squeue::Flags::ASYNC } else { squeue::Flags::empty() })
+                    .flags(if needs_worker { squeue::Flags::ASYNC } else { squeue::Flags::empty() })
             }
             Call::Sync { file, is_data_only } => {
                 let flags = if *is_data_only { FsyncFlags::DATASYNC } else { FsyncFlags::empty() };

@@ -57,8 +57,10 @@ impl RingFd {
             return Err("this thread has no runtime of tokio-uring 0.5".to_owned());
         }
 
-        let listed = format!(" fd:{mark},");
-        let found = (0..ATTEMPTS).flat_map(|_| &rings).find(|(_, info)| contains(info, &listed));
+        // With SQPOLL, only a thread of the kernel takes entries, and our submission would not wake it.
+        let is_usable =
+            |info: String| info.contains(&format!(" fd:{mark},")) && info.contains("SqThread:\t-1");
+        let found = (0..ATTEMPTS).flat_map(|_| &rings).find(|(_, info)| read(info).is_ok_and(is_usable));
         let ring = found
             .and_then(|&(fd, _)| Some(RingFd { fd, file: file_id(fd).ok()?, runtime: current_runtime()? }));
         ring.ok_or_else(|| {
@@ -91,6 +93,7 @@ impl RingFd {
         self.enter(0, IORING_ENTER_GETEVENTS)
     }
 
+    /// rustix has this call only for a descriptor that is known to be open.
     fn enter(self, entries_max: i32, flags: i32) -> io::Result<()> {
         let [fd, entries_max, flags, none] = [self.fd, entries_max, flags, 0].map(libc::c_long::from);
         // SAFETY: the call gets no address. tokio-uring may submit at any time, so each entry in its ring is complete and valid.
@@ -115,8 +118,28 @@ fn file_id(fd: RawFd) -> io::Result<FileId> {
     }
 }
 
-fn contains(mut file: &File, part: &str) -> bool {
+fn read(mut file: &File) -> io::Result<String> {
     let mut bytes = Vec::new();
-    file.rewind().and_then(|()| file.read_to_end(&mut bytes)).is_ok()
-        && String::from_utf8_lossy(&bytes).contains(part)
+    file.rewind()?;
+    file.read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::fd::AsRawFd;
+
+    #[test]
+    fn a_ring_is_closed_also_if_another_ring_has_its_descriptor_now() {
+        let [Ok(first), Ok(second)] = [1, 1].map(io_uring::IoUring::new) else {
+            return kraftlog_not_run::not_run!("io_uring is not available");
+        };
+        let runtime = runtime::Builder::new_current_thread().build().unwrap().handle().id();
+        let ring = RingFd { fd: first.as_raw_fd(), file: file_id(first.as_raw_fd()).unwrap(), runtime };
+
+        assert!(!ring.is_closed());
+        assert!(RingFd { fd: second.as_raw_fd(), ..ring }.is_closed());
+        assert!(RingFd { fd: -1, ..ring }.is_closed());
+    }
 }

@@ -35,9 +35,10 @@ pub(crate) fn append(dir: &Path, args: &DemoArgs, machine: &dyn Rt, report: &mut
     let records = acks.len() as u64 * RECORDS_PER_APPEND;
     report.step(
         format!(
-            "{} async tasks appended {records} records to a log on their own runtime: {:.0} records/s, {:.1} batches per sync; \
+            "{} async task(s) appended {records} records in {} batches to a log on the same thread: {:.0} records/s, {:.1} batches per sync; \
              back end: {backend}",
             args.tasks,
+            acks.len(),
             records as f64 / seconds,
             acks.len() as f64 / syncs.max(1) as f64,
         ),

@@ -77,7 +77,7 @@ pub(crate) struct Contents {
     /// Epoch of the record before the log start, and so the last one of an empty log; 0 if there is none.
     epoch_before: Epoch,
     durable_end: Offset,
-    /// The batches above the durable end are in `recent`, and may be missing in the segment.
+    /// If true, the batches above the durable end are in `recent`, and may be missing in the segment.
     pub(crate) has_unwritten_group: bool,
     high_watermark: Offset,
     /// The log was told a high watermark since it was opened.

@@ -49,7 +49,7 @@ pub(crate) struct ActiveSegment {
     /// Space is reserved up to this position.
     reserved: u64,
     /// Zeros were written up to this position, which is below the end of the data after a group without zeros. The back
-    /// end keeps it too, as `written` in `io/src/system/zeros.rs`, to know how an append becomes durable.
+    /// end keeps it too, as `written` in `io/src/system/prepared.rs`, to know how an append becomes durable.
     zeroed: u64,
     /// Where the data ended when this process opened the segment, or after the last group that was too large for zeros. If all
     /// groups are large, zeros ahead would only write every block twice.

@@ -11,20 +11,25 @@ use std::task::{Poll, Waker};
 
 /// The lock of a directory, for which a later open in this process can wait.
 pub(super) struct Lock {
-    held: Box<dyn HeldLock>,
+    file_lock: Box<dyn HeldLock>,
     /// Last field, so that it is dropped after the lock.
     _freed: Freed,
 }
 
 impl Lock {
     pub(super) fn is_intact(&self) -> bool {
-        self.held.is_intact()
+        self.file_lock.is_intact()
     }
 
-    fn register(in_use: &mut InUse, id: DirId, held: Box<dyn HeldLock>, use_: Arc<Use>) -> UnblockDrop<Lock> {
+    fn register(
+        in_use: &mut InUse,
+        id: DirId,
+        file_lock: Box<dyn HeldLock>,
+        use_: Arc<Use>,
+    ) -> UnblockDrop<Lock> {
         in_use.retain(|_, used| used.strong_count() > 0);
         in_use.insert(id, Arc::downgrade(&use_));
-        UnblockDrop::new(Lock { held, _freed: Freed(use_) })
+        UnblockDrop::new(Lock { file_lock, _freed: Freed(use_) })
     }
 }
 
@@ -104,7 +109,7 @@ pub(super) async fn lock(
     path: &Path,
     rt: Option<&Arc<dyn Rt>>,
 ) -> Result<(Held, UnblockDrop<Lock>), LockError> {
-    // This is dropped with the future. So the next open waits for a lock that another thread has taken for nobody.
+    // If this future is dropped, another thread may still take the lock. The drop of `held` makes the next open wait for its release.
     let held = Held::new();
     loop {
         let (path, rt, use_) = (path.to_path_buf(), rt.cloned(), Arc::clone(&held.use_));
@@ -124,7 +129,8 @@ enum Attempt {
 fn try_lock(path: &Path, rt: Option<&dyn Rt>, use_: Arc<Use>) -> Result<Attempt, LockError> {
     let id = rt.map_or_else(|| DirId::of(path), |rt| rt.dir_id(path))?;
 
-    // Held until the new lock is registered, so that no other attempt finds a lock without its use.
+    // Held until the new lock is registered, so that no other attempt finds a lock without its use. `DirLock` also locks
+    // only one directory at a time.
     let mut in_use = in_use().lock();
     // Looked up before the lock is tried, so that a lock that is freed in between shows as `freed`.
     let used = in_use.get(&id).and_then(Weak::upgrade).filter(|used| !used.freed.load(Ordering::SeqCst));
@@ -134,7 +140,7 @@ fn try_lock(path: &Path, rt: Option<&dyn Rt>, use_: Arc<Use>) -> Result<Attempt,
         None => DirLock::acquire_new(path).map(|lock| Box::new(lock) as Box<dyn HeldLock>),
     };
     match (acquired, used) {
-        (Ok(held), _) => Ok(Attempt::Taken(Lock::register(&mut in_use, id, held, use_))),
+        (Ok(file_lock), _) => Ok(Attempt::Taken(Lock::register(&mut in_use, id, file_lock, use_))),
         (Err(LockError::Locked { .. }), Some(used)) if used.handles_gone.load(Ordering::SeqCst) => {
             Ok(Attempt::Draining(used))
         }

@@ -63,6 +63,7 @@ pub use warning::FormatWarning;
 
 use crate::sync::on_lane::on_lane;
 use kraftlog_io::rt::LocalFuture;
+use kraftlog_io::task::unblock;
 use kraftlog_io::{BackendChoice, Disk, Rt, ThreadRt};
 use std::path::Path;
 use std::sync::Arc;
@@ -105,7 +106,8 @@ use std::sync::Arc;
 /// A format that has begun continues to its end.
 pub async fn format(request: &FormatRequest) -> Result<FormatPlan, FormatError> {
     let request = request.clone();
-    let (rt, _) = ThreadRt::from_env_or_portable(request.config.metadata_dir(), BackendChoice::Portable)?;
+    let dir = request.config.metadata_dir().to_path_buf();
+    let (rt, _) = unblock(move || ThreadRt::from_env_or_portable(&dir, BackendChoice::Portable)).await?;
     let own_rt = Arc::clone(&rt);
     let formatted = on_lane(&*rt, Path::new("/"), move |disk| plan_and_execute(disk, own_rt, request));
     formatted.await?.ok_or(FormatError::LaneGone)?

@@ -116,7 +116,7 @@ impl Patience {
     }
 
     /// True if a wait may begin for clients that got their answers this long ago.
-    pub(crate) fn may_begin(&self, since_answers: Duration) -> bool {
+    pub(crate) fn may_yield(&self, since_answers: Duration) -> bool {
         self.account >= 0 && since_answers < self.gap_max()
     }
 
@@ -143,7 +143,7 @@ impl Patience {
         }
     }
 
-    /// How long the lane may sleep for these clients, if it may not [yield](Patience::may_begin) for them.
+    /// How long the lane may sleep for these clients, if it may not [yield](Patience::may_yield) for them.
     pub(crate) fn sleep_max(&self, expected: usize, since_answers: Duration) -> Option<Duration> {
         let pays = self.is_machine_busy && self.sleep_account >= 0 && expected > 1;
         (pays && since_answers < self.gap_max()).then(|| self.sync.min(WAIT_MAX))
@@ -210,7 +210,7 @@ mod tests {
     fn a_single_client_is_worth_only_the_time_of_a_wake_up() {
         let mut patience = with_sync(10_000);
         assert_eq!(wait_for(&mut patience, 1, 90, micros(1)), micros(35));
-        assert!(!patience.may_begin(Duration::ZERO));
+        assert!(!patience.may_yield(Duration::ZERO));
     }
 
     #[test]
@@ -236,8 +236,8 @@ mod tests {
 
     #[test]
     fn nobody_waits_for_clients_that_got_their_answers_long_ago() {
-        assert!(with_sync(120).may_begin(micros(39)));
-        assert!(!with_sync(120).may_begin(micros(40)));
+        assert!(with_sync(120).may_yield(micros(39)));
+        assert!(!with_sync(120).may_yield(micros(40)));
     }
 
     #[test]
@@ -248,10 +248,10 @@ mod tests {
         }
 
         for _ in 0..3 {
-            assert!(patience.may_begin(Duration::ZERO));
+            assert!(patience.may_yield(Duration::ZERO));
             wait_for(&mut patience, 8, 5, micros(3000));
         }
-        assert!(!patience.may_begin(Duration::ZERO));
+        assert!(!patience.may_yield(Duration::ZERO));
     }
 
     #[test]
@@ -266,6 +266,11 @@ mod tests {
             assert_eq!(patience.sleep_max(8, Duration::ZERO), Some(micros(120)));
             patience.slept(&Wait::new(8, present));
         }
+        assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
+
+        (0..UNITS_PER_SYNC).for_each(|_| patience.synced(micros(120)));
+        assert!(patience.sleep_max(8, Duration::ZERO).is_some());
+        patience.overflowed();
         assert_eq!(patience.sleep_max(8, Duration::ZERO), None);
     }
 }

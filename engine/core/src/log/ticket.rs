@@ -71,12 +71,12 @@ impl Ticket {
     pub async fn readable(&self, watch: &Watch) -> Result<Appended, AppendError> {
         assert!(watch.log() == self.log, "the ticket and the watch belong to different logs");
 
-        let mut written = pin!(watch.reaches(self.appended.end()));
+        let mut reached = pin!(watch.reaches(self.appended.end()));
         let mut durable = pin!(self.durable());
 
         poll_fn(|context| {
             // The ticket is asked last. If it has failed, a later append may have got its offsets.
-            let has_reached = written.as_mut().poll(context);
+            let has_reached = reached.as_mut().poll(context);
             match (durable.as_mut().poll(context), has_reached) {
                 (Poll::Ready(answer), _) => Poll::Ready(answer),
                 (_, Poll::Ready(true)) => Poll::Ready(Ok(self.appended)),

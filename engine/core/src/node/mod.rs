@@ -122,7 +122,7 @@ impl Identity {
 ///
 /// It holds the locks of its log directories until it is dropped. The metadata directory stays locked until
 /// its log is closed, too. A drop on the thread of a [`LocalExecutor`] leaves the release to another thread: a new start in this
-/// process waits for it, but another process may find the locks for a moment.
+/// process waits for it, but a tool may find the locks for a moment. To wait, drop the node inside [`unblock`].
 pub struct Node {
     config: NodeConfig,
     identity: Identity,

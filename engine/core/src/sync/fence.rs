@@ -22,7 +22,7 @@ impl Fence {
     /// Keeps `cause` if it is the first. Returns the first cause. The caller then wakes the tasks that wait.
     pub(crate) fn raise(&self, cause: IoError) -> Fenced {
         let fenced = self.first.get_or_init(|| {
-            tracing::error!(target: target!(), %cause, path = %cause.path.display(), "the directory is fenced");
+            tracing::error!(target: target!(), %cause, reason = %cause.cause, path = %cause.path.display(), "the directory is fenced");
             Fenced { cause }
         });
         fenced.clone()

@@ -27,7 +27,7 @@ struct Inner<T, S, L> {
     waker: Option<Waker>,
     /// Set while the lane waits for several operations.
     gathering: Option<Gathering<T>>,
-    lane: Place<L>,
+    lane: Holder<L>,
     closed: bool,
     /// The lane has something to do that is not an operation.
     nudged: bool,
@@ -42,9 +42,9 @@ struct Gathering<T> {
 }
 
 /// Where a lane is that clients may borrow.
-enum Place<L> {
-    /// It runs as a task of its own.
-    Task,
+enum Holder<L> {
+    /// Its own future has it.
+    Lane,
     /// It sleeps, and everything queued is done.
     Queue(L),
     /// A client has borrowed it. The client wakes the task afterwards if there is more to do.
@@ -71,7 +71,7 @@ impl<T, S, L> Queue<T, S, L> {
                 waiting: VecDeque::new(),
                 waker: None,
                 gathering: None,
-                lane: Place::Task,
+                lane: Holder::Lane,
                 closed: false,
                 nudged: false,
                 state,
@@ -201,7 +201,7 @@ impl<T, S, L> Queue<T, S, L> {
             }
             let mut inner = self.inner.lock();
             if let Some(lane) = lane.take() {
-                inner.lane = Place::Queue(lane);
+                inner.lane = Holder::Queue(lane);
             }
             let woken = match (is_over, inner.is_called(), inner.closed) {
                 (true, ..) => Woken::TimeIsOver,
@@ -212,21 +212,21 @@ impl<T, S, L> Queue<T, S, L> {
                     return Poll::Pending;
                 }
             };
-            match std::mem::replace(&mut inner.lane, Place::Task) {
-                Place::Queue(lane) => {
+            match std::mem::replace(&mut inner.lane, Holder::Lane) {
+                Holder::Queue(lane) => {
                     (inner.nudged, inner.waker) = (false, None);
                     Poll::Ready(Some((lane, woken)))
                 }
-                Place::Client => {
-                    (inner.lane, inner.nudged) = (Place::Client, true);
+                Holder::Client => {
+                    (inner.lane, inner.nudged) = (Holder::Client, true);
                     inner.waker = Some(context.waker().clone());
                     Poll::Pending
                 }
-                Place::Gone => {
-                    inner.lane = Place::Gone;
+                Holder::Gone => {
+                    inner.lane = Holder::Gone;
                     Poll::Ready(None)
                 }
-                Place::Task => unreachable!("the lane sleeps"),
+                Holder::Lane => unreachable!("the lane sleeps"),
             }
         })
         .await
@@ -244,10 +244,10 @@ impl<T, S, L> Queue<T, S, L> {
             drop(inner);
             return Err(QueueClosed.into());
         }
-        let is_free = matches!(inner.lane, Place::Queue(_)) && !inner.is_called();
+        let is_free = matches!(inner.lane, Holder::Queue(_)) && !inner.is_called();
         let answer = inner.push_with(|state| step(state, is_free))?;
         let borrowed =
-            if is_free && let Place::Queue(lane) = std::mem::replace(&mut inner.lane, Place::Client) {
+            if is_free && let Holder::Queue(lane) = std::mem::replace(&mut inner.lane, Holder::Client) {
                 Some(Borrowed { queue: self, lane: Some(lane) })
             } else {
                 None
@@ -278,7 +278,7 @@ impl<T, S, L> Inner<T, S, L> {
                 !self.closed && self.waiting.len() < count && self.waiting.back().is_none_or(may_wait);
             return self.gathering.take_if(|_| !goes_on).map(|gathering| gathering.waker);
         }
-        if matches!(self.lane, Place::Client) { None } else { self.waker.take() }
+        if matches!(self.lane, Holder::Client) { None } else { self.waker.take() }
     }
 }
 
@@ -306,12 +306,12 @@ impl<T, S, L> Borrowed<'_, T, S, L> {
     /// Ends the loan. If there is more to do, the lane continues as a task.
     pub(crate) fn give_back(mut self, has_more: bool) {
         let mut inner = self.queue.inner.lock();
-        if !matches!(inner.lane, Place::Client) {
+        if !matches!(inner.lane, Holder::Client) {
             // The task of the lane was dropped meanwhile. This drops the lane, without the lock.
             return;
         }
         let Some(lane) = self.lane.take() else { unreachable!("it is given back once") };
-        inner.lane = Place::Queue(lane);
+        inner.lane = Holder::Queue(lane);
         inner.nudged |= has_more;
         let waker = if inner.is_called() || inner.closed { inner.waker.take() } else { None };
         drop(inner);
@@ -327,7 +327,7 @@ impl<T, S, L> Drop for Borrowed<'_, T, S, L> {
         drop(lane);
         let waker = {
             let mut inner = self.queue.inner.lock();
-            inner.lane = Place::Gone;
+            inner.lane = Holder::Gone;
             inner.waker.take()
         };
         wake(waker);
@@ -340,10 +340,10 @@ struct Sleeping<'a, T, S, L>(&'a Queue<T, S, L>);
 impl<T, S, L> Drop for Sleeping<'_, T, S, L> {
     fn drop(&mut self) {
         let mut inner = self.0.inner.lock();
-        if matches!(inner.lane, Place::Task) {
+        if matches!(inner.lane, Holder::Lane) {
             return;
         }
-        let lane = std::mem::replace(&mut inner.lane, Place::Gone);
+        let lane = std::mem::replace(&mut inner.lane, Holder::Gone);
         drop(inner);
         drop(lane);
     }

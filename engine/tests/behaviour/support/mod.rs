@@ -71,7 +71,7 @@ macro_rules! on_every_backend {
     };
 }
 
-/// Makes two tests of each function, for the two ways with a task. The function starts its own executors.
+/// Makes two tests of each function, for the two ways with a task.
 macro_rules! in_both_tasks {
     ($($(#[doc = $doc:literal])* fn $name:ident($way:ident: Way) $body:block)*) => {
         $($(#[doc = $doc])* fn $name($way: Way) $body)*

@@ -31,7 +31,7 @@ use crate::values::ids::Epoch;
 use crate::values::outcome::append::AppendError;
 use bytes::Bytes;
 use futures_util::future::{FutureExt, join};
-use kraftlog_io::task::{to_helper, to_task, to_writer, yield_task};
+use kraftlog_io::task::{move_for_write, move_to_helper, move_to_task, yield_task};
 use kraftlog_io::{AppendSyncError, IoError, IoErrorKind};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -59,18 +59,29 @@ impl Group {
     }
 }
 
+/// When readers get a group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Publish {
+    AfterSync,
+    AfterWrite,
+    /// From the tail cache, while one call writes and syncs it.
+    DuringWrite,
+}
+
 impl LogLane {
     /// Commits the appends at the front of the queue.
     pub(crate) async fn commit_group(&mut self) {
         let mut group = self.next_group();
-        let mut begun = self.shared.rt.monotonic();
-        if !self.is_prepared(group) || !self.seems_unchanged(group.position, begun).await {
+        let now = self.shared.rt.monotonic();
+        if !self.is_prepared(group) || !self.seems_unchanged(group.position, now).await {
             // This future is on the heap, so that its code and data are not between those of a normal append. The last sync has
             // removed them from the cache of the CPU, and each line that must be loaded again costs time.
-            let Some(prepared) = Box::pin(self.prepare(group, begun)).await else { return };
-            (group, begun) = (prepared, self.shared.rt.monotonic());
+            let Some(prepared) = Box::pin(self.prepare(group, now)).await else { return };
+            group = prepared;
         }
-        to_writer().await;
+
+        move_for_write().await;
+        let begun = self.shared.rt.monotonic();
         match self.write_and_sync(group).await {
             Ok(()) => {
                 let now = self.shared.rt.monotonic();
@@ -79,7 +90,8 @@ impl LogLane {
                 self.shared.fastest_commit.add(u64::try_from(spent.as_nanos()).unwrap_or(u64::MAX));
                 self.patience.synced(spent);
 
-                to_task().await;
+                // In a task, the answers to the other tasks wake no thread.
+                move_to_task().await;
                 let appends = self.appends_to_expect();
                 self.answer(group, now);
                 self.expected =
@@ -88,7 +100,7 @@ impl LogLane {
             Err(AppendSyncError::Write(cause)) => self.failed_before_sync(group, cause).await,
             Err(AppendSyncError::Sync(cause)) => {
                 let fenced = self.shared.fence(cause);
-                to_helper().await;
+                move_to_helper().await;
                 self.fail_appends(group, AppendError::Fenced(fenced));
             }
         }
@@ -127,7 +139,7 @@ impl LogLane {
 
     /// Does everything that a group needs before it is written. `None` if it failed; then its clients have the error.
     async fn prepare(&mut self, mut group: Group, now: Duration) -> Option<Group> {
-        to_helper().await;
+        move_to_helper().await;
         if let Err(cause) = self.look_before_group(now).await {
             // Nothing was written, and what is in the file may belong to another process: it is not truncated.
             self.fail_group(self.first_append(group), cause);
@@ -149,7 +161,7 @@ impl LogLane {
 
     async fn prepare_space(&mut self, group: Group) -> Result<(), IoError> {
         self.allow_group_bytes(group.bytes as u64).await?;
-        to_writer().await;
+        move_for_write().await;
         self.active.reserve(group.position, group.bytes as u64, &self.shared.config).await
     }
 
@@ -178,6 +190,17 @@ impl LogLane {
         Ok(())
     }
 
+    fn when_to_publish(&self, group: Group) -> Publish {
+        let fits_cache = group.bytes <= self.shared.config.tail_cache_bytes_max;
+        if !self.shared.contents.is_watched() && group.bytes <= LARGE_GROUP_BYTES {
+            Publish::AfterSync
+        } else if fits_cache && self.active.file.prefers_one_step(group.position, group.bytes) {
+            Publish::DuringWrite
+        } else {
+            Publish::AfterWrite
+        }
+    }
+
     /// On success, the group can be read and is durable.
     async fn write_and_sync(&mut self, group: Group) -> Result<(), AppendSyncError> {
         let (contents, pending) = (&self.shared.contents, &self.pending);
@@ -190,27 +213,29 @@ impl LogLane {
                 &several
             }
         };
-        let is_early = contents.is_watched() || group.bytes > LARGE_GROUP_BYTES;
-        let publish = |is_written: bool| {
+        // A call that writes and syncs makes only its own bytes durable.
+        debug_assert_eq!(contents.view().durable_end, contents.view().end, "an earlier group is not durable");
+
+        let when = self.when_to_publish(group);
+        let publish = || {
             contents.change(|contents| {
-                contents.has_unwritten_group = !is_written;
+                contents.has_unwritten_group = when == Publish::DuringWrite;
                 ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
             });
         };
 
         let file = &self.active.file;
-        if is_early
-            && group.bytes <= self.shared.config.tail_cache_bytes_max
-            && file.prefers_one_step(group.position, group.bytes)
-        {
-            let publish = yield_task().map(|()| publish(false));
-            let (durable, ()) = join(file.append_and_sync(group.position, bufs, None), publish).await;
+        if when == Publish::DuringWrite {
+            // The yield comes first, so that the disk already works while the contents change.
+            let published = yield_task().map(|()| publish());
+            let (durable, ()) = join(file.append_and_sync(group.position, bufs, None), published).await;
             // Readers may have the group, so no failure can take it back.
             if let Err(AppendSyncError::Write(cause) | AppendSyncError::Sync(cause)) = durable {
                 return Err(AppendSyncError::Sync(cause));
             }
         } else {
-            let written = is_early.then(|| Box::new(|| publish(true)) as Box<dyn FnOnce() + Send>);
+            let written =
+                (when == Publish::AfterWrite).then(|| Box::new(publish) as Box<dyn FnOnce() + Send>);
             file.append_and_sync(group.position, bufs, written).await?;
         }
 
@@ -219,7 +244,7 @@ impl LogLane {
         contents.change(|contents| {
             for op in ops {
                 let LogOp::Append(op) = op else { unreachable!("a group has only appends") };
-                if !is_early {
+                if when == Publish::AfterSync {
                     contents.append(std::mem::take(&mut op.bytes), op.batches.iter());
                 }
                 // What the leader of these records has committed is committed here too, up to the end of what it sent.
@@ -255,7 +280,7 @@ impl LogLane {
     async fn failed_before_sync(&mut self, group: Group, cause: IoError) {
         // A roll and the state file have their own syncs.
         self.fence_if_unknown(&cause);
-        to_helper().await;
+        move_to_helper().await;
         if self.shared.fenced().is_none() {
             // Otherwise, complete batches of the failed write could follow a later one and look valid.
             let written = self.shared.contents.with(|contents| contents.active().bytes);

@@ -51,7 +51,7 @@ impl LogLane {
         let Some(expected) = self.expected.take() else { return };
         let mut looked_at = self.shared.rt.monotonic();
         let since_answers = looked_at.saturating_sub(expected.since);
-        let may_yield = self.patience.may_begin(since_answers);
+        let may_yield = self.patience.may_yield(since_answers);
         let sleep_max = self.patience.sleep_max(expected.appends, since_answers).filter(|_| !may_yield);
         if !may_yield && sleep_max.is_none() {
             return;

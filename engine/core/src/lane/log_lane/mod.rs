@@ -4,7 +4,7 @@
 //! calls. It locks its queue first, then the contents, and neither during I/O.
 //!
 //! With a [task](kraftlog_io::task), the lane sleeps, gathers, and answers there. So each step whose work is not limited by the size of a group,
-//! or that closes a file, must begin with `to_helper`.
+//! or that closes a file, must begin with `move_to_helper`.
 //!
 //! `files/active_segment.rs` writes zeros ahead of the data, and `zeros` does so while the log is idle. `small_files` writes `kraftlog.state`.
 

@@ -12,7 +12,7 @@ use crate::lane::shared::ops::LogOp;
 use crate::lane::shared::state::LogLane;
 use crate::sync::queue::Woken;
 use crate::values::target::target;
-use kraftlog_io::task::{to_helper, to_task};
+use kraftlog_io::task::{move_to_helper, move_to_task};
 use std::sync::Arc;
 
 impl LogLane {
@@ -22,7 +22,7 @@ impl LogLane {
         let (mut lane, mut pause) = (Box::new(self), None);
         // Nothing is queued after the operation that closes the log.
         while !lane.serve().await {
-            to_task().await;
+            move_to_task().await;
             let end = lane.begin_pause(&mut pause);
             let Some((awake, woken)) = shared.log_queue.sleep(lane, end).await else { return };
             lane = awake;
@@ -30,7 +30,7 @@ impl LogLane {
                 Woken::Called => {}
                 Woken::TimeIsOver => lane.end_pause(&mut pause).await,
                 Woken::Closed => {
-                    to_helper().await;
+                    move_to_helper().await;
                     if let Err(error) = lane.close().await {
                         tracing::warn!(target: target!(), %error, "the log was dropped and could not be closed cleanly; the next open scans it");
                     }
@@ -46,7 +46,7 @@ impl LogLane {
             self.gather().await;
             // Operations that were queued in the meantime join the next group.
             if self.take_queued() {
-                to_helper().await;
+                move_to_helper().await;
                 self.fail_appends_before_truncation();
             }
             match self.pending.front() {
@@ -55,7 +55,7 @@ impl LogLane {
                     self.write_due_files().await;
                 }
                 Some(_) => {
-                    to_helper().await;
+                    move_to_helper().await;
                     if self.serve_front().await {
                         return true;
                     }
@@ -66,7 +66,7 @@ impl LogLane {
         // A client that borrows the lane leaves these files to the lane's own task.
         self.write_due_files().await;
         if self.shared.contents.with(|contents| self.lacks_epochs(contents)) {
-            to_helper().await;
+            move_to_helper().await;
             let _ = self.write_epochs().await;
         }
         false

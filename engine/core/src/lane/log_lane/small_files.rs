@@ -15,7 +15,7 @@ use crate::values::target::target;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::{epochs as epochs_file, names};
 use kraftlog_io::disk::remove_if_exists;
-use kraftlog_io::task::to_helper;
+use kraftlog_io::task::move_to_helper;
 use kraftlog_io::{IoError, IoErrorKind, atomic};
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ impl LogLane {
         }
         self.write_index_entries().await;
         if self.state_file.is_old(now) {
-            to_helper().await;
+            move_to_helper().await;
             self.renew_state().await;
         }
     }

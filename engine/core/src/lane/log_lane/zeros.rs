@@ -84,7 +84,7 @@ impl LogLane {
             }
             self.active.file.write_out(begin..end).await?;
         }
-        // These zeros become durable with the next complete sync. Until then, `ZerosEnd` does not use them.
+        // These zeros become durable with the next complete sync. Until then, `PreparedSpace` does not use them.
         Ok(())
     }
 }

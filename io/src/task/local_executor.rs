@@ -1,6 +1,7 @@
 //! The caller's executor, and the choice between its ring and plain calls.
 //!
-//! Only the thread of an executor can spawn a local task, but any thread may open a log. So a first task spawns all later ones.
+//! Only the thread of an executor can spawn a local task, but any thread may open a log. So one task is spawned at once, and
+//! polls the tasks of all lanes. We keep nothing of the executor, which would keep it alive.
 
 use super::lane;
 use super::mailbox::{Closing, Mailbox};
@@ -9,23 +10,26 @@ use crate::disk::BoxFuture;
 use crate::place::ExecutorThread;
 use crate::probe::{BackendChoice, BackendReport};
 use crate::rt::LocalFuture;
-use crate::timer::Timer;
+use crate::timer::{Timer, warn_if_stuck};
 use crate::uring::{self, RingFd};
 use futures_channel::oneshot;
 use std::fmt;
-use std::rc::Rc;
+use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::Poll;
 
 /// Creates a task on the thread of the executor.
 type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 
-/// An executor of your program, on which a log runs its log lane as a task. Give it to `MetadataDir::open_on`, or put it into the
-/// `StartOptions` of a node. Any number of logs can share it.
+/// A task on your runtime, in which a log runs its log lane. Give it to `MetadataDir::open_on`, or put it into the
+/// `StartOptions` of a node. Logs can share one, but each of them is then polled whenever one has work.
 ///
-/// - **Keep the executor running** while a log is open. Appends and the close wait for it, also those of other threads.
-/// - **Make no blocking call of kraftlog on its thread** until you have dropped the executor itself. Such a call panics, because
+/// Here, *runtime* is what owns the task, such as a `LocalSet`. Dropping this value does not stop the task of an open log.
+///
+/// - **Keep the runtime running** while a log is open. Appends and the close wait for it, also those of other threads.
+/// - **Make no blocking call of kraftlog on its thread** until the runtime is dropped. Such a call panics, because
 ///   it could wait for ever.
-/// - If the executor is dropped, the log continues on a thread. An append that is in the ring at that moment has an unknown outcome,
+/// - If the runtime is dropped, the log continues on a thread. An append that is in the ring at that moment has an unknown outcome,
 ///   which fences the log.
 #[derive(Clone)]
 pub struct LocalExecutor {
@@ -41,17 +45,9 @@ impl LocalExecutor {
     ///
     /// # Panics
     /// If `spawn` does. It is called at once.
-    pub fn new<R>(spawn: impl Fn(LocalFuture<'static, ()>) -> R + 'static) -> LocalExecutor {
-        let to_spawn = Mailbox::<TaskFn>::new();
-        let spawn = Rc::new(spawn);
-
-        let owned = (Closing(Arc::clone(&to_spawn)), Rc::clone(&spawn), ExecutorThread::mark());
-        spawn(Box::pin(async move {
-            let (Closing(to_spawn), spawn, _thread) = &owned;
-            while let Some(task) = to_spawn.receive().await {
-                spawn(task());
-            }
-        }));
+    pub fn new<R>(spawn: impl FnOnce(LocalFuture<'static, ()>) -> R) -> LocalExecutor {
+        let to_spawn = Mailbox::new();
+        spawn(Box::pin(poll_tasks(Closing(Arc::clone(&to_spawn)), ExecutorThread::mark())));
         LocalExecutor { to_spawn: Arc::new(Closing(to_spawn)), is_tokio_uring: false }
     }
 
@@ -61,7 +57,8 @@ impl LocalExecutor {
     /// [report](BackendReport) of the open says why.
     ///
     /// # Panics
-    /// Outside of such a runtime.
+    /// Outside of `tokio_uring::start`. In a `LocalSet` of plain tokio, the panic comes only at the open, which catches it and
+    /// takes the helper.
     #[cfg(all(target_os = "linux", target_env = "gnu", feature = "uring"))]
     pub fn tokio_uring() -> LocalExecutor {
         LocalExecutor { is_tokio_uring: true, ..LocalExecutor::new(tokio_uring::spawn) }
@@ -81,13 +78,32 @@ impl LocalExecutor {
             let _ = answer.send(if choice == BackendChoice::Portable {
                 Err("`portable` was chosen".to_owned())
             } else if !is_tokio_uring {
-                Err("only `LocalExecutor::tokio_uring` has a ring".to_owned())
+                Err("the executor is not `LocalExecutor::tokio_uring`".to_owned())
             } else {
                 uring::ring_of_runtime(unblock(uring::open_rings).await, timer).await
             });
         });
         answered.await.ok()
     }
+}
+
+/// Ends when the last handle and the last task are gone.
+///
+/// `FuturesUnordered` would wake itself after each poll. The task would then wait behind all clients when its lane returns.
+async fn poll_tasks(to_spawn: Closing<TaskFn>, _thread: ExecutorThread) {
+    let mut tasks = Vec::new();
+    poll_fn(|context| {
+        let is_closed = loop {
+            match to_spawn.0.poll_receive(context) {
+                Poll::Ready(Some(task)) => tasks.push(task()),
+                other => break other.is_ready(),
+            }
+        };
+
+        tasks.retain_mut(|task| task.as_mut().poll(context).is_pending());
+        if is_closed && tasks.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
 }
 
 impl fmt::Debug for LocalExecutor {
@@ -118,7 +134,14 @@ impl Tasks {
         choice: BackendChoice,
         timer: &Arc<Timer>,
     ) -> (Tasks, BackendReport) {
-        let ring = executor.ring(choice, Arc::clone(timer)).await;
+        let ring = executor.ring(choice, Arc::clone(timer));
+        let ring = warn_if_stuck(
+            timer,
+            "the open waits for the task of its `LocalExecutor`; run that runtime, or drop it",
+            ring,
+        )
+        .await;
+
         let (backend, reason) = match &ring {
             Some(Ok(_)) => {
                 ("uring", "a task of the caller appends, through the ring of its runtime".to_owned())
@@ -131,6 +154,12 @@ impl Tasks {
                 "a thread appends, because the caller's executor has dropped our task".to_owned(),
             ),
         };
+
+        if ring.is_none() {
+            tracing::warn!("{reason}; keep its runtime, and detach the task in `spawn`");
+        } else if choice == BackendChoice::Uring && matches!(ring, Some(Err(_))) {
+            tracing::warn!("`uring` was chosen, but {reason}");
+        }
 
         let tasks = Tasks { executor: executor.clone(), ring: ring.and_then(Result::ok) };
         (tasks, BackendReport { backend, reason: Some(reason) })

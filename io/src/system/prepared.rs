@@ -1,6 +1,6 @@
-//! Where the zeros end that were written to a file for later appends.
+//! The space of a file that is prepared for later appends: written zeros, or reserved blocks. Both begin at the end of the data.
 //!
-//! An append to them has its blocks, so it needs no space, and one system call can write and sync it. The call makes only the bytes
+//! An append to the zeros has its blocks, so it needs no space, and one system call can write and sync it. The call makes only the bytes
 //! of the append durable, not the zeros after them.
 //!
 //! Before the zeros are durable, the call is not used: their blocks may not be allocated yet, and then its sync costs as much as a
@@ -10,16 +10,17 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The zeros of one file. A file has one writer, so no order between threads is needed.
+/// Where that space ends. A file has one writer, so no order between threads is needed.
 #[derive(Debug, Default)]
-pub(super) struct ZerosEnd {
+pub(super) struct PreparedSpace {
     /// The engine keeps it too, as `zeroed` in `engine/core/src/files/active_segment.rs`, to know when zeros are missing.
     written: AtomicU64,
     durable: AtomicU64,
+    /// The engine keeps this too, but for each file system.
     reserved: AtomicU64,
 }
 
-impl ZerosEnd {
+impl PreparedSpace {
     /// Zeros were written up to `end`.
     pub(super) fn written(&self, end: u64) {
         self.written.store(end, Ordering::Relaxed);
@@ -43,12 +44,12 @@ impl ZerosEnd {
     }
 
     /// True if these bytes end before the end of the durable zeros.
-    pub(super) fn contain(&self, position: u64, bytes: usize) -> bool {
+    pub(super) fn has_zeros_for(&self, position: u64, bytes: usize) -> bool {
         position.saturating_add(bytes as u64) <= self.durable.load(Ordering::Relaxed)
     }
 
     /// True if these bytes end in the reserved blocks, and no zeros wait for a complete sync.
-    pub(super) fn is_reserved(&self, position: u64, bytes: usize) -> bool {
+    pub(super) fn may_use_reserve_for(&self, position: u64, bytes: usize) -> bool {
         position.saturating_add(bytes as u64) <= self.reserved.load(Ordering::Relaxed)
             && self.written.load(Ordering::Relaxed) == self.durable.load(Ordering::Relaxed)
     }
@@ -60,28 +61,28 @@ mod tests {
 
     #[test]
     fn only_durable_zeros_that_were_not_truncated_are_used() {
-        let zeros = ZerosEnd::default();
+        let zeros = PreparedSpace::default();
         zeros.written(100);
-        assert!(!zeros.contain(0, 10), "they are not durable yet");
+        assert!(!zeros.has_zeros_for(0, 10), "they are not durable yet");
         zeros.synced();
-        assert!(zeros.contain(0, 10) && zeros.contain(90, 10));
-        assert!(!zeros.contain(91, 10), "the last byte is after them");
+        assert!(zeros.has_zeros_for(0, 10) && zeros.has_zeros_for(90, 10));
+        assert!(!zeros.has_zeros_for(91, 10), "the last byte is after them");
         zeros.truncated(5);
-        assert!(!zeros.contain(0, 10), "only 5 are left");
+        assert!(!zeros.has_zeros_for(0, 10), "only 5 are left");
         zeros.synced();
-        assert!(!zeros.contain(0, 10), "a sync does not bring them back");
+        assert!(!zeros.has_zeros_for(0, 10), "a sync does not bring them back");
     }
 
     #[test]
     fn reserved_blocks_are_used_until_a_truncation_and_not_while_zeros_wait_for_their_sync() {
-        let zeros = ZerosEnd::default();
+        let zeros = PreparedSpace::default();
         zeros.reserved(100);
-        assert!(zeros.is_reserved(90, 10) && !zeros.is_reserved(91, 10));
+        assert!(zeros.may_use_reserve_for(90, 10) && !zeros.may_use_reserve_for(91, 10));
         zeros.written(50);
-        assert!(!zeros.is_reserved(0, 10));
+        assert!(!zeros.may_use_reserve_for(0, 10));
         zeros.synced();
-        assert!(zeros.is_reserved(0, 10));
+        assert!(zeros.may_use_reserve_for(0, 10));
         zeros.truncated(5);
-        assert!(!zeros.is_reserved(0, 10));
+        assert!(!zeros.may_use_reserve_for(0, 10));
     }
 }
