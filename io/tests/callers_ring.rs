@@ -219,7 +219,16 @@ fn the_helper_writes_with_portable_and_beside_a_ring_that_the_kernel_polls() {
     let Ok(polled) = polled else { return kraftlog_not_run::not_run!("SQPOLL is not available") };
     // While the thread of the kernel sleeps, the ring lists its entries like any other.
     runtime.block_on(async { open_rt().await.unwrap().sleep(Duration::from_millis(100)).await });
-    assert!(polled.block_on(open_rt()).err().unwrap().contains("SQPOLL"));
+    let opened = polled.block_on(async {
+        // An idle runtime would wake that thread.
+        tokio_uring::spawn(async {
+            loop {
+                tokio::task::yield_now().await;
+            }
+        });
+        open_rt().await
+    });
+    assert!(opened.err().unwrap().contains("SQPOLL"));
 }
 
 #[test]

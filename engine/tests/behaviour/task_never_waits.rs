@@ -8,12 +8,13 @@ use crate::support::{Way, append_from_leader, big_batch, broker_config};
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::{Isolation, MetadataLog, Offset, SnapshotId};
 use kraftlog_io::LocalExecutor;
-use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// Set for the child process: its directory.
 const NODE_DIR: &str = "KRAFTLOG_TRACED_NODE";
+/// Set by `tests/slow-disk`: a directory on that disk.
+const SLOW_DISK: &str = "KRAFTLOG_SLOW_DISK";
 const TICK: Duration = Duration::from_millis(10);
 const APPENDS: i64 = 9;
 
@@ -33,6 +34,11 @@ async fn ticking<T>(name: &str, step: impl Future<Output = T>) -> T {
     times.push(Instant::now());
     let gap = times.windows(2).map(|two| two[1] - two[0]).max().unwrap();
     println!("{name}: {ticks} of {possible} ticks; the longest gap has {} ms", gap.as_millis());
+    // A step that blocks the thread gets one tick for each call, and misses 19. The rest is for a busy machine.
+    assert!(
+        std::env::var_os(SLOW_DISK).is_none() || ticks as u128 >= possible / 4,
+        "{name} has blocked the thread"
+    );
     result
 }
 
@@ -70,17 +76,20 @@ in_both_tasks! {
             println!("\nthread {}", thread.file_name().unwrap().display());
             return way.run(async |executor| live(way, executor, &dir).await);
         }
+        // strace itself would wait for such a disk, and stop all threads meanwhile.
+        if let Ok(disk) = std::env::var(SLOW_DISK) {
+            return way.run(async |executor| live(way, executor, &format!("{disk}/{way:?}")).await);
+        }
         if !Command::new("strace").arg("true").output().is_ok_and(|output| output.status.success()) {
             return kraftlog_not_run::not_run!("strace is not available");
         }
 
         let work = tempfile::tempdir().unwrap();
-        let disk = std::env::var_os("KRAFTLOG_SLOW_DISK").map_or(work.path().into(), PathBuf::from);
         let output = Command::new("strace")
             .args(["-f", "-y", "-s", "0", "-o", "calls"])
             .arg(std::env::current_exe().unwrap())
             .args(["--nocapture", "--exact", std::thread::current().name().unwrap()])
-            .env(NODE_DIR, disk.join(format!("traced-node-{way:?}")))
+            .env(NODE_DIR, work.path().join("traced-node"))
             .env_remove("KRAFTLOG_IO")
             .current_dir(&work)
             .output()
@@ -88,7 +97,6 @@ in_both_tasks! {
         assert!(output.status.success(), "{output:?}");
 
         let printed = String::from_utf8(output.stdout).unwrap();
-        printed.lines().filter(|line| line.contains(" ticks")).for_each(|line| println!("{way:?}, {line}"));
         let thread = printed.lines().find_map(|line| line.strip_prefix("thread "));
         check_calls(way, &std::fs::read_to_string(work.path().join("calls")).unwrap(), thread.unwrap());
     }

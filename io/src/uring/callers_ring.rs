@@ -7,7 +7,7 @@
 
 use super::call::OutcomeUnknown;
 use super::drive::TICK;
-use super::entry::{Abandoned, AtDrop, InRing, begin};
+use super::entry::{Abandoned, AtDrop, InRing, begin_on_worker};
 use super::queue::{Reply, Ring};
 use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
@@ -89,7 +89,7 @@ impl CallersRing {
 
         let before = self.calls.len();
         while let Some((call, reply)) = self.queue.next(context.waker()) {
-            self.calls.push((begin(call, context), reply));
+            self.calls.push((begin_on_worker(call, context), reply));
         }
         if self.calls.len() > before {
             self.submitter.submit();

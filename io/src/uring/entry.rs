@@ -23,8 +23,6 @@ use tokio_uring::{InFlightOneshot, OneshotOutputTransform, UnsubmittedOneshot};
 
 /// The ring has 32-bit lengths, and the kernel transfers less than 2 GiB at a time.
 const READ_BYTES_MAX: usize = 1 << 30;
-/// Some file systems copy a write during its submission. A larger one goes to a thread of the kernel from the start.
-const COPY_BYTES_MAX: usize = 256 << 10;
 /// Relative paths begin in the working directory.
 const HERE: Fd = Fd(libc::AT_FDCWD);
 
@@ -55,8 +53,18 @@ pub(super) struct InRing {
 
 /// Adds a call to the ring of this thread. The kernel gets it with the next submission, and its completion wakes `context`.
 pub(super) fn begin(call: Call, context: &mut Context<'_>) -> InRing {
+    begin_with(call, squeue::Flags::empty(), context)
+}
+
+/// As [`begin`], but the kernel makes no first attempt during the submission. That attempt can copy megabytes, or wait for a FUSE server.
+pub(super) fn begin_on_worker(call: Call, context: &mut Context<'_>) -> InRing {
+    begin_with(call, squeue::Flags::ASYNC, context)
+}
+
+fn begin_with(call: Call, flags: squeue::Flags, context: &mut Context<'_>) -> InRing {
     let mut held = Held { call, slices: Vec::new(), found: Vec::new() };
-    let mut call = InRing { entry: push_bare(held.entry()), held: ManuallyDrop::new(Some(held)) };
+    let mut call =
+        InRing { entry: push_bare(held.entry().flags(flags)), held: ManuallyDrop::new(Some(held)) };
     assert!(call.poll_unpin(context).is_pending(), "an entry ended before it was submitted");
     call
 }
@@ -151,14 +159,12 @@ impl Held {
                 let slice =
                     |buf: &[u8]| libc::iovec { iov_base: buf.as_ptr().cast_mut().cast(), iov_len: buf.len() };
                 self.slices.extend(bufs.iter().map(|buf| slice(buf)));
-                // A sync always waits, and a long copy would stop the tasks of this thread.
-                let needs_worker =
-                    *is_synced || bufs.iter().map(|buf| buf.len()).sum::<usize>() > COPY_BYTES_MAX;
                 opcode::Writev::new(fd(file), self.slices.as_ptr(), self.slices.len() as u32)
                     .offset(at(*position))
                     .rw_flags(if *is_synced { libc::RWF_DSYNC } else { 0 })
                     .build()
-                    .flags(if needs_worker { squeue::Flags::ASYNC } else { squeue::Flags::empty() })
+                    // A sync always waits, so it runs on a thread of the kernel from the start, in one attempt.
+                    .flags(if *is_synced { squeue::Flags::ASYNC } else { squeue::Flags::empty() })
             }
             Call::Sync { file, is_data_only } => {
                 let flags = if *is_data_only { FsyncFlags::DATASYNC } else { FsyncFlags::empty() };

@@ -65,7 +65,7 @@ pub(super) async fn test_ring_of_runtime() -> Result<(), UringRefusal> {
             continue;
         }
         // The program has chosen the flags of this ring, and some of them exclude these operations.
-        match push_bare(entry).await {
+        match push_bare(entry.flags(squeue::Flags::ASYNC)).await {
             result if result == -libc::EBADF => {}
             result if is_denied(result) => return Err(UringRefusal::Denied { operation }),
             result => return Err(UringRefusal::Failed(Arc::new(std::io::Error::from_raw_os_error(-result)))),
