@@ -50,7 +50,7 @@ impl Wake for Parker {
 pub fn block_on<F: Future>(future: F) -> F::Output {
     assert!(
         !ExecutorThread::is_current(),
-        "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or first drop the runtime or `LocalSet` of that task"
+        "a blocking call on the thread of a `LocalExecutor` would stop the task that it waits for; await instead, or first drop the runtime of that task, and its `LocalSet`"
     );
     let _inside = Inside::enter();
     // On a thread of tokio, its own `block_on` panics inside a task, and works inside `spawn_blocking`.

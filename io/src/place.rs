@@ -2,7 +2,7 @@
 //!
 //! This is not an argument of the operations, so that it also passes through a disk that wraps another one.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -35,10 +35,14 @@ struct Polled {
     wants_to_move: bool,
 }
 
+type IsNeeded = Box<dyn Fn() -> bool>;
+
 thread_local! {
     static POLLED: Cell<Option<Polled>> = const { Cell::new(None) };
     /// The number of [`ExecutorThread`]s.
     static EXECUTORS: Cell<usize> = const { Cell::new(0) };
+    /// See [`ExecutorThread::mark_while`].
+    static MARKS: RefCell<Vec<(ExecutorThread, IsNeeded)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// `None` unless the caller is a lane that has two places.
@@ -123,8 +127,17 @@ impl ExecutorThread {
         ExecutorThread(PhantomData)
     }
 
+    /// For a lane that has lost its task, and still waits for something that only this thread can deliver.
+    #[allow(dead_code, reason = "only a build with io_uring has such a lane")]
+    pub(crate) fn mark_while(is_needed: IsNeeded) {
+        let _ = MARKS.try_with(|marks| marks.borrow_mut().push((ExecutorThread::mark(), is_needed)));
+    }
+
     #[inline]
     pub(crate) fn is_current() -> bool {
+        if EXECUTORS.get() > 0 {
+            let _ = MARKS.try_with(|marks| marks.borrow_mut().retain(|(_, is_needed)| is_needed()));
+        }
         EXECUTORS.get() > 0
     }
 }

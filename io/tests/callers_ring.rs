@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use kraftlog_io::task::{move_for_write, unblock, yield_task};
 use kraftlog_io::{Allocate, BackendChoice, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt};
-use std::io::Read;
+use std::io::{PipeReader, PipeWriter, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Arc, mpsc};
@@ -140,15 +140,21 @@ fn a_runtime_that_is_dropped_or_panics_ends_the_write_before_its_buffer_is_freed
     }
 }
 
+/// Its two ends, the path for writing, and the number of its bytes.
+fn full_pipe() -> (PipeReader, PipeWriter, String, usize) {
+    let (reader, writer) = std::io::pipe().unwrap();
+    rustix::io::ioctl_fionbio(&writer, true).unwrap();
+    let filled: usize = std::iter::from_fn(|| rustix::io::write(&writer, &[9; 4096]).ok()).sum();
+    let path = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&writer));
+    (reader, writer, path, filled)
+}
+
 /// Lets `begin` write four bytes to a full pipe, where the call stays in flight. Nothing may happen until the pipe is read.
 fn with_stuck_write(
     runtime: &tokio_uring::Runtime,
     begin: impl AsyncFnOnce(&Path) -> mpsc::Receiver<Event>,
 ) -> Vec<Event> {
-    let (mut reader, writer) = std::io::pipe().unwrap();
-    rustix::io::ioctl_fionbio(&writer, true).unwrap();
-    let filled: usize = std::iter::from_fn(|| rustix::io::write(&writer, &[9; 4096]).ok()).sum();
-    let path = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&writer));
+    let (mut reader, _writer, path, filled) = full_pipe();
 
     runtime.block_on(async {
         let rt = open_rt().await.unwrap();
@@ -176,6 +182,23 @@ fn a_task_that_is_dropped_in_a_living_runtime_waits_for_its_write() {
         panic!("{events:?}")
     };
     assert!(error.op == Op::Sync && error.cause.to_string().contains("open the log again"), "{error:?}");
+}
+
+#[test]
+fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped_task() {
+    let is_refused = || catch_unwind(|| kraftlog_io::rt::block_on(async {})).is_err();
+    if runtime().is_none() {
+        return;
+    }
+    let runtime = tokio_uring::Runtime::new(&tokio_uring::builder()).unwrap();
+    let (_reader, _writer, path, _) = full_pipe();
+
+    let events = runtime.block_on(LocalSet::new().run_until(begin_write(path.as_ref(), 4, || ())));
+    assert!(is_refused());
+
+    drop(runtime);
+    assert!(!is_refused());
+    until_the_end(&events);
 }
 
 #[test]

@@ -13,6 +13,7 @@ use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
 use crate::disk::BoxFuture;
 use crate::error::with_causes;
+use crate::place::ExecutorThread;
 use crate::timer::{Sleep, Timer, warn_if_stuck};
 use futures_util::FutureExt;
 use rustix::io::Errno;
@@ -110,7 +111,10 @@ impl CallersRing {
             reply.set(Some(Err(io::Error::other(OutcomeUnknown::TaskDropped))));
             match call.abandon(fd.is_closed()) {
                 AtDrop::Ended(answer) => reply.set(answer),
-                AtDrop::InFlight(abandoned) => left.push((abandoned, reply)),
+                AtDrop::InFlight(abandoned) => {
+                    ExecutorThread::mark_while(Box::new(in_flight(&abandoned, fd)));
+                    left.push((abandoned, reply));
+                }
             }
         }
 
@@ -124,8 +128,14 @@ impl CallersRing {
 }
 
 /// A runtime that goes on delivers the completion. One that is dropped waits for it, and then closes its ring.
+fn in_flight(call: &Abandoned, fd: RingFd) -> impl Fn() -> bool + use<> {
+    let is_delivered = call.delivery();
+    move || !is_delivered() && !fd.is_closed()
+}
+
 async fn wait_for(call: Abandoned, fd: RingFd, timer: &Arc<Timer>) {
-    while !call.has_ended() && !fd.is_closed() {
+    let is_in_flight = in_flight(&call, fd);
+    while is_in_flight() {
         Sleep::new(timer, TICK).await;
     }
     // SAFETY: the kernel has ended the call.

@@ -114,9 +114,10 @@ pub(super) struct Abandoned {
 unsafe impl Send for Abandoned {}
 
 impl Abandoned {
-    /// True if the runtime has delivered the completion. A runtime that is dropped delivers none.
-    pub(super) fn has_ended(&self) -> bool {
-        self.ended.0.load(Ordering::Acquire)
+    /// Tells whether the runtime has delivered the completion. A runtime that is dropped delivers none.
+    pub(super) fn delivery(&self) -> impl Fn() -> bool + use<> {
+        let ended = Arc::clone(&self.ended);
+        move || ended.0.load(Ordering::Acquire)
     }
 
     /// # Safety
