@@ -170,13 +170,14 @@ pub use kraftlog_core::{bootstrap, control, format, inspect, node, scram, settin
 
 #[doc(inline)]
 pub use kraftlog_core::{
-    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, Endpoint, Ends,
-    Epoch, EpochEnd, EpochError, ErrorKind, Evidence, Fenced, FetchAnswer, FetchError, FetchOutcome, Fetched,
-    FollowerAppend, Isolation, LatencyHistogram, LeadError, Leader, LeaderChangeError, LogConfig,
-    LogConfigError, LostEnd, MetadataDir, MetadataLog, Metrics, NoSpace, NodeId, Offset, OpenError,
-    OpenReport, OutdatedVote, Permit, Preallocation, QuorumStateFile, QuorumWriteError, ReadError, Replay,
-    ReplayBatch, ReplayConflict, ReplayError, Replayed, RetentionHold, Role, Scanned, SnapshotId, StateFault,
-    Ticket, TornTail, TruncateError, ValidAfter, Validity, VoteOutcome, Voter, VoterSet, WaitError, Watch,
+    AppendError, Appended, CleaningFailure, CloseError, CloseReport, DeleteError, DirError, Election,
+    Endpoint, Ends, EngineError, Epoch, EpochEnd, EpochError, ErrorKind, Evidence, Fenced, FetchAnswer,
+    FetchError, FetchOutcome, Fetched, FollowerAppend, Isolation, LatencyHistogram, LeadError, Leader,
+    LeaderChangeError, LogConfig, LogConfigError, LostEnd, MetadataDir, MetadataLog, Metrics, NoSpace,
+    NodeId, Offset, OpenError, OpenReport, OutdatedVote, Permit, Preallocation, QuorumStateFile,
+    QuorumWriteError, ReadError, Replay, ReplayBatch, ReplayConflict, ReplayError, Replayed, ReplicaKey,
+    RetentionHold, Role, Scanned, SnapshotId, StateFault, Ticket, TornTail, TruncateError, ValidAfter,
+    Validity, VoteOutcome, Voter, VoterSet, WaitError, Watch,
 };
 
 #[allow(deprecated, reason = "for programs of earlier releases")]
@@ -194,7 +195,7 @@ pub use kraftlog_core::fuzzing;
 // of `kraftlog-tools` decide, and not those of this crate.
 kraftlog_tools::with_loader! {
     #[doc(inline)]
-    pub use kraftlog_core::loader;
+    pub use kraftlog_core::{loader, prelude, quorum};
     #[doc(no_inline)]
     pub use kraftlog_core::image;
 }

@@ -18,6 +18,7 @@ mod records;
 mod schema;
 #[cfg(test)]
 mod tests;
+mod versions;
 
 pub use array::{Array, ArrayBuf, Element, Iter};
 pub use coded::{CodeReader, ReplicaCode, ReplicaTable};

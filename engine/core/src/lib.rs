@@ -22,6 +22,7 @@ pub mod bootstrap;
 mod contents;
 pub mod control;
 mod deprecated;
+mod error;
 mod files;
 pub mod format;
 #[cfg(fuzzing)]
@@ -39,6 +40,10 @@ mod log;
 mod loom_models;
 mod metrics;
 pub mod node;
+#[cfg(feature = "loader")]
+pub mod prelude;
+#[cfg(feature = "loader")]
+pub mod quorum;
 mod recover;
 pub mod scram;
 pub mod settings;
@@ -50,6 +55,7 @@ pub use contents::log::Ends;
 pub use contents::observed::Watch;
 #[allow(deprecated, reason = "for programs of earlier releases")]
 pub use deprecated::{Cut, FlushError, HighWatermarkError, ValidBehind};
+pub use error::EngineError;
 pub use files::dir::{DirError, MetadataDir};
 pub use log::append::Permit;
 pub use log::append_as_follower::FollowerAppend;
@@ -61,6 +67,7 @@ pub use log::vote::QuorumStateFile;
 pub use metrics::{Metrics, latency::LatencyHistogram};
 pub use values::config::{LogConfig, LogConfigError, Preallocation, Role};
 pub use values::conflict::ReplayConflict;
+pub use values::election::{Election, ReplicaKey};
 pub use values::error::{ErrorKind, Fenced};
 pub use values::hold::RetentionHold;
 pub use values::ids::{Endpoint, Epoch, Leader, NodeId, Offset, SnapshotId, Voter, VoterSet};

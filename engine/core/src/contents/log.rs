@@ -16,6 +16,7 @@ use crate::contents::control::ControlHistory;
 use crate::contents::epochs::{EpochCache, Extent};
 use crate::contents::marks::Marks;
 use crate::contents::recent::RecentBatches;
+use crate::contents::replicas::Replicas;
 use crate::contents::segment::{Floor, Segment};
 use crate::contents::state::{LastBatch, SegmentLen, State};
 use crate::sync::fence::Fence;
@@ -99,6 +100,8 @@ pub(crate) struct Contents {
     marks: Marks,
     recent: RecentBatches,
     snapshots: Catalog,
+    /// The other logs, while a `Leadership` counts them. They say nothing about a log that was truncated or replaced since.
+    pub(super) replicas: Option<Replicas>,
     fence: Arc<Fence>,
 }
 
@@ -160,6 +163,7 @@ impl Contents {
             marks,
             recent: RecentBatches::new(recent_bytes_max),
             snapshots,
+            replicas: None,
             fence,
         };
         for segment in segments {
@@ -207,6 +211,7 @@ impl Contents {
     pub(crate) fn synced(&mut self, end: Offset) {
         assert!(end >= self.durable_end, "durable end {} goes back to {end}", self.durable_end);
         (self.durable_end, self.has_unwritten_group) = (end, false);
+        self.commit_by_majority();
         self.check_end();
     }
 
@@ -285,6 +290,7 @@ impl Contents {
         self.epochs.cut(end);
         self.control.truncate_to(end);
         self.marks.truncate_to(end);
+        self.replicas = None;
         self.recent.clear();
         self.generation += 1;
         self.check();
@@ -373,6 +379,7 @@ impl Contents {
         self.last = None;
         self.epochs = EpochCache::default();
         self.marks = Marks::default();
+        self.replicas = None;
         self.recent.clear();
         self.generation += 1;
         self.check();

@@ -34,6 +34,7 @@ pub(crate) struct Observed<T> {
     value: Mutex<T>,
     /// Number of entries in `waiting`.
     waiters: AtomicUsize,
+    /// Sorted by id, because each client of a leader may wait here.
     waiting: Mutex<Vec<(u64, Waker)>>,
     next_waiter: AtomicU64,
     /// Number of [`Watch`]es.
@@ -124,9 +125,9 @@ impl<T: View> Observed<T> {
             }
             {
                 let mut waiting = self.waiting.lock();
-                match waiting.iter_mut().find(|(id, _)| *id == waiter.id) {
-                    Some((_, waker)) => waker.clone_from(context.waker()),
-                    None => waiting.push((waiter.id, context.waker().clone())),
+                match waiting.binary_search_by_key(&waiter.id, |(id, _)| *id) {
+                    Ok(at) => waiting[at].1.clone_from(context.waker()),
+                    Err(at) => waiting.insert(at, (waiter.id, context.waker().clone())),
                 }
                 self.waiters.store(waiting.len(), Ordering::Relaxed);
             }
@@ -153,7 +154,9 @@ struct Waiter<'a, T> {
 impl<T> Drop for Waiter<'_, T> {
     fn drop(&mut self) {
         let mut waiting = self.observed.waiting.lock();
-        waiting.retain(|(id, _)| *id != self.id);
+        if let Ok(at) = waiting.binary_search_by_key(&self.id, |(id, _)| *id) {
+            waiting.remove(at);
+        }
         self.observed.waiters.store(waiting.len(), Ordering::Relaxed);
     }
 }

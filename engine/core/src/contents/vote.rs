@@ -14,6 +14,9 @@ use kraftlog_codecs::uuid::Uuid;
 pub(crate) enum VoteChange {
     /// This state. If it repeats the stored vote without a leader, the stored leader stays.
     State(QuorumState),
+    /// The epoch has begun. What is stored for it stays.
+    #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` asks for it"))]
+    Enter,
     /// Another node leads. As in Kafka, the vote of the same epoch stays.
     Follow(NodeId),
     /// This node leads. As in Kafka, the state of a leader has no vote.
@@ -143,6 +146,9 @@ impl RecordedVote {
             |leader_id, voted| Some(QuorumState { leader_id, leader_epoch: epoch.0, voted, version_data });
         let (candidate, position) = match change {
             VoteChange::State(given) => return (Some(self.with_known_leader(given)), VoteOutcome::Granted),
+            VoteChange::Enter => {
+                return (state(None, None).filter(|_| stored.is_none()), VoteOutcome::Granted);
+            }
             VoteChange::Follow(leader) => return (state(Some(leader.0), voted), VoteOutcome::Granted),
             VoteChange::Lead(leader) => return (state(Some(leader.0), None), VoteOutcome::Granted),
             VoteChange::Request { candidate, position } => (*candidate, position),
@@ -155,7 +161,7 @@ impl RecordedVote {
                 (None, VoteOutcome::VotedAlready(NodeId(old.id)))
             }
             (_, Some(_)) => (None, VoteOutcome::Granted),
-            _ if (position.epoch, position.end_offset) < (own.epoch, own.end_offset) => {
+            _ if position.is_behind(own) => {
                 (state(None, None).filter(|_| stored.is_none()), VoteOutcome::LogBehind(own))
             }
             _ => (state(None, Some(candidate)), VoteOutcome::Granted),
@@ -229,7 +235,7 @@ impl RecordedVote {
         match change {
             VoteChange::Lead(leader) => Some(*leader),
             VoteChange::State(given) => self.node.known().filter(|node| given.leader_id == Some(node.0)),
-            VoteChange::Follow(_) | VoteChange::Request { .. } => None,
+            VoteChange::Enter | VoteChange::Follow(_) | VoteChange::Request { .. } => None,
         }
     }
 

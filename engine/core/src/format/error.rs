@@ -4,6 +4,7 @@ use super::voters::InitialControllersError;
 use crate::bootstrap::{BootstrapTooLarge, KafkaLimit};
 use crate::node::{ConfigError, IdentityError, LogDirError};
 use crate::scram::ScramError;
+use crate::values::error::{ErrorKind, io_kind};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_io::lock::LockError;
 use kraftlog_io::{BackendError, IoError};
@@ -130,6 +131,29 @@ pub enum FormatError {
 }
 
 impl FormatError {
+    /// Returns what the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        use FormatError as E;
+        match self {
+            E::Identity(_)
+            | E::AlreadyFormatted { .. }
+            | E::DirectoryHasData { .. }
+            | E::UnfinishedRestore { .. }
+            | E::StartedWithoutFormat { .. }
+            | E::EmptyMetaProperties { .. }
+            | E::MetadataDirUnavailable { .. }
+            | E::NoDirAvailable { .. } => ErrorKind::Refused,
+            E::Locked(LockError::Io(cause)) | E::Backend(BackendError::Io(cause)) | E::Io(cause) => {
+                io_kind(cause)
+            }
+            E::Locked(_) | E::Changed { .. } => ErrorKind::Locked,
+            E::Backend(error) if error.is_shortage() => ErrorKind::Retry,
+            E::Backend(_) => ErrorKind::Unsupported,
+            E::LaneGone => ErrorKind::Fenced,
+            _ => ErrorKind::Invalid,
+        }
+    }
+
     /// Returns a short name of the error, for programs.
     pub fn name(&self) -> &'static str {
         use FormatError as E;

@@ -1,5 +1,6 @@
 //! What a format is asked to do.
 
+use super::voters::{InitialController, list_of};
 use crate::node::NodeConfig;
 use kraftlog_codecs::features::MetadataVersion;
 use std::fmt;
@@ -79,6 +80,13 @@ pub enum QuorumArgument {
     NoInitialControllers,
     /// `--initial-controllers`, with this list.
     InitialControllers(String),
+}
+
+impl QuorumArgument {
+    /// [`InitialControllers`](QuorumArgument::InitialControllers) from values. Each of these controllers must be formatted with the same ones.
+    pub fn initial_controllers(controllers: &[InitialController]) -> QuorumArgument {
+        QuorumArgument::InitialControllers(list_of(controllers))
+    }
 }
 
 /// The layout of the files, which differ in the place of the bootstrap records.

@@ -6,7 +6,7 @@
 //! them: port 0, an empty host, an IPv6 address without brackets, a reserved directory id, and the same
 //! directory id for two nodes.
 
-use crate::values::ids::NodeId;
+use crate::values::ids::{Endpoint, NodeId};
 use kraftlog_codecs::uuid::Uuid;
 use std::fmt;
 
@@ -154,6 +154,16 @@ pub fn parse_initial_controllers(list: &str) -> Result<Vec<InitialController>, I
         });
     }
     Ok(controllers)
+}
+
+/// The list with these entries. A host with a comma gives a list that is refused.
+pub(super) fn list_of(controllers: &[InitialController]) -> String {
+    let entry = |InitialController { id, host, port, directory_id }: &InitialController| {
+        let address =
+            Endpoint { host: host.replace(',', "\\,"), port: *port, ..Endpoint::default() }.address();
+        format!("{id}@{address}:{directory_id}")
+    };
+    controllers.iter().map(entry).collect::<Vec<_>>().join(",")
 }
 
 fn entry(text: &str) -> Result<InitialController, (EntryPart, VoterProblem)> {

@@ -60,12 +60,11 @@ impl Loader {
 
     /// The newest image with its voters and the leader, whether it has caught up, and whether the loader has stopped. It does not wait.
     pub fn status(&self) -> LoaderStatus {
-        let (shared, Published { image, voters, replayed, ended, .. }) =
-            (self.log.shared(), self.published.view());
+        let Published { image, voters, replayed, ended, .. } = self.published.view();
         LoaderStatus {
             image,
             voters: voters.map(Arc::unwrap_or_clone),
-            leader: shared.log_queue.with(|order, _| order.leader(shared.config.node_id)),
+            leader: self.log.election().known_leader(),
             is_caught_up: self.goal().is_some_and(|goal| replayed.end() >= goal),
             stopped: ended,
         }

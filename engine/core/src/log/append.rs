@@ -275,7 +275,7 @@ impl MetadataLog {
         })
     }
 
-    fn queue_as_leader<E: From<AppendError>>(
+    pub(crate) fn queue_as_leader<E: From<AppendError>>(
         &self,
         share: Share,
         leader: AsLeader,
@@ -386,7 +386,7 @@ impl MetadataLog {
         }
     }
 
-    pub(super) fn take_share(&self, bytes: usize) -> Result<Share, AppendError> {
+    pub(crate) fn take_share(&self, bytes: usize) -> Result<Share, AppendError> {
         let budget = &self.shared().budget;
         budget
             .try_take(bytes)

@@ -1,14 +1,29 @@
-//! The answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
+//! The election of this node, and its answer to a candidate. The rules are in `contents/vote.rs`; `lane/log_lane/vote.rs` applies them and writes the file.
 
 use crate::contents::vote::VoteChange;
 use crate::log::handle::MetadataLog;
 use crate::sync::blocking::block_on;
-use crate::values::ids::{Epoch, Offset};
+use crate::values::election::Election;
+use crate::values::ids::Epoch;
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::Vote;
 
 impl MetadataLog {
+    /// Epoch, vote, and leader, as far as they are durable. As in Kafka, a node is in the last epoch of its log if `quorum-state` has an older one.
+    pub fn election(&self) -> Election {
+        let shared = self.shared();
+        shared
+            .log_queue
+            .with(|order, _| shared.contents.with(|contents| order.election(shared.config.node_id, contents)))
+    }
+
+    /// True if the node is in a newer epoch, or is storing one.
+    #[cfg(feature = "loader")]
+    pub(crate) fn has_passed(&self, epoch: Epoch) -> bool {
+        self.shared().log_queue.with(|order, _| order.has_passed(epoch))
+    }
+
     /// Decides on a Vote request by Kafka's rules, and records the result in `quorum-state`. `position` is the last epoch and the
     /// end of the candidate's log. A node that becomes candidate votes for itself with this call, too. It must take the
     /// [`position`](MetadataLog::position) for its requests after that: a truncation that began earlier can make its log shorter.
@@ -45,10 +60,7 @@ impl MetadataLog {
         position: EpochEnd,
     ) -> Result<VoteOutcome, QuorumWriteError> {
         self.shared().check_open()?;
-        if candidate.id < 0
-            || position.end_offset < Offset::ZERO
-            || !(Epoch::ZERO..epoch).contains(&position.epoch)
-        {
+        if candidate.id < 0 || position.epoch == epoch || !position.is_possible_in(epoch) {
             return Ok(VoteOutcome::InvalidRequest);
         }
         self.change_vote(epoch, VoteChange::Request { candidate, position }).await

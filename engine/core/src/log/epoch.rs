@@ -59,7 +59,8 @@ impl MetadataLog {
     /// An epoch of the log has had its leader, also if `quorum-state` does not name it. If it does, the vote decides.
     fn check_epoch_is_free(&self, epoch: Epoch) -> Result<(), EpochError> {
         self.shared().log_queue.with(|order, _| {
-            let has_leader = order.recorded_epoch == Some(epoch) && order.recorded_leader.is_some();
+            let has_leader =
+                order.recorded.is_some_and(|recorded| recorded.epoch == epoch && recorded.leader.is_some());
             if epoch > order.last_epoch || has_leader || order.has_passed(epoch) {
                 return Ok(());
             }
@@ -86,6 +87,7 @@ impl MetadataLog {
     /// Ends the leadership of this log. Appends that are queued still become durable; later ones are refused.
     pub fn resign(&self) {
         self.shared().log_queue.with(|order, _| order.end_leadership());
+        self.shared().contents.wake_all();
     }
 
     /// Begins `epoch` as leader: from then on `append_as_leader` accepts batches of it. Most callers use

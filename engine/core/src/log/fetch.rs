@@ -118,7 +118,7 @@ impl MetadataLog {
     }
 
     /// The high watermark that followers may be told. A Kafka follower stops if it gets a lower one than before.
-    fn leaders_high_watermark(&self) -> Offset {
+    pub(crate) fn leaders_high_watermark(&self) -> Offset {
         self.shared().log_queue.with(|order, _| {
             let (high_watermark, newest) = self.shared().contents.with(|contents| {
                 (
@@ -245,7 +245,7 @@ impl MetadataLog {
 }
 
 /// What a follower needs whose log ends at `asked`.
-fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, ReadError> {
+pub(crate) fn validate_fetch(contents: &Contents, asked: EpochEnd) -> Result<Validity, ReadError> {
     let (extent, offset) = (contents.extent(), asked.end_offset);
     match extent.latest_snapshot {
         Some(id) if offset == Offset::ZERO && id.end_offset > Offset::ZERO => Ok(Validity::Snapshot(id)),

@@ -11,8 +11,8 @@ use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::metadata::NotKnown;
 
 /// Exactly one batch, which has passed all checks of a leader.
-pub(super) struct LeaderBatch {
-    pub(super) bytes: Vec<u8>,
+pub(crate) struct LeaderBatch {
+    pub(crate) bytes: Vec<u8>,
     pub(super) summary: BatchSummary,
 }
 
@@ -26,7 +26,7 @@ impl LeaderBatch {
     }
 
     /// Builds a batch of encoded records, and checks everything except the CRC that it has just computed.
-    pub(super) fn build<R: AsRef<[u8]>>(
+    pub(crate) fn build<R: AsRef<[u8]>>(
         config: &LogConfig,
         epoch: Epoch,
         timestamp: i64,

@@ -13,7 +13,7 @@ pub(crate) mod election;
 pub(crate) mod epoch;
 pub(crate) mod fetch;
 pub(crate) mod handle;
-mod leader_batch;
+pub(crate) mod leader_batch;
 pub(crate) mod open;
 #[cfg(feature = "metrics")]
 pub(crate) mod publish_metrics;

@@ -121,10 +121,23 @@ impl ReplayBatch {
         Ok(records.filter(move |record| !matches!(record, Ok(record) if record.offset < from)))
     }
 
+    /// As [`records`](Self::records), as offsets and values that share the buffer of the batch.
+    #[cfg(feature = "loader")]
+    pub(crate) fn values(&self) -> Result<Vec<(Offset, Bytes)>, DecodeError> {
+        let bytes = self.plain_bytes()?;
+        self.records()?
+            .map(|record| record.map(|record| (Offset(record.offset), bytes.slice_ref(record.payload()))))
+            .collect()
+    }
+
     /// The batch without its compression.
     pub(crate) fn plain(&self) -> Result<Batch<'_>, DecodeError> {
+        Batch::parse(self.plain_bytes()?)
+    }
+
+    fn plain_bytes(&self) -> Result<&Bytes, DecodeError> {
         let decompressed = self.decompressed.as_ref().map_err(|cause| *cause)?;
-        Batch::parse(decompressed.as_ref().unwrap_or(&self.bytes))
+        Ok(decompressed.as_ref().unwrap_or(&self.bytes))
     }
 }
 
@@ -264,6 +277,17 @@ impl Replay {
     /// The first offset that was not returned yet; `None` while the caller has no state.
     pub fn next_offset(&self) -> Option<Offset> {
         self.next
+    }
+
+    /// A second replay that continues at the same place. The last step must be a batch of the log.
+    #[cfg(feature = "loader")]
+    pub(crate) fn bookmark(&self) -> Replay {
+        let State::Log(read) = &self.state else { unreachable!("the log is being read") };
+        Replay {
+            state: State::Log(read.clone()),
+            damaged: self.damaged.clone(),
+            ..self.log.replay(self.next)
+        }
     }
 
     /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be

@@ -77,6 +77,9 @@ impl MetadataLog {
             let op = VoteOp { epoch, change, led, turn: order.turn, answer };
             Ok::<_, QuorumWriteError>((LogOp::WriteQuorumState(op), ()))
         })?;
+        // Tasks that wait for a commit learn of the end of their leadership also if the disk hangs.
+        self.shared().contents.wake_all();
+
         written.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
     }
 }

@@ -178,6 +178,10 @@ impl NodeConfig {
         })
     }
 
+    pub(super) fn with_only_dir(self, dir: PathBuf) -> NodeConfig {
+        NodeConfig { log_dirs: vec![dir.clone()], metadata_dir: dir, ..self }
+    }
+
     /// Returns true if the node has this role.
     pub fn has_role(&self, role: ProcessRole) -> bool {
         self.roles.contains(&role)

@@ -6,7 +6,8 @@
 //!
 //! A broker or an observer controller need not be formatted (KIP-1262): it starts with empty directories, and
 //! [`Node::learn_cluster_id`] stores the id that its cluster reports. Until then, `meta.properties` has version 2, which no
-//! released Kafka can read. A bootstrap controller must be formatted. [`StartFindings`] tells what a start would do.
+//! released Kafka can read. A bootstrap controller must be formatted. So must a new disk beside a formatted one. A program that knows
+//! the cluster id can set [`StartOptions::cluster_id`] instead of learning it. [`StartFindings`] tells what a start would do.
 //!
 //! ```no_run
 //! # extern crate kraftlog_core as kraftlog;
@@ -33,6 +34,7 @@
 
 pub(crate) mod cluster_id;
 mod config;
+mod config_builder;
 mod config_error;
 mod config_refusal;
 pub(crate) mod ensemble;
@@ -49,6 +51,7 @@ mod survey;
 
 pub use cluster_id::ClusterId;
 pub use config::{NodeConfig, ProcessRole, StaticVoter};
+pub use config_builder::NodeConfigBuilder;
 pub use config_error::{ConfigError, VoterIds};
 pub use ensemble::{DirState, Ensemble, IdentityError, JOINING_IDENTITY, LogDir, LogDirError};
 pub use error::{LearnError, StartError};

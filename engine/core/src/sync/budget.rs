@@ -150,6 +150,14 @@ impl Drop for Line<'_> {
 }
 
 impl Share {
+    /// Moves up to `bytes` into a share of their own.
+    #[cfg(feature = "loader")]
+    pub(crate) fn split(&mut self, bytes: usize) -> Share {
+        let bytes = bytes.min(self.bytes);
+        self.bytes -= bytes;
+        Share { budget: Arc::clone(&self.budget), bytes }
+    }
+
     /// Number of bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes

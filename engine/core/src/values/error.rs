@@ -23,6 +23,8 @@ pub enum ErrorKind {
     Locked,
     /// This build or this machine cannot do it.
     Unsupported,
+    /// The leadership is over. Records that were not committed yet may be committed by the next leader, or removed. Follow again.
+    LeadershipEnded,
 }
 
 /// The log is fenced: a sync failed, its outcome is unknown, or another process has changed or removed its files. The first cause is

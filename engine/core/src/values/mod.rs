@@ -4,6 +4,7 @@
 
 pub(crate) mod config;
 pub(crate) mod conflict;
+pub(crate) mod election;
 pub(crate) mod error;
 pub(crate) mod hold;
 pub(crate) mod ids;

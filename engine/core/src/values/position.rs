@@ -11,6 +11,18 @@ pub struct EpochEnd {
     pub end_offset: Offset,
 }
 
+impl EpochEnd {
+    /// The order in which votes compare logs: the epoch counts before the offset.
+    pub(crate) fn is_behind(self, other: EpochEnd) -> bool {
+        (self.epoch, self.end_offset) < (other.epoch, other.end_offset)
+    }
+
+    /// True if the log of a node in `epoch` can end here.
+    pub(crate) fn is_possible_in(self, epoch: Epoch) -> bool {
+        self.end_offset >= Offset::ZERO && (Epoch::ZERO..=epoch).contains(&self.epoch)
+    }
+}
+
 /// What a fetch position of another node means to this log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Validity {

@@ -320,6 +320,7 @@ impl LogLane {
             self.note_failure(order, &failed, error.clone())
         });
         self.pending = rest;
+        self.shared.contents.wake_all();
 
         let later = match &error {
             AppendError::Fenced(fenced) => AppendError::Fenced(fenced.clone()),
@@ -331,7 +332,7 @@ impl LogLane {
         }
     }
 
-    /// From now on, a leader cannot append until a caller has received this failure.
+    /// From now on, a leader cannot append until a caller has received this failure. A `Leadership` is over.
     pub(crate) fn note_failure(
         &self,
         order: &mut Order,
@@ -339,6 +340,10 @@ impl LogLane {
         error: AppendError,
     ) -> Arc<Failure> {
         let Some(last) = failed.last() else { unreachable!("a failure has an append") };
+        if self.shared.contents.change_quietly(|contents| contents.stop_counting(last.appended.epoch)) {
+            order.end_leadership();
+        }
+
         let failure = Failure::after(
             order.failure.as_deref(),
             last.appended.epoch,

@@ -16,7 +16,7 @@ impl LogLane {
         let begun = self.write_begun(op).await;
         let (end, written) = self.written_end();
         let pending = &self.pending;
-        self.shared.log_queue.with(|order, waiting| match begun {
+        let begun = self.shared.log_queue.with(|order, waiting| match begun {
             // A batch of a newer leader was queued in the meantime.
             Ok(()) if order.last_epoch > op.epoch => {
                 Err(EpochError::NotAbove { given: op.epoch, last: order.last_epoch })
@@ -34,7 +34,10 @@ impl LogLane {
                 order.give_back(op.led, op.turn);
                 Err(error)
             }
-        })
+        });
+
+        self.shared.contents.wake_all();
+        begun
     }
 
     async fn write_begun(&mut self, op: &BeginEpochOp) -> Result<(), EpochError> {

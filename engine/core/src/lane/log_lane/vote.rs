@@ -26,6 +26,8 @@ impl LogLane {
                 Err(_) => order.give_back(op.led, op.turn),
             }
         });
+
+        self.shared.contents.wake_all();
         written
     }
 
@@ -52,7 +54,8 @@ impl LogLane {
         Ok(outcome)
     }
 
-    /// No other log has an epoch without a batch, so a fetch must not name it.
+    /// No other log has an epoch without a batch, so a fetch must not name it. Kafka names it until the next truncation or restart. If the
+    /// leader's log starts where this one ends, the leader then answers each fetch with the same snapshot.
     fn forget_empty_epoch_below(&self, epoch: Epoch) {
         self.shared.log_queue.with(|order, waiting| {
             self.shared.contents.change_quietly(|contents| {

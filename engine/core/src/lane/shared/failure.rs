@@ -56,6 +56,12 @@ impl Failure {
         &self.error
     }
 
+    /// The error, if appends of this epoch have failed.
+    #[cfg(feature = "loader")]
+    pub(crate) fn error_in(&self, epoch: Epoch) -> Option<Arc<AppendError>> {
+        (self.epoch == epoch).then(|| Arc::clone(&self.error))
+    }
+
     /// Refuses an append in `epoch` that does not know this failure. The caller must get the refusal.
     pub(crate) fn refuse_if_unknown(&self, epoch: Epoch, known: KnownFailures) -> Result<(), AppendError> {
         if self.number <= known.0 || epoch > self.epoch {

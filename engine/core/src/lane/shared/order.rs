@@ -1,7 +1,9 @@
 //! The log as it will be after all that is queued: next offset, epoch, and leadership. The lock of the queue guards it.
 
+use crate::contents::log::Contents;
 use crate::lane::shared::failure::{Failure, KnownFailures};
 use crate::lane::shared::small_batches::SmallBatches;
+use crate::values::election::Election;
 use crate::values::ids::{Epoch, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::quorum::QuorumState;
@@ -21,10 +23,8 @@ pub(crate) struct Order {
     pub(crate) last_epoch: Epoch,
     /// The epoch that this log leads.
     pub(crate) leading: Option<Leading>,
-    /// The epoch in `quorum-state`.
-    pub(crate) recorded_epoch: Option<Epoch>,
-    /// The leader in `quorum-state`.
-    pub(crate) recorded_leader: Option<NodeId>,
+    /// The content of `quorum-state`.
+    pub(crate) recorded: Option<Election>,
     /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
     pub(crate) recording: VecDeque<Epoch>,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
@@ -46,8 +46,7 @@ impl Order {
             failure: None,
             last_epoch,
             leading: None,
-            recorded_epoch: None,
-            recorded_leader: None,
+            recorded: None,
             recording: VecDeque::new(),
             holds: 0,
             turn: 0,
@@ -83,18 +82,17 @@ impl Order {
 
     /// Notes the durable content of `quorum-state`.
     pub(crate) fn set_recorded(&mut self, state: Option<&QuorumState>) {
-        self.recorded_epoch = state.map(|state| Epoch(state.leader_epoch));
-        self.recorded_leader = state.and_then(|state| state.leader_id).map(NodeId);
+        self.recorded = state.map(Election::of_state);
     }
 
-    /// The leader of the epoch in `quorum-state`. After this node has resigned or restarted, its own epoch has none.
-    #[cfg(feature = "loader")]
-    pub(crate) fn leader(&self, own: Option<NodeId>) -> Option<crate::values::ids::Leader> {
-        let (node, epoch) = match self.leading {
-            Some(leading) => (own.or(self.recorded_leader)?, leading.epoch),
-            None => (self.recorded_leader.filter(|node| Some(*node) != own)?, self.recorded_epoch?),
-        };
-        Some(crate::values::ids::Leader { node, epoch })
+    /// The recorded election, corrected by the log. After this node has resigned or restarted, its own epoch has no leader.
+    pub(crate) fn election(&self, own: Option<NodeId>, contents: &Contents) -> Election {
+        let epoch = contents.durable_position().epoch;
+        let recorded = self.recorded.filter(|recorded| recorded.epoch >= epoch);
+        let election = recorded.unwrap_or(Election { epoch, ..Election::default() });
+
+        let has_resigned = election.leader == own && self.leading.is_none();
+        Election { leader: election.leader.filter(|_| !has_resigned), ..election }
     }
 
     /// True if the leader of this epoch may change the log. As in Kafka, a node is in the epoch of its log if `quorum-state` has
@@ -120,7 +118,7 @@ impl Order {
     /// because a vote must cover all that the old leader is told. A new leader counts only when its epoch is durable.
     pub(crate) fn epoch_for(&self, epoch: Epoch) -> Option<Epoch> {
         let newer = self.recording.iter().copied().filter(|recording| *recording > epoch).max();
-        newer.max(self.recorded_epoch)
+        newer.max(self.recorded.map(|recorded| recorded.epoch))
     }
 
     /// True if `quorum-state` has a newer epoch, or its write is queued. Then this log must not lead `epoch`.

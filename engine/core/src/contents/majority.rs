@@ -1,0 +1,50 @@
+//! The high watermark of a leader that lets the log count its followers.
+//!
+//! A fetch and the leader's own sync each raise it in the same step, with the voters that the log has at that moment. So a voter set counts
+//! from its append on, as in Kafka, and no task has to watch the disk.
+
+use crate::contents::log::Contents;
+use crate::contents::replicas::Replicas;
+use crate::values::election::{ReplicaKey, distinct_voters};
+use crate::values::ids::{Epoch, Offset};
+
+impl Contents {
+    /// To be called before the epoch begins.
+    #[cfg(feature = "loader")]
+    pub(crate) fn start_counting(&mut self, replicas: Replicas) {
+        self.replicas = Some(replicas);
+    }
+
+    /// Returns false if the log did not count for this epoch.
+    pub(crate) fn stop_counting(&mut self, epoch: Epoch) -> bool {
+        self.replicas.take_if(|replicas| replicas.epoch == epoch).is_some()
+    }
+
+    /// Calls `step` with the replicas and the voters, if the log counts for this epoch.
+    pub(crate) fn with_replicas<T>(
+        &mut self,
+        epoch: Epoch,
+        step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
+    ) -> Option<T> {
+        self.replicas.as_ref().filter(|replicas| replicas.epoch == epoch)?;
+
+        let (_, set) = self.control().last_voters()?;
+        let voters: Vec<ReplicaKey> = distinct_voters(set).map(ReplicaKey::from).collect();
+        Some(step(self.replicas.as_mut()?, &voters))
+    }
+
+    /// Commits what is durable on a majority of the voters.
+    pub(crate) fn commit_by_majority(&mut self) {
+        let Some(newest) = self.replicas.as_ref().and(self.epochs().entries().last().copied()) else {
+            return;
+        };
+        let own_end = self.ends().durable_end;
+        let end = self
+            .with_replicas(Epoch(newest.epoch), |replicas, voters| replicas.majority_end(voters, own_end));
+
+        // Without a record of this epoch, a majority could still elect a node that has other records of an older one.
+        if let Some(end) = end.flatten().filter(|end| *end > Offset(newest.start_offset)) {
+            self.quorum_committed(end, end);
+        }
+    }
+}

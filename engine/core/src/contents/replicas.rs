@@ -1,0 +1,103 @@
+//! What a leader knows of the other logs, and the offset that a majority of the voters has. No I/O.
+#![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
+
+use crate::values::election::{ReplicaKey, majority_of};
+use crate::values::ids::{Epoch, Offset};
+use std::collections::BTreeMap;
+
+/// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
+const REPLICAS_MAX: usize = 4096;
+
+/// The replicas that have fetched in one epoch.
+#[derive(Debug)]
+pub(crate) struct Replicas {
+    pub(crate) epoch: Epoch,
+    leader: ReplicaKey,
+    /// A voter has the key of its entry in the voter set.
+    fetched: BTreeMap<ReplicaKey, Progress>,
+}
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// Below this offset, its log is durable and equal to the leader's.
+    end: Offset,
+    /// The end of the leader's log at its last fetch. Under load, no replica ever reaches the current end.
+    goal: Option<Offset>,
+    is_caught_up: bool,
+    has_fetched_since_check: bool,
+    has_fetched_since_announcement: bool,
+}
+
+impl Replicas {
+    pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
+        Replicas { epoch, leader, fetched: BTreeMap::new() }
+    }
+
+    /// Notes a fetch of a replica whose log is equal to the leader's below `equal_end`.
+    ///
+    /// The last fetch counts, not the highest one: in a static quorum, a voter can come back with an empty disk.
+    pub(crate) fn note(
+        &mut self,
+        voters: &[ReplicaKey],
+        replica: ReplicaKey,
+        equal_end: Offset,
+        own_end: Offset,
+    ) {
+        let voter = voters.iter().copied().find(|voter| voter.names(replica));
+        let has_space = self.fetched.len() < REPLICAS_MAX || self.fetched.contains_key(&replica);
+        let Some(key) = voter.or(has_space.then_some(replica)) else { return };
+
+        let progress = self.fetched.entry(key).or_default();
+        *progress = Progress {
+            end: equal_end,
+            goal: Some(own_end),
+            is_caught_up: equal_end >= progress.goal.unwrap_or(own_end),
+            has_fetched_since_check: true,
+            has_fetched_since_announcement: true,
+        };
+    }
+
+    /// The highest offset below which a majority of the voters has all records.
+    pub(crate) fn majority_end(&self, voters: &[ReplicaKey], own_end: Offset) -> Option<Offset> {
+        let end_of =
+            |voter: &ReplicaKey| if voter.names(self.leader) { own_end } else { self.end_of(*voter) };
+        let mut ends: Vec<Offset> = voters.iter().map(end_of).collect();
+
+        ends.sort_unstable();
+        ends.into_iter().nth_back(majority_of(voters.len()) - 1)
+    }
+
+    pub(crate) fn end_of(&self, replica: ReplicaKey) -> Offset {
+        self.fetched.get(&replica).map_or(Offset::ZERO, |progress| progress.end)
+    }
+
+    pub(crate) fn ends(&self) -> impl Iterator<Item = (ReplicaKey, Offset)> {
+        self.fetched.iter().map(|(key, progress)| (*key, progress.end))
+    }
+
+    pub(crate) fn is_caught_up(&self, replica: ReplicaKey) -> bool {
+        self.fetched.get(&replica).is_some_and(|progress| progress.is_caught_up)
+    }
+
+    /// True if a majority, with the leader, has fetched since the last call. Forgets the observers that have not.
+    pub(crate) fn check_majority(&mut self, voters: &[ReplicaKey]) -> bool {
+        let has_fetched =
+            |voter| self.fetched.get(voter).is_some_and(|progress| progress.has_fetched_since_check);
+        let heard = voters.iter().filter(|voter| voter.names(self.leader) || has_fetched(*voter)).count();
+
+        self.fetched.retain(|key, progress| {
+            std::mem::take(&mut progress.has_fetched_since_check) || voters.contains(key)
+        });
+        heard >= majority_of(voters.len())
+    }
+
+    /// The other voters that have not fetched since the last call.
+    pub(crate) fn take_silent(&mut self, voters: &[ReplicaKey]) -> Vec<ReplicaKey> {
+        let mut has_fetched = |voter: &ReplicaKey| {
+            self.fetched
+                .get_mut(voter)
+                .is_some_and(|progress| std::mem::take(&mut progress.has_fetched_since_announcement))
+        };
+        voters.iter().copied().filter(|voter| !voter.names(self.leader) && !has_fetched(voter)).collect()
+    }
+}

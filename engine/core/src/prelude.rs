@@ -1,0 +1,10 @@
+//! What a node needs: `use kraftlog::prelude::*`. The types of single records are in [`codecs::metadata`](kraftlog_codecs::metadata).
+
+pub use crate::error::EngineError;
+pub use crate::format::{FormatRequest, format};
+pub use crate::node::NodeConfig;
+pub use crate::quorum::{Event, Follower, Leadership, Member, Subscription};
+pub use crate::values::election::Election;
+pub use crate::values::error::ErrorKind;
+pub use crate::values::ids::{Epoch, NodeId, Offset};
+pub use kraftlog_codecs::metadata::MetadataRecord;

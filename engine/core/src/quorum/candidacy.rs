@@ -1,0 +1,163 @@
+//! A campaign: a round of pre-votes, the node's own vote in the next epoch, and a round of votes.
+//!
+//! A higher epoch ends the leadership of whoever hears of it. So the node raises its epoch only when a majority has granted a pre-vote.
+
+use super::error::QuorumError;
+use super::leadership::Leadership;
+use super::member::Member;
+use super::messages::{Answer, Refusal, VoteRequest};
+use crate::error::EngineError;
+use crate::values::election::{Election, ReplicaKey, majority_of};
+use crate::values::ids::{Epoch, NodeId, Offset, Voter};
+use crate::values::outcome::vote::VoteOutcome;
+use crate::values::position::EpochEnd;
+use crate::values::target::target;
+use futures_util::future::{Either, select};
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use std::pin::pin;
+use std::sync::Weak;
+
+/// One round of a campaign.
+struct Candidacy<'a> {
+    member: &'a Member,
+    /// The round is lost if this changes.
+    election: Election,
+    own_entry: Voter,
+    /// One for each other voter.
+    requests: Vec<VoteRequest>,
+}
+
+impl Member {
+    /// Asks the voters to elect this node. Call it when no leader has answered for some time. It returns a leadership only if a majority of
+    /// the voters has voted for this node, and `None` if the election is lost. Then follow, and try again after a random pause.
+    ///
+    /// `ask` sends one request to its [`voter`](VoteRequest::voter), and **needs a timeout**. An error counts as no vote. All voters are asked
+    /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
+    ///
+    /// # Errors
+    /// This node is no [voter](Member::is_voter), leads, or campaigns already; or its log could not store the election.
+    ///
+    /// # Cancel safety
+    /// The node may be in the next epoch, but does not lead it.
+    pub async fn campaign<F, E>(
+        &self,
+        mut ask: impl FnMut(VoteRequest) -> F,
+    ) -> Result<Option<Leadership>, EngineError>
+    where
+        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
+    {
+        let _only_campaign = self.inner.campaign.try_lock().ok_or(QuorumError::Campaigning)?;
+        let before = self.election();
+        self.check_is_no_leader(before)?;
+        let epoch = before
+            .epoch
+            .0
+            .checked_add(1)
+            .map(Epoch)
+            .ok_or(QuorumError::EpochsUsedUp { epoch: before.epoch })?;
+
+        *self.inner.heard.lock() = Weak::new();
+        let pre_votes =
+            Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
+        if pre_votes.run(&mut ask).await?.is_none() {
+            return Ok(None);
+        }
+
+        // Until its own vote is stored, an older leader can change the log and the voters. So the second round reads them again.
+        let Some(election) = self.vote_for_itself(epoch).await? else { return Ok(None) };
+        let Some(votes) = Candidacy::new(self, election, false) else { return Ok(None) };
+        let Some(granting) = votes.run(&mut ask).await? else { return Ok(None) };
+
+        Leadership::begin(self, epoch, &votes.own_entry, &granting).await
+    }
+
+    /// As [`campaign`](Member::campaign), for the only voter of a quorum, which needs no network.
+    ///
+    /// # Errors
+    /// Those of [`campaign`](Member::campaign). A quorum with other voters is refused, and nothing changes.
+    pub async fn lead_alone(&self) -> Result<Leadership, EngineError> {
+        let elected = self.campaign(|_| std::future::ready(Err(()))).await?;
+        Ok(elected.ok_or(QuorumError::NotAlone { node: self.id() })?)
+    }
+
+    /// `None` if the node has meanwhile voted for another one, or has heard of a leader or of a later epoch.
+    async fn vote_for_itself(&self, epoch: Epoch) -> Result<Option<Election>, EngineError> {
+        // A log is as new as itself, whatever is still being appended to it.
+        let position = EpochEnd { epoch: Epoch(epoch.0 - 1), end_offset: Offset(i64::MAX) };
+        let outcome = self.log().vote(epoch, self.key().into(), position).await?;
+
+        let election = self.election();
+        let is_candidate =
+            outcome == VoteOutcome::Granted && election.epoch == epoch && election.leader.is_none();
+        Ok(is_candidate.then_some(election))
+    }
+}
+
+impl Candidacy<'_> {
+    /// `None` if the node is no voter.
+    fn new(member: &Member, election: Election, is_pre_vote: bool) -> Option<Candidacy<'_>> {
+        let (voters, position) = (member.voters(), member.log().position());
+        let own_entry = member.own_entry(&voters)?.clone();
+
+        let others = voters.iter().filter(|voter| voter.id != own_entry.id);
+        let requests = others.map(|voter| VoteRequest {
+            cluster_id: member.cluster_id(),
+            voter: ReplicaKey::from(voter),
+            candidate: member.key(),
+            epoch: election.epoch,
+            position,
+            is_pre_vote,
+        });
+        Some(Candidacy { member, election, requests: requests.collect(), own_entry })
+    }
+
+    /// The voters that have granted the request, with this node, as soon as they are a majority. `None` if the round is lost.
+    async fn run<F, E>(
+        &self,
+        ask: &mut impl FnMut(VoteRequest) -> F,
+    ) -> Result<Option<Vec<NodeId>>, EngineError>
+    where
+        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
+    {
+        // The change is looked at first. After it, the requests may have the log of a newer epoch.
+        match select(pin!(self.member.election_changed(self.election)), pin!(self.count(ask))).await {
+            Either::Left((changed, _)) => changed.map(|_| None),
+            Either::Right((counted, _)) => counted,
+        }
+    }
+
+    async fn count<F, E>(
+        &self,
+        ask: &mut impl FnMut(VoteRequest) -> F,
+    ) -> Result<Option<Vec<NodeId>>, EngineError>
+    where
+        F: Future<Output = Result<Answer<VoteRequest, bool>, E>>,
+    {
+        let mut open = FuturesUnordered::new();
+        for request in &self.requests {
+            let answer = ask(request.clone());
+            // The answer of another voter, or of another round, is no answer.
+            open.push(async move { answer.await.ok().filter(|answer| answer.request == *request) });
+        }
+
+        let needed = majority_of(self.requests.len() + 1);
+        let mut granting = vec![self.member.id()];
+        while granting.len() < needed {
+            if granting.len() + open.len() < needed {
+                return Ok(None);
+            }
+            let Some(answer) = open.next().await.flatten() else { continue };
+            // One wrong address must not keep the other voters from electing this node.
+            if answer.result == Err(Refusal::OtherCluster) {
+                tracing::warn!(target: target!(), voter = %answer.request.voter.id, "{}", QuorumError::OtherCluster);
+                continue;
+            }
+
+            self.member.learn(&answer).await?;
+            if answer.result == Ok(true) && answer.epoch == self.election.epoch {
+                granting.push(answer.request.voter.id);
+            }
+        }
+        Ok(Some(granting))
+    }
+}

@@ -1,0 +1,102 @@
+//! The errors that this module adds to those of the log.
+
+use crate::error::EngineError;
+use crate::values::error::ErrorKind;
+use crate::values::ids::{Epoch, NodeId};
+use crate::values::outcome::append::AppendError;
+use kraftlog_codecs::features::MetadataVersion;
+use std::sync::Arc;
+
+/// A refusal of this module. Calls return it inside an [`EngineError`].
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum QuorumError {
+    #[error(
+        "this node does not lead epoch {epoch} any more; the next leader may commit or remove the records that still waited"
+    )]
+    Ended {
+        epoch: Epoch,
+        /// The failure of an append, if that has ended the leadership.
+        #[source]
+        cause: Option<Arc<AppendError>>,
+    },
+    #[error("this node leads epoch {epoch}; resign before it follows or campaigns")]
+    IsLeader { epoch: Epoch },
+    #[error("another campaign of this node is running; wait for its result")]
+    Campaigning,
+    #[error(
+        "node {node} with this directory is not one of the voters; it can only follow until a leader adds it"
+    )]
+    NotAVoter { node: NodeId },
+    #[error("node {node} is not the only voter; use `campaign`, which asks the others")]
+    NotAlone { node: NodeId },
+    #[error("there is no epoch after {epoch}, so this quorum can elect no leader any more")]
+    EpochsUsedUp { epoch: Epoch },
+    #[error(
+        "the node that has answered belongs to another cluster; check its address, and the cluster id of each format"
+    )]
+    OtherCluster,
+    #[error(
+        "this answer does not belong to a request of node {node}; give each answer to the follower that has asked for it"
+    )]
+    OtherRequest { node: NodeId },
+    #[error("the leader of epoch {epoch} is not active yet; wait for `activate` first")]
+    NotActive { epoch: Epoch },
+    #[error(
+        "record {index} begins or ends a transaction; give all records to one `append`, which makes a transaction if it needs one"
+    )]
+    TransactionMarker { index: usize },
+    #[error(
+        "a cluster with metadata.version {version} cannot have record {index} of this append; leave it out, or upgrade the cluster"
+    )]
+    NotInVersion { index: usize, version: MetadataVersion },
+    #[error(
+        "this build cannot check records against the state of the cluster ({reason}); use a newer build, or let another node lead"
+    )]
+    NotUnderstood { reason: String },
+    #[error("the voters of a static quorum (kraft.version 0) cannot be changed")]
+    StaticQuorum,
+    #[error("the last change of the voters is not committed yet; wait for it")]
+    ChangePending,
+    #[error("node {node} is a voter already; to replace its directory, remove it first")]
+    AlreadyVoter { node: NodeId },
+    #[error("node {node} has not fetched up to the end of the log with this directory; let it follow first")]
+    NotCaughtUp { node: NodeId },
+    #[error(
+        "node {node} needs a directory id, and one endpoint with a host and a port for each listener of the leader: {listeners:?}"
+    )]
+    IncompleteVoter { node: NodeId, listeners: Vec<String> },
+    #[error("node {node} leads and cannot remove itself; resign, and let the next leader remove it")]
+    RemovesLeader { node: NodeId },
+}
+
+impl QuorumError {
+    /// What the caller can do.
+    pub fn kind(&self) -> ErrorKind {
+        use QuorumError as E;
+        match self {
+            E::Ended { .. } => ErrorKind::LeadershipEnded,
+            E::Campaigning | E::ChangePending | E::NotCaughtUp { .. } => ErrorKind::Retry,
+            E::OtherRequest { .. } | E::TransactionMarker { .. } | E::IncompleteVoter { .. } => {
+                ErrorKind::Invalid
+            }
+            E::NotUnderstood { .. } | E::StaticQuorum => ErrorKind::Unsupported,
+            E::IsLeader { .. }
+            | E::NotActive { .. }
+            | E::NotAVoter { .. }
+            | E::NotAlone { .. }
+            | E::NotInVersion { .. }
+            | E::EpochsUsedUp { .. }
+            | E::OtherCluster
+            | E::AlreadyVoter { .. }
+            | E::RemovesLeader { .. } => ErrorKind::Refused,
+        }
+    }
+}
+
+impl From<QuorumError> for EngineError {
+    fn from(error: QuorumError) -> EngineError {
+        EngineError::new(error.kind(), error)
+    }
+}

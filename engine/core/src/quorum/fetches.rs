@@ -1,0 +1,123 @@
+//! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
+
+use super::member::Member;
+use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
+use super::term::Term;
+use crate::error::EngineError;
+use crate::log::fetch::{FetchAnswer, validate_fetch};
+use crate::values::election::Election;
+use crate::values::error::ErrorKind;
+use crate::values::ids::Offset;
+use crate::values::position::{EpochEnd, Validity};
+use crate::values::snapshot::fault::SnapshotError;
+use futures_util::future::select;
+use std::cmp::Ordering;
+use std::pin::pin;
+
+/// Kafka's answer to a fetch with the id of the leader. `INVALID_REQUEST` would end the process of a Kafka node.
+const UNKNOWN_SERVER_ERROR: Refusal = Refusal::Code(-1);
+
+impl Member {
+    /// Answers a follower. While this node has a [`Leadership`](super::Leadership), the fetch counts for the high watermark. Otherwise it is
+    /// refused, and the answer names the leader. A fetch never changes the epoch.
+    ///
+    /// If there are no new records and no new high watermark, the answer waits for them until `timer` ends. Kafka waits for 500 ms. With
+    /// `async {}`, it does not wait.
+    ///
+    /// # Errors
+    /// The log is closed, or could not be read. Send no answer then.
+    pub async fn answer_fetch(
+        &self,
+        request: FetchRequest,
+        timer: impl Future<Output = ()>,
+    ) -> Result<Answer<FetchRequest, FetchReply>, EngineError> {
+        self.log().check_writable()?;
+        let election = self.election();
+        if let Err(refusal) = self.check_fetch(&request, election) {
+            return Ok(Answer::new(request, election, Err(refusal)));
+        }
+
+        let term = Term { log: self.log().clone(), epoch: election.epoch };
+        let served = serve(&term, &request, timer).await;
+
+        // After the end of the term, another leader may have changed what was read.
+        match term.check() {
+            Ok(()) => Ok(Answer::new(request, election, served?)),
+            Err(error) if error.kind() == ErrorKind::LeadershipEnded => {
+                let election = self.election();
+                let refusal = self.check_fetch(&request, election).err().unwrap_or(Refusal::NotLeader);
+                Ok(Answer::new(request, election, Err(refusal)))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn check_fetch(&self, request: &FetchRequest, election: Election) -> Result<(), Refusal> {
+        self.check_cluster(request.cluster_id.as_deref())?;
+        if let Wanted::Records { position, .. } = request.wanted
+            && !position.is_possible_in(request.epoch)
+        {
+            return Err(Refusal::InvalidRequest);
+        }
+
+        match request.epoch.cmp(&election.epoch) {
+            Ordering::Less => Err(Refusal::OldEpoch),
+            Ordering::Greater => Err(Refusal::UnknownEpoch),
+            Ordering::Equal if election.leader != Some(self.id()) => Err(Refusal::NotLeader),
+            Ordering::Equal if request.replica.id == self.id() => Err(UNKNOWN_SERVER_ERROR),
+            Ordering::Equal => Ok(()),
+        }
+    }
+}
+
+async fn serve(
+    term: &Term,
+    request: &FetchRequest,
+    timer: impl Future<Output = ()>,
+) -> Result<Result<FetchReply, Refusal>, EngineError> {
+    let log = &term.log;
+    match request.wanted {
+        Wanted::Records { position, high_watermark } => {
+            // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
+            let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, log.leaders_high_watermark());
+            if count(term, request, Some(position)) {
+                let news =
+                    term.wait(|ends| ends.end > position.end_offset || log.leaders_high_watermark() > known);
+                select(pin!(news), pin!(timer)).await;
+            }
+            Ok(Ok(FetchReply::Log(log.answer_fetch(position, request.bytes_max).await?)))
+        }
+        Wanted::Snapshot { id, position } => {
+            count(term, request, None);
+            match log.snapshot_bytes(id, position, request.bytes_max.max(1)).await {
+                Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
+                Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
+                part => Ok(Ok(FetchReply::Snapshot(part?))),
+            }
+        }
+    }
+}
+
+/// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
+fn count(term: &Term, request: &FetchRequest, position: Option<EpochEnd>) -> bool {
+    let shared = term.log.shared();
+    let (is_prefix, has_risen) = shared.contents.change_quietly(|contents| {
+        let prefix =
+            position.filter(|position| matches!(validate_fetch(contents, *position), Ok(Validity::Valid)));
+        let equal_end = prefix.map_or(Offset::ZERO, |position| position.end_offset);
+
+        let before = contents.ends();
+        if request.replica.id.0 >= 0 {
+            contents.with_replicas(term.epoch, |replicas, voters| {
+                replicas.note(voters, request.replica, equal_end, before.end)
+            });
+            contents.commit_by_majority();
+        }
+        (prefix.is_some(), contents.ends().high_watermark > before.high_watermark)
+    });
+
+    if has_risen {
+        shared.contents.wake_all();
+    }
+    is_prefix
+}

@@ -1,0 +1,157 @@
+//! A follower: the next fetch, and what its answer does to the log.
+
+use super::error::QuorumError;
+use super::member::Member;
+use super::messages::{Answer, FetchReply, FetchRequest, Wanted};
+use crate::error::EngineError;
+use crate::log::fetch::{FetchAnswer, FetchOutcome};
+use crate::log::snapshot::receive::SnapshotReceiver;
+use crate::values::ids::{Epoch, Leader};
+use crate::values::position::EpochEnd;
+use crate::values::snapshot::transfer::SnapshotBytes;
+use std::sync::Arc;
+
+/// What a Kafka node asks for.
+const FETCH_BYTES_MAX: usize = 1 << 20;
+
+/// Copies the log of whichever node leads. Send its [`request`](Follower::request), [`apply`](Follower::apply) the answer, and repeat.
+///
+/// It finds the leader, removes records that diverge, and fetches snapshots. After an answer of the leader, the node grants no pre-vote.
+/// So if the leader is silent for too long, [campaign](Member::campaign) or drop the follower. A drop discards a snapshot that is not complete.
+#[derive(Debug)]
+pub struct Follower {
+    member: Member,
+    transfer: Option<SnapshotReceiver>,
+    /// The last epoch whose leader has answered. The member refers to it weakly.
+    heard: Arc<Epoch>,
+}
+
+impl Member {
+    /// A follower for this node. One is enough, also across elections.
+    pub fn follower(&self) -> Follower {
+        Follower { member: self.clone(), transfer: None, heard: Arc::default() }
+    }
+}
+
+impl Follower {
+    /// The next request. It reports only records that are durable, so you can send it at any time, and more than once.
+    ///
+    /// # Errors
+    /// This node leads, or its log is closed or fenced.
+    pub fn request(&self) -> Result<FetchRequest, EngineError> {
+        let shared = self.member.log().shared();
+
+        // In one step: the leader of one epoch must not be told of the log that this node had in another.
+        let (election, records) = shared.log_queue.with(|order, _| {
+            shared.contents.with(|contents| {
+                let told = contents.first_high_watermark.map(|_| contents.ends().high_watermark);
+                let high_watermark = told.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK);
+                let records = Wanted::Records { position: contents.durable_position(), high_watermark };
+                (order.election(shared.config.node_id, contents), records)
+            })
+        });
+        self.member.check_is_no_leader(election)?;
+
+        Ok(FetchRequest {
+            cluster_id: self.member.cluster_id(),
+            leader: election.leader,
+            replica: self.member.key(),
+            epoch: election.epoch,
+            wanted: election.known_leader().and_then(|leader| self.next_part(leader)).unwrap_or(records),
+            bytes_max: FETCH_BYTES_MAX,
+        })
+    }
+
+    /// Does what the answer asks for. Records, a truncation, or a complete snapshot are durable on return. A late or repeated answer changes
+    /// nothing.
+    ///
+    /// Returns true if the current leader has served the request: restart your timer, and send the next one. After false, pause for a moment.
+    ///
+    /// # Errors
+    /// The answer is damaged, comes from another cluster, or would remove committed records; or the log could not store it. Report the error.
+    /// Unless its kind is `Fenced`, it is safe to go on with the next request after a pause.
+    ///
+    /// # Cancel safety
+    /// The answer may be applied anyway. Go on with the next request.
+    pub async fn apply(&mut self, answer: Answer<FetchRequest, FetchReply>) -> Result<bool, EngineError> {
+        self.member.log().check_writable()?;
+        if answer.request.replica != self.member.key() {
+            return Err(QuorumError::OtherRequest { node: self.member.id() }.into());
+        }
+        self.member.learn(&answer).await?;
+
+        // Snapshots with one id have other bytes on each node, so a transfer ends with its leader.
+        let current = self.member.election().known_leader().filter(|leader| leader.node != self.member.id());
+        self.transfer.take_if(|transfer| Some(transfer.leader()) != current);
+        let Some(leader) = current.filter(|leader| leader.epoch == answer.request.epoch) else {
+            return Ok(false);
+        };
+
+        let wanted = answer.request.wanted;
+        let is_next_part = self.next_part(leader) == Some(wanted);
+        let applied = match (wanted, answer.result) {
+            (_, Err(_)) => {
+                self.transfer.take_if(|_| is_next_part);
+                return Ok(false);
+            }
+            (Wanted::Records { position, .. }, Ok(FetchReply::Log(reply))) => {
+                self.apply_to_log(leader, position, reply).await
+            }
+            (Wanted::Snapshot { .. }, Ok(FetchReply::Snapshot(part))) if is_next_part => {
+                self.store(leader, part).await
+            }
+            (Wanted::Snapshot { .. }, Ok(FetchReply::Snapshot(_))) => Ok(()),
+            _ => return Err(QuorumError::OtherRequest { node: self.member.id() }.into()),
+        };
+
+        // A vote in a newer epoch may have overtaken the answer. Then its refusal is no error.
+        if self.member.log().has_passed(leader.epoch) {
+            return Ok(false);
+        }
+        applied?;
+
+        self.heard = Arc::new(leader.epoch);
+        *self.member.inner.heard.lock() = Arc::downgrade(&self.heard);
+        Ok(true)
+    }
+
+    fn next_part(&self, leader: Leader) -> Option<Wanted> {
+        let transfer = self.transfer.as_ref().filter(|transfer| transfer.leader() == leader)?;
+        Some(Wanted::Snapshot { id: transfer.id(), position: transfer.position() })
+    }
+
+    async fn apply_to_log(
+        &mut self,
+        leader: Leader,
+        asked: EpochEnd,
+        reply: FetchAnswer,
+    ) -> Result<(), EngineError> {
+        let log = self.member.log();
+
+        // The work of a dropped call may still run. Until its end, each request would be the same one.
+        if log.shared().log_queue.with(|order, _| order.holds > 0 || order.next != asked.end_offset) {
+            return Ok(log.flush().await?);
+        }
+        if self.transfer.is_some() || log.position() != asked {
+            return Ok(());
+        }
+
+        match log.apply_fetch(leader, asked, reply).await? {
+            FetchOutcome::Queued(ticket) => drop(ticket.durable().await?),
+            FetchOutcome::Snapshot(receiver) => self.transfer = Some(receiver),
+            FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
+        }
+        Ok(())
+    }
+
+    /// After an error, the next request asks for records, and the leader offers a snapshot again.
+    async fn store(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), EngineError> {
+        let Some(transfer) = &mut self.transfer else { unreachable!("only a transfer has a next part") };
+        transfer.write(leader, part).await.inspect_err(|_| self.transfer = None)?;
+
+        if let Some(complete) = self.transfer.take_if(|transfer| transfer.is_complete()) {
+            complete.finish().await?;
+        }
+        Ok(())
+    }
+}

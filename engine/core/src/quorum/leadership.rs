@@ -1,0 +1,258 @@
+//! A leadership from its begin to its end, and its appends. `fetches.rs` counts for it, and `voter_changes.rs` has its other appends.
+
+use super::draft::Draft;
+use super::error::QuorumError;
+use super::member::Member;
+use super::messages::{BeginEpochRequest, EndEpochRequest};
+use super::term::Term;
+use crate::contents::observed::Watch;
+use crate::contents::replicas::Replicas;
+use crate::error::EngineError;
+use crate::sync::Mutex;
+use crate::values::election::ReplicaKey;
+use crate::values::ids::{Epoch, Leader, NodeId, Offset, Voter};
+use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_image::Image;
+use std::cmp::Reverse;
+use std::fmt;
+use std::sync::Arc;
+
+/// The right to append in one epoch. Only a [campaign](Member::campaign) gives it. Clones share it.
+///
+/// While it lasts, [`Member::answer_fetch`] serves and counts the followers. A record is committed when it is durable on a majority of the
+/// voters, together with a record of this epoch.
+///
+/// It ends when the node hears of a newer epoch, when a queued append fails, with [`resign`](Leadership::resign) or a failed
+/// [`check_quorum`](Leadership::check_quorum), and **when the last clone is dropped**. Its calls then fail with
+/// [`ErrorKind::LeadershipEnded`](crate::ErrorKind::LeadershipEnded).
+#[derive(Clone)]
+#[must_use = "a leadership that is dropped ends"]
+pub struct Leadership {
+    inner: Arc<Inner>,
+}
+
+struct Inner {
+    member: Member,
+    term: Term,
+    /// `None` before the activation.
+    draft: Mutex<Option<Draft>>,
+    activation: futures_util::lock::Mutex<()>,
+    /// With it, followers can fetch a batch during its sync.
+    _watch: Watch,
+}
+
+/// Records that are queued. Dropping it does not take them back.
+#[derive(Debug, Clone)]
+#[must_use = "the records can still be lost; wait for `committed` before you answer a client"]
+pub struct Commit {
+    pub(super) term: Term,
+    pub(super) end: Offset,
+}
+
+impl Leadership {
+    /// Stores the leadership, and queues the first batch of its epoch. `None` if a newer epoch has begun meanwhile.
+    pub(super) async fn begin(
+        member: &Member,
+        epoch: Epoch,
+        own_entry: &Voter,
+        granting: &[NodeId],
+    ) -> Result<Option<Leadership>, EngineError> {
+        let log = member.log();
+        log.shared()
+            .contents
+            .change_quietly(|contents| contents.start_counting(Replicas::new(epoch, member.key())));
+
+        // From here on, an error or a dropped future ends the term.
+        let inner = Inner {
+            member: member.clone(),
+            term: Term { log: log.clone(), epoch },
+            draft: Mutex::new(None),
+            activation: futures_util::lock::Mutex::new(()),
+            _watch: log.watch(),
+        };
+        match log.become_leader(epoch, own_entry, granting).await {
+            Ok(_) => Ok(Some(Leadership { inner: Arc::new(inner) })),
+            Err(_) if log.has_passed(epoch) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// The epoch.
+    pub fn epoch(&self) -> Epoch {
+        self.term().epoch
+    }
+
+    /// Prepares the leader for appends. In a new cluster, it commits the bootstrap records. Otherwise it aborts a transaction that an earlier
+    /// leader has left open. On return, the loader has all records that earlier leaders have committed.
+    ///
+    /// **It waits for a majority**, so the followers must be fetching meanwhile. A second call changes nothing.
+    ///
+    /// # Errors
+    /// After any error, the leadership is over.
+    ///
+    /// # Cancel safety
+    /// Call it again. It aborts a bootstrap that was interrupted, and writes it again.
+    pub async fn activate(&self) -> Result<(), EngineError> {
+        let _only_activation = self.inner.activation.lock().await;
+        if self.inner.draft.lock().is_none() {
+            let draft = self.first_draft().await.map_err(|error| self.term().end_after(error))?;
+            *self.inner.draft.lock() = Some(draft);
+        }
+        self.term().check()
+    }
+
+    /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Decide on the next records with
+    /// it. Answer clients from the [loader](Member::loader).
+    ///
+    /// # Errors
+    /// The leadership is not [active](Leadership::activate), or over.
+    pub fn image(&self) -> Result<Image, EngineError> {
+        self.with_draft(|draft| Ok(draft.image().clone()))
+    }
+
+    /// Queues records after those of all earlier calls. They take effect together or not at all: as one batch, or as a metadata transaction
+    /// if they exceed the limits of a batch. Each gets the version that Kafka writes at the cluster's metadata.version.
+    ///
+    /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync.
+    ///
+    /// # Errors
+    /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; it begins or ends a transaction; the queue
+    /// is full (`Retry`); or the leadership is not [active](Leadership::activate). These refusals change nothing, and the leadership continues.
+    pub fn append<'a, R: Into<MetadataRecord<'a>>>(
+        &self,
+        records: impl IntoIterator<Item = R>,
+    ) -> Result<Commit, EngineError> {
+        // The caller's iterator may ask for the image, so it runs outside of the lock.
+        let records: Vec<MetadataRecord<'a>> = records.into_iter().map(Into::into).collect();
+
+        let end = self.with_draft(|draft| draft.append(self.term(), &records))?;
+        Ok(Commit { term: self.term().clone(), end })
+    }
+
+    /// The requests for the voters that have not fetched since the last call. Send them at once after the election, and then every second.
+    /// Give their answers to [`Member::learn`]. There are none after the end of the leadership.
+    pub fn announcements(&self) -> Vec<BeginEpochRequest> {
+        let silent = self.with_replicas(Replicas::take_silent).unwrap_or_default();
+
+        let request = |voter| BeginEpochRequest {
+            cluster_id: self.member().cluster_id(),
+            voter,
+            leader: self.leader(),
+        };
+        silent.into_iter().map(request).collect()
+    }
+
+    /// Ends the leadership unless a majority of the voters has fetched since the last call, or since the election. Kafka does this every three
+    /// seconds. Without it, the clients of a leader that has lost its followers wait for ever.
+    ///
+    /// # Errors
+    /// The leadership is over.
+    pub fn check_quorum(&self) -> Result<(), EngineError> {
+        if self.with_replicas(Replicas::check_majority)? { Ok(()) } else { Err(self.term().end()) }
+    }
+
+    /// The voters and observers that have fetched, each with the end of what it has of this log. None after the end of the leadership.
+    pub fn replicas(&self) -> Vec<(ReplicaKey, Offset)> {
+        self.with_replicas(|replicas, _| replicas.ends().collect()).unwrap_or_default()
+    }
+
+    /// Ends the leadership, if it has not ended. Send the result to its successors, so that they need not wait for their timers.
+    pub fn resign(&self) -> EndEpochRequest {
+        let mut successors: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
+        successors.retain(|voter| voter.id != self.member().id());
+        // After the end, nothing is known of their logs, and any order will do.
+        let _ = self
+            .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.end_of(*voter))));
+
+        self.term().end();
+        EndEpochRequest { cluster_id: self.member().cluster_id(), leader: self.leader(), successors }
+    }
+
+    /// Waits for the end of the leadership, and returns the reason.
+    pub async fn ended(&self) -> EngineError {
+        self.term().wait(|_| false).await.expect_err("the condition is never true")
+    }
+
+    pub(super) fn member(&self) -> &Member {
+        &self.inner.member
+    }
+
+    pub(super) fn term(&self) -> &Term {
+        &self.inner.term
+    }
+
+    /// No other call of this leadership appends meanwhile.
+    pub(super) fn with_draft<T>(
+        &self,
+        step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
+    ) -> Result<T, EngineError> {
+        let mut draft = self.inner.draft.lock();
+        self.term().check()?;
+        step(draft.as_mut().ok_or(QuorumError::NotActive { epoch: self.epoch() })?)
+    }
+
+    pub(super) fn with_replicas<T>(
+        &self,
+        step: impl FnOnce(&mut Replicas, &[ReplicaKey]) -> T,
+    ) -> Result<T, EngineError> {
+        let term = self.term();
+        term.check()?;
+        term.log
+            .shared()
+            .contents
+            .change_quietly(|contents| contents.with_replicas(term.epoch, step))
+            .ok_or_else(|| term.end())
+    }
+
+    fn leader(&self) -> Leader {
+        Leader { node: self.member().id(), epoch: self.epoch() }
+    }
+
+    async fn first_draft(&self) -> Result<Draft, EngineError> {
+        let (term, loader) = (self.term(), self.member().loader());
+
+        // The loader gets only committed records, and would wait for them also after the end of the term.
+        let end = term.queued_end();
+        term.committed(end).await?;
+        let replayed = loader.replayed(end).await?;
+
+        let min_insync_replicas = self.member().config().min_insync_replicas();
+        let end = term.log.activate(term.epoch, &replayed, min_insync_replicas).await?.end_offset;
+        term.committed(end).await?;
+
+        let replayed = loader.replayed(end).await?;
+        Draft::new(loader.image(), replayed)
+    }
+}
+
+impl Commit {
+    /// The offset after the last record.
+    pub fn end(&self) -> Offset {
+        self.end
+    }
+
+    /// Waits until the records are committed, and returns their [`end`](Commit::end). From then on, each later leader has them. The loader
+    /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
+    ///
+    /// # Errors
+    /// The leadership has ended first, or the log is closed or fenced. **The outcome is unknown**: the next leader may commit the records or
+    /// remove them.
+    ///
+    /// # Cancel safety
+    /// Dropping the future loses nothing; call it again.
+    pub async fn committed(&self) -> Result<Offset, EngineError> {
+        self.term.committed(self.end).await.map(|()| self.end)
+    }
+}
+
+impl Drop for Inner {
+    fn drop(&mut self) {
+        self.term.end();
+    }
+}
+
+impl fmt::Debug for Leadership {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Leadership").field(&self.leader()).finish()
+    }
+}

@@ -1,0 +1,229 @@
+//! The handle of a started node: its start, its close, and its election. Its other calls are in the files of their roles.
+
+use super::error::QuorumError;
+use super::messages::{Answer, Refusal};
+use crate::contents::vote::VoteChange;
+use crate::error::EngineError;
+use crate::loader::Loader;
+use crate::log::handle::MetadataLog;
+use crate::node::{ClusterId, Node, NodeConfig};
+use crate::sync::Mutex;
+use crate::values::config::{LogConfig, Role};
+use crate::values::election::{Election, ReplicaKey, distinct_voters};
+use crate::values::ids::{Epoch, NodeId, Voter};
+use crate::values::outcome::close::WaitError;
+use crate::values::outcome::open_report::OpenReport;
+use crate::values::outcome::vote::QuorumWriteError;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::task::unblock;
+use std::fmt;
+use std::sync::{Arc, Weak};
+
+/// A voter or an observer of a quorum, with its open log and its loader.
+///
+/// Clones share it, and any of its calls may run at the same time. You can drop each future: a vote or an epoch may then be stored
+/// anyway, which is safe.
+#[derive(Clone)]
+pub struct Member {
+    pub(super) inner: Arc<Inner>,
+}
+
+pub(super) struct Inner {
+    key: ReplicaKey,
+    config: NodeConfig,
+    cluster_id: ClusterId,
+    log: MetadataLog,
+    loader: Loader,
+    report: OpenReport,
+    /// The locks of the directories, unless the program keeps them.
+    node: Mutex<Option<Node>>,
+    /// The epoch whose leader has answered a follower that still exists. This node then grants no pre-vote.
+    pub(super) heard: Mutex<Weak<Epoch>>,
+    pub(super) campaign: futures_util::lock::Mutex<()>,
+}
+
+impl Member {
+    /// Locks the directories, recovers the log from any crash, and starts the loader. A voter must be [formatted](crate::format::format)
+    /// before its first start.
+    ///
+    /// # Errors
+    /// Those of [`Node::start`] and [`open`](Member::open).
+    pub async fn start(config: NodeConfig) -> Result<Member, EngineError> {
+        let node = Node::start(config).await?;
+        let member = Member::open(&node, node.log_config()).await?;
+
+        *member.inner.node.lock() = Some(node);
+        Ok(member)
+    }
+
+    /// As [`start`](Member::start), for a node that you have started and keep, for example with an
+    /// [executor](crate::node::StartOptions::executor). Take `options` from [`Node::log_config`]. Role, ids, and voters are always those of the node.
+    ///
+    /// # Errors
+    /// Those of [`MetadataLog::open`] and [`Loader::start`].
+    pub async fn open(node: &Node, options: LogConfig) -> Result<Member, EngineError> {
+        let LogConfig { role, node_id, cluster_id, static_voters, .. } = node.log_config();
+        let options = LogConfig { role, node_id, cluster_id, static_voters, ..options };
+        let (log, report) = MetadataLog::open(node.metadata_dir(), options).await?;
+
+        let config = node.config().clone();
+        let directory_id = node.identity().directory_id(config.metadata_dir()).unwrap_or(Uuid::ZERO);
+        let inner = Inner {
+            key: ReplicaKey { id: config.node_id(), directory_id },
+            config,
+            cluster_id: node.cluster_id().clone(),
+            loader: Loader::start(node, &log)?,
+            log,
+            report,
+            node: Mutex::new(None),
+            heard: Mutex::new(Weak::new()),
+            campaign: futures_util::lock::Mutex::new(()),
+        };
+        Ok(Member { inner: Arc::new(inner) })
+    }
+
+    /// Makes the queued appends durable, and ends all calls of this node with [`ErrorKind::Fenced`](crate::ErrorKind::Fenced). After
+    /// [`start`](Member::start), it also releases the directories. A process that ends without it loses nothing that was acknowledged.
+    ///
+    /// # Errors
+    /// Those of [`MetadataLog::close`]. The node is closed anyway.
+    pub async fn close(&self) -> Result<(), EngineError> {
+        self.log().resign();
+        let closed = self.log().clone().close().await;
+
+        let node = self.inner.node.lock().take();
+        if let Some(node) = node {
+            unblock(move || drop(node)).await;
+        }
+        Ok(closed.map(drop)?)
+    }
+
+    /// `node.id`.
+    pub fn id(&self) -> NodeId {
+        self.key().id
+    }
+
+    /// The id of this node, with that of its metadata directory.
+    pub fn key(&self) -> ReplicaKey {
+        self.inner.key
+    }
+
+    /// The configuration.
+    pub fn config(&self) -> &NodeConfig {
+        &self.inner.config
+    }
+
+    /// What the open has found and repaired.
+    pub fn open_report(&self) -> &OpenReport {
+        &self.inner.report
+    }
+
+    /// The loader, which has the committed state of the cluster, and writes the snapshots.
+    pub fn loader(&self) -> &Loader {
+        &self.inner.loader
+    }
+
+    /// The log, for its offsets and metrics. **Its calls that vote, append, truncate, or raise the high watermark bypass the rules of this
+    /// module.**
+    pub fn log(&self) -> &MetadataLog {
+        &self.inner.log
+    }
+
+    /// The voters with their addresses, also if their last change is not committed yet. A new observer of a dynamic quorum knows none.
+    pub fn voters(&self) -> Vec<Voter> {
+        self.log().voters().iter().flat_map(distinct_voters).cloned().collect()
+    }
+
+    /// True if this node is one of the [`voters`](Member::voters), so that it may campaign.
+    pub fn is_voter(&self) -> bool {
+        self.own_entry(&self.voters()).is_some()
+    }
+
+    /// A random id, as a new topic needs it.
+    pub fn random_id(&self) -> Uuid {
+        Uuid::random(|| self.log().rt().random())
+    }
+
+    /// Epoch, vote, and leader.
+    pub fn election(&self) -> Election {
+        self.log().election()
+    }
+
+    /// Waits until the [`election`](Member::election) differs from `seen`, and returns it. Use it to stop a fetch from an old leader, and to
+    /// restart your election timer after a vote.
+    ///
+    /// # Errors
+    /// The log is closed or fenced.
+    pub async fn election_changed(&self, seen: Election) -> Result<Election, EngineError> {
+        self.log().shared().check_open().map_err(WaitError::from)?;
+        self.log().wait(|_| self.election() != seen).await?;
+        Ok(self.election())
+    }
+
+    /// Stores a newer epoch or a new leader that an answer names. Give it the answers to [announcements](super::Leadership::announcements);
+    /// a campaign and a follower do this themselves.
+    ///
+    /// # Errors
+    /// The answer comes from another cluster, names a second leader for this epoch, or could not be stored.
+    pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
+        if matches!(answer.result, Err(Refusal::OtherCluster)) {
+            return Err(QuorumError::OtherCluster.into());
+        }
+        Ok(self.enter(answer.epoch, answer.leader).await?)
+    }
+
+    /// Stores this epoch and its leader, unless the node has them or a newer epoch.
+    pub(super) async fn enter(&self, epoch: Epoch, leader: Option<NodeId>) -> Result<(), QuorumWriteError> {
+        // Only a campaign makes this node the leader.
+        let leader = leader.filter(|leader| leader.0 >= 0 && *leader != self.id());
+        let own = self.election();
+        let is_news = epoch > own.epoch || (epoch == own.epoch && leader.is_some() && leader != own.leader);
+        if !is_news {
+            return Ok(());
+        }
+
+        match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
+            // Another task has stored a newer epoch meanwhile.
+            Err(QuorumWriteError::EpochGoesDown { .. }) => Ok(()),
+            stored => stored.map(drop),
+        }
+    }
+
+    pub(super) fn cluster_id(&self) -> Option<Arc<str>> {
+        self.inner.cluster_id.get()
+    }
+
+    /// As in Kafka, a request need not name its cluster.
+    pub(super) fn check_cluster(&self, given: Option<&str>) -> Result<(), Refusal> {
+        match (given, self.cluster_id()) {
+            (Some(given), Some(own)) if *given != *own => Err(Refusal::OtherCluster),
+            _ => Ok(()),
+        }
+    }
+
+    /// A broker removes damaged records at its start, so it can never be a voter.
+    pub(super) fn may_vote(&self) -> bool {
+        self.log().shared().config.role == Role::Voter
+    }
+
+    pub(super) fn own_entry<'a>(&self, voters: &'a [Voter]) -> Option<&'a Voter> {
+        voters.iter().find(|voter| self.may_vote() && ReplicaKey::from(*voter).names(self.key()))
+    }
+
+    pub(super) fn check_is_no_leader(&self, election: Election) -> Result<(), EngineError> {
+        self.log().check_writable()?;
+        if election.leader == Some(self.id()) {
+            return Err(QuorumError::IsLeader { epoch: election.epoch }.into());
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Member {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Member")
+            .field("key", &self.key())
+            .field("election", &self.election())
+            .finish_non_exhaustive()
+    }
+}

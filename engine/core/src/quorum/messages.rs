@@ -1,0 +1,172 @@
+//! What the nodes of a quorum send to each other. No I/O.
+//!
+//! A network must carry each field and each variant. So these types are exhaustive: a program that forgets one does not compile.
+
+use crate::log::fetch::FetchAnswer;
+use crate::values::election::{Election, ReplicaKey};
+use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
+use crate::values::position::EpochEnd;
+use crate::values::snapshot::transfer::SnapshotBytes;
+use std::sync::Arc;
+
+/// Kafka's Vote request. Its answer has `true` if the vote is granted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VoteRequest {
+    /// The cluster of the sender, if it knows that.
+    pub cluster_id: Option<Arc<str>>,
+    /// The receiver. The id -1 means any.
+    pub voter: ReplicaKey,
+    /// The sender.
+    pub candidate: ReplicaKey,
+    /// The epoch of the sender. It raises that after its pre-votes.
+    pub epoch: Epoch,
+    /// The last epoch and the end of the sender's log.
+    pub position: EpochEnd,
+    /// The sender only asks whether it would get the vote.
+    pub is_pre_vote: bool,
+}
+
+/// Kafka's BeginQuorumEpoch request: the sender leads.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BeginEpochRequest {
+    /// The cluster of the sender, if it knows that.
+    pub cluster_id: Option<Arc<str>>,
+    /// The receiver. The id -1 means any.
+    pub voter: ReplicaKey,
+    /// The sender.
+    pub leader: Leader,
+}
+
+/// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EndEpochRequest {
+    /// The cluster of the sender, if it knows that.
+    pub cluster_id: Option<Arc<str>>,
+    /// The sender.
+    pub leader: Leader,
+    /// The other voters, the one with the longest log first. That one should campaign at once, and the others after a pause.
+    pub successors: Vec<ReplicaKey>,
+}
+
+/// Kafka's Fetch or FetchSnapshot request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FetchRequest {
+    /// The cluster of the sender, if it knows that.
+    pub cluster_id: Option<Arc<str>>,
+    /// The receiver. If there is none, or if it is silent, ask any other voter: its answer names the leader. The receiver ignores this field.
+    pub leader: Option<NodeId>,
+    /// The sender.
+    pub replica: ReplicaKey,
+    /// The epoch of the sender.
+    pub epoch: Epoch,
+    /// What it asks for.
+    pub wanted: Wanted,
+    /// The limit for the answer. More than 8 MiB counts as 8 MiB. A single larger batch is sent whole.
+    pub bytes_max: usize,
+}
+
+/// What a follower asks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Wanted {
+    /// Fetch: the records after the follower's log.
+    Records {
+        /// The follower promises that its log is durable up to here.
+        position: EpochEnd,
+        /// What it knows as committed, or -1. For a request without this field, use `i64::MAX`, as Kafka does.
+        high_watermark: Offset,
+    },
+    /// FetchSnapshot: a part of a snapshot.
+    Snapshot {
+        /// The snapshot.
+        id: SnapshotId,
+        /// The first byte of the part.
+        position: u64,
+    },
+}
+
+/// What a leader sends for a [`FetchRequest`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FetchReply {
+    /// For [`Wanted::Records`].
+    Log(FetchAnswer),
+    /// For [`Wanted::Snapshot`].
+    Snapshot(SnapshotBytes),
+}
+
+/// The answer to a request of the type `R`. What it promises is durable.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use = "the sender of the request needs this answer"]
+pub struct Answer<R, T = ()> {
+    /// The request. A network need not send it back, because the asking side has it.
+    pub request: R,
+    /// The epoch of the node that answers.
+    pub epoch: Epoch,
+    /// The leader of that epoch, if the node knows it.
+    pub leader: Option<NodeId>,
+    /// What was asked for, or why not.
+    pub result: Result<T, Refusal>,
+}
+
+impl<R, T> Answer<R, T> {
+    pub(super) fn new(request: R, election: Election, result: Result<T, Refusal>) -> Answer<R, T> {
+        Answer { request, epoch: election.epoch, leader: election.leader, result }
+    }
+}
+
+/// Why a node has refused a request. Send it as its [`code`](Refusal::code).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// `NOT_LEADER_OR_FOLLOWER`: the node does not lead.
+    NotLeader,
+    /// `INVALID_REQUEST`: no correct node sends these values.
+    InvalidRequest,
+    /// `FENCED_LEADER_EPOCH`: the node is in a newer epoch.
+    OldEpoch,
+    /// `UNKNOWN_LEADER_EPOCH`: the node is in an older epoch.
+    UnknownEpoch,
+    /// `SNAPSHOT_NOT_FOUND`.
+    SnapshotNotFound,
+    /// `POSITION_OUT_OF_RANGE`: the snapshot is shorter.
+    PositionOutOfRange,
+    /// `INCONSISTENT_CLUSTER_ID`. Kafka has this error at the top level of its response, and the others in the partition.
+    OtherCluster,
+    /// `INVALID_VOTER_KEY`: the request was meant for another node or directory.
+    OtherVoter,
+    /// Any other error code of Kafka.
+    Code(i16),
+}
+
+impl Refusal {
+    /// Kafka's error code.
+    pub fn code(self) -> i16 {
+        match self {
+            Refusal::NotLeader => 6,
+            Refusal::InvalidRequest => 42,
+            Refusal::OldEpoch => 74,
+            Refusal::UnknownEpoch => 75,
+            Refusal::SnapshotNotFound => 98,
+            Refusal::PositionOutOfRange => 99,
+            Refusal::OtherCluster => 104,
+            Refusal::OtherVoter => 125,
+            Refusal::Code(code) => code,
+        }
+    }
+
+    /// The refusal with this error code of Kafka. `None` for 0, which is no error.
+    pub fn from_code(code: i16) -> Option<Refusal> {
+        use Refusal::*;
+        let named = [
+            NotLeader,
+            InvalidRequest,
+            OldEpoch,
+            UnknownEpoch,
+            SnapshotNotFound,
+            PositionOutOfRange,
+            OtherCluster,
+            OtherVoter,
+        ];
+
+        (code != 0).then(|| named.into_iter().find(|refusal| refusal.code() == code).unwrap_or(Code(code)))
+    }
+}

@@ -1,0 +1,38 @@
+//! The recommended way to write a node. Your program brings timers and the network; the rules of safety are here.
+//!
+//! | type | use |
+//! | --- | --- |
+//! | [`Member`] | A started node. It answers each request, in any role, and [campaigns](Member::campaign). |
+//! | [`Leadership`] | The result of a campaign that a majority has granted. It appends records, and changes the voters. |
+//! | [`Follower`] | Gives the next fetch, and takes its answer. |
+//! | [`Subscription`] | The committed records, on any node. |
+//!
+//! Requests and [answers](Answer) are plain values with the fields of Kafka's messages. Your network may lose, delay, and repeat them. It
+//! must not forge them: as in Kafka, a node believes what another one says.
+//!
+//! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
+//!
+//! The caller's thread runs this module, and all futures are `Send`. It has no clock, thread, or socket of its own. Epoch, vote, voters,
+//! and offsets are those of the log. A leadership locks its draft before a lock of the log.
+
+mod candidacy;
+mod draft;
+mod error;
+mod fetches;
+mod follower;
+mod leadership;
+mod member;
+mod messages;
+mod subscription;
+mod term;
+mod voter_changes;
+mod voting;
+
+pub use error::QuorumError;
+pub use follower::Follower;
+pub use leadership::{Commit, Leadership};
+pub use member::Member;
+pub use messages::{
+    Answer, BeginEpochRequest, EndEpochRequest, FetchReply, FetchRequest, Refusal, VoteRequest, Wanted,
+};
+pub use subscription::{Event, Records, Subscription};

@@ -1,0 +1,130 @@
+//! The answers to Vote, BeginQuorumEpoch, and EndQuorumEpoch, with the checks in Kafka's order.
+
+use super::member::Member;
+use super::messages::{Answer, BeginEpochRequest, EndEpochRequest, Refusal, VoteRequest};
+use crate::error::EngineError;
+use crate::values::election::{Election, ReplicaKey};
+use crate::values::ids::{Epoch, Leader};
+use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
+use std::sync::Weak;
+
+impl Member {
+    /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores nothing.
+    ///
+    /// A node grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
+    /// its connection cannot disturb the others.
+    ///
+    /// # Errors
+    /// The log is closed, or could not store the vote. Send no answer then.
+    pub async fn answer_vote(&self, request: VoteRequest) -> Result<Answer<VoteRequest, bool>, EngineError> {
+        self.log().check_writable()?;
+        let election = self.election();
+        if let Err(refusal) = self.check_vote(&request, election) {
+            return Ok(Answer::new(request, election, Err(refusal)));
+        }
+        if request.is_pre_vote {
+            return Ok(self.answer_pre_vote(request, election));
+        }
+
+        if let Err(refusal) = self.check_receiver(request.voter) {
+            self.enter(request.epoch, None).await?;
+            return Ok(Answer::new(request, self.election(), Err(refusal)));
+        }
+
+        let result = match self.log().vote(request.epoch, request.candidate.into(), request.position).await? {
+            VoteOutcome::OldEpoch(_) => Err(Refusal::OldEpoch),
+            outcome => Ok(outcome == VoteOutcome::Granted),
+        };
+        Ok(Answer::new(request, self.election(), result))
+    }
+
+    /// Stores the leader that announces itself. It is durable on return.
+    ///
+    /// # Errors
+    /// The log is closed, or could not store it. Send no answer then.
+    pub async fn answer_begin_epoch(
+        &self,
+        request: BeginEpochRequest,
+    ) -> Result<Answer<BeginEpochRequest>, EngineError> {
+        let accepted = self.accept_leader(request.cluster_id.as_deref(), request.leader).await?;
+        let result = accepted.and_then(|()| self.check_receiver(request.voter));
+
+        Ok(Answer::new(request, self.election(), result))
+    }
+
+    /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, shorten your timer by the place of this
+    /// node among the [`successors`](EndEpochRequest::successors).
+    ///
+    /// # Errors
+    /// Those of [`answer_begin_epoch`](Member::answer_begin_epoch).
+    pub async fn answer_end_epoch(
+        &self,
+        request: EndEpochRequest,
+    ) -> Result<Answer<EndEpochRequest>, EngineError> {
+        let result = self.accept_leader(request.cluster_id.as_deref(), request.leader).await?;
+        if result.is_ok() {
+            *self.inner.heard.lock() = Weak::new();
+        }
+
+        Ok(Answer::new(request, self.election(), result))
+    }
+
+    fn check_vote(&self, request: &VoteRequest, election: Election) -> Result<(), Refusal> {
+        self.check_cluster(request.cluster_id.as_deref())?;
+
+        // The epoch of a vote has had no leader yet, and so no records.
+        let has_own_records = !request.is_pre_vote && request.position.epoch == request.epoch;
+        if request.candidate.id.0 < 0 || has_own_records || !request.position.is_possible_in(request.epoch) {
+            return Err(Refusal::InvalidRequest);
+        }
+        if request.epoch < election.epoch {
+            return Err(Refusal::OldEpoch);
+        }
+        Ok(())
+    }
+
+    fn answer_pre_vote(&self, request: VoteRequest, election: Election) -> Answer<VoteRequest, bool> {
+        let heard = self.inner.heard.lock().upgrade();
+        let has_leader = election.leader == Some(self.id()) || heard.as_deref() == Some(&election.epoch);
+        let is_granted = !has_leader && !request.position.is_behind(self.log().position());
+        let result = self.check_receiver(request.voter).map(|()| is_granted);
+
+        // The sender would ignore an answer in an older epoch than its own.
+        let epoch = request.epoch;
+        Answer { request, epoch, leader: election.leader.filter(|_| epoch == election.epoch), result }
+    }
+
+    fn check_receiver(&self, voter: ReplicaKey) -> Result<(), Refusal> {
+        let is_meant = voter.id.0 < 0 || voter.names(self.key());
+        if is_meant && self.may_vote() { Ok(()) } else { Err(Refusal::OtherVoter) }
+    }
+
+    async fn accept_leader(
+        &self,
+        cluster_id: Option<&str>,
+        leader: Leader,
+    ) -> Result<Result<(), Refusal>, EngineError> {
+        self.log().check_writable()?;
+        if let Err(refusal) = self.check_cluster(cluster_id) {
+            return Ok(Err(refusal));
+        }
+
+        let is_possible = leader.node.0 >= 0 && leader.node != self.id() && leader.epoch > Epoch::ZERO;
+        if is_possible {
+            match self.enter(leader.epoch, Some(leader.node)).await {
+                // The epoch keeps the leader that it has.
+                Err(QuorumWriteError::LeaderKnown { .. } | QuorumWriteError::OwnEpoch { .. }) => {}
+                entered => entered?,
+            }
+        }
+
+        let election = self.election();
+        Ok(if leader.epoch < election.epoch {
+            Err(Refusal::OldEpoch)
+        } else if is_possible && election.known_leader() == Some(leader) {
+            Ok(())
+        } else {
+            Err(Refusal::InvalidRequest)
+        })
+    }
+}
