@@ -2,6 +2,10 @@
 //!
 //! A record that conflicts changes nothing. As in Kafka's image, it is no conflict to remove a broker, controller, config, quota,
 //! credential, or token that does not exist.
+//!
+//! A TopicRecord with an existing name or id conflicts. A Kafka controller fails only if the name exists, and a Kafka broker
+//! accepts both. The removal of a topic always removes its configs. Kafka keeps them if the topic got its first config after
+//! Kafka last published an image.
 
 use crate::error::{Conflict, ReplayError};
 use crate::image::State;

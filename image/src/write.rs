@@ -1,4 +1,10 @@
 //! From an image to the records of a snapshot: which ones, and in which order. `records.rs` encodes them.
+//!
+//! Every config is written, because it is not known which release will read the snapshot. Kafka 4.3.1 and 4.4.0 drop the
+//! configs that they do not know, except those of brokers.
+//!
+//! The state of a migration from ZooKeeper is written, because a controller of Kafka 3.9 with migration settings needs it to
+//! start. Image and snapshot drop only "none", and from metadata.version 4.0 on also "finished".
 
 use crate::image::Image;
 use crate::incomplete::Incomplete;

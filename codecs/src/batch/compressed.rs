@@ -1,4 +1,7 @@
 //! Compressed batches. Neither Kafka nor kraftlog writes them to a metadata log, but both read those of other writers.
+//!
+//! If a batch expands beyond the limit, an open of the log skips its records, and a replay fails. Outside of a replay, the
+//! `records()` functions refuse a compressed batch.
 
 use super::header::{Attributes, BATCH_BYTES_MAX, HEADER_BYTES, LENGTH_OVERHEAD};
 use super::view::Batch;

@@ -1,4 +1,10 @@
 //! The settings of OpenSSL, which checks chain, dates, and host name. They follow Java; `docs/differences.md` has the exceptions.
+//!
+//! If the chain leads to a trusted certificate, these cases are accepted here, but refused by Java 17:
+//! - TLS 1.2 with RSA key exchange, and a key usage without `keyEncipherment`;
+//! - `anyExtendedKeyUsage`, and a Netscape type that allows only clients;
+//! - an intermediate CA with a key on the curve secp256k1;
+//! - a host that is a short form of an address, such as `127.1`, and that the certificate has as a DNS name.
 
 use super::client_certificate;
 use super::java::JavaProperties;

@@ -1,6 +1,13 @@
 //! `format`: prepares the directories of a node for its first start.
 //!
 //! Texts and exit statuses are those of `kafka-storage format` 4.4. `kraftlog_core::format` does the work.
+//!
+//! These texts differ on purpose:
+//! - An unexpected error has no class name and no stack trace, and a usage error has the layout of clap.
+//! - A wrong `node.id` is not called `broker.id`, and a directory id is not printed as `Optional[<id>]`.
+//! - Two ids that should be equal are in quotes, with a hint if only spaces or the last character differ.
+//! - "already formatted" also lists which directories are formatted.
+//! - The line `Bootstrap metadata: ...` is printed for every `--release-version`, although Kafka 4.1.2 does not have it.
 
 mod args;
 mod kafka_text;

@@ -2,6 +2,9 @@
 //!
 //! A zero checkpoint must begin with a header, end with a footer, and have correct CRCs. A legacy file may
 //! lack the header and the footer, because Kafka accepts that too. Everything else in it must be valid.
+//!
+//! Kafka reads the legacy file at every start, without checking its CRCs, and stops if it cannot decode a record or finds no
+//! metadata.version. So `verify` can report damage that Kafka accepts, and an old file can stop Kafka but not this crate.
 
 use super::error::{BootstrapError, FileFault};
 use bytes::BytesMut;

@@ -4,6 +4,8 @@
 //! control records (the header, kraft.version if it is at least 1, and the voters if there are any), as few data
 //! batches of at most 8 MiB as the bootstrap records need, and the footer. Kafka writes only one data batch, and reads
 //! any number. The first batch of the legacy `bootstrap.checkpoint` contains only the header, whose time is 0.
+//!
+//! File names have ASCII digits. Kafka uses the digits of the JVM's locale; with an Arabic locale, no server finds its files.
 
 use super::error::FormatError;
 use crate::scram::ScramCredential;

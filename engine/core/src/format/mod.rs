@@ -37,6 +37,7 @@
 //! This module refuses some cases that Kafka accepts: a cluster id with blanks at its ends or control
 //! characters, a `meta.properties` without content, a metadata directory that cannot be used, and a directory
 //! that contains a log but no cluster id. See `docs/differences.md`.
+//! A cluster id must also be ASCII, because Kafka does not read other characters back as it wrote them.
 //!
 //! [`format()`] runs on the lane `kraftlog-files`, and the steps of a [`FormatPlan`] on the caller's thread. They lock only directories.
 

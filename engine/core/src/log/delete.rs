@@ -62,6 +62,7 @@ impl MetadataLog {
     }
 
     /// Why the last cleaning failed; `None` if it succeeded. If cleaning fails again and again, the disk fills.
+    /// A failure is logged as a warning, and from the fifth in a row on as an error. `Fenced` errors do not count.
     pub fn cleaning_failure(&self) -> Option<CleaningFailure> {
         self.shared().cleaning.failure()
     }

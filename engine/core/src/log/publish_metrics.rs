@@ -22,6 +22,11 @@ impl MetadataLog {
     ///
     /// Counters continue when a log is opened again. For several logs at the same time, use
     /// [`publish_metrics_with`](MetadataLog::publish_metrics_with).
+    /// Otherwise their counters add up, and each gauge has the value of the log that published last.
+    ///
+    /// The names that begin with `kafka_` are those of the JMX exporter with the rules `kafka-kraft-3_0_0.yml`; `raftmetrics`
+    /// is Strimzi's spelling. With `with_recommended_naming`, metrics-exporter-prometheus adds `_total` to the counters of a
+    /// latency.
     pub fn publish_metrics(&self) {
         self.publish_metrics_with(&[]);
     }

@@ -85,6 +85,8 @@ pub struct LogConfig {
     pub clean_every_ms: u64,
     /// Free space that snapshots leave on the disk, so that the log can still append: a snapshot that would need it fails.
     /// A received snapshot that replaces the log leaves only 1 MiB, because the node cannot append without it.
+    /// So does a snapshot with no more bytes than the log between it and the previous snapshot, or the log start if there is
+    /// none. It makes these records removable; nothing checks whether the retention will remove them.
     pub disk_free_bytes_min: u64,
     /// Largest batch that a leader may append. Followers and open accept larger ones.
     pub batch_bytes_max: usize,

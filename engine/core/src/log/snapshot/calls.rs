@@ -1,4 +1,7 @@
 //! The functions of [`MetadataLog`] for snapshots.
+//!
+//! The time in a snapshot's header is read from the log. A leader on Kafka 4.4.0 writes the time of a later batch instead, if
+//! it has built that batch before the last record of the snapshot was committed.
 
 use crate::files::snapshot::encode::Head;
 use crate::lane::shared::snapshot_ops::ServeOp;
@@ -34,6 +37,7 @@ impl MetadataLog {
     /// It writes the header batch itself: the append time of the last batch covered, and kraft.version and
     /// voters at that offset. Several writers may work at the same time, also on the same id. What the first
     /// one publishes stays.
+    /// A follower may already be fetching that file.
     ///
     /// # Errors
     /// [`SnapshotWriteError`]; no file was created.
@@ -118,6 +122,7 @@ impl MetadataLog {
     /// Reads up to `bytes_max` bytes, and at most 8 MiB, of a snapshot file from `position` on, for a follower that fetches it.
     /// The position may be inside a batch. For 60 seconds, [`clean`](MetadataLog::clean) does not remove the snapshot, unless
     /// followers have fetched it for an hour although there is a newer one.
+    /// That hour begins with the first fetch after the newer one was written.
     ///
     /// # Errors
     /// [`SnapshotError::Unknown`], also for the zero checkpoint, which followers never get;
