@@ -225,8 +225,9 @@ impl ActiveSegment {
                 }
             }
             Err(error) => {
-                // A part of the reserve may have been allocated. It must not make the file longer.
+                // A part of the reserve may have been allocated. It must not make the file longer. This frees an earlier reserve after the end, too.
                 self.file.set_len(self.len).await?;
+                self.reserved = self.reserved.min(self.len);
                 if error.kind() != IoErrorKind::NoSpace {
                     tracing::debug!(target: target!(), %error, "no space is reserved in advance");
                     self.no_preallocation = true;
