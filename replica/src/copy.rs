@@ -13,8 +13,8 @@ use kraftlog_core::image::Image;
 use kraftlog_core::node::Node;
 use kraftlog_core::snapshot::{SnapshotBytes, SnapshotReceiveError, SnapshotReceiver, SnapshotWriteError};
 use kraftlog_core::{
-    AppendError, Epoch, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader,
-    LogConfig, MetadataLog, NodeId, Offset, OpenReport, TruncateError,
+    AppendError, EpochEnd, ErrorKind, FetchAnswer, FetchError, FetchOutcome, Isolation, Leader, LogConfig,
+    MetadataLog, Offset, OpenReport, TruncateError,
 };
 use std::sync::Arc;
 
@@ -24,7 +24,6 @@ pub(crate) struct MetadataCopy {
     config: LogConfig,
     cluster_id: String,
     replica: Replica,
-    followed: Option<Leader>,
     /// Also after a crash, everything below is known to be committed.
     recorded: Offset,
     receiver: Option<SnapshotReceiver>,
@@ -49,16 +48,8 @@ impl MetadataCopy {
         let (log, report) = MetadataLog::open(node.metadata_dir(), config.clone())
             .await
             .map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
-        let state =
-            log.quorum_state().read().await.map_err(|cause| ObserveError::storage(cause.kind(), cause))?;
-        let followed = state.and_then(|state| {
-            Some(Leader { node: NodeId(state.leader_id?), epoch: Epoch(state.leader_epoch) })
-        });
         let recorded = log.update_high_watermark(log.committed_end());
-        Ok((
-            MetadataCopy { log, node, config, cluster_id, replica, followed, recorded, receiver: None },
-            report,
-        ))
+        Ok((MetadataCopy { log, node, config, cluster_id, replica, recorded, receiver: None }, report))
     }
 
     pub(crate) fn state(&self, image: Image) -> CopyState {
@@ -70,7 +61,7 @@ impl MetadataCopy {
             position: self.log.durable_position(),
             committed: self.log.high_watermark(),
             snapshot: self.log.latest_snapshot(),
-            followed: self.followed,
+            election: self.log.election(),
             image,
             voters: voters.map(|voter| voter.directory_id).filter(|id| *id != Uuid::ZERO).collect(),
         }
@@ -122,9 +113,8 @@ impl MetadataCopy {
     }
 
     async fn apply(&mut self, leader: Leader, asked: EpochEnd, answer: FetchAnswer) -> Result<Event, Event> {
-        if self.followed != Some(leader) {
+        if self.log.election().known_leader() != Some(leader) {
             self.log.follow(leader.epoch, leader.node).await.map_err(|cause| failed(cause.kind(), cause))?;
-            self.followed = Some(leader);
         }
         // Snapshots with one id have other bytes on each node, so a transfer continues only with its leader.
         match (self.receiver.take().filter(|begun| begun.leader() == leader), &answer) {

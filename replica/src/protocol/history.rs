@@ -102,10 +102,10 @@ impl OldLeader {
     /// False if the copy knows a newer epoch, and this leader may still learn of it.
     pub(super) fn may_follow(&mut self, copy: &CopyState, quorum: &Quorum) -> Result<bool, Evidence> {
         let leader = quorum.leader;
-        let known = copy.followed.map_or(copy.position.epoch, |followed| followed.epoch);
+        let known = copy.election.epoch;
         if leader.epoch >= known {
             let is_second =
-                copy.followed.is_some_and(|followed| followed.epoch == leader.epoch && followed != leader);
+                leader.epoch == known && copy.election.leader.is_some_and(|followed| followed != leader.node);
             return if is_second { Err(Evidence::Epoch(known)) } else { Ok(true) };
         }
         let end = quorum.members().map(|member| member.end).fold(quorum.high_watermark, Offset::max);

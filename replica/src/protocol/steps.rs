@@ -6,7 +6,7 @@ use kraftlog_core::codecs::batch::BatchHeader;
 use kraftlog_core::codecs::uuid::Uuid;
 use kraftlog_core::image::Image;
 use kraftlog_core::snapshot::SnapshotBytes;
-use kraftlog_core::{EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
+use kraftlog_core::{Election, EpochEnd, FetchAnswer, Leader, NodeId, Offset, SnapshotId};
 use std::time::Duration;
 
 pub(crate) enum Action {
@@ -58,8 +58,7 @@ pub(crate) struct CopyState {
     /// Everything below is known to be committed, also from before a restart.
     pub(crate) committed: Offset,
     pub(crate) snapshot: Option<SnapshotId>,
-    /// The leader in `quorum-state`.
-    pub(crate) followed: Option<Leader>,
+    pub(crate) election: Election,
     /// The directories of the voters. A static quorum records none.
     pub(crate) voters: Vec<Uuid>,
     /// The committed state, as far as this build can read it.
