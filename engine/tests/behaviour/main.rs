@@ -78,6 +78,8 @@ mod log_zeros;
 mod lost_end;
 mod lost_end_after_crash;
 mod lost_segment;
+#[cfg(feature = "loader")]
+mod member;
 mod model;
 mod new_cluster;
 mod node_cluster_id;

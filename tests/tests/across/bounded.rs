@@ -7,10 +7,14 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use allocation_counter::measure;
+use kraftlog::codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord};
 use kraftlog::io::Op;
 use kraftlog::io::sim::{FileSystem, Latency, Machine, SimDisk};
+use kraftlog::node::{Node, NodeConfig, StartOptions};
+use kraftlog::quorum::{Event, Member};
 use kraftlog::{
-    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, Offset, OpenReport, Replayed, SnapshotId, Ticket,
+    Epoch, Isolation, LogConfig, MetadataDir, MetadataLog, NodeId, Offset, OpenReport, Replayed, SnapshotId,
+    Ticket,
 };
 use std::path::Path;
 use std::sync::Arc;
@@ -284,4 +288,49 @@ fn clients_of_a_slow_disk_wait_and_use_no_more_memory_than_the_queue() {
     let peak = used.bytes_max;
     assert!(peak > 16 * MIB as u64, "{peak} bytes: the queue was not full");
     assert!(peak < 48 * MIB as u64, "{peak} bytes for 128 MiB of appends");
+}
+
+#[test]
+fn a_subscription_does_not_keep_a_transaction_in_memory() {
+    const RECORDS: usize = 64;
+    let machine = machine(Latency::None);
+    let marker = |record: MetadataRecord<'_>| {
+        let mut value = Vec::new();
+        record.encode(0, &mut value).unwrap();
+        [value]
+    };
+
+    let member = machine.block_on(async {
+        let config =
+            NodeConfig::builder(NodeId(1), DIR).broker().bootstrap_server("host", 9093).build().unwrap();
+        let mut options = StartOptions::default();
+        options.cluster_id = Some("cluster".to_owned());
+        let node = Node::start_with_rt(config, options, machine.rt(), machine.backend()).await.unwrap();
+
+        let (log, _) = MetadataLog::open(node.metadata_dir(), LogConfig::default()).await.unwrap();
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+        let _ = log.append_records(Epoch(1), marker(BeginTransactionRecord::default().into())).unwrap();
+        for _ in 0..RECORDS {
+            append(&log, MIB / 2).await.durable().await.unwrap();
+        }
+        let _ = log.append_records(Epoch(1), marker(EndTransactionRecord::default().into())).unwrap();
+        log.close().await.unwrap();
+
+        let member = Member::open(&node, node.log_config()).await.unwrap();
+        member
+            .loader()
+            .wait_for(member.log().update_high_watermark(member.log().end_offset()))
+            .await
+            .unwrap();
+        member
+    });
+
+    let (mut subscription, mut delivered) = (member.subscribe(Offset::ZERO), 0);
+    let memory = measure(|| {
+        while let Event::Records(records) = machine.block_on(subscription.next()).unwrap() {
+            delivered += records.iter().len();
+        }
+    });
+    assert_eq!(delivered, RECORDS);
+    assert!(memory.bytes_max < 8 * MIB as u64, "{} bytes for a transaction of 32 MiB", memory.bytes_max);
 }

@@ -5,13 +5,12 @@
 use super::error::QuorumError;
 use super::leadership::Leadership;
 use super::member::Member;
-use super::messages::{Answer, Refusal, VoteRequest};
+use super::messages::{Answer, VoteRequest};
 use crate::error::EngineError;
 use crate::values::election::{Election, ReplicaKey, majority_of};
 use crate::values::ids::{Epoch, NodeId, Offset, Voter};
 use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
-use crate::values::target::target;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use std::pin::pin;
@@ -147,12 +146,6 @@ impl Candidacy<'_> {
                 return Ok(None);
             }
             let Some(answer) = open.next().await.flatten() else { continue };
-            // One wrong address must not keep the other voters from electing this node.
-            if answer.result == Err(Refusal::OtherCluster) {
-                tracing::warn!(target: target!(), voter = %answer.request.voter.id, "{}", QuorumError::OtherCluster);
-                continue;
-            }
-
             self.member.learn(&answer).await?;
             if answer.result == Ok(true) && answer.epoch == self.election.epoch {
                 granting.push(answer.request.voter.id);

@@ -74,7 +74,9 @@ impl Draft {
     fn apply(&mut self, term: &Term, batches: &mut [LeaderBatch]) -> Result<(), EngineError> {
         for batch in batches {
             patch_offset_and_epoch(&mut batch.bytes, self.end().0, term.epoch.0);
-            self.replayer.apply_batch(&Batch::parse(&batch.bytes)?)?;
+            self.replayer
+                .apply_batch(&Batch::parse(&batch.bytes)?)
+                .map_err(|error| QuorumError::Conflict(error.conflict))?;
         }
         check_understood(self.image())
     }

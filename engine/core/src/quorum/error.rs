@@ -44,6 +44,10 @@ pub enum QuorumError {
     #[error("the leader of epoch {epoch} is not active yet; wait for `activate` first")]
     NotActive { epoch: Epoch },
     #[error(
+        "a record does not fit the state of the cluster, so nothing was appended; compare it with `Leadership::image`"
+    )]
+    Conflict(#[source] kraftlog_image::Conflict),
+    #[error(
         "record {index} begins or ends a transaction; give all records to one `append`, which makes a transaction if it needs one"
     )]
     TransactionMarker { index: usize },
@@ -89,6 +93,7 @@ impl QuorumError {
             | E::NotInVersion { .. }
             | E::EpochsUsedUp { .. }
             | E::OtherCluster
+            | E::Conflict(_)
             | E::AlreadyVoter { .. }
             | E::RemovesLeader { .. } => ErrorKind::Refused,
         }

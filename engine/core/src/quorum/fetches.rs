@@ -85,7 +85,10 @@ async fn serve(
                     term.wait(|ends| ends.end > position.end_offset || log.leaders_high_watermark() > known);
                 select(pin!(news), pin!(timer)).await;
             }
-            Ok(Ok(FetchReply::Log(log.answer_fetch(position, request.bytes_max).await?)))
+
+            let reply = log.answer_fetch(position, request.bytes_max).await?;
+            wait_for_durable_voters(term).await?;
+            Ok(Ok(FetchReply::Log(reply)))
         }
         Wanted::Snapshot { id, position } => {
             count(term, request, None);
@@ -96,6 +99,13 @@ async fn serve(
             }
         }
     }
+}
+
+/// If one of two voters had its own removal, and the leader lost that record, neither could be elected any more: the first would be no voter,
+/// and would refuse its vote for the shorter log of the second.
+async fn wait_for_durable_voters(term: &Term) -> Result<(), EngineError> {
+    let offset = term.log.shared().contents.with(|contents| contents.control().last_voters()?.0);
+    term.wait(|ends| Some(ends.durable_end) > offset).await
 }
 
 /// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.

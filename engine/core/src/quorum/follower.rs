@@ -2,7 +2,7 @@
 
 use super::error::QuorumError;
 use super::member::Member;
-use super::messages::{Answer, FetchReply, FetchRequest, Wanted};
+use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, FetchOutcome};
 use crate::log::snapshot::receive::SnapshotReceiver;
@@ -77,6 +77,9 @@ impl Follower {
         self.member.log().check_writable()?;
         if answer.request.replica != self.member.key() {
             return Err(QuorumError::OtherRequest { node: self.member.id() }.into());
+        }
+        if matches!(answer.result, Err(Refusal::OtherCluster)) {
+            return Err(QuorumError::OtherCluster.into());
         }
         self.member.learn(&answer).await?;
 

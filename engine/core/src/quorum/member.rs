@@ -14,6 +14,7 @@ use crate::values::ids::{Epoch, NodeId, Voter};
 use crate::values::outcome::close::WaitError;
 use crate::values::outcome::open_report::OpenReport;
 use crate::values::outcome::vote::QuorumWriteError;
+use crate::values::target::target;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::task::unblock;
 use std::fmt;
@@ -88,8 +89,8 @@ impl Member {
     /// # Errors
     /// Those of [`MetadataLog::close`]. The node is closed anyway.
     pub async fn close(&self) -> Result<(), EngineError> {
-        self.log().resign();
         let closed = self.log().clone().close().await;
+        self.log().resign();
 
         let node = self.inner.node.lock().take();
         if let Some(node) = node {
@@ -164,10 +165,12 @@ impl Member {
     /// a campaign and a follower do this themselves.
     ///
     /// # Errors
-    /// The answer comes from another cluster, names a second leader for this epoch, or could not be stored.
+    /// The answer names a second leader for this epoch, or could not be stored.
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
+        // This is no error, because one wrong address must not keep the other voters from having a leader.
         if matches!(answer.result, Err(Refusal::OtherCluster)) {
-            return Err(QuorumError::OtherCluster.into());
+            tracing::warn!(target: target!(), "{}", QuorumError::OtherCluster);
+            return Ok(());
         }
         Ok(self.enter(answer.epoch, answer.leader).await?)
     }

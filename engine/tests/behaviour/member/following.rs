@@ -1,0 +1,133 @@
+//! What a follower asks for, and what it does with late, repeated, and wrong answers.
+
+use super::nodes::*;
+use futures_util::FutureExt;
+use kraftlog::prelude::*;
+use kraftlog::quorum::{Answer, FetchRequest, QuorumError, Refusal, Wanted};
+use kraftlog::{EpochEnd, SnapshotId};
+
+fn wants_snapshot(follower: &Follower) -> bool {
+    matches!(follower.request().unwrap().wanted, Wanted::Snapshot { .. })
+}
+
+on_every_backend! {
+    fn a_request_has_only_durable_records_also_after_a_dropped_call(place: &Place) {
+        let (slow, faults) = place.faulty();
+        let (one, two) = (voter(place, 1, 2), voter(&slow, 2, 2));
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let commit = leadership.append([topic("a")]).unwrap();
+            one.log().flush().await.unwrap();
+
+            let release = delay_next_append(&faults);
+            let (mut follower, mut watch) = (two.follower(), two.log().watch());
+            let answer = ask(&one, &follower, 1).await;
+            assert!(follower.apply(answer.clone()).now_or_never().is_none());
+
+            watch.wait_for(|ends| ends.end == commit.end()).await;
+            assert_eq!(follower.request().unwrap().wanted, answer.request.wanted);
+
+            release();
+            assert!(follower.apply(answer).await.unwrap());
+            assert_eq!(two.log().durable_end(), commit.end());
+        });
+    }
+
+    fn a_new_follower_finds_the_leader_and_its_snapshot_although_all_answers_come_again(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let _ = leadership.append([topic("a")]).unwrap();
+            catch_up(&one, &two).await;
+            let id = compact(&one).await;
+            let end = leadership.append([topic("b")]).unwrap().end();
+            one.log().flush().await.unwrap();
+
+            let mut follower = three.follower();
+            assert_eq!(follower.request().unwrap().leader, None);
+            assert!(!follower.apply(ask(&two, &follower, 1).await).await.unwrap());
+            assert_eq!(follower.request().unwrap().leader, Some(NodeId(1)));
+
+            let mut answers = Vec::new();
+            while three.log().high_watermark() < end {
+                assert!(answers.len() < 20, "the transfer begins again and again");
+                answers.push(ask(&one, &follower, 100).await);
+                for answer in answers.iter().rev() {
+                    follower.apply(answer.clone()).await.unwrap();
+                }
+            }
+            assert_eq!(three.log().latest_snapshot(), Some(id));
+            assert_eq!(topics(&three).await, ["a", "b"]);
+        });
+    }
+
+    fn a_transfer_ends_with_a_refusal_and_with_its_leader(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            compact(&one).await;
+            let mut follower = three.follower();
+            for _ in 0..3 {
+                follower.apply(ask(&one, &follower, 10).await).await.unwrap();
+            }
+            assert!(wants_snapshot(&follower));
+
+            let refused = Answer { result: Err(Refusal::Code(-1)), ..ask(&one, &follower, 10).await };
+            assert!(!follower.apply(refused).await.unwrap() && !wants_snapshot(&follower));
+
+            follower.apply(ask(&one, &follower, 10).await).await.unwrap();
+            let late = ask(&one, &follower, 1 << 20).await;
+            drop(leadership);
+            let new = lead(&two, &[&one]).await;
+            let _ = three.answer_begin_epoch(new.announcements().remove(0)).await.unwrap();
+
+            assert!(!wants_snapshot(&follower) && !follower.apply(late).await.unwrap());
+            assert_eq!(three.log().end_offset(), Offset::ZERO);
+        });
+    }
+
+    fn answers_for_another_node_or_from_another_cluster_are_refused(place: &Place) {
+        let [one, two, three] = voters(place);
+        let stranger = formatted(place, FormatRequest::new(static_config(place, 3, 3), "other-cluster"));
+        place.run(async {
+            let _leadership = lead(&one, &[&two]).await;
+
+            let answer = ask(&one, &two.follower(), 1).await;
+            assert!(matches!(refusal(three.follower().apply(answer).await), QuorumError::OtherRequest { .. }));
+            let answer = ask(&one, &stranger.follower(), 1).await;
+            assert!(matches!(refusal(stranger.follower().apply(answer).await), QuorumError::OtherCluster));
+
+            assert!(campaign(&stranger, &[&one, &two]).await.is_none());
+            assert_eq!([three.election(), stranger.election()], [Election::default(); 2]);
+        });
+    }
+
+    fn wrong_fetches_get_the_codes_of_kafka(place: &Place) {
+        let [one, two] = voters(place);
+        place.run(async {
+            let _leadership = lead(&one, &[&two]).await;
+            let id = compact(&one).await;
+            let fetch = |epoch, wanted| FetchRequest { epoch: Epoch(epoch), wanted, ..two.follower().request().unwrap() };
+            let records = |epoch, end| {
+                let position = EpochEnd { epoch: Epoch(epoch), end_offset: Offset(end) };
+                Wanted::Records { position, high_watermark: Offset(i64::MIN) }
+            };
+
+            for (asked, request, code) in [
+                (&one, fetch(1, records(1, i64::MAX)), 0),
+                (&one, fetch(0, records(0, 0)), 74),
+                (&one, fetch(6, records(0, 0)), 75),
+                (&two, fetch(1, records(0, 0)), 6),
+                (&one, fetch(1, records(2, 0)), 42),
+                (&one, fetch(1, records(0, -1)), 42),
+                (&one, FetchRequest { replica: one.key(), ..fetch(1, records(0, 0)) }, -1),
+                (&one, fetch(1, Wanted::Snapshot { id: SnapshotId::new(1, 1), position: 0 }), 98),
+                (&one, fetch(1, Wanted::Snapshot { id, position: u64::MAX }), 99),
+            ] {
+                let answer = asked.answer_fetch(request, std::future::pending()).await.unwrap();
+                assert_eq!(answer.result.err(), Refusal::from_code(code), "{:?}", answer.request);
+                assert_eq!((answer.epoch, answer.leader), (Epoch(1), Some(NodeId(1))));
+            }
+        });
+    }
+}

@@ -1,0 +1,194 @@
+//! When records are committed, which are refused, and how a leadership ends.
+
+use super::nodes::*;
+use futures_util::FutureExt;
+use futures_util::future::{join, join3};
+use kraftlog::codecs::metadata::{AbortTransactionRecord, ClearElrRecord, PartitionRecord};
+use kraftlog::prelude::*;
+use kraftlog::quorum::{FetchReply, QuorumError, Refusal};
+use kraftlog::{AppendError, FetchAnswer, Isolation};
+use std::future::pending;
+use std::sync::atomic::Ordering;
+
+on_every_backend! {
+    fn a_commit_needs_a_majority_and_an_observer_does_not_count(place: &Place) {
+        let [one, two, three, _] = voters(place);
+        let config = NodeConfig::builder(NodeId(9), place.path()).broker().bootstrap_server("host", 9093);
+        let broker = start(place, config.build().unwrap());
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three]).await;
+            let commit = leadership.append([topic("a")]).unwrap();
+
+            catch_up(&one, &two).await;
+            catch_up(&one, &broker).await;
+            assert!(commit.committed().now_or_never().is_none());
+            assert!(leadership.replicas().contains(&(broker.key(), commit.end())));
+
+            assert_eq!(join(commit.committed(), catch_up(&one, &three)).await.0.unwrap(), commit.end());
+            assert_eq!(topics(&three).await, ["a"]);
+            assert!(matches!(refusal(broker.lead_alone().await), QuorumError::NotAVoter { .. }));
+        });
+    }
+
+    fn the_leader_counts_only_after_its_sync(place: &Place) {
+        let (slow, faults) = place.faulty();
+        let (one, two) = (voter(&slow, 1, 3), voter(place, 2, 3));
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let release = delay_next_append(&faults);
+
+            let commit = leadership.append([topic("a")]).unwrap();
+            let mut follower = two.follower();
+            follower.apply(one.answer_fetch(follower.request().unwrap(), pending()).await.unwrap()).await.unwrap();
+            let _ = ask(&one, &follower, 1).await;
+            assert_eq!(leadership.replicas()[0].1, commit.end());
+            assert!(commit.committed().now_or_never().is_none());
+
+            // No further fetch is needed.
+            release();
+            commit.committed().await.unwrap();
+        });
+    }
+
+    fn records_of_an_older_epoch_are_committed_only_with_one_of_the_new_epoch(place: &Place) {
+        let [one, two] = voters(place);
+        place.run(async {
+            let old = lead(&one, &[&two]).await.append([topic("a")]).unwrap();
+            let _leadership = campaign(&one, &[&two]).await.unwrap();
+
+            fetch_up_to(&one, &two, old.end()).await;
+            assert_eq!(one.log().high_watermark(), old.end() - 1);
+            fetch_up_to(&one, &two, old.end() + 1).await;
+            assert_eq!(one.log().high_watermark(), old.end() + 1);
+        });
+    }
+
+    fn records_that_a_new_leader_replaces_never_count_as_committed(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let old = lead(&one, &[&two, &three]).await;
+            let kept = old.append([topic("kept")]).unwrap();
+            catch_up(&one, &two).await;
+            let lost = old.append([topic("lost")]).unwrap();
+
+            let new = campaign(&two, &[&three]).await.unwrap();
+            let (waited, _) = join(lost.committed(), one.answer_begin_epoch(new.announcements().remove(0))).await;
+            assert_eq!(waited.unwrap_err().kind(), ErrorKind::LeadershipEnded);
+
+            // The log of the old leader is as long as that of the new one.
+            two.log().flush().await.unwrap();
+            let diverged = ask(&two, &one.follower(), 1).await;
+            assert!(matches!(diverged.result, Ok(FetchReply::Log(FetchAnswer::Diverging(_)))));
+            assert_eq!(two.log().high_watermark(), kept.end());
+
+            catch_up(&two, &one).await;
+            assert_eq!((one.log().high_watermark(), topics(&one).await), (lost.end(), vec!["kept".to_owned()]));
+            assert_eq!(lost.committed().await.unwrap_err().kind(), ErrorKind::LeadershipEnded);
+            kept.committed().await.unwrap();
+        });
+    }
+
+    fn a_failed_append_ends_the_leadership(place: &Place) {
+        let (place, faults) = place.faulty();
+        let one = voter(&place, 1, 1);
+        place.run(async {
+            let old = lead(&one, &[]).await;
+            faults.full.store(true, Ordering::SeqCst);
+            let failed = old.append([topic("a")]).unwrap();
+
+            let QuorumError::Ended { cause: Some(cause), .. } = refusal(failed.committed().await) else { panic!("no cause") };
+            assert!(matches!(*cause, AppendError::NoSpace { .. }));
+            faults.full.store(false, Ordering::SeqCst);
+            for _ in 0..2 {
+                assert_eq!(old.append([topic("b")]).unwrap_err().kind(), ErrorKind::LeadershipEnded);
+            }
+
+            // The old handle cannot end the new leadership.
+            let new = lead(&one, &[]).await;
+            drop(old);
+            new.append([topic("a")]).unwrap().committed().await.unwrap();
+            assert!(failed.committed().await.is_err());
+        });
+    }
+
+    fn refused_records_change_nothing(place: &Place) {
+        let one = voter(place, 1, 1);
+        place.run(async {
+            let leadership = one.lead_alone().await.unwrap();
+            assert!(matches!(refusal(leadership.append([topic("a")])), QuorumError::NotActive { .. }));
+            let (first, second) = join(leadership.activate(), leadership.activate()).await;
+            first.and(second).unwrap();
+            let end = leadership.append([topic("a")]).unwrap().end();
+
+            // The last one has a conflict in the second batch of a transaction.
+            let names = Vec::from_iter((0..BATCH_RECORDS_MAX).map(|number| number.to_string()));
+            let many = names.iter().map(|name| topic(name)).chain([topic("a")]);
+            for (records, kind) in [
+                (vec![], ErrorKind::Invalid),
+                (vec![topic("0").into(), AbortTransactionRecord::default().into()], ErrorKind::Invalid),
+                (vec![topic("0").into(), topic("a").into()], ErrorKind::Refused),
+                (vec![PartitionRecord::default().into()], ErrorKind::Refused),
+                (many.map(MetadataRecord::from).collect(), ErrorKind::Refused),
+            ] {
+                assert_eq!(leadership.append(records).unwrap_err().kind(), kind);
+                assert_eq!(leadership.image().unwrap().topics().len(), 1);
+            }
+
+            assert_eq!(leadership.append([topic("0")]).unwrap().committed().await.unwrap(), end + 1);
+            assert_eq!(topics(&one).await, ["0", "a"]);
+        });
+    }
+
+    fn records_get_the_version_of_the_cluster(place: &Place) {
+        for (release, version) in [("3.6", 0), ("3.7", 1), ("4.1", 2)] {
+            let place = place.another();
+            let mut request = FormatRequest::new(static_config(&place, 1, 1), CLUSTER);
+            request.release_version = Some(release.into());
+            let one = formatted(&place, request);
+
+            let leadership = place.run(lead(&one, &[]));
+            let partition = PartitionRecord { partition_id: 0, topic_id: topic("a").topic_id, ..PartitionRecord::default() };
+            let end = place.run(leadership.append([MetadataRecord::from(topic("a")), partition.into()]).unwrap().committed()).unwrap();
+
+            let read = one.log().read_blocking(end - 1, Isolation::Committed, 1).unwrap();
+            let last = read.records().last().unwrap().unwrap();
+            assert_eq!(MetadataRecord::decode(last.payload()).unwrap().version, version);
+            assert_eq!(leadership.append([ClearElrRecord::default()]).is_ok(), release == "4.1");
+        }
+    }
+
+    fn a_leader_announces_itself_to_silent_voters_and_ends_without_a_majority(place: &Place) {
+        let [one, two, _] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let announced = || Vec::from_iter(leadership.announcements().iter().map(|request| request.voter.id.0));
+            assert_eq!([announced(), announced()], [vec![3], vec![2, 3]]);
+
+            let waiting = one.answer_fetch(two.follower().request().unwrap(), pending());
+            let checks = async { [leadership.check_quorum().is_ok(), leadership.check_quorum().is_ok()] };
+            let (answer, ended, checks) = join3(waiting, leadership.ended(), checks).await;
+
+            assert_eq!((checks, ended.kind()), ([true, false], ErrorKind::LeadershipEnded));
+            assert_eq!(answer.unwrap().result, Err(Refusal::NotLeader));
+            assert!(announced().is_empty());
+        });
+    }
+
+    fn a_close_ends_each_wait(place: &Place) {
+        let [one, two] = voters(place);
+        place.run(async {
+            let leadership = campaign(&one, &[&two]).await.unwrap();
+            let mut subscription = one.subscribe(Offset::ZERO);
+
+            let (activated, next, closed) = join3(leadership.activate(), subscription.next(), one.close()).await;
+            closed.unwrap();
+            assert_eq!(activated.unwrap_err().kind(), ErrorKind::Fenced);
+
+            let changed = one.election_changed(one.election()).await;
+            let answered = one.answer_fetch(two.follower().request().unwrap(), pending()).await;
+            for error in [next.err(), changed.err(), answered.err(), one.follower().request().err(), one.lead_alone().await.err()] {
+                assert_eq!(error.unwrap().kind(), ErrorKind::Fenced);
+            }
+        });
+    }
+}

@@ -1,0 +1,9 @@
+//! The module `quorum`, one rule in each test. Its random histories are in `tests/src/crash/quorum`.
+
+mod configuration;
+mod elections;
+mod following;
+mod leading;
+mod nodes;
+mod subscriptions;
+mod voter_changes;

@@ -1,0 +1,188 @@
+//! Members in the directories of a test, and the messages between them.
+
+use crate::support::Place;
+use crate::support::answer::answer;
+use crate::support::faulty::Faults;
+use futures_util::future::{Either, select, select_all};
+use kraftlog::codecs::metadata::TopicRecord;
+use kraftlog::codecs::uuid::Uuid;
+use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
+use kraftlog::node::{Node, StartOptions};
+use kraftlog::prelude::*;
+use kraftlog::quorum::{Answer, FetchReply, FetchRequest, QuorumError};
+use kraftlog::{LogConfig, Preallocation};
+use std::fmt::Debug;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+pub(super) const CLUSTER: &str = "Jk01gj4RQRegVl2GLqYuTg";
+/// More records in one append are a transaction.
+pub(super) const BATCH_RECORDS_MAX: usize = 20;
+
+pub(super) fn static_config(place: &Place, id: i32, voters: i32) -> NodeConfig {
+    let builder = NodeConfig::builder(NodeId(id), place.path());
+    (1..=voters).fold(builder, |builder, id| builder.voter(NodeId(id), "host", 9093)).build().unwrap()
+}
+
+/// A new member of a static quorum with the voters 1 to `voters`.
+pub(super) fn voter(place: &Place, id: i32, voters: i32) -> Member {
+    formatted(place, FormatRequest::new(static_config(place, id, voters), CLUSTER))
+}
+
+pub(super) fn voters<const N: usize>(place: &Place) -> [Member; N] {
+    std::array::from_fn(|at| voter(&place.another(), at as i32 + 1, N as i32))
+}
+
+/// A new member of a dynamic quorum, whose first voters are 1 to `voters`. With 0, it has a directory that the quorum does not know.
+pub(super) fn dynamic(place: &Place, id: i32, voters: i32) -> Member {
+    let place = place.another();
+    let config =
+        NodeConfig::builder(NodeId(id), place.path()).listener("host", 9093).bootstrap_server("host", 9093);
+    let controller = |id| InitialController {
+        id: NodeId(id),
+        host: "host".into(),
+        port: 9093,
+        directory_id: Uuid::from_halves(7, id as u64),
+    };
+
+    let mut request = FormatRequest::new(config.build().unwrap(), CLUSTER);
+    request.quorum = match voters {
+        0 => QuorumArgument::NoInitialControllers,
+        _ => QuorumArgument::initial_controllers(&Vec::from_iter((1..=voters).map(controller))),
+    };
+    formatted(&place, request)
+}
+
+pub(super) fn formatted(place: &Place, request: FormatRequest) -> Member {
+    let (config, rt) = (request.config.clone(), Arc::clone(&place.rt));
+    place.on_disk(async move |disk| {
+        let plan = FormatPlan::make(&*disk, &request, &mut || rt.random()).await.unwrap();
+        plan.execute(&*disk, &*rt, |_| {}).await.unwrap();
+    });
+    start(place, config)
+}
+
+pub(super) fn start(place: &Place, config: NodeConfig) -> Member {
+    let mut options = LogConfig::default();
+    (options.batch_records_max, options.preallocation) = (BATCH_RECORDS_MAX as i32, Preallocation::None);
+
+    let started =
+        Node::start_with_rt(config, StartOptions::default(), Arc::clone(&place.rt), place.backend.clone());
+    let node = place.run(started).unwrap();
+    place.run(Member::open(&node, options)).unwrap()
+}
+
+pub(super) fn restart(place: &Place, member: Member) -> Member {
+    place.run(member.close()).unwrap();
+    start(place, member.config().clone())
+}
+
+/// A campaign in which only these voters answer.
+pub(super) async fn campaign(candidate: &Member, reached: &[&Member]) -> Option<Leadership> {
+    let elected = candidate.campaign(|request| async move {
+        let voter = reached.iter().find(|voter| voter.id() == request.voter.id).ok_or(())?;
+        Ok::<_, ()>(voter.answer_vote(request).await.unwrap())
+    });
+    elected.await.unwrap()
+}
+
+/// An active leadership. These voters have its whole log.
+pub(super) async fn lead(leader: &Member, others: &[&Member]) -> Leadership {
+    let leadership = campaign(leader, others).await.expect("the election is won");
+    while_fetching(leader, others, leadership.activate()).await.unwrap();
+
+    for other in others {
+        catch_up(leader, other).await;
+    }
+    leadership
+}
+
+pub(super) async fn while_fetching<T>(
+    leader: &Member,
+    others: &[&Member],
+    work: impl Future<Output = T>,
+) -> T {
+    let fetch_always = async |mut follower: Follower| loop {
+        let answer = leader.answer_fetch(follower.request().unwrap(), std::future::pending()).await;
+        follower.apply(answer.unwrap()).await.unwrap();
+    };
+    if others.is_empty() {
+        return work.await;
+    }
+
+    let fetchers = select_all(others.iter().map(|other| Box::pin(fetch_always(other.follower()))));
+    let Either::Left((result, _)) = select(pin!(work), fetchers).await;
+    result
+}
+
+/// The answer to the follower's next request, without a wait for news.
+pub(super) async fn ask(
+    leader: &Member,
+    follower: &Follower,
+    bytes_max: usize,
+) -> Answer<FetchRequest, FetchReply> {
+    leader.answer_fetch(FetchRequest { bytes_max, ..follower.request().unwrap() }, async {}).await.unwrap()
+}
+
+/// Fetches one batch after the other until `other` is at this offset of the leader's log, and tells the leader so.
+pub(super) async fn fetch_up_to(leader: &Member, other: &Member, end: Offset) {
+    leader.log().flush().await.unwrap();
+    other.log().flush().await.unwrap();
+    let mut follower = other.follower();
+
+    for _ in 0..200 {
+        let answer = ask(leader, &follower, 70).await;
+        let is_there = other.log().end_offset() == end
+            && leader.log().validate(end, other.log().last_epoch()) == kraftlog::Validity::Valid;
+        if is_there && answer.result.is_ok() {
+            return;
+        }
+        follower.apply(answer).await.unwrap();
+    }
+    panic!("{other:?} does not reach offset {end}");
+}
+
+/// Afterwards, `other` has the leader's log and high watermark.
+pub(super) async fn catch_up(leader: &Member, other: &Member) {
+    leader.log().flush().await.unwrap();
+    fetch_up_to(leader, other, leader.log().end_offset()).await;
+
+    let mut follower = other.follower();
+    assert!(follower.apply(ask(leader, &follower, 1).await).await.unwrap());
+}
+
+pub(super) fn topic(name: &str) -> TopicRecord<'_> {
+    let topic_id = Uuid::from_halves(1, BuildHasherDefault::<DefaultHasher>::new().hash_one(name));
+    TopicRecord { name, topic_id, ..TopicRecord::default() }
+}
+
+/// The committed topics, sorted.
+pub(super) async fn topics(member: &Member) -> Vec<String> {
+    let image = member.loader().wait_for(member.log().high_watermark()).await.unwrap();
+    image.topics().iter_by_name().map(|topic| topic.name().to_owned()).collect()
+}
+
+/// Replaces the committed records by a snapshot.
+pub(super) async fn compact(member: &Member) -> kraftlog::SnapshotId {
+    member.loader().wait_for(member.log().high_watermark()).await.unwrap();
+    let id = member.loader().write_snapshot().await.unwrap().id;
+
+    assert_eq!(member.log().delete_before(id).await.unwrap(), id.end_offset);
+    id
+}
+
+#[track_caller]
+pub(super) fn refusal(result: Result<impl Debug, EngineError>) -> QuorumError {
+    let error = result.unwrap_err();
+    error.downcast_ref::<QuorumError>().unwrap_or_else(|| panic!("{error:?}")).clone()
+}
+
+/// The next append can be read, but is not durable until the result is called.
+pub(super) fn delay_next_append(faults: &Faults) -> impl FnOnce() {
+    let (release, released) = answer();
+    faults.prefers_one_step.store(true, Ordering::SeqCst);
+    *faults.before_append.lock().unwrap() = Some(Box::pin(released.get()));
+    move || release.give(())
+}
