@@ -1,5 +1,8 @@
 //! A log and snapshot storage engine for KRaft nodes, in the files of Apache Kafka 4.x.
 //!
+//! **To write a node, begin with the module [`quorum`]**, and with `docs/embedding.md` in the repository. Your program then brings only timers
+//! and the network. The rest of this page is about the calls below that module, for a program with a consensus of its own.
+//!
 //! | type | use |
 //! | --- | --- |
 //! | [`NodeConfig`](node::NodeConfig) | The settings of a node, from its `server.properties`. |
@@ -45,7 +48,7 @@
 //! A function that takes a `&mut dyn FnMut` has no `Send` future, and its documentation names a form that has one. A function that takes
 //! a [`Disk`](io::Disk) makes the system calls of that disk in the task of its caller.
 //!
-//! `docs/embedding.md` in the repository has the life of a node in order, and what must be durable before which answer.
+//! [`MetadataLog`] lists the rules that such a program must keep, and what must be durable before which answer.
 //!
 //! # A leader
 //!
@@ -121,30 +124,19 @@
 //! config.node_id = Some(NodeId(2));
 //! ```
 //!
-//! A leader that has nothing new waits before it answers, so that the follower need not ask again and again:
-//!
-//! ```
-//! # async fn wait(leader: &kraftlog::MetadataLog, asked: kraftlog::EpochEnd, high_watermark: kraftlog::Offset) {
-//! // `high_watermark` is the one that the follower knows.
-//! let has_news = |ends: &kraftlog::Ends| {
-//!     ends.end > asked.end_offset || ends.high_watermark > high_watermark || ends.is_fenced
-//! };
-//! leader.watch().wait_for(has_news).await; // with a timeout, as in Kafka (500 ms)
-//! # }
-//! ```
-//!
 //! # Programs to run and copy
 //!
 //! They are in the folder `examples` of this package. Run one with `cargo run -p kraftlog --example NAME`.
 //!
-//! - `quorum`: a leader and two followers under tokio, with elections and a loader.
+//! - `two_voters`: a leader, a follower, a subscriber, a snapshot, and a restart, on one page.
+//! - `quorum`: three voters under tokio, with timers and a change of the leader.
 //! - `unformatted`: a node that starts without a format.
 //! - `power_cut`: a crash test on the simulated machine of the feature `sim`, whose disk loses any part of what was not synced.
 //! - `leader`: the program above.
 //!
 //! # Features
 //!
-//! - `loader`: the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots.
+//! - `loader`: the modules `image`, the state of a cluster; `loader`, which keeps it current and writes snapshots; `quorum`; and `prelude`.
 //! - `image` (default): `loader`, and the tools for operators that replay records: `check`, `verify`, and `repair`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.

@@ -7,12 +7,12 @@
 //! kraftlog = { package = "kraftlog-core", git = "file:///path/to/kraftlog" }
 //! ```
 //!
-//! Begin with [`node::Node`], which locks the directories of a node and opens its [`MetadataLog`]. In the repository, `docs/embedding.md`
-//! has the life of a node in order, and `cargo doc -p kraftlog --open` shows a complete leader and follower.
+//! Begin with the module `quorum`, which has the rules of safety of a node. In the repository, `docs/embedding.md` leads from a first program to
+//! a voter. A program with a consensus of its own starts a [`node::Node`], and uses its [`MetadataLog`].
 //!
 //! # Features
 //!
-//! - `loader` (default): the modules `image`, the state of a cluster, and `loader`, which keeps it current and writes snapshots.
+//! - `loader` (default): the modules `image`, the state of a cluster; `loader`, which keeps it current and writes snapshots; `quorum`; and `prelude`.
 //! - `uring` (default): the io_uring back end, on Linux with glibc. See [`io::BackendChoice`] for how one is chosen.
 //! - `sim`: the simulated machine, for tests.
 //! - `metrics`: gives the [`Metrics`] of a log to the recorder of the `metrics` crate.

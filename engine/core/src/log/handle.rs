@@ -37,6 +37,8 @@ use std::sync::Arc;
 /// | [`append_leader_change`](Self::append_leader_change) | you begin an epoch without [`become_leader`](Self::become_leader), which calls it | the voters | it fails |
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
 /// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
+///
+#[doc = include_str!("own_consensus.md")]
 #[derive(Clone)]
 pub struct MetadataLog {
     handle: Arc<Handle>,
