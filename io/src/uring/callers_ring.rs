@@ -6,10 +6,10 @@
 //! Unlike our own rings, this one never stops. Its owner can submit a refused entry at any later time, so the lane must wait for it.
 
 use super::call::OutcomeUnknown;
-use super::drive::TICK;
 use super::entry::{Abandoned, AtDrop, InRing, begin_on_worker};
 use super::queue::{Reply, Ring};
 use super::ring_fd::{OpenRings, RingFd};
+use super::ticks::{TICK, Ticks};
 use super::trial;
 use crate::disk::BoxFuture;
 use crate::error::with_causes;
@@ -103,7 +103,7 @@ impl CallersRing {
     /// For a task that is dropped. The future works on any thread. It waits until the kernel has ended each call, and only then
     /// frees the buffers and answers.
     pub(crate) fn leave(self) -> BoxFuture<'static, ()> {
-        let CallersRing { queue, calls, submitter: Submitter { fd, timer, .. } } = self;
+        let CallersRing { queue, calls, submitter: Submitter { fd, ticks: Ticks { timer, .. }, .. } } = self;
         queue.close();
 
         let mut left = Vec::new();
@@ -144,15 +144,13 @@ async fn wait_for(call: Abandoned, fd: RingFd, timer: &Arc<Timer>) {
 
 struct Submitter {
     fd: RingFd,
-    timer: Arc<Timer>,
-    /// One tick serves many calls, so a call does not pay for a timer.
-    tick: Option<Sleep>,
+    ticks: Ticks,
     is_refused: bool,
 }
 
 impl Submitter {
     fn new(fd: RingFd, timer: Arc<Timer>) -> Submitter {
-        Submitter { fd, timer, tick: None, is_refused: false }
+        Submitter { fd, ticks: Ticks::new(timer), is_refused: false }
     }
 
     fn submit(&mut self) {
@@ -164,10 +162,7 @@ impl Submitter {
     }
 
     fn poll_ticks(&mut self, context: &mut Context<'_>) {
-        while let Poll::Ready(()) =
-            self.tick.get_or_insert_with(|| Sleep::new(&self.timer, TICK)).poll_unpin(context)
-        {
-            self.tick = None;
+        while self.ticks.take(context) {
             // The submission reports a ring that refuses calls.
             let _ = self.fd.flush_completions();
             self.submit();

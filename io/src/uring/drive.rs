@@ -1,7 +1,7 @@
 //! The thread of a ring: moves calls from the queue into the ring, answers them, and polls the lane that runs on this thread.
 //!
 //! tokio-uring submits entries just before its thread sleeps, and ignores an error of that system call. So the thread wakes up
-//! every [`TICK`] while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
+//! every [tick](Ticks) while something is in flight, which submits them again. An empty entry tells a slow disk from a kernel that
 //! takes no entries: it ends as soon as it is submitted. If it does not end in [`REFUSED_TICKS_MAX`] ticks, the ring stops.
 //!
 //! The drop of tokio-uring's runtime submits what is left, and waits for it. That fails if the kernel refuses the entries.
@@ -11,9 +11,10 @@ use super::call::Call;
 use super::entry::{InRing, begin};
 use super::queue::{Reply, Ring};
 use super::signal::Signal;
+use super::ticks::Ticks;
 use crate::executor::{self, Inside, panic_text};
 use crate::rt::LocalFuture;
-use crate::timer::{self, Sleep, Timer};
+use crate::timer;
 use futures_util::FutureExt;
 use std::future::poll_fn;
 use std::io;
@@ -21,14 +22,12 @@ use std::mem::ManuallyDrop;
 use std::panic::{catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
 use tokio::task::unconstrained;
 
 /// Small enough for the limits on locked memory of old kernels.
 pub(super) const RING_ENTRIES: u32 = 64;
 /// With the empty entry, the ring is never more than full. Otherwise tokio-uring would submit at once, and panic after an error.
 const IN_FLIGHT_MAX: usize = RING_ENTRIES as usize - 1;
-pub(super) const TICK: Duration = Duration::from_millis(10);
 /// Five seconds. These are ticks and not a time, so that a process that was stopped for a while keeps its ring.
 const REFUSED_TICKS_MAX: u32 = 500;
 
@@ -49,7 +48,12 @@ impl Driver {
             .map_err(|panic| io::Error::new(io::ErrorKind::OutOfMemory, panic_text(&*panic).to_owned()))??;
         Ok(Driver {
             runtime,
-            in_flight: InFlight { ring: Ring::new(), calls: Vec::new(), timer, tick: None, empty: None },
+            in_flight: InFlight {
+                ring: Ring::new(),
+                calls: Vec::new(),
+                ticks: Ticks::new(timer),
+                empty: None,
+            },
         })
     }
 
@@ -93,8 +97,7 @@ impl Driver {
 struct InFlight {
     ring: Arc<Ring>,
     calls: Vec<(InRing, Reply)>,
-    timer: Arc<Timer>,
-    tick: Option<Sleep>,
+    ticks: Ticks,
     /// The empty entry, and its age in ticks.
     empty: Option<(InRing, u32)>,
 }
@@ -148,10 +151,9 @@ impl InFlight {
         self.empty.take_if(|(entry, _)| entry.poll_unpin(context).is_ready());
     }
 
-    /// Ready if the kernel has taken no entry for too long. One tick serves many calls, so a call does not pay for a timer.
+    /// Ready if the kernel has taken no entry for too long.
     fn poll_refused(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        while self.tick.get_or_insert_with(|| Sleep::new(&self.timer, TICK)).poll_unpin(context).is_ready() {
-            self.tick = None;
+        while self.ticks.take(context) {
             let (_, ticks) = self.empty.get_or_insert_with(|| (begin(Call::Nothing, context), 0));
             *ticks += 1;
             if *ticks > REFUSED_TICKS_MAX {

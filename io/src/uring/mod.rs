@@ -28,6 +28,7 @@ mod entry;
 mod queue;
 mod ring_fd;
 mod signal;
+mod ticks;
 mod trial;
 
 pub(crate) use callers_ring::{CallersRing, of_task, ring_of_runtime};
