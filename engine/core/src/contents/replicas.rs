@@ -21,9 +21,8 @@ pub(crate) struct Replicas {
 struct Progress {
     /// Below this offset, its log is durable and equal to the leader's.
     end: Offset,
-    /// The end of the leader's log at its last fetch. Under load, no replica ever reaches the current end.
-    goal: Option<Offset>,
-    is_caught_up: bool,
+    /// It is to become a voter, after a new fetch at this offset.
+    awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
     has_fetched_since_announcement: bool,
 }
@@ -33,28 +32,21 @@ impl Replicas {
         Replicas { epoch, leader, fetched: BTreeMap::new() }
     }
 
-    /// Notes a fetch of a replica whose log is equal to the leader's below `equal_end`.
+    /// Notes a fetch of a replica whose log is equal to the leader's below `equal_end`. True if it was [awaited](Replicas::await_fetch).
     ///
     /// The last fetch counts, not the highest one: in a static quorum, a voter can come back with an empty disk.
-    pub(crate) fn note(
-        &mut self,
-        voters: &[ReplicaKey],
-        replica: ReplicaKey,
-        equal_end: Offset,
-        own_end: Offset,
-    ) {
+    pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, equal_end: Offset) -> bool {
         let voter = voters.iter().copied().find(|voter| voter.names(replica));
         let has_space = self.fetched.len() < REPLICAS_MAX || self.fetched.contains_key(&replica);
-        let Some(key) = voter.or(has_space.then_some(replica)) else { return };
+        let Some(key) = voter.or(has_space.then_some(replica)).filter(|key| key.id.0 >= 0) else {
+            return false;
+        };
 
         let progress = self.fetched.entry(key).or_default();
-        *progress = Progress {
-            end: equal_end,
-            goal: Some(own_end),
-            is_caught_up: equal_end >= progress.goal.unwrap_or(own_end),
-            has_fetched_since_check: true,
-            has_fetched_since_announcement: true,
-        };
+        progress.end = equal_end;
+        progress.has_fetched_since_check = true;
+        progress.has_fetched_since_announcement = true;
+        progress.awaited_end.take_if(|end| *end <= equal_end).is_some()
     }
 
     /// The highest offset below which a majority of the voters has all records.
@@ -75,8 +67,14 @@ impl Replicas {
         self.fetched.iter().map(|(key, progress)| (*key, progress.end))
     }
 
-    pub(crate) fn is_caught_up(&self, replica: ReplicaKey) -> bool {
-        self.fetched.get(&replica).is_some_and(|progress| progress.is_caught_up)
+    /// From now on, a replica that is known is awaited, until it fetches at `end` or later.
+    pub(crate) fn await_fetch(&mut self, replica: ReplicaKey, end: Offset) {
+        self.fetched.entry(replica).and_modify(|progress| progress.awaited_end = Some(end));
+    }
+
+    /// `None` if the replica has never fetched, or was forgotten.
+    pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> Option<bool> {
+        self.fetched.get(&replica).map(|progress| progress.awaited_end.is_some())
     }
 
     /// True if a majority, with the leader, has fetched since the last call. Forgets the observers that have not.

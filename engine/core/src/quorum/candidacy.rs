@@ -55,7 +55,7 @@ impl Member {
             .map(Epoch)
             .ok_or(QuorumError::EpochsUsedUp { epoch: before.epoch })?;
 
-        *self.inner.heard.lock() = Weak::new();
+        self.inner.contact.lock().heard = Weak::new();
         let pre_votes =
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
         if pre_votes.run(&mut ask).await?.is_none() {

@@ -65,12 +65,16 @@ pub enum QuorumError {
     ChangePending,
     #[error("node {node} is a voter already; to replace its directory, remove it first")]
     AlreadyVoter { node: NodeId },
-    #[error("node {node} has not fetched up to the end of the log with this directory; let it follow first")]
-    NotCaughtUp { node: NodeId },
     #[error(
-        "node {node} needs a directory id, and one endpoint with a host and a port for each listener of the leader: {listeners:?}"
+        "the key of node {node} has no directory id; only a controller can become a voter, with the key that it reports"
     )]
-    IncompleteVoter { node: NodeId, listeners: Vec<String> },
+    NoDirectory { node: NodeId },
+    #[error("node {node} does not fetch from this leader with this directory; let it follow first")]
+    NotFetching { node: NodeId },
+    #[error(
+        "node {node} needs one endpoint with a host and a port for each listener of the leader: {listeners:?}"
+    )]
+    WrongEndpoints { node: NodeId, listeners: Vec<String> },
     #[error("node {node} leads and cannot remove itself; resign, and let the next leader remove it")]
     RemovesLeader { node: NodeId },
 }
@@ -81,10 +85,11 @@ impl QuorumError {
         use QuorumError as E;
         match self {
             E::Ended { .. } => ErrorKind::LeadershipEnded,
-            E::Campaigning | E::ChangePending | E::NotCaughtUp { .. } => ErrorKind::Retry,
-            E::OtherRequest { .. } | E::TransactionMarker { .. } | E::IncompleteVoter { .. } => {
-                ErrorKind::Invalid
-            }
+            E::Campaigning | E::ChangePending | E::NotFetching { .. } => ErrorKind::Retry,
+            E::OtherRequest { .. }
+            | E::TransactionMarker { .. }
+            | E::WrongEndpoints { .. }
+            | E::NoDirectory { .. } => ErrorKind::Invalid,
             E::NotUnderstood { .. } | E::StaticQuorum => ErrorKind::Unsupported,
             E::IsLeader { .. }
             | E::NotActive { .. }

@@ -3,14 +3,16 @@
 use super::member::Member;
 use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
 use super::term::Term;
+use crate::contents::log::Contents;
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
-use crate::values::election::Election;
+use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
 use crate::values::position::{EpochEnd, Validity};
 use crate::values::snapshot::fault::SnapshotError;
 use futures_util::future::select;
+use kraftlog_codecs::batch::Batch;
 use std::cmp::Ordering;
 use std::pin::pin;
 
@@ -78,16 +80,20 @@ async fn serve(
     let log = &term.log;
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
+            let offered_end = || log.shared().contents.with(|contents| end_for(contents, request.replica));
+
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
             let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, log.leaders_high_watermark());
             if count(term, request, Some(position)) {
-                let news =
-                    term.wait(|ends| ends.end > position.end_offset || log.leaders_high_watermark() > known);
+                let news = term
+                    .wait(|_| offered_end() > position.end_offset || log.leaders_high_watermark() > known);
                 select(pin!(news), pin!(timer)).await;
             }
 
-            let reply = log.answer_fetch(position, request.bytes_max).await?;
-            wait_for_durable_voters(term).await?;
+            let mut reply = log.answer_fetch(position, request.bytes_max).await?;
+            if let FetchAnswer::Records { bytes, .. } = &mut reply {
+                bytes.truncate(len_below(bytes, offered_end()));
+            }
             Ok(Ok(FetchReply::Log(reply)))
         }
         Wanted::Snapshot { id, position } => {
@@ -101,32 +107,45 @@ async fn serve(
     }
 }
 
-/// If one of two voters had its own removal, and the leader lost that record, neither could be elected any more: the first would be no voter,
-/// and would refuse its vote for the shorter log of the second.
-async fn wait_for_durable_voters(term: &Term) -> Result<(), EngineError> {
-    let offset = term.log.shared().contents.with(|contents| contents.control().last_voters()?.0);
-    term.wait(|ends| Some(ends.durable_end) > offset).await
+/// The end of the records that a replica may have. One that is no voter gets a change of the voters only after its commit.
+///
+/// If only a removed voter had that record, it would not campaign. It would also refuse its vote to the shorter logs of the others, which
+/// may still need it.
+fn end_for(contents: &Contents, replica: ReplicaKey) -> Offset {
+    let ends = contents.ends();
+    let Some((Some(changed_at), set)) = contents.control().last_voters() else { return ends.end };
+
+    let is_voter = || distinct_voters(set).any(|voter| ReplicaKey::from(voter).names(replica));
+    if changed_at < ends.high_watermark || is_voter() { ends.end } else { ends.high_watermark }
+}
+
+/// The length of the batches that end at or before `end`.
+fn len_below(bytes: &[u8], end: Offset) -> usize {
+    let mut len = 0;
+    while let Ok(batch) = Batch::parse(&bytes[len..])
+        && batch.header().next_offset() <= end.0
+    {
+        len += batch.bytes().len();
+    }
+    len
 }
 
 /// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
 fn count(term: &Term, request: &FetchRequest, position: Option<EpochEnd>) -> bool {
     let shared = term.log.shared();
-    let (is_prefix, has_risen) = shared.contents.change_quietly(|contents| {
+    let (is_prefix, is_news) = shared.contents.change_quietly(|contents| {
         let prefix =
             position.filter(|position| matches!(validate_fetch(contents, *position), Ok(Validity::Valid)));
         let equal_end = prefix.map_or(Offset::ZERO, |position| position.end_offset);
 
-        let before = contents.ends();
-        if request.replica.id.0 >= 0 {
-            contents.with_replicas(term.epoch, |replicas, voters| {
-                replicas.note(voters, request.replica, equal_end, before.end)
-            });
-            contents.commit_by_majority();
-        }
-        (prefix.is_some(), contents.ends().high_watermark > before.high_watermark)
+        let before = contents.ends().high_watermark;
+        let was_awaited = contents
+            .with_replicas(term.epoch, |replicas, voters| replicas.note(voters, request.replica, equal_end));
+        contents.commit_by_majority();
+        (prefix.is_some(), was_awaited == Some(true) || contents.ends().high_watermark > before)
     });
 
-    if has_risen {
+    if is_news {
         shared.contents.wake_all();
     }
     is_prefix

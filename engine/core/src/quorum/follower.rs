@@ -16,7 +16,7 @@ const FETCH_BYTES_MAX: usize = 1 << 20;
 
 /// Copies the log of whichever node leads. Send its [`request`](Follower::request), [`apply`](Follower::apply) the answer, and repeat.
 ///
-/// It finds the leader, removes records that diverge, and fetches snapshots. After an answer of the leader, the node grants no pre-vote.
+/// It finds the leader, removes records that diverge, and fetches snapshots. After an answer of the leader, a voter grants no pre-vote.
 /// So if the leader is silent for too long, [campaign](Member::campaign) or drop the follower. A drop discards a snapshot that is not complete.
 #[derive(Debug)]
 pub struct Follower {
@@ -114,7 +114,7 @@ impl Follower {
         applied?;
 
         self.heard = Arc::new(leader.epoch);
-        *self.member.inner.heard.lock() = Arc::downgrade(&self.heard);
+        self.member.inner.contact.lock().heard = Arc::downgrade(&self.heard);
         Ok(true)
     }
 

@@ -148,7 +148,11 @@ impl Leadership {
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        if self.with_replicas(Replicas::check_majority)? { Ok(()) } else { Err(self.term().end()) }
+        let has_majority = self.with_replicas(Replicas::check_majority)?;
+        // `add_voter` may wait for an observer that is forgotten now.
+        self.term().log.shared().contents.wake_all();
+
+        if has_majority { Ok(()) } else { Err(self.term().end()) }
     }
 
     /// The voters and observers that have fetched, each with the end of what it has of this log. None after the end of the leadership.

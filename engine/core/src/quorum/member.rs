@@ -38,9 +38,23 @@ pub(super) struct Inner {
     report: OpenReport,
     /// The locks of the directories, unless the program keeps them.
     node: Mutex<Option<Node>>,
-    /// The epoch whose leader has answered a follower that still exists. This node then grants no pre-vote.
-    pub(super) heard: Mutex<Weak<Epoch>>,
+    pub(super) contact: Mutex<Contact>,
     pub(super) campaign: futures_util::lock::Mutex<()>,
+}
+
+/// Whether the leader is known to be alive. A voter grants no pre-vote then.
+#[derive(Default)]
+pub(super) struct Contact {
+    /// The epoch whose leader has answered a follower that still exists.
+    pub(super) heard: Weak<Epoch>,
+    /// The last epoch whose leader has resigned. Its last answer to a fetch may arrive after that.
+    pub(super) resigned: Option<Epoch>,
+}
+
+impl Contact {
+    pub(super) fn has_leader_in(&self, epoch: Epoch) -> bool {
+        self.heard.upgrade().as_deref() == Some(&epoch) && self.resigned != Some(epoch)
+    }
 }
 
 impl Member {
@@ -68,7 +82,11 @@ impl Member {
         let (log, report) = MetadataLog::open(node.metadata_dir(), options).await?;
 
         let config = node.config().clone();
-        let directory_id = node.identity().directory_id(config.metadata_dir()).unwrap_or(Uuid::ZERO);
+        let directory_id = node
+            .identity()
+            .directory_id(config.metadata_dir())
+            .filter(|_| role == Role::Voter)
+            .unwrap_or(Uuid::ZERO);
         let inner = Inner {
             key: ReplicaKey { id: config.node_id(), directory_id },
             config,
@@ -77,7 +95,7 @@ impl Member {
             log,
             report,
             node: Mutex::new(None),
-            heard: Mutex::new(Weak::new()),
+            contact: Mutex::default(),
             campaign: futures_util::lock::Mutex::new(()),
         };
         Ok(Member { inner: Arc::new(inner) })
@@ -104,7 +122,7 @@ impl Member {
         self.key().id
     }
 
-    /// The id of this node, with that of its metadata directory.
+    /// The id of this node, with that of its metadata directory. A broker names no directory, so that no leader can make it a voter.
     pub fn key(&self) -> ReplicaKey {
         self.inner.key
     }

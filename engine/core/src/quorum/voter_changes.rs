@@ -4,6 +4,7 @@
 //! holds only between two sets that follow each other. So a change waits for the commit of the one before, and for a commit in this epoch,
 //! which the activation has had.
 
+use super::draft::Draft;
 use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
@@ -16,37 +17,34 @@ use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
 
 impl Leadership {
-    /// Makes a controller that follows this leader a voter. It counts in each majority from now on, also for this change. `key` is its
-    /// [`Member::key`](super::Member::key).
+    /// Makes a controller that follows this leader a voter. `key` is its [`Member::key`](super::Member::key). **Never add a Kafka broker**:
+    /// it fetches as a controller does, but it does not vote.
+    ///
+    /// The new voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
+    /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and until the node has caught up. The quorum is static, the id is that of a voter, or an
+    /// `Retry` until the last change is committed, and if the node does not fetch. The quorum is static, the id is that of a voter, or an
     /// endpoint is missing. These refusals change nothing.
-    pub fn add_voter(&self, key: ReplicaKey, endpoints: Vec<Endpoint>) -> Result<Commit, EngineError> {
+    ///
+    /// # Cancel safety
+    /// Dropping the future changes nothing.
+    pub async fn add_voter(&self, key: ReplicaKey, endpoints: Vec<Endpoint>) -> Result<Commit, EngineError> {
+        let ReplicaKey { id, directory_id } = key;
+        let new = Voter {
+            id: id.0,
+            directory_id,
+            endpoints,
+            kraft_version_max: KRAFT_VERSION_MAX,
+            ..Voter::default()
+        };
+        self.with_draft(|draft| self.check_new(&self.changeable_voters(draft)?, &new))?;
+
+        self.wait_for_fetch(key).await?;
+
         self.change_voters(|voters| {
-            if voters.iter().any(|voter| voter.id == key.id.0) {
-                return Err(QuorumError::AlreadyVoter { node: key.id }.into());
-            }
-
-            let own = self.member().own_entry(voters).into_iter().flat_map(|own| &own.endpoints);
-            let listeners: Vec<String> = own.map(|endpoint| endpoint.name.clone()).collect();
-            if key.directory_id == Uuid::ZERO || !are_for_listeners(&endpoints, &listeners) {
-                return Err(QuorumError::IncompleteVoter { node: key.id, listeners }.into());
-            }
-
-            // A voter that is far behind could keep the quorum from committing.
-            if !self.with_replicas(|replicas, _| replicas.is_caught_up(key))? {
-                return Err(QuorumError::NotCaughtUp { node: key.id }.into());
-            }
-
-            let ReplicaKey { id, directory_id } = key;
-            voters.push(Voter {
-                id: id.0,
-                directory_id,
-                endpoints,
-                kraft_version_max: KRAFT_VERSION_MAX,
-                ..Voter::default()
-            });
+            self.check_new(voters, &new)?;
+            voters.push(new);
             Ok(())
         })
     }
@@ -69,20 +67,50 @@ impl Leadership {
         })
     }
 
+    fn check_new(&self, voters: &[Voter], new: &Voter) -> Result<(), EngineError> {
+        let node = NodeId(new.id);
+        if voters.iter().any(|voter| voter.id == new.id) {
+            return Err(QuorumError::AlreadyVoter { node }.into());
+        }
+        if new.directory_id == Uuid::ZERO {
+            return Err(QuorumError::NoDirectory { node }.into());
+        }
+
+        let own = self.member().own_entry(voters).into_iter().flat_map(|own| &own.endpoints);
+        let listeners: Vec<String> = own.map(|endpoint| endpoint.name.clone()).collect();
+        if !are_for_listeners(&new.endpoints, &listeners) {
+            return Err(QuorumError::WrongEndpoints { node, listeners }.into());
+        }
+        Ok(())
+    }
+
+    async fn wait_for_fetch(&self, key: ReplicaKey) -> Result<(), EngineError> {
+        let end = self.term().log.high_watermark();
+        self.with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
+
+        let is_awaited = || self.with_replicas(|replicas, _| replicas.is_awaited(key));
+        self.term().wait(|_| !matches!(is_awaited(), Ok(Some(true)))).await?;
+        is_awaited()?.map(drop).ok_or(QuorumError::NotFetching { node: key.id }.into())
+    }
+
+    fn changeable_voters(&self, draft: &Draft) -> Result<Vec<Voter>, EngineError> {
+        let log = &self.term().log;
+        if log.kraft_version() == 0 {
+            return Err(QuorumError::StaticQuorum.into());
+        }
+        if log.high_watermark() < draft.voters_end {
+            return Err(QuorumError::ChangePending.into());
+        }
+        Ok(self.member().voters())
+    }
+
     fn change_voters(
         &self,
         change: impl FnOnce(&mut Vec<Voter>) -> Result<(), EngineError>,
     ) -> Result<Commit, EngineError> {
         let term = self.term();
         self.with_draft(|draft| {
-            if term.log.kraft_version() == 0 {
-                return Err(QuorumError::StaticQuorum.into());
-            }
-            if term.log.high_watermark() < draft.voters_end {
-                return Err(QuorumError::ChangePending.into());
-            }
-
-            let mut voters = self.member().voters();
+            let mut voters = self.changeable_voters(draft)?;
             change(&mut voters)?;
 
             let mut batch = Vec::new();

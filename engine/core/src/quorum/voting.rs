@@ -6,12 +6,11 @@ use crate::error::EngineError;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
-use std::sync::Weak;
 
 impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores nothing.
     ///
-    /// A node grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
+    /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
     /// its connection cannot disturb the others.
     ///
     /// # Errors
@@ -63,7 +62,7 @@ impl Member {
     ) -> Result<Answer<EndEpochRequest>, EngineError> {
         let result = self.accept_leader(request.cluster_id.as_deref(), request.leader).await?;
         if result.is_ok() {
-            *self.inner.heard.lock() = Weak::new();
+            self.inner.contact.lock().resigned = Some(request.leader.epoch);
         }
 
         Ok(Answer::new(request, self.election(), result))
@@ -84,8 +83,9 @@ impl Member {
     }
 
     fn answer_pre_vote(&self, request: VoteRequest, election: Election) -> Answer<VoteRequest, bool> {
-        let heard = self.inner.heard.lock().upgrade();
-        let has_leader = election.leader == Some(self.id()) || heard.as_deref() == Some(&election.epoch);
+        // A node that does not know yet that it is a voter has no timer that would end its contact.
+        let hears_leader = self.is_voter() && self.inner.contact.lock().has_leader_in(election.epoch);
+        let has_leader = hears_leader || election.leader == Some(self.id());
         let is_granted = !has_leader && !request.position.is_behind(self.log().position());
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 

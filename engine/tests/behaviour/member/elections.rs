@@ -114,9 +114,11 @@ on_every_backend! {
             assert!(campaign(&three, &[&one, &two]).await.is_none());
             assert_eq!(three.election().epoch, Epoch(1));
 
+            let late = ask(&one, &follower, 1).await;
             let resigned = leadership.resign();
             assert_eq!(Vec::from_iter(resigned.successors.iter().map(|voter| voter.id.0)), [3, 2]);
             assert_eq!(two.answer_end_epoch(resigned).await.unwrap().result, Ok(()));
+            follower.apply(late).await.unwrap();
             assert!(campaign(&three, &[&two]).await.is_some());
         });
     }

@@ -13,8 +13,7 @@ use std::sync::atomic::Ordering;
 on_every_backend! {
     fn a_commit_needs_a_majority_and_an_observer_does_not_count(place: &Place) {
         let [one, two, three, _] = voters(place);
-        let config = NodeConfig::builder(NodeId(9), place.path()).broker().bootstrap_server("host", 9093);
-        let broker = start(place, config.build().unwrap());
+        let broker = broker(place);
         place.run(async {
             let leadership = lead(&one, &[&two, &three]).await;
             let commit = leadership.append([topic("a")]).unwrap();

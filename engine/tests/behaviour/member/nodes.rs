@@ -55,6 +55,11 @@ pub(super) fn dynamic(place: &Place, id: i32, voters: i32) -> Member {
     formatted(&place, request)
 }
 
+pub(super) fn broker(place: &Place) -> Member {
+    let config = NodeConfig::builder(NodeId(9), place.path()).broker().bootstrap_server("host", 9093);
+    formatted(place, FormatRequest::new(config.build().unwrap(), CLUSTER))
+}
+
 pub(super) fn formatted(place: &Place, request: FormatRequest) -> Member {
     let (config, rt) = (request.config.clone(), Arc::clone(&place.rt));
     place.on_disk(async move |disk| {

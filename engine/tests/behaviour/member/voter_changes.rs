@@ -2,6 +2,7 @@
 
 use super::nodes::*;
 use futures_util::FutureExt;
+use futures_util::future::join;
 use kraftlog::prelude::*;
 use kraftlog::quorum::QuorumError;
 
@@ -11,12 +12,12 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[]).await;
             let add = || leadership.add_voter(two.key(), one.voters().remove(0).endpoints);
-            assert!(matches!(refusal(add()), QuorumError::NotCaughtUp { .. }));
+            assert!(matches!(refusal(add().await), QuorumError::NotFetching { .. }));
             catch_up(&one, &two).await;
-            assert!(matches!(refusal(leadership.add_voter(two.key(), Vec::new())), QuorumError::IncompleteVoter { .. }));
+            assert!(matches!(refusal(leadership.add_voter(two.key(), Vec::new()).await), QuorumError::WrongEndpoints { .. }));
 
-            let added = add().unwrap();
-            assert!(matches!(refusal(add()), QuorumError::ChangePending));
+            let added = join(add(), ask(&one, &two.follower(), 1)).await.0.unwrap();
+            assert!(matches!(refusal(add().await), QuorumError::ChangePending));
             let after = leadership.append([topic("a")]).unwrap();
             one.log().flush().await.unwrap();
             assert!(added.committed().now_or_never().is_none());
@@ -24,7 +25,7 @@ on_every_backend! {
             catch_up(&one, &two).await;
             after.committed().await.unwrap();
             assert!(two.is_voter());
-            assert!(matches!(refusal(add()), QuorumError::AlreadyVoter { .. }));
+            assert!(matches!(refusal(add().await), QuorumError::AlreadyVoter { .. }));
         });
     }
 
@@ -37,12 +38,15 @@ on_every_backend! {
             assert!(matches!(refusal(leadership.remove_voter(NodeId(9))), QuorumError::NotAVoter { .. }));
 
             let removed = leadership.remove_voter(NodeId(3)).unwrap();
-            for other in [&three, &two_with_new_disk] {
-                catch_up(&one, other).await;
-                assert!(removed.committed().now_or_never().is_none() && !other.is_voter());
-            }
             catch_up(&one, &two).await;
             removed.committed().await.unwrap();
+
+            let commit = leadership.append([topic("a")]).unwrap();
+            for other in [&three, &two_with_new_disk] {
+                catch_up(&one, other).await;
+                assert!(commit.committed().now_or_never().is_none() && !other.is_voter());
+            }
+            catch_up(&one, &two).await;
 
             drop(leadership);
             assert!(campaign(&one, &[&three, &two_with_new_disk]).await.is_none());
@@ -52,18 +56,43 @@ on_every_backend! {
         });
     }
 
-    fn a_voter_gets_its_removal_only_when_the_leader_cannot_lose_it(place: &Place) {
-        let (slow, faults) = place.faulty();
-        let (one, two) = (dynamic(&slow, 1, 2), dynamic(place, 2, 2));
+    fn a_majority_elects_although_the_leader_stops_during_a_removal(place: &Place) {
+        let [one, two, three, four] = [1, 2, 3, 4].map(|id| dynamic(place, id, 4));
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three, &four]).await;
+            let _ = leadership.remove_voter(NodeId(4)).unwrap();
+            one.log().flush().await.unwrap();
+
+            let request = four.follower().request().unwrap();
+            assert!(one.answer_fetch(request, std::future::pending()).now_or_never().is_none());
+            four.follower().apply(ask(&one, &four.follower(), 1 << 20).await).await.unwrap();
+            assert!(campaign(&two, &[&three, &four]).await.is_some());
+        });
+    }
+
+    fn a_new_voter_votes_before_it_knows_that_it_is_one(place: &Place) {
+        let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
-            let release = delay_next_append(&faults);
-            let removed = leadership.remove_voter(NodeId(2)).unwrap();
-            one.log().watch().wait_for(|ends| ends.end == removed.end()).await;
+            let mut follower = two.follower();
+            let (added, answer) = join(leadership.add_voter(two.key(), one.voters().remove(0).endpoints), ask(&one, &follower, 1)).await;
+            assert!(added.is_ok() && follower.apply(answer).await.unwrap());
 
-            assert!(ask(&one, &two.follower(), 1).now_or_never().is_none());
-            release();
-            catch_up(&one, &two).await;
+            drop(leadership);
+            one.log().flush().await.unwrap();
+            assert!(!two.is_voter() && campaign(&one, &[&two]).await.is_some());
+        });
+    }
+
+    fn neither_a_broker_nor_a_node_that_has_stopped_becomes_a_voter(place: &Place) {
+        let (one, stopped, broker) = (dynamic(place, 1, 1), dynamic(place, 2, 0), broker(place));
+        place.run(async {
+            let leadership = lead(&one, &[&stopped, &broker]).await;
+            let add = |node: &Member| leadership.add_voter(node.key(), one.voters().remove(0).endpoints);
+            assert!(matches!(refusal(add(&broker).now_or_never().unwrap()), QuorumError::NoDirectory { .. }));
+
+            let checks = async { leadership.check_quorum().and(leadership.check_quorum()).unwrap() };
+            assert!(matches!(refusal(join(add(&stopped), checks).await.0), QuorumError::NotFetching { .. }));
         });
     }
 
