@@ -3,7 +3,10 @@
 pub use crate::error::EngineError;
 pub use crate::format::{FormatRequest, format};
 pub use crate::node::NodeConfig;
-pub use crate::quorum::{Event, Follower, Leadership, Member, Subscription};
+pub use crate::quorum::{
+    Answer, BeginEpochRequest, EndEpochRequest, Event, FetchReply, FetchRequest, Follower, Leadership,
+    Member, Subscription, VoteRequest,
+};
 pub use crate::values::election::Election;
 pub use crate::values::error::ErrorKind;
 pub use crate::values::ids::{Epoch, NodeId, Offset};

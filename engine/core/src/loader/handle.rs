@@ -107,8 +107,8 @@ impl Loader {
         Ok(self.wait(|published| id_of(&published.image).end_offset >= end).await?.image)
     }
 
-    /// Waits until all records below `end` are applied, also inside a transaction. A new leader passes the result to
-    /// [`activate`](MetadataLog::activate).
+    /// Waits until all records below `end` are applied, also inside a transaction. A leader without a `Leadership` passes the result to
+    /// [`MetadataLog::activate`].
     ///
     /// # Errors
     /// Why the loader has stopped before.

@@ -11,6 +11,7 @@ use crate::values::election::{Election, ReplicaKey, majority_of};
 use crate::values::ids::{Epoch, NodeId, Offset, Voter};
 use crate::values::outcome::vote::VoteOutcome;
 use crate::values::position::EpochEnd;
+use crate::values::target::target;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use std::pin::pin;
@@ -29,6 +30,7 @@ struct Candidacy<'a> {
 impl Member {
     /// Asks the voters to elect this node. Call it when no leader has answered for some time. It returns a leadership only if a majority of
     /// the voters has voted for this node, and `None` if the election is lost. Then follow, and try again after a random pause.
+    /// Each answer is an event of `tracing`.
     ///
     /// `ask` sends one request to its [`voter`](VoteRequest::voter), and **needs a timeout**. An error counts as no vote. All voters are asked
     /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
@@ -146,9 +148,12 @@ impl Candidacy<'_> {
                 return Ok(None);
             }
             let Some(answer) = open.next().await.flatten() else { continue };
+            let VoteRequest { voter, is_pre_vote, .. } = answer.request;
+            tracing::info!(target: target!(), voter = %voter.id, is_pre_vote, result = ?answer.result, "a voter has answered");
+
             self.member.learn(&answer).await?;
             if answer.result == Ok(true) && answer.epoch == self.election.epoch {
-                granting.push(answer.request.voter.id);
+                granting.push(voter.id);
             }
         }
         Ok(Some(granting))

@@ -13,7 +13,7 @@ use std::sync::Arc;
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum QuorumError {
     #[error(
-        "this node does not lead epoch {epoch} any more; the next leader may commit or remove the records that still waited"
+        "this node does not lead epoch {epoch} any more, for example after a newer epoch or the drop of its `Leadership`; the next leader may commit or remove the records that still waited"
     )]
     Ended {
         epoch: Epoch,
@@ -21,6 +21,12 @@ pub enum QuorumError {
         #[source]
         cause: Option<Arc<AppendError>>,
     },
+    #[error(
+        "this node has stopped leading epoch {epoch}, because no majority has fetched since the election or the last `check_quorum`"
+    )]
+    NoMajority { epoch: Epoch },
+    #[error("the leader of epoch {epoch} is handing over, and has appended nothing; ask the next leader")]
+    HandingOver { epoch: Epoch },
     #[error("this node leads epoch {epoch}; resign before it follows or campaigns")]
     IsLeader { epoch: Epoch },
     #[error("another campaign of this node is running; wait for its result")]
@@ -37,6 +43,10 @@ pub enum QuorumError {
         "the node that has answered belongs to another cluster; check its address, and the cluster id of each format"
     )]
     OtherCluster,
+    #[error(
+        "this node is the only voter of its quorum, so node {node} leads another one; only a node that was formatted with `NoInitialControllers` can join that"
+    )]
+    OtherQuorum { node: NodeId },
     #[error(
         "this answer does not belong to a request of node {node}; give each answer to the follower that has asked for it"
     )]
@@ -84,7 +94,7 @@ impl QuorumError {
     pub fn kind(&self) -> ErrorKind {
         use QuorumError as E;
         match self {
-            E::Ended { .. } => ErrorKind::LeadershipEnded,
+            E::Ended { .. } | E::NoMajority { .. } | E::HandingOver { .. } => ErrorKind::LeadershipEnded,
             E::Campaigning | E::ChangePending | E::NotFetching { .. } => ErrorKind::Retry,
             E::OtherRequest { .. }
             | E::TransactionMarker { .. }
@@ -98,6 +108,7 @@ impl QuorumError {
             | E::NotInVersion { .. }
             | E::EpochsUsedUp { .. }
             | E::OtherCluster
+            | E::OtherQuorum { .. }
             | E::Conflict(_)
             | E::AlreadyVoter { .. }
             | E::RemovesLeader { .. } => ErrorKind::Refused,

@@ -11,10 +11,12 @@ use crate::error::EngineError;
 use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset, Voter};
+use futures_util::future::select;
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
 use std::cmp::Reverse;
 use std::fmt;
+use std::pin::pin;
 use std::sync::Arc;
 
 /// The right to append in one epoch. Only a [campaign](Member::campaign) gives it. Clones share it.
@@ -34,11 +36,16 @@ pub struct Leadership {
 struct Inner {
     member: Member,
     term: Term,
-    /// `None` before the activation.
-    draft: Mutex<Option<Draft>>,
+    phase: Mutex<Phase>,
     activation: futures_util::lock::Mutex<()>,
     /// With it, followers can fetch a batch during its sync.
     _watch: Watch,
+}
+
+enum Phase {
+    Elected,
+    Active(Box<Draft>),
+    HandingOver,
 }
 
 /// Records that are queued. Dropping it does not take them back.
@@ -66,7 +73,7 @@ impl Leadership {
         let inner = Inner {
             member: member.clone(),
             term: Term { log: log.clone(), epoch },
-            draft: Mutex::new(None),
+            phase: Mutex::new(Phase::Elected),
             activation: futures_util::lock::Mutex::new(()),
             _watch: log.watch(),
         };
@@ -94,11 +101,13 @@ impl Leadership {
     /// Call it again. It aborts a bootstrap that was interrupted, and writes it again.
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
-        if self.inner.draft.lock().is_none() {
+        if matches!(*self.inner.phase.lock(), Phase::Elected) {
             let draft = self.first_draft().await.map_err(|error| self.term().end_after(error))?;
-            *self.inner.draft.lock() = Some(draft);
+            if let phase @ Phase::Elected = &mut *self.inner.phase.lock() {
+                *phase = Phase::Active(Box::new(draft));
+            }
         }
-        self.term().check()
+        self.with_draft(|_| Ok(()))
     }
 
     /// The state of the cluster with all records of this leader, **also those that are not committed yet**. Decide on the next records with
@@ -131,6 +140,7 @@ impl Leadership {
 
     /// The requests for the voters that have not fetched since the last call. Send them at once after the election, and then every second.
     /// Give their answers to [`Member::learn`]. There are none after the end of the leadership.
+    #[must_use = "send these requests"]
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
         let silent = self.with_replicas(Replicas::take_silent).unwrap_or_default();
 
@@ -152,7 +162,11 @@ impl Leadership {
         // `add_voter` may wait for an observer that is forgotten now.
         self.term().log.shared().contents.wake_all();
 
-        if has_majority { Ok(()) } else { Err(self.term().end()) }
+        if !has_majority {
+            self.term().end();
+            return Err(QuorumError::NoMajority { epoch: self.epoch() }.into());
+        }
+        Ok(())
     }
 
     /// The voters and observers that have fetched, each with the end of what it has of this log. None after the end of the leadership.
@@ -160,7 +174,19 @@ impl Leadership {
         self.with_replicas(|replicas, _| replicas.ends().collect()).unwrap_or_default()
     }
 
-    /// Ends the leadership, if it has not ended. Send the result to its successors, so that they need not wait for their timers.
+    /// Refuses new appends, waits until the others are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
+    /// client is left without an answer, and the first successor has the whole log, so that it can be elected at once.
+    ///
+    /// # Cancel safety
+    /// Appends stay refused. Call it again, or resign.
+    pub async fn hand_over(&self, timer: impl Future<Output = ()>) -> EndEpochRequest {
+        *self.inner.phase.lock() = Phase::HandingOver;
+
+        select(pin!(self.term().committed(self.term().queued_end())), pin!(timer)).await;
+        self.resign()
+    }
+
+    /// Ends the leadership at once, if it has not ended. Send the result to its successors, so that they need not wait for their timers.
     pub fn resign(&self) -> EndEpochRequest {
         let mut successors: Vec<ReplicaKey> = self.member().voters().iter().map(ReplicaKey::from).collect();
         successors.retain(|voter| voter.id != self.member().id());
@@ -190,9 +216,14 @@ impl Leadership {
         &self,
         step: impl FnOnce(&mut Draft) -> Result<T, EngineError>,
     ) -> Result<T, EngineError> {
-        let mut draft = self.inner.draft.lock();
+        let mut phase = self.inner.phase.lock();
         self.term().check()?;
-        step(draft.as_mut().ok_or(QuorumError::NotActive { epoch: self.epoch() })?)
+
+        match &mut *phase {
+            Phase::Elected => Err(QuorumError::NotActive { epoch: self.epoch() }.into()),
+            Phase::Active(draft) => step(draft),
+            Phase::HandingOver => Err(QuorumError::HandingOver { epoch: self.epoch() }.into()),
+        }
     }
 
     pub(super) fn with_replicas<T>(

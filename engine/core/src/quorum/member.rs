@@ -6,11 +6,11 @@ use crate::contents::vote::VoteChange;
 use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
-use crate::node::{ClusterId, Node, NodeConfig};
+use crate::node::{ClusterId, Listener, Node, NodeConfig};
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
-use crate::values::ids::{Epoch, NodeId, Voter};
+use crate::values::ids::{Endpoint, Epoch, Leader, NodeId, Voter};
 use crate::values::outcome::close::WaitError;
 use crate::values::outcome::open_report::OpenReport;
 use crate::values::outcome::vote::QuorumWriteError;
@@ -127,6 +127,14 @@ impl Member {
         self.inner.key
     }
 
+    /// The addresses of this controller, for [`add_voter`](super::Leadership::add_voter). A listener without a host is left out.
+    pub fn endpoints(&self) -> Vec<Endpoint> {
+        let endpoint = |Listener { name, host, port }| {
+            Some(Endpoint { name, host: host?, port: port.try_into().ok()?, ..Endpoint::default() })
+        };
+        self.config().controller_listeners().iter().cloned().filter_map(endpoint).collect()
+    }
+
     /// The configuration.
     pub fn config(&self) -> &NodeConfig {
         &self.inner.config
@@ -183,14 +191,33 @@ impl Member {
     /// a campaign and a follower do this themselves.
     ///
     /// # Errors
-    /// The answer names a second leader for this epoch, or could not be stored.
+    /// The answer names a second leader for this epoch or the leader of another quorum, or could not be stored.
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
         // This is no error, because one wrong address must not keep the other voters from having a leader.
         if matches!(answer.result, Err(Refusal::OtherCluster)) {
             tracing::warn!(target: target!(), "{}", QuorumError::OtherCluster);
             return Ok(());
         }
+        if let Some(node) =
+            answer.leader.filter(|node| self.is_foreign(Leader { node: *node, epoch: answer.epoch }))
+        {
+            return Err(QuorumError::OtherQuorum { node }.into());
+        }
         Ok(self.enter(answer.epoch, answer.leader).await?)
+    }
+
+    /// True if this node is the only voter, and has not elected that leader. Two such logs can have different records with the same epoch and
+    /// offset, which no fetch would notice.
+    pub(super) fn is_foreign(&self, leader: Leader) -> bool {
+        let own = self.election();
+        let known = [own.leader, own.vote.map(|vote| vote.id)];
+        let is_known = leader.epoch == own.epoch && known.contains(&Some(leader.node));
+        if is_known || leader.epoch < own.epoch || leader.node == self.id() || leader.node.0 < 0 {
+            return false;
+        }
+
+        let voters = self.voters();
+        voters.len() == 1 && self.own_entry(&voters).is_some()
     }
 
     /// Stores this epoch and its leader, unless the node has them or a newer epoch.

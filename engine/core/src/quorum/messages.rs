@@ -48,6 +48,13 @@ pub struct EndEpochRequest {
     pub successors: Vec<ReplicaKey>,
 }
 
+impl EndEpochRequest {
+    /// The place of a node among the successors, from 0.
+    pub fn place_of(&self, node: NodeId) -> Option<usize> {
+        self.successors.iter().position(|successor| successor.id == node)
+    }
+}
+
 /// Kafka's Fetch or FetchSnapshot request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FetchRequest {

@@ -13,7 +13,9 @@
 //! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
 //!
 //! The caller's thread runs this module, and all futures are `Send`. It has no clock, thread, or socket of its own. Epoch, vote, voters,
-//! and offsets are those of the log. A leadership locks its draft before a lock of the log.
+//! and offsets are those of the log.
+
+// A leadership locks its phase before a lock of the log.
 
 mod candidacy;
 mod draft;

@@ -17,8 +17,8 @@ use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
 
 impl Leadership {
-    /// Makes a controller that follows this leader a voter. `key` is its [`Member::key`](super::Member::key). **Never add a Kafka broker**:
-    /// it fetches as a controller does, but it does not vote.
+    /// Makes a controller that follows this leader a voter. It takes the [`key`](super::Member::key) and the
+    /// [`endpoints`](super::Member::endpoints) of that node. **Never add a Kafka broker**: it fetches as a controller does, but it does not vote.
     ///
     /// The new voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
     /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait.

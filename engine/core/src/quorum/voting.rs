@@ -51,8 +51,8 @@ impl Member {
         Ok(Answer::new(request, self.election(), result))
     }
 
-    /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, shorten your timer by the place of this
-    /// node among the [`successors`](EndEpochRequest::successors).
+    /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, shorten your timer by the
+    /// [place](EndEpochRequest::place_of) of this node among the successors.
     ///
     /// # Errors
     /// Those of [`answer_begin_epoch`](Member::answer_begin_epoch).
@@ -109,7 +109,10 @@ impl Member {
             return Ok(Err(refusal));
         }
 
-        let is_possible = leader.node.0 >= 0 && leader.node != self.id() && leader.epoch > Epoch::ZERO;
+        let is_possible = leader.node.0 >= 0
+            && leader.node != self.id()
+            && leader.epoch > Epoch::ZERO
+            && !self.is_foreign(leader);
         if is_possible {
             match self.enter(leader.epoch, Some(leader.node)).await {
                 // The epoch keeps the leader that it has.

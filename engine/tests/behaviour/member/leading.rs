@@ -173,6 +173,23 @@ on_every_backend! {
         });
     }
 
+    fn a_hand_over_commits_what_waits_so_that_its_first_successor_can_win(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three]).await;
+            let commit = leadership.append([topic("a")]).unwrap();
+            assert!(leadership.hand_over(pending()).now_or_never().is_none());
+            assert!(matches!(refusal(leadership.append([topic("b")])), QuorumError::HandingOver { .. }));
+
+            let resigned = while_fetching(&one, &[&three], leadership.hand_over(pending())).await;
+            commit.committed().await.unwrap();
+            assert_eq!(resigned.place_of(three.id()), Some(0));
+
+            // Nobody fetches from the next leader, so only the timer ends its wait.
+            campaign(&three, &[&one]).await.unwrap().hand_over(async {}).await;
+        });
+    }
+
     fn a_close_ends_each_wait(place: &Place) {
         let [one, two] = voters(place);
         place.run(async {

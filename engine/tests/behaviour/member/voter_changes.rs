@@ -11,7 +11,7 @@ on_every_backend! {
         let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
         place.run(async {
             let leadership = lead(&one, &[]).await;
-            let add = || leadership.add_voter(two.key(), one.voters().remove(0).endpoints);
+            let add = || leadership.add_voter(two.key(), two.endpoints());
             assert!(matches!(refusal(add().await), QuorumError::NotFetching { .. }));
             catch_up(&one, &two).await;
             assert!(matches!(refusal(leadership.add_voter(two.key(), Vec::new()).await), QuorumError::WrongEndpoints { .. }));
@@ -75,7 +75,7 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
             let mut follower = two.follower();
-            let (added, answer) = join(leadership.add_voter(two.key(), one.voters().remove(0).endpoints), ask(&one, &follower, 1)).await;
+            let (added, answer) = join(leadership.add_voter(two.key(), two.endpoints()), ask(&one, &follower, 1)).await;
             assert!(added.is_ok() && follower.apply(answer).await.unwrap());
 
             drop(leadership);
@@ -93,6 +93,20 @@ on_every_backend! {
 
             let checks = async { leadership.check_quorum().and(leadership.check_quorum()).unwrap() };
             assert!(matches!(refusal(join(add(&stopped), checks).await.0), QuorumError::NotFetching { .. }));
+        });
+    }
+
+    fn an_only_voter_does_not_follow_the_leader_of_another_quorum(place: &Place) {
+        let [one, two] = voters(place);
+        let alone = dynamic(place, 1, 1);
+        place.run(async {
+            drop((lead(&alone, &[]).await, lead(&two, &[&one]).await));
+            let leadership = campaign(&two, &[&one]).await.unwrap();
+
+            let answer = ask(&two, &alone.follower(), 1).await;
+            assert!(matches!(refusal(alone.follower().apply(answer).await), QuorumError::OtherQuorum { .. }));
+            assert!(alone.answer_begin_epoch(leadership.announcements().remove(0)).await.unwrap().result.is_err());
+            assert_eq!((alone.election().epoch, alone.election().leader), (Epoch(1), None));
         });
     }
 
