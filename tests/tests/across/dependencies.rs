@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// The crates of this workspace on which each one may depend, without dev-dependencies.
-const ALLOWED: [(&str, &[&str]); 13] = [
+const ALLOWED: [(&str, &[&str]); 14] = [
     ("kraftlog-not-run", &[]),
     ("kraftlog-codecs", &[]),
     ("kraftlog-image", &["kraftlog-codecs"]),
@@ -29,6 +29,7 @@ const ALLOWED: [(&str, &[&str]); 13] = [
     ),
     ("kraftlog-tests", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
     ("kraftlog-kafka-node", &["kraftlog-core"]),
+    ("kraftlog-voter", &["kraftlog-core"]),
     ("kraftlog-benches", &["kraftlog", "kraftlog-codecs", "kraftlog-image", "kraftlog-io"]),
 ];
 

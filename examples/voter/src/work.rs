@@ -1,0 +1,86 @@
+//! What this voter does with a leadership. A controller would serve brokers and clients here.
+
+use crate::voter::Voter;
+use anyhow::{Context, Result};
+use futures_util::future::try_join_all;
+use kraftlog::codecs::metadata::{ArrayBuf, ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
+use kraftlog::codecs::uuid::Uuid;
+use kraftlog::quorum::Leadership;
+use std::cell::Cell;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const BROKER_RESOURCE: i8 = 4;
+
+pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
+    let options = &voter.config.options;
+    leadership.activate().await?;
+    println!("is active in epoch {}", leadership.epoch());
+
+    for number in 0..options.topics {
+        let name = format!("voter-{}-{number}", leadership.epoch());
+        match create_topic(leadership, &name, voter.member.random_id()).await {
+            Ok(()) => println!("committed topic {name}"),
+            Err(error) => eprintln!("topic {name} is not acknowledged: {error:#}"),
+        }
+    }
+
+    let commits = Cell::new(0);
+    let clients = (0..options.clients).map(|_| append_in_a_loop(voter, leadership, &commits));
+    tokio::select! {
+        Err(error) = try_join_all(clients) => Err(error),
+        () = print_rate(&commits, options.lead_seconds) => Ok(()),
+    }
+}
+
+async fn create_topic(leadership: &Leadership, name: &str, topic_id: Uuid) -> Result<()> {
+    let image = leadership.image()?;
+    let broker = image.brokers().values().find(|broker| !broker.fenced && !broker.in_controlled_shutdown);
+    let broker = broker.context("no broker is active")?;
+
+    let replicas = ArrayBuf::<i32>::of([broker.id])?;
+    let directories = ArrayBuf::<Uuid>::of(broker.log_dirs.first().copied())?;
+    let topic = TopicRecord { name, topic_id, ..TopicRecord::default() };
+    let partition = PartitionRecord {
+        topic_id,
+        partition_id: 0,
+        replicas: replicas.array(),
+        isr: replicas.array(),
+        directories: directories.array(),
+        leader: broker.id,
+        leader_epoch: 0,
+        partition_epoch: 0,
+        ..PartitionRecord::default()
+    };
+
+    leadership.append([MetadataRecord::from(topic), partition.into()])?.committed().await?;
+    Ok(())
+}
+
+/// One client of the measurement. Its record has 256 bytes, and sets a key of this node that Kafka does not know.
+async fn append_in_a_loop(voter: &Voter, leadership: &Leadership, commits: &Cell<u32>) -> Result<()> {
+    let value = "x".repeat(236);
+    let record = ConfigRecord {
+        resource_type: BROKER_RESOURCE,
+        resource_name: &voter.member.id().to_string(),
+        name: "voter.load",
+        value: Some(&value),
+        ..ConfigRecord::default()
+    };
+
+    loop {
+        leadership.append([record.clone()])?.committed().await?;
+        commits.set(commits.get() + 1);
+    }
+}
+
+async fn print_rate(commits: &Cell<u32>, seconds: u32) {
+    for _ in 0..seconds {
+        let begun = Instant::now();
+        sleep(Duration::from_secs(1)).await;
+
+        if commits.get() > 0 {
+            println!("{:.0} commits a second", f64::from(commits.take()) / begun.elapsed().as_secs_f64());
+        }
+    }
+}

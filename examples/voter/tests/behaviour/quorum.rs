@@ -1,0 +1,61 @@
+//! Three voters without Kafka.
+
+use crate::support::{NODES, Quorum, eventually};
+use rustix::process::Signal;
+
+const WITH_LOAD: &[&str] = &["--clients", "2", "--lead-seconds", "3600"];
+
+#[test]
+fn three_voters_commit_and_survive_the_kill_of_their_leader() {
+    let Some(mut quorum) = Quorum::format() else { return };
+    for node in NODES {
+        quorum.start(node, WITH_LOAD);
+    }
+
+    let first = quorum.node_that_says("commits a second");
+    quorum.end(first, Signal::KILL);
+    let second = quorum.node_that_says("commits a second");
+
+    // The next majority needs the node that was killed.
+    quorum.start(first, WITH_LOAD);
+    quorum.end(second, Signal::KILL);
+    quorum.node_that_says("commits a second");
+}
+
+#[test]
+fn a_leader_hands_over_when_a_signal_stops_it() {
+    let Some(mut quorum) = Quorum::format() else { return };
+    for node in NODES {
+        // So only a resignation can cause a second election.
+        quorum.configure(node, "controller.quorum.fetch.timeout.ms=3600000");
+        quorum.start(node, &["--lead-seconds", "3600"]);
+    }
+
+    let first = quorum.node_that_says("is active");
+    assert!(quorum.end(first, Signal::TERM).success());
+    assert!(quorum.output(first).ends_with("closed the log\n"));
+
+    quorum.node_that_says("is active");
+}
+
+#[test]
+fn a_leader_without_followers_resigns() {
+    let Some(mut quorum) = Quorum::format() else { return };
+    quorum.start(0, WITH_LOAD);
+    quorum.start(1, WITH_LOAD);
+
+    let leader = quorum.node_that_says("is active");
+    quorum.end(1 - leader, Signal::KILL);
+    quorum.node_that_says("resigned");
+}
+
+#[test]
+fn by_default_each_leader_hands_over() {
+    let Some(mut quorum) = Quorum::format() else { return };
+    quorum.start(0, &[]);
+    quorum.start(1, &[]);
+
+    for node in [0, 1] {
+        eventually(|| quorum.output(node).find("is active"));
+    }
+}
