@@ -16,6 +16,9 @@ pub(crate) struct Options {
     /// In each leadership, append this many topics, each with one partition on a registered broker
     #[arg(long, default_value_t = 0)]
     pub(crate) topics: u32,
+    /// Then append this many records in one call; more than 10,000 become a transaction
+    #[arg(long, default_value_t = 0)]
+    pub(crate) records: u16,
     /// After that, lead for this long before the hand-over
     #[arg(long, default_value_t = 0)]
     pub(crate) lead_seconds: u32,

@@ -25,8 +25,22 @@ pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
         }
     }
 
+    // This record has 256 bytes, and sets a key of this node that Kafka does not know.
+    let value = "x".repeat(236);
+    let record = ConfigRecord {
+        resource_type: BROKER_RESOURCE,
+        resource_name: &voter.member.id().to_string(),
+        name: "voter.load",
+        value: Some(&value),
+        ..ConfigRecord::default()
+    };
+    if options.records > 0 {
+        leadership.append(vec![record.clone(); options.records.into()])?.committed().await?;
+        println!("committed {} records", options.records);
+    }
+
     let commits = Cell::new(0);
-    let clients = (0..options.clients).map(|_| append_in_a_loop(voter, leadership, &commits));
+    let clients = (0..options.clients).map(|_| append_in_a_loop(leadership, &record, &commits));
     tokio::select! {
         Err(error) = try_join_all(clients) => Err(error),
         () = print_rate(&commits, options.lead_seconds) => Ok(()),
@@ -57,17 +71,12 @@ async fn create_topic(leadership: &Leadership, name: &str, topic_id: Uuid) -> Re
     Ok(())
 }
 
-/// One client of the measurement. Its record has 256 bytes, and sets a key of this node that Kafka does not know.
-async fn append_in_a_loop(voter: &Voter, leadership: &Leadership, commits: &Cell<u32>) -> Result<()> {
-    let value = "x".repeat(236);
-    let record = ConfigRecord {
-        resource_type: BROKER_RESOURCE,
-        resource_name: &voter.member.id().to_string(),
-        name: "voter.load",
-        value: Some(&value),
-        ..ConfigRecord::default()
-    };
-
+/// One client of the measurement.
+async fn append_in_a_loop(
+    leadership: &Leadership,
+    record: &ConfigRecord<'_>,
+    commits: &Cell<u32>,
+) -> Result<()> {
     loop {
         leadership.append([record.clone()])?.committed().await?;
         commits.set(commits.get() + 1);
