@@ -18,6 +18,7 @@ parts() { # CALL: runs `CALL NAME SETS MINUTES GUARDS DESCRIPTION COMMAND...` fo
     parts_with_random_tests "$1"
     parts_with_kafka "$1"
     parts_under_kafkas_raft "$1"
+    parts_with_our_voter "$1"
     parts_with_builds "$1"
     parts_that_run_alone "$1"
 }
@@ -188,11 +189,23 @@ parts_under_kafkas_raft() {
     $part raft-live evening 8 "$code $FORMAT_CODE" "Kafka's controllers run on the engine through 50 kills" $run live
 }
 
+parts_with_our_voter() {
+    local part=$1 code
+    # As raft-live, these parts only read their results with the tools.
+    code="$(code_of examples/voter) $FORMAT_CODE $(script_with_kafka tests/interop/voter)"
+    code+=" $(below tests/kafka-node/lib live.sh programs.sh quorum.sh)"
+
+    $part voter-roles evening 7 "$code" "The example voter follows Kafka's controllers, leads them, and begins their cluster" \
+        voter 'live/[!k]*'
+    $part voter-kills evening,more 8 "$code" "A quorum of the example voter and Kafka's controllers loses no topic in 50 kills" \
+        voter live/kills
+}
+
 parts_with_builds() {
     local part=$1 platform all_targets
     local products checks=".ci/platform .ci/preprocess-only"
     products="$MANIFESTS $(with_dependencies cli engine)"
-    all_targets="$products benches !benches/compare $(below tests Cargo.toml src tests not-run kafka-node/Cargo.toml kafka-node/bridge)"
+    all_targets="$products examples benches !benches/compare $(below tests Cargo.toml src tests not-run kafka-node/Cargo.toml kafka-node/bridge)"
 
     $part instructions evening 4 "$LOADER_CODE benches !benches/compare" \
         "Decode, encode, and append stay within their instructions" instructions
@@ -336,6 +349,11 @@ interop() { # SCRIPT CASES VERSION...
         INTEROP_ONLY=$2 JUDGE_SEEDS=$(seeds 1 51) UNDO_SEED=$seed DRILL_SEEDS=${DRILL_SEEDS:-$seed} \
             with_checked_programs "tests/interop/$1" "$version"
     done
+}
+
+voter() { # CASES
+    [ -n "${VOTER_BIN:-}" ] || cargo build --locked --profile crash -p kraftlog-voter
+    VOTER_BIN=${VOTER_BIN:-$TARGET_DIR/crash/kraftlog-voter} VOTER_SEED=$((FIRST_SEED + 1)) interop voter "$1" 4.4.0
 }
 
 seeded_drills() {

@@ -78,12 +78,14 @@ final class Client {
                     case "feature": c.feature(args[++i], Short.parseShort(args[++i])); break;
                     case "add-scram": c.addScram(args[++i]); break;
                     case "scram": c.scram(args[++i], args[++i], Integer.parseInt(args[++i])); break;
+                    case "scram-users": c.scramUsers(Integer.parseInt(args[++i])); break;
                     case "allow": ClusterView.allow(admin, args[++i], args[++i], args[++i]); break;
                     case "user-sees": ClusterView.expectTopics(p, args[++i], args[++i], args[++i]); break;
                     case "view": ClusterView.write(admin, args[++i]); break;
                     case "voters": c.voters(args[++i]); break;
                     case "stable-leader": c.stableLeader(Integer.parseInt(args[++i])); break;
                     case "busy": c.busy(args[++i], Integer.parseInt(args[++i])); break;
+                    case "create-until": c.createUntil(Path.of(args[++i])); break;
                     case "change-until": c.changeUntil(Path.of(args[++i])); break;
                     case "replace-acls": replaceAcls(p, Path.of(args[++i]), Path.of(args[++i])); break;
                     case "produce": Data.produce(p, args[++i], args[++i], Integer.parseInt(args[++i]), Optional.empty()); break;
@@ -198,6 +200,10 @@ final class Client {
             .filter(x -> x.mechanism() == ScramMechanism.fromMechanismName(mechanism) && x.iterations() == iterations).findAny());
     }
 
+    private void scramUsers(int count) throws Exception {
+        eventually(count + " SCRAM users", () -> Optional.of(admin.describeUserScramCredentials().users().get()).filter(x -> x.size() == count));
+    }
+
     /** Waits until the leader has exactly these voters, in ascending order of their ids. */
     private void voters(String expected) throws Exception {
         eventually("voters " + expected, () -> {
@@ -227,6 +233,15 @@ final class Client {
             boolean stable = System.nanoTime() - since[0] >= LEADER_STABLE_NS && now.highWatermark() > committed && following == replicas;
             return stable ? Optional.of(now) : Optional.empty();
         });
+    }
+
+    /** Creates topics until the file exists. Prints each one after Kafka has acknowledged it. */
+    private void createUntil(Path file) throws Exception {
+        for (int i = 0; !Files.exists(file); i++) {
+            createTopics(List.of(new NewTopic("topic-" + i, 1, (short) 1)));
+            System.out.println("created topic-" + i);
+            Thread.sleep(200);
+        }
     }
 
     /** Creates and deletes topics until the file exists. Prints those that stay, after Kafka has acknowledged them. The last one stays. */

@@ -38,6 +38,8 @@ const EXPECTATIONS: &[(&str, &str, &str)] = &[
     ("tests/interop/lib/observe-quorum.sh", "observe-cases", "restore raft-live"),
     ("tests/interop/lib/cases.sh", "observe-cases raft-live client-verdicts", "crash"),
     ("tests/interop/lib/boot.sh", "round-trips raft-live", "soak"),
+    ("examples/voter/src/main.rs", "voter-roles voter-kills platform-macos", "crash raft-live"),
+    ("tests/kafka-node/lib/quorum.sh", "raft-live voter-kills", "round-trips"),
     ("docs/differences.md", "round-trips", "soak"),
 ];
 
