@@ -49,7 +49,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
 
     let partition = told::PartitionData::default()
         .with_error_code(fields::error_code(&answer.result))
-        .with_leader_id(fields::leader_id(answer.leader))
+        .with_leader_id(fields::leader_id(voter, answer.leader))
         .with_leader_epoch(answer.epoch.0);
     let topic = told::TopicData::default().with_topic_name(TOPIC).with_partitions(vec![partition]);
     let endpoints = endpoints!(told::NodeEndpoint, voter, answer.leader);

@@ -78,7 +78,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     }
 
     let leader = told::LeaderIdAndEpoch::default()
-        .with_leader_id(fields::leader_id(answer.leader))
+        .with_leader_id(fields::leader_id(voter, answer.leader))
         .with_leader_epoch(answer.epoch.0);
     let partition = partition_with(answer.result).with_current_leader(leader);
     let topic =

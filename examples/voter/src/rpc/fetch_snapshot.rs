@@ -69,7 +69,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     }
 
     let leader = told::LeaderIdAndEpoch::default()
-        .with_leader_id(fields::leader_id(answer.leader))
+        .with_leader_id(fields::leader_id(voter, answer.leader))
         .with_leader_epoch(answer.epoch.0);
     let mut partition = told::PartitionSnapshot::default()
         .with_error_code(fields::error_code(&answer.result))

@@ -1,5 +1,6 @@
 //! The fields that several messages have.
 
+use crate::voter::Voter;
 use kafka_protocol::messages::{BrokerId, TopicName};
 use kafka_protocol::protocol::StrBytes;
 use kraftlog::quorum::{Answer, FetchReply, FetchRequest, Refusal};
@@ -46,8 +47,9 @@ pub(super) fn directory_id(key: ReplicaKey) -> Uuid {
     Uuid::from_bytes(key.directory_id.0)
 }
 
-pub(super) fn leader_id(leader: Option<NodeId>) -> BrokerId {
-    BrokerId(leader.map_or(-1, |leader| leader.0))
+/// A Kafka node ends if it hears of a leader without an address. So only one of the configured voters is named.
+pub(super) fn leader_id(voter: &Voter, leader: Option<NodeId>) -> BrokerId {
+    BrokerId(voter.peers.find(leader).map_or(-1, |leader| leader.id.0))
 }
 
 pub(super) fn error_code<T>(result: &Result<T, Refusal>) -> i16 {

@@ -1,11 +1,17 @@
 //! Invalid requests end their own connection, and nothing else.
 
 use crate::support::{Quorum, eventually};
+use kafka_protocol::messages::VoteResponse;
+use kafka_protocol::protocol::Decodable;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};
 
 const API_VERSIONS: i16 = 18;
 const VOTE: i16 = 52;
+const BEGIN_EPOCH: i16 = 53;
+const RESPONSE_HEADER_BYTES: usize = 5;
+/// No cluster id, no voter id, and one topic with one partition.
+const BEFORE_PARTITION: &[u8] = b"\0\xff\xff\xff\xff\x02\x13__cluster_metadata\x02";
 const NO_TIMEOUT: &str = "controller.quorum.request.timeout.ms=3600000";
 
 fn one_voter(lines: &str) -> Option<Quorum> {
@@ -24,10 +30,9 @@ fn api_versions() -> Vec<u8> {
     request(API_VERSIONS, 3, &[1, 1, 0])
 }
 
-/// A pre-vote for node 0 in epoch 0, without cluster id, voter id, and directory ids.
+/// A pre-vote for node 0 in epoch 0, without directory ids.
 fn pre_vote() -> Vec<u8> {
-    let topic = b"\0\xff\xff\xff\xff\x02\x13__cluster_metadata\x02";
-    request(VOTE, 2, &[&topic[..], &[0; 56], &[1, 0, 0, 0]].concat())
+    request(VOTE, 2, &[BEFORE_PARTITION, &[0; 56], &[1, 0, 0, 0]].concat())
 }
 
 /// Returns `None` if the voter closes the connection.
@@ -137,4 +142,21 @@ fn connections_above_the_limit_are_closed_until_one_ends() {
 
     drop(first);
     eventually(|| ask(&mut quorum.connect(0), &api_versions()));
+}
+
+/// A Kafka node ends if an answer names a leader for which it has no address.
+#[test]
+fn no_answer_names_a_leader_that_is_not_a_voter() {
+    let Some(quorum) = one_voter(NO_TIMEOUT) else { return };
+    let mut stream = quorum.connect(0);
+
+    for (epoch, leader, named) in [(1, 2, 2), (2, 44, -1)] {
+        let body = [BEFORE_PARTITION, &[0; 20], &[0, 0, 0, leader, 0, 0, 0, epoch], &[0, 0, 1, 0]].concat();
+        ask(&mut stream, &request(BEGIN_EPOCH, 1, &body)).unwrap();
+
+        let answer = ask(&mut stream, &pre_vote()).unwrap();
+        let answer = VoteResponse::decode(&mut &answer[RESPONSE_HEADER_BYTES..], 2).unwrap();
+        let partition = &answer.topics[0].partitions[0];
+        assert_eq!((partition.leader_epoch, partition.leader_id.0), (epoch.into(), named));
+    }
 }
