@@ -35,12 +35,12 @@ pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
         ..ConfigRecord::default()
     };
     if options.records > 0 {
-        leadership.append(vec![record.clone(); options.records.into()])?.committed().await?;
+        leadership.append(vec![record; options.records.into()])?.committed().await?;
         println!("committed {} records", options.records);
     }
 
     let commits = Cell::new(0);
-    let clients = (0..options.clients).map(|_| append_in_a_loop(leadership, &record, &commits));
+    let clients = (0..options.clients).map(|_| append_in_a_loop(leadership, record, &commits));
     tokio::select! {
         Err(error) = try_join_all(clients) => Err(error),
         () = print_rate(&commits, options.lead_seconds) => Ok(()),
@@ -74,11 +74,11 @@ async fn create_topic(leadership: &Leadership, name: &str, topic_id: Uuid) -> Re
 /// One client of the measurement.
 async fn append_in_a_loop(
     leadership: &Leadership,
-    record: &ConfigRecord<'_>,
+    record: ConfigRecord<'_>,
     commits: &Cell<u32>,
 ) -> Result<()> {
     loop {
-        leadership.append([record.clone()])?.committed().await?;
+        leadership.append([record])?.committed().await?;
         commits.set(commits.get() + 1);
     }
 }
