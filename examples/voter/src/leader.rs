@@ -23,9 +23,9 @@ pub(crate) async fn lead(voter: &Rc<Voter>, leadership: &Leadership) {
     }
 }
 
-/// Ends the leadership at once. The task tells the other voters; one that does not hear it has its own timer.
-pub(crate) fn resign(voter: &Rc<Voter>, leadership: &Leadership) -> JoinHandle<()> {
-    let request = leadership.resign();
+/// Lets the last appends commit, and resigns. The task tells the other voters; one that does not hear it has its own timer.
+pub(crate) async fn hand_over(voter: &Rc<Voter>, leadership: &Leadership) -> JoinHandle<()> {
+    let request = leadership.hand_over(sleep(voter.config.request_timeout)).await;
     println!("resigned epoch {}", leadership.epoch());
 
     let voter = voter.clone();

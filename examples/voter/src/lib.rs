@@ -72,14 +72,17 @@ async fn take_part(voter: &Rc<Voter>) -> Result<()> {
             elected = follower::follow_until_elected(voter) => elected?,
         };
 
-        tokio::select! {
-            outcome = &mut stop => {
-                leader::resign(voter, &leadership).await?;
-                return outcome;
-            }
-            // The next leader needs our fetches, so we do not wait for the answers.
-            () = leader::lead(voter, &leadership) => leader::resign(voter, &leadership),
+        let stopped = tokio::select! {
+            outcome = &mut stop => Some(outcome),
+            () = leader::lead(voter, &leadership) => None,
         };
+
+        // The next leader needs our fetches, so only a node that stops waits until the others have heard it.
+        let telling = leader::hand_over(voter, &leadership).await;
+        if let Some(outcome) = stopped {
+            telling.await?;
+            return outcome;
+        }
     }
 }
 

@@ -44,7 +44,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     }
 
     if answer.result.is_ok() {
-        let place = answer.request.successors.iter().take_while(|key| key.id != voter.member.id()).count();
+        let place = answer.request.place_of(voter.member.id()).unwrap_or(answer.request.successors.len());
         let pause = voter.config.election_timeout / 2 * u32::try_from(place)?;
         voter.resignation.send_replace((answer.request.leader.epoch, pause));
     }
