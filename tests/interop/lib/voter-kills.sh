@@ -57,7 +57,8 @@ kill_ours_as_leader() { # two kills: the leading JVM, and then our voter, which 
 # Node 1 and the broker begin with empty logs, so all that the broker shows comes from the directory of our voter.
 replace_voter_by_kafka() {
     local topic operations=()
-    rm -r "$cluster"/{1,"$broker"}/__cluster_metadata-0
+    # A JVM ends if it hears that it leads an epoch which it has forgotten.
+    find "$cluster"/{1,"$broker"}/__cluster_metadata-0 -type f ! -name quorum-state -delete
     start_jvm 1
     start_jvm "$ours"
     wait_active "$ours" && wait_started 1 || return 1
