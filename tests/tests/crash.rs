@@ -1,5 +1,5 @@
 //! The part of the crash exploration that `cargo test` runs: every operation alone, every step of it failed in
-//! every way, every story of an identity, and a few random histories of one log and of three. The binary `crash`
+//! every way, every story of an identity, and a few random histories of one log and of a quorum. The binary `crash`
 //! also explores pairs, triples, and injected mistakes.
 //!
 //! Without `KRAFTLOG_CRASHES=all`, the two slowest tests take only a sample of their cases.
@@ -61,20 +61,59 @@ fn random_histories_keep_what_was_acknowledged() {
     expect_none("random histories", &tally, violation);
 }
 
+/// The cases that the histories of a quorum must reach.
+const QUORUM_EVENTS: &[&str] = &[
+    "static quorum of three",
+    "static quorum of five",
+    "dynamic quorum of three",
+    "dynamic quorum of five",
+    "power cut",
+    "kill",
+    "restart",
+    "full disk",
+    "isolation",
+    "minority group",
+    "request lost",
+    "request late",
+    "request repeated",
+    "answer lost",
+    "answer late",
+    "answer repeated",
+    "old answer used",
+    "future dropped",
+    "campaign lost",
+    "resignation",
+    "hand-over",
+    "leadership dropped",
+    "quorum check failed",
+    "append acknowledged",
+    "outcome unknown",
+    "truncation",
+    "voter added",
+    "voter removed",
+    "observer served",
+    "commit of the only voter",
+    "transaction committed",
+    "transaction aborted",
+    "subscription from inside a transaction",
+    "subscription restarted",
+    "cleaning",
+    "snapshot received",
+    "snapshot removed",
+    "snapshot changed",
+];
+
 #[test]
-fn three_logs_with_delayed_tasks_keep_the_invariants_of_raft() {
+fn three_and_five_nodes_with_delayed_tasks_keep_the_invariants_of_raft() {
+    let missing = |tally: &Tally| QUORUM_EVENTS.iter().find(|event| !tally.events.contains_key(*event));
     let mut tally = Tally::default();
-    let violation = (0..12).find_map(|history| quorum::history(1, history, &mut tally));
-    expect_none("three logs", &tally, violation);
-    for event in [
-        "commit",
-        "truncation",
-        "cleaning",
-        "restart",
-        "snapshot received",
-        "snapshot removed",
-        "snapshot changed",
-    ] {
-        assert!(tally.events.contains_key(event), "no history has the event `{event}`: {:?}", tally.events);
+
+    // Each change of the engine gives other histories, so a rare event may need more than the first eight.
+    for history in 0..40 {
+        let violation = quorum::history(1, history, &mut tally);
+        if violation.is_some() || (history >= 7 && missing(&tally).is_none()) {
+            return expect_none("quorums", &tally, violation);
+        }
     }
+    panic!("no history has the event {:?}: {:?}", missing(&tally), tally.events);
 }

@@ -179,7 +179,10 @@ impl Story {
 }
 
 /// Formats the directories that are not formatted yet, and returns their ids.
-async fn format(machine: &Machine, request: FormatRequest) -> Result<BTreeMap<PathBuf, Uuid>, FormatError> {
+pub(super) async fn format(
+    machine: &Machine,
+    request: FormatRequest,
+) -> Result<BTreeMap<PathBuf, Uuid>, FormatError> {
     let rt = machine.rt();
     in_lane(machine, async move |disk| {
         let plan = FormatPlan::make(&*disk, &request, &mut || rt.random()).await?;

@@ -5,7 +5,7 @@
 //!   every sync. All possible results are tried, or a sample if there are too many.
 //! - [`random`]: long histories with many clients, which crash, crash again during recovery, and continue from
 //!   what was found.
-//! - [`quorum`]: histories of three logs with delayed tasks, checked by the invariants of Raft.
+//! - [`quorum`]: histories of three and five nodes with delayed tasks, checked by the invariants of Raft.
 //! - [`faults`]: every step of every operation fails in every way, then the process or the machine ends.
 //! - [`program`]: histories written as bytes, for a fuzzer.
 //! - [`identity`]: format, start, and learning the cluster id, with crashes and faults at every step.
@@ -39,6 +39,7 @@ pub mod mistakes;
 mod moment;
 mod node;
 pub mod program;
+#[cfg(feature = "image")]
 pub mod quorum;
 pub mod random;
 #[cfg(feature = "image")]

@@ -65,7 +65,7 @@ pub struct Tally {
     pub moments: u64,
     /// Runs of a node.
     pub runs: u64,
-    /// How often each event happened in the histories of three logs.
+    /// How often each event happened in the histories of a quorum.
     pub events: BTreeMap<&'static str, u64>,
     /// The disks that were checked, each as a fingerprint and a hash of what was expected.
     pub(crate) seen: HashSet<(u64, u64)>,

@@ -5,7 +5,7 @@
 //! crash --exhaustive                                    triples as well, however long they take
 //! crash --part K/N [--threads N]                        only the triples, and of these every Nth, from number K on
 //! crash --quick                                         single operations, failed steps, and identities
-//! crash --quorums N [--seed N] [--threads N]            this many histories of three logs
+//! crash --quorums N [--seed N] [--threads N]            this many histories of a quorum
 //! crash --mistakes [--threads N]                        checks that every injected mistake is found
 //! crash --scenario NAME [--faults]                      one scenario, as a violation names it
 //! crash --identity N                                    one story of format and start, likewise
@@ -13,7 +13,7 @@
 //! crash --repair                                        repairs and their undo, which no other form explores
 //! crash --seed N --history N                            one random history, likewise
 //! ... --mistake N                                       the same with an injected mistake, as `--mistakes` names it
-//! crash --seed N --quorum N                             one history of three logs
+//! crash --seed N --quorum N                             one history of a quorum
 //! ... --trace                                           prints every step of it
 //! ```
 //!
@@ -103,7 +103,7 @@ fn main() -> ExitCode {
     };
     println!("{tally}");
     if !tally.events.is_empty() {
-        println!("events of three logs: {:?}", tally.events);
+        println!("events of the quorums: {:?}", tally.events);
     }
     match violation {
         None => {
@@ -173,7 +173,7 @@ fn explore(args: &Args, tally: &mut Tally) -> Option<Violation> {
         let end = (begun + asked).max(now() + asked / 10);
         let late = || now() >= end;
         violation = on_threads(args, tally, &late, |at, tally| {
-            // Of every eight, two are histories of three logs, and one is a random triple.
+            // Of every eight, two are histories of a quorum, and one is a random triple.
             if at % 4 == 2 {
                 return Some(quorum::history(args.seed, at, tally));
             }

@@ -1,94 +1,117 @@
-//! The tasks that vote, begin an epoch, and follow its leader.
+//! The election timer, the campaign, and the answers to candidates and to leaders that begin or end.
 
-use super::node::{Node, Role, Task};
-use super::records::Value;
-use super::replication;
-use kraftlog::{Epoch, EpochEnd, Leader, NodeId, VoteOutcome};
-use kraftlog_codecs::{quorum::Vote, uuid::Uuid};
+use super::leader;
+use super::network::{AnswerTo, Request};
+use super::node::{Node, Task};
+use kraftlog::quorum::{BeginEpochRequest, EndEpochRequest, QuorumError, VoteRequest};
+use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
 
-/// Begins an election whenever the node has not heard of a leader for some time.
-pub(super) async fn watch_leader(node: &Rc<Node>) {
-    node.reset_election_timer();
+/// A node campaigns if it has heard of no leader for once to twice this time.
+pub(super) const TIMEOUT_MS: u64 = 60;
+
+pub(super) fn reset_timer(node: &Node) {
+    node.memory.campaign_ms.set(node.now_ms() + node.rng().u64(TIMEOUT_MS..2 * TIMEOUT_MS));
+}
+
+pub(super) async fn run_timer(node: &Rc<Node>) {
+    reset_timer(node);
     while node.runs() {
-        node.pause(60).await;
-        let silent_ms = node.world.now_ms() - node.memory.heard_ms.get();
-        if silent_ms > 60 && !node.leads(node.memory.epoch.get()) {
-            node.reset_election_timer();
+        node.pause(20).await;
+        if node.now_ms() < node.memory.campaign_ms.get() {
+            continue;
+        }
+
+        reset_timer(node);
+        if !node.leads() {
             node.spawn(Task::Vote, campaign);
         }
     }
 }
 
+/// Any node may try this at any time. The engine refuses those that must not.
 pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
-    let (me, epoch, position) = (node.id, Epoch(node.memory.epoch.get().0 + 1), node.log.position());
-    node.enter(epoch);
-    node.memory.role.set(Role::Candidate);
-    vote(node, epoch, me, position).await?;
-    // A truncation that began before the vote may have made the log shorter.
-    let position = node.log.position();
-    is_candidate(node, epoch).then_some(())?;
-    for voter in node.peers() {
-        node.spawn(Task::Vote, async move |node| {
-            node.ask(voter, Task::Vote, async move |voter| vote(voter, epoch, me, position).await).await?;
-            if is_candidate(node, epoch) {
-                node.memory.role.set(Role::Unattached);
-                node.check(|ledger| ledger.elected(me, epoch, position));
-                node.spawn(Task::Lead, async move |node| lead(node, epoch, voter).await);
-            }
-            Some(())
-        });
+    let mut campaign = pin!(node.member.campaign(|request| {
+        node.check(|ledger| ledger.asks_for_vote(&request));
+        ask_for_vote(node, request)
+    }));
+
+    // The only voter of a quorum sends nothing, so the ledger has to see each step.
+    let watched = poll_fn(|context| {
+        node.show();
+        campaign.as_mut().poll(context)
+    });
+    let result = node.may_drop(watched).await?;
+
+    use QuorumError::{Campaigning, IsLeader, NotAVoter};
+    let refusal = result.as_ref().err().and_then(|error| error.downcast_ref());
+    if matches!(refusal, Some(Campaigning | IsLeader { .. } | NotAVoter { .. })) {
+        node.event("campaign refused", "");
+        return None;
+    }
+
+    match node.must_work("a campaign", result)? {
+        Some(leadership) => node.spawn(Task::Lead, async |node| leader::lead(node, leadership).await),
+        None => node.event("campaign lost", ""),
     }
     Some(())
 }
 
-fn is_candidate(node: &Node, epoch: Epoch) -> bool {
-    node.memory.epoch.get() == epoch && node.memory.role.get() == Role::Candidate
-}
+async fn ask_for_vote(node: &Node, request: VoteRequest) -> Result<AnswerTo<VoteRequest>, ()> {
+    let answer = node.ask(request.voter.id, request.clone()).await;
+    let answer = answer.or_else(|| node.stray::<VoteRequest>()).ok_or(())?;
 
-/// `Some` if the vote is granted.
-async fn vote(node: &Node, epoch: Epoch, candidate: NodeId, position: EpochEnd) -> Option<()> {
-    node.enter(epoch);
-    let request = Vote { id: candidate.0, directory_id: Uuid::ZERO };
-    let outcome = node.must_work("a vote", node.log.vote(epoch, request, position).await)?;
-    (outcome == VoteOutcome::Granted).then_some(())?;
-    node.event("vote", format_args!("for {candidate} in epoch {epoch} with {position:?}"));
-    node.check(|ledger| ledger.voted(node.id, epoch, candidate, position));
-    node.reset_election_timer();
-    Some(())
-}
-
-async fn lead(node: &Rc<Node>, epoch: Epoch, voter: NodeId) -> Option<()> {
-    let me = node.log.voters()?.voters.into_iter().find(|voter| voter.id == node.id.0)?;
-    let ticket = node.may_fail(node.log.become_leader(epoch, &me, &[node.id, voter]).await)?;
-    let start = replication::queued(node, epoch, ticket, &[Value::LeaderChange]);
-    node.event("leader", format_args!("of epoch {epoch} from offset {start}"));
-    node.enter(epoch).then_some(())?;
-    node.memory.role.set(Role::Leader { start, copied: start });
-    let leader = Leader { node: node.id, epoch };
-    for peer in node.peers() {
-        node.spawn(Task::Lead, async move |node| {
-            while node.leads(epoch) {
-                let known = node.ask(peer, Task::Follow, async move |peer| follow(peer, leader).await).await;
-                node.enter(known.unwrap_or(epoch));
-                node.pause(30).await;
-            }
-        });
+    if request.is_pre_vote && answer.request == request && answer.result == Ok(true) {
+        node.check(|ledger| ledger.gets_pre_vote(&request));
     }
-    replication::append(node, epoch).await
+    Ok(answer)
 }
 
-/// Returns the newest epoch that this node knows.
-async fn follow(node: &Node, leader: Leader) -> Option<Epoch> {
-    if node.enter(leader.epoch) && node.memory.role.get() != Role::Follower(leader) {
-        node.reset_election_timer();
-        node.world.ledger.borrow_mut().knows_leader(node.id, leader.epoch);
-        node.may_fail(node.log.follow(leader.epoch, leader.node).await)?;
-        node.world.ledger.borrow_mut().recorded(node.id, leader.epoch);
-        node.world.trace(node.id, format_args!("follows {leader}"));
-        if node.enter(leader.epoch) {
-            node.memory.role.set(Role::Follower(leader));
+impl Request for VoteRequest {
+    type Reply = bool;
+    const TASK: Task = Task::Vote;
+
+    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
+        let answer = node.must_work("a vote", node.member.answer_vote(self).await)?;
+
+        let VoteRequest { candidate, epoch, position, is_pre_vote, .. } = answer.request;
+        if answer.result == Ok(true) && !is_pre_vote {
+            node.event("vote", format_args!("for {} in epoch {epoch} with {position:?}", candidate.id));
+            node.check(|ledger| ledger.grants(node.id, &answer.request));
+            reset_timer(node);
         }
+        Some(answer)
     }
-    Some(node.memory.epoch.get())
+}
+
+impl Request for BeginEpochRequest {
+    type Reply = ();
+    const TASK: Task = Task::Follow;
+
+    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
+        node.check(|ledger| ledger.names(self.leader));
+        let answer = node.must_work("the begin of an epoch", node.member.answer_begin_epoch(self).await)?;
+
+        if answer.result.is_ok() {
+            reset_timer(node);
+        }
+        Some(answer)
+    }
+}
+
+impl Request for EndEpochRequest {
+    type Reply = ();
+    const TASK: Task = Task::Follow;
+
+    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
+        node.check(|ledger| ledger.names(self.leader));
+        let place = self.place_of(node.id).expect("only the successors get the request");
+        let answer = node.must_work("the end of an epoch", node.member.answer_end_epoch(self).await)?;
+
+        if answer.result.is_ok() {
+            node.memory.campaign_ms.set(node.now_ms() + 15 * place as u64);
+        }
+        Some(answer)
+    }
 }

@@ -1,37 +1,39 @@
-//! Random histories of three logs, each on a machine of its own, that a small Raft node drives.
+//! Random histories of three or five nodes, each on a machine of its own, in a static or a dynamic quorum.
 //!
-//! Each vote, fetch, snapshot transfer, replay, and close is a task that can be delayed at every await. The node has no lock
-//! around its calls: where the engine promises to refuse a late call, the node makes that call.
+//! A node has only timers and a network. Each rule of safety is that of `kraftlog::quorum`. Each call runs in a task that can be delayed at
+//! every await, by up to half a second, and the node has no lock around its calls.
 //!
-//! - `cluster`: the three machines, and what happens to them.
-//! - `node`: tasks and messages. `election`, `replication`, and `snapshots` have the tasks.
-//! - `ledger`: what the leaders have appended and committed, and the invariants of Raft.
+//! - `parts`: the course of a history. `setup`, `cluster`, and `faults`: the machines, and what happens to them.
+//! - `world`, `node`, and `network`: tasks and messages. `election`, `leader`, `replication`, `subscriber`, and `snapshots` have the tasks.
+//! - `ledger`: the judge, with the list of the invariants. `view`, `writes`, and `records` bring its observations.
 //! - `delay`, `watchdog`: late tasks, and a thread that is blocked.
 //!
-//! A task can be delayed by up to half a second. For three simulated seconds, nodes close, die, lose power or network, and
-//! begin elections; answers arrive twice; snapshots are damaged. The invariants are:
+//! For three simulated seconds, nodes close, die, lose power, have a full disk, and begin elections. The network splits, and it loses,
+//! delays, and repeats requests and answers. Futures are dropped, and snapshots are damaged. Leaders change the voters, resign, and leave
+//! transactions open.
 //!
-//! - A node votes once in an epoch, and a restart takes no epoch back. After a vote, no leader of an older epoch extends the
-//!   voter's log beyond the candidate's log.
-//! - An epoch has one leader, which has all committed records and only appends. Two logs always have each committed record.
-//! - A fetch continues the follower's log, and never tells it a lower high watermark. All records below a high watermark are
-//!   committed.
-//! - A replay returns exactly the committed records. Voters and `kraft.version` are those of the log.
-//! - Every open and close succeeds, and every call returns after `close`. After the faults, each node replays a new commit.
-//!
-//! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at
-//! awaits; the loom models of the engine cover threads. No disk call fails, new voter sets change only endpoints, and a
-//! snapshot is damaged only if the node can do without it.
+//! In these histories, a thread that blocks for 30 real seconds counts as a deadlock. They have limits. Tasks switch only at awaits; the
+//! loom models of the engine cover threads. A disk call fails only for lack of space, and never during a start. No node loses its disk or is
+//! a broker, and no static quorum becomes dynamic. A snapshot is damaged only if the node can do without it.
 
 mod cluster;
 mod delay;
 mod election;
+mod faults;
+mod leader;
 mod ledger;
+mod network;
 mod node;
+mod parts;
 mod records;
 mod replication;
+mod setup;
 mod snapshots;
+mod subscriber;
+mod view;
 mod watchdog;
+mod world;
+mod writes;
 
 use super::exhaustive::hash;
 use super::report::{Tally, Violation};
@@ -55,7 +57,7 @@ pub fn history(seed: u64, number: u64, tally: &mut Tally) -> Option<Violation> {
     Some(Violation {
         what,
         replay: format!("--seed {seed} --quorum {number}"),
-        history: "three logs; --trace prints their events".to_owned(),
+        history: "a quorum; --trace prints its events".to_owned(),
         at: format!("{ticks} ms after the start"),
         disk,
     })

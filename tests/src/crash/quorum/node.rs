@@ -1,108 +1,44 @@
-//! One run of a node, from open to close or crash: its state in memory, its tasks, and its messages.
+//! One run of a node, from open to close or crash: its tasks, its timers, and what it shows to the ledger.
 
 use super::delay::Delays;
 use super::ledger::{Checked, Ledger};
-use super::records::NODES;
+use super::network::Strays;
+use super::view::View;
+use super::world::World;
+use super::writes::Writes;
 use crate::crash::check::chain;
-use crate::crash::report::Tally;
-use crate::crash::trace_event;
-use kraftlog::{Epoch, Leader, MetadataLog, NodeId, Offset, SnapshotId};
+use futures_util::future::{Either, select};
+use kraftlog::quorum::Member;
+use kraftlog::{Election, Ends, EngineError, ErrorKind, NodeId, Offset};
 use kraftlog_io::sim::Machine;
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fmt::Display;
+use std::path::PathBuf;
+use std::pin::pin;
 use std::rc::{Rc, Weak};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-const REQUEST_TIMEOUT_MS: u64 = 30;
-
-/// What outlives the runs of the nodes.
-#[derive(Default)]
-pub(super) struct World {
-    pub(super) ledger: RefCell<Ledger>,
-    /// The nodes whose log is open.
-    pub(super) nodes: RefCell<BTreeMap<NodeId, Rc<Node>>>,
-    /// This node gets no messages, and its own are lost.
-    pub(super) isolated: Cell<Option<NodeId>>,
-    /// The snapshots that were damaged or removed.
-    pub(super) damaged: RefCell<BTreeSet<(NodeId, SnapshotId)>>,
-    /// The last part of a history has no faults and no delays.
-    pub(super) is_calm: Arc<AtomicBool>,
-    /// Simulated milliseconds.
-    pub(super) ticks: Arc<AtomicU64>,
-    pub(super) tally: RefCell<Tally>,
-    /// The first one.
-    pub(super) violation: RefCell<Option<String>>,
-}
-
-impl World {
-    pub(super) fn node(&self, id: NodeId) -> Option<Rc<Node>> {
-        self.nodes.borrow().get(&id).cloned()
-    }
-
-    pub(super) fn now_ms(&self) -> u64 {
-        self.ticks.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn is_calm(&self) -> bool {
-        self.is_calm.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn trace(&self, id: NodeId, what: impl Display) {
-        trace_event(&format_args!("{:>5} ms  node {id}: {what}", self.now_ms()));
-    }
-
-    /// Counts and traces an event.
-    pub(super) fn event(&self, id: NodeId, name: &'static str, details: impl Display) {
-        *self.tally.borrow_mut().events.entry(name).or_default() += 1;
-        self.trace(id, format_args!("{name} {details}"));
-    }
-
-    pub(super) fn fail(&self, id: NodeId, what: &str) {
-        self.violation.borrow_mut().get_or_insert_with(|| format!("node {id}: {what}"));
-    }
-}
+static QUORUM_STATE: LazyLock<PathBuf> = LazyLock::new(|| crate::crash::part_dir().join("quorum-state"));
 
 /// The kinds of tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Task {
     Vote,
     Lead,
+    ChangeVoters,
     Follow,
     Fetch,
     Answer,
     Transfer,
-    Replay,
+    Subscribe,
     Snapshot,
     Clean,
     Close,
     /// Only starts other tasks.
     Timer,
-}
-
-impl Task {
-    /// One that calls the log.
-    pub(super) fn any(rng: &mut fastrand::Rng) -> Task {
-        use Task::*;
-        let all = [Vote, Lead, Follow, Fetch, Answer, Transfer, Replay, Snapshot, Clean, Close];
-        all[rng.usize(..all.len())]
-    }
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Role {
-    #[default]
-    Unattached,
-    Candidate,
-    Follower(Leader),
-    /// `start` is the first offset of the epoch. One follower or the other has everything below `copied`.
-    Leader {
-        start: Offset,
-        copied: Offset,
-    },
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -116,113 +52,179 @@ pub(super) enum Phase {
 /// What a node forgets when it stops.
 #[derive(Default)]
 pub(super) struct Memory {
-    /// The newest epoch that it has heard of.
-    pub(super) epoch: Cell<Epoch>,
-    pub(super) role: Cell<Role>,
-    /// When it has last heard of a leader, or voted.
-    pub(super) heard_ms: Cell<u64>,
-    /// The end of the last complete replay.
-    pub(super) replayed: Cell<Offset>,
+    /// When it will campaign, unless it hears of a leader.
+    pub(super) campaign_ms: Cell<u64>,
+    /// When a leader has last served its fetch.
+    pub(super) served_ms: Cell<u64>,
+    /// The end of what its subscription has delivered.
+    pub(super) delivered: Cell<Offset>,
+    pub(super) had_full_disk: Cell<bool>,
     pub(super) phase: Cell<Phase>,
     /// The tasks that have not ended.
     pub(super) tasks: RefCell<Vec<Task>>,
+    pub(super) strays: Rc<Strays>,
+    /// What the ledger has last seen.
+    shown: Cell<Option<(Election, Ends)>>,
 }
 
 pub(super) struct Node {
     pub(super) id: NodeId,
-    pub(super) log: MetadataLog,
+    pub(super) member: Member,
+    pub(super) _directories: kraftlog::node::Node,
     pub(super) world: Rc<World>,
     pub(super) machine: Weak<Machine>,
+    pub(super) writes: Arc<Writes>,
+    /// Since the ledger has last seen this node.
+    pub(super) lanes_have_run: Arc<AtomicBool>,
     pub(super) delays: Delays,
     /// In this run, these tasks are delayed much more often than the others.
     pub(super) slow: [Task; 2],
     pub(super) memory: Memory,
 }
 
+impl Task {
+    /// One that calls the engine.
+    pub(super) fn any(rng: &mut fastrand::Rng) -> Task {
+        use Task::*;
+        let all = [Vote, Lead, Follow, Fetch, Answer, Transfer, Subscribe, Snapshot, Clean, Close];
+        all[rng.usize(..all.len())]
+    }
+}
+
 impl Node {
     pub(super) fn spawn<T>(self: &Rc<Self>, kind: Task, work: impl AsyncFnOnce(&Rc<Node>) -> T + 'static) {
         let node = Rc::clone(self);
+        self.machine().spawn(async move {
+            node.run_as(kind, Box::pin(work(&node))).await;
+        });
+    }
+
+    /// Runs the work with the delays of its kind. This future must be polled to its end.
+    pub(super) async fn run_as<T>(&self, kind: Task, work: impl Future<Output = T>) -> T {
         self.memory.tasks.borrow_mut().push(kind);
         let one_in = if self.slow.contains(&kind) { 8 } else { 200 };
-        self.machine().spawn(self.delays.clone().run(one_in, async move {
-            work(&node).await;
-            let mut tasks = node.memory.tasks.borrow_mut();
-            let at = tasks.iter().position(|task| *task == kind).expect("the task was added");
-            tasks.remove(at);
-        }));
+        let result = self.delays.clone().run(one_in, work).await;
+
+        let mut tasks = self.memory.tasks.borrow_mut();
+        let at = tasks.iter().position(|task| *task == kind).expect("the task was added");
+        tasks.remove(at);
+        result
     }
 
-    /// Sends a request, which a new task of the other node handles. Without an answer in time, that task still continues.
-    pub(super) async fn ask<T: 'static>(
-        &self,
-        to: NodeId,
-        kind: Task,
-        handle: impl AsyncFnOnce(&Rc<Node>) -> Option<T> + 'static,
-    ) -> Option<T> {
-        let is_connected = || self.world.isolated.get().is_none_or(|id| id != self.id && id != to);
-        let answer = Rc::new(Cell::new(None));
-        if let Some(peer) = self.world.node(to).filter(|peer| peer.runs() && is_connected()) {
-            let answer = Rc::clone(&answer);
-            peer.spawn(kind, async move |peer| answer.set(Some(handle(peer).await)));
-        }
-        let deadline = self.world.now_ms() + REQUEST_TIMEOUT_MS;
-        while self.world.now_ms() < deadline {
-            self.pause(2).await;
-            if let Some(answer) = answer.take().filter(|_| is_connected()) {
-                return answer;
-            }
-        }
-        None
-    }
-
-    pub(super) fn peers(&self) -> impl Iterator<Item = NodeId> {
-        NODES.into_iter().filter(|id| *id != self.id)
+    pub(super) fn has_task(&self, kind: Task) -> bool {
+        self.memory.tasks.borrow().contains(&kind)
     }
 
     pub(super) fn machine(&self) -> Rc<Machine> {
         self.machine.upgrade().expect("a node stops with its machine")
     }
 
-    /// Tasks continue to call the log until `close` has returned.
+    pub(super) fn close(self: &Rc<Self>) {
+        if !self.is_open() {
+            return;
+        }
+
+        self.memory.phase.set(Phase::Closing);
+        self.spawn(Task::Close, async |node| {
+            node.event("close", "");
+            if let Err(error) = node.member.close().await
+                && !node.lacks_space(&error)
+            {
+                node.world.fail(node.id, &format!("close has failed: {error:?}"));
+            }
+            node.memory.phase.set(Phase::Closed);
+        });
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.memory.phase.get() == Phase::Open
+    }
+
+    /// Tasks continue to call the engine until `close` has returned.
     pub(super) fn runs(&self) -> bool {
         self.memory.phase.get() != Phase::Closed
     }
 
-    pub(super) fn leads(&self, epoch: Epoch) -> bool {
-        self.runs()
-            && self.memory.epoch.get() == epoch
-            && matches!(self.memory.role.get(), Role::Leader { .. })
+    pub(super) fn has_ended(&self) -> bool {
+        !self.runs() && self.memory.tasks.borrow().is_empty()
     }
 
-    /// Ends the role of an older epoch. False if the node knows a newer one.
-    pub(super) fn enter(&self, epoch: Epoch) -> bool {
-        if epoch > self.memory.epoch.get() {
-            self.memory.epoch.set(epoch);
-            self.memory.role.set(Role::Unattached);
-        }
-        epoch == self.memory.epoch.get()
+    pub(super) fn leads(&self) -> bool {
+        self.member.election().leader == Some(self.id)
     }
 
-    pub(super) fn reset_election_timer(&self) {
-        self.memory.heard_ms.set(self.world.now_ms());
+    pub(super) fn now_ms(&self) -> u64 {
+        self.world.clock.now_ms()
     }
 
     pub(super) fn rng(&self) -> fastrand::Rng {
-        fastrand::Rng::with_seed(self.log.rt().random())
+        fastrand::Rng::with_seed(self.delays.rt.random())
+    }
+
+    /// True once in this many calls, and never in the calm time.
+    pub(super) fn chance(&self, one_in: u64) -> bool {
+        !self.world.clock.is_calm() && self.rng().u64(..one_in) == 0
+    }
+
+    /// Decides by [`chance`](Node::chance) whether a fault happens, and counts it.
+    pub(super) fn suffers(&self, fault: &'static str, one_in: u64) -> bool {
+        let happens = self.chance(one_in);
+        if happens {
+            self.event(fault, "");
+        }
+        happens
     }
 
     pub(super) async fn pause(&self, ms_max: u64) {
-        self.log.rt().sleep(Duration::from_micros(self.rng().u64(1..ms_max * 1000))).await;
+        self.delays.rt.sleep(Duration::from_micros(self.rng().u64(1..ms_max * 1000))).await;
+    }
+
+    pub(super) async fn timeout<T>(&self, limit: Duration, call: impl Future<Output = T>) -> Option<T> {
+        match select(pin!(call), self.delays.rt.sleep(limit)).await {
+            Either::Left((result, _)) => Some(result),
+            Either::Right(_) => None,
+        }
+    }
+
+    /// Sometimes drops the future of a call before its end.
+    pub(super) async fn may_drop<T>(&self, call: impl Future<Output = T>) -> Option<T> {
+        if !self.chance(12) {
+            return Some(call.await);
+        }
+
+        let micros_max = 250 << self.rng().u32(..7);
+        let result = self.timeout(Duration::from_micros(self.rng().u64(..micros_max)), call).await;
+        if result.is_none() {
+            self.event("future dropped", "");
+        }
+        result
     }
 
     pub(super) fn event(&self, name: &'static str, details: impl Display) {
         self.world.event(self.id, name, details);
     }
 
-    pub(super) fn check(&self, observe: impl FnOnce(&mut Ledger) -> Checked) {
-        if let Err(what) = observe(&mut self.world.ledger.borrow_mut()) {
-            self.world.fail(self.id, &what);
+    /// Shows the ledger what this node has written, and its state.
+    pub(super) fn show(&self) {
+        // In most ticks, nothing happens. Without a lane, a call can only end a leadership or raise the high watermark.
+        let state = Some((self.member.election(), self.member.log().ends()));
+        let lanes_have_run = self.lanes_have_run.swap(false, Ordering::Relaxed);
+        if self.memory.shown.replace(state) == state && !lanes_have_run {
+            return;
         }
+
+        let quorum_state = self.machine().disk().read(&QUORUM_STATE);
+        self.tell(|ledger| {
+            ledger.stores(self.id, quorum_state)?;
+            self.writes.take_batches().iter().try_for_each(|batch| ledger.writes(self.id, batch))?;
+            ledger.look(self.id, View::of(&self.member))
+        });
+    }
+
+    /// Gives the ledger an observation, after the state that belongs to it.
+    pub(super) fn check(&self, observe: impl FnOnce(&mut Ledger) -> Checked) {
+        self.show();
+        self.tell(observe);
     }
 
     /// The result of a call that another task may overtake. One that is refused forever keeps the node from catching up.
@@ -230,11 +232,43 @@ impl Node {
         result.inspect_err(|error| self.world.trace(self.id, chain(error))).ok()
     }
 
-    /// The result of a call that only `close` may make fail.
-    pub(super) fn must_work<T>(&self, call: &str, result: Result<T, impl Error>) -> Option<T> {
-        if let (Err(error), Phase::Open) = (&result, self.memory.phase.get()) {
-            self.world.fail(self.id, &format!("{call} has failed: {}", chain(error)));
+    /// The result of a call that may fail only with one of these kinds, during a close, or for lack of space.
+    pub(super) fn allow<T>(
+        &self,
+        kinds: &[ErrorKind],
+        call: &str,
+        result: Result<T, EngineError>,
+    ) -> Option<T> {
+        if let Err(error) = &result
+            && self.is_open()
+            && !self.lacks_space(error)
+            && !kinds.contains(&error.kind())
+        {
+            self.world.fail(self.id, &format!("{call} has failed: {error:?}"));
         }
-        result.ok()
+        self.may_fail(result)
+    }
+
+    pub(super) fn must_work<T>(&self, call: &str, result: Result<T, EngineError>) -> Option<T> {
+        self.allow(&[], call, result)
+    }
+
+    fn lacks_space(&self, error: &EngineError) -> bool {
+        self.memory.had_full_disk.get() && error.kind() == ErrorKind::Retry
+    }
+
+    fn tell(&self, observe: impl FnOnce(&mut Ledger) -> Checked) {
+        // After a violation, the ledger may lack what the next observation builds on.
+        if self.world.violation.borrow().is_some() {
+            return;
+        }
+
+        let mut ledger = self.world.ledger.borrow_mut();
+        if let Err(what) = observe(&mut ledger) {
+            self.world.fail(self.id, &what);
+        }
+        for (name, offset) in ledger.take_events() {
+            self.event(name, offset);
+        }
     }
 }

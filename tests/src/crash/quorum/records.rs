@@ -1,74 +1,106 @@
-//! The records of a history, as values and as bytes.
+//! The records of a history, as the ledger knows them.
 
-use kraftlog::{Endpoint, Epoch, NodeId, Voter, VoterSet};
-use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
-use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
+use crate::crash::exhaustive::hash;
+use kraftlog::{Epoch, NodeId, Offset, Voter};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::control::ControlRecord;
+use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
+use kraftlog_codecs::uuid::Uuid;
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
-pub(super) const NODES: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Value {
-    LeaderChange,
-    /// kraft.version 1.
-    Version,
-    /// The same three voters with another port, so that a majority is always two.
-    Voters(u16),
-    Data(u64),
+    Voters(Voters),
+    OtherControl,
+    Begin,
+    End,
+    Abort,
+    /// What the clients append. Each has another name, of which this is the hash.
+    Topic(u64),
+    /// The hash of a record that the engine has added, such as one of the bootstrap.
+    Other(u64),
 }
 
-/// The static voters have port 0.
-pub(super) fn voters(port: u16) -> VoterSet {
-    let endpoint = Endpoint { name: "CONTROLLER".into(), host: "node".into(), port, ..Endpoint::default() };
-    let voter = |node: NodeId| Voter {
-        id: node.0,
-        endpoints: vec![endpoint.clone()],
-        kraft_version_max: 1,
-        ..Voter::default()
-    };
-    VoterSet { voters: NODES.map(voter).into(), ..VoterSet::default() }
+/// The voters with their ports. A voter that is added gets a new port, so that an old set differs from a new one with the same nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct Voters(Rc<BTreeMap<NodeId, u16>>);
+
+/// The records of one batch.
+pub(super) struct Decoded {
+    pub(super) epoch: Epoch,
+    pub(super) first: Offset,
+    pub(super) values: Vec<Value>,
 }
 
-pub(super) fn port(voters: &VoterSet) -> u16 {
-    voters.voters[0].endpoints[0].port
-}
-
-/// A batch of data, or of control records.
-pub(super) fn encode(epoch: Epoch, values: &[Value]) -> Vec<u8> {
-    let options =
-        if matches!(values[0], Value::Data(_)) { BatchOptions::data } else { BatchOptions::control };
-    let mut batch = Vec::new();
-    let mut builder = BatchBuilder::new(&mut batch, options(0, epoch.0, 1_700_000_000_000));
-    for value in values {
-        let version = KRaftVersion { kraft_version: 1, ..KRaftVersion::default() };
-        let is_appended = match *value {
-            Value::Data(number) => builder.append(None, &number.to_be_bytes()).is_ok(),
-            Value::Version => builder.append_control(&ControlRecord::KRaftVersion(version)).is_ok(),
-            Value::Voters(port) => builder.append_control(&ControlRecord::Voters(voters(port))).is_ok(),
-            Value::LeaderChange => unreachable!("the engine writes the leader change"),
-        };
-        assert!(is_appended, "{value:?} does not fit into a batch");
-    }
-    builder.finish();
-    batch
-}
-
-pub(super) fn decode(batch: &Batch<'_>) -> Vec<Value> {
-    let records = batch.records().expect("a valid batch").map(|record| {
-        let record = record.expect("a valid record");
-        if !batch.header().is_control() {
-            return Value::Data(number(record.payload()));
+impl Value {
+    pub(super) fn of(record: &MetadataRecord<'_>) -> Value {
+        match record {
+            MetadataRecord::BeginTransaction(_) => Value::Begin,
+            MetadataRecord::EndTransaction(_) => Value::End,
+            MetadataRecord::AbortTransaction(_) => Value::Abort,
+            MetadataRecord::Topic(topic) => Value::topic(topic.name),
+            other => Value::Other(hash(&format!("{other:?}"))),
         }
+    }
+
+    pub(super) fn topic(name: &str) -> Value {
+        Value::Topic(hash(name))
+    }
+}
+
+impl Voters {
+    pub(super) fn of(voters: &[Voter]) -> Voters {
+        voters.iter().map(|voter| (NodeId(voter.id), voter.endpoints[0].port)).collect()
+    }
+
+    pub(super) fn ids(&self) -> impl ExactSizeIterator<Item = NodeId> {
+        self.0.keys().copied()
+    }
+
+    pub(super) fn contains(&self, node: NodeId) -> bool {
+        self.0.contains_key(&node)
+    }
+
+    /// True if more than half of the voters meet the condition.
+    pub(super) fn most(&self, condition: impl Fn(NodeId) -> bool) -> bool {
+        2 * self.ids().filter(|id| condition(*id)).count() > self.0.len()
+    }
+}
+
+impl FromIterator<(NodeId, u16)> for Voters {
+    fn from_iter<I: IntoIterator<Item = (NodeId, u16)>>(ports: I) -> Voters {
+        Voters(Rc::new(ports.into_iter().collect()))
+    }
+}
+
+pub(super) fn topic(name: &str) -> TopicRecord<'_> {
+    TopicRecord { name, topic_id: Uuid::from_halves(7, hash(name)), ..TopicRecord::default() }
+}
+
+/// The topics among the values, sorted: an image and a snapshot do not keep the order of the log.
+pub(super) fn topics(values: &[Value]) -> Vec<u64> {
+    let topic = |value: &Value| if let Value::Topic(topic) = value { Some(*topic) } else { None };
+    let mut topics: Vec<u64> = values.iter().filter_map(topic).collect();
+
+    topics.sort_unstable();
+    topics
+}
+
+pub(super) fn decode(batch: &Batch<'_>) -> Decoded {
+    let header = batch.header();
+    let values = batch.records().expect("a valid batch").map(|record| {
+        let record = record.expect("a valid record");
+        if !header.is_control() {
+            return Value::of(&MetadataRecord::decode(record.payload()).expect("a metadata record").record);
+        }
+
         match ControlRecord::decode(record.key.unwrap_or_default(), record.payload()) {
-            Ok(ControlRecord::LeaderChange(_)) => Value::LeaderChange,
-            Ok(ControlRecord::KRaftVersion(_)) => Value::Version,
-            Ok(ControlRecord::Voters(voters)) => Value::Voters(port(&voters)),
-            other => panic!("no leader has appended {other:?}"),
+            Ok(ControlRecord::LeaderChange(_) | ControlRecord::KRaftVersion(_)) => Value::OtherControl,
+            Ok(ControlRecord::Voters(set)) => Value::Voters(Voters::of(&set.voters)),
+            other => panic!("no leader should append {other:?}"),
         }
     });
-    records.collect()
-}
 
-/// The number in a data record.
-pub(super) fn number(payload: &[u8]) -> u64 {
-    u64::from_be_bytes(payload.try_into().expect("a record of eight bytes"))
+    Decoded { epoch: Epoch(header.leader_epoch), first: Offset(header.base_offset), values: values.collect() }
 }

@@ -1,123 +1,118 @@
-//! The tasks that append, commit, fetch, and transfer snapshots.
+//! The tasks that fetch records and snapshots, and that answer fetches.
 
-use super::node::{Node, Role, Task};
-use super::records::{self, Value};
-use kraftlog::snapshot::SnapshotReceiver;
-use kraftlog::{Epoch, EpochEnd, FetchAnswer, FetchOutcome, Leader, Offset, Ticket};
+use super::election;
+use super::network::{AnswerTo, Request};
+use super::node::{Node, Task};
+use kraftlog::quorum::{FetchReply, FetchRequest, Follower, Wanted};
+use kraftlog::{EpochEnd, ErrorKind, NodeId};
 use std::rc::Rc;
 
-/// Appends data and voter sets while the node leads.
-pub(super) async fn append(node: &Rc<Node>, epoch: Epoch) -> Option<()> {
-    let mut rng = node.rng();
-    // With a watch, followers can fetch what is not durable here.
-    let _watch = rng.bool().then(|| node.log.watch());
-    while node.leads(epoch) {
-        node.pause(20).await;
-        let values = if rng.u8(..12) == 0 {
-            vec![Value::Version, Value::Voters(rng.u16(1..))]
-        } else {
-            (0..rng.u8(1..4)).map(|_| Value::Data(rng.u64(..))).collect()
-        };
-        let ticket = node.may_fail(node.log.append_as_leader(epoch, records::encode(epoch, &values)))?;
-        queued(node, epoch, ticket, &values);
-    }
-    Some(())
-}
-
-/// Notes an append of the leader, which counts in the majority when it is durable. Returns its first offset.
-pub(super) fn queued(node: &Rc<Node>, epoch: Epoch, ticket: Ticket, values: &[Value]) -> Offset {
-    let first = Offset(*ticket.offsets().start());
-    node.check(|ledger| ledger.appended(epoch, first, values));
-    node.spawn(Task::Lead, async move |node| {
-        node.may_fail(ticket.durable().await);
-        commit(node, epoch, Offset::ZERO);
-    });
-    first
-}
-
-/// Commits what the leader and a follower have, once this includes a record of the epoch.
-fn commit(node: &Node, epoch: Epoch, fetched: Offset) {
-    let (Role::Leader { start, copied }, true) = (node.memory.role.get(), node.leads(epoch)) else { return };
-    let copied = copied.max(fetched);
-    node.memory.role.set(Role::Leader { start, copied });
-    let end = copied.min(node.log.durable_end());
-    if end > start.max(node.log.high_watermark()) {
-        node.event("commit", end);
-        node.check(|ledger| ledger.commit(epoch, end));
-        node.log.update_high_watermark(end);
-    }
-}
-
-async fn answer(node: &Node, epoch: Epoch, asked: EpochEnd) -> Option<FetchAnswer> {
-    node.leads(epoch).then_some(())?;
-    let answer =
-        node.must_work("answer_fetch", node.log.answer_fetch(asked, node.rng().usize(1..1500)).await)?;
-    node.check(|ledger| ledger.answered(asked, &answer));
-    if matches!(answer, FetchAnswer::Records { .. }) {
-        commit(node, epoch, asked.end_offset);
-    }
-    node.leads(epoch).then_some(answer)
-}
-
-/// Fetches whenever the node follows a leader.
+/// Fetches whenever the node does not lead: also during its campaigns, and after it was removed from the voters.
 pub(super) async fn fetch_always(node: &Rc<Node>) {
+    let mut follower = node.member.follower();
+    let mut is_served = false;
+
     while node.runs() {
-        node.pause(8).await;
-        // Rarely during a transfer, so that most transfers have no second one beside them.
-        let waits = node.memory.tasks.borrow().contains(&Task::Transfer) && node.rng().u8(..16) > 0;
-        if let (Role::Follower(leader), false) = (node.memory.role.get(), waits) {
-            fetch(node, leader).await;
+        if !is_served || node.rng().bool() {
+            node.pause(12).await;
+        }
+        is_served = fetch(node, &mut follower).await == Some(true);
+
+        if let Some(answer) = node.stray::<FetchRequest>() {
+            if node.chance(3) {
+                node.spawn(Task::Fetch, async |node| follow_beside(node, answer).await);
+            } else {
+                apply(node, &mut follower, answer).await;
+            }
+        }
+        if node.suffers("follower dropped", 200) {
+            follower = node.member.follower();
         }
     }
 }
 
-async fn fetch(node: &Rc<Node>, leader: Leader) -> Option<()> {
-    let asked = node.log.durable_position();
-    let answer = node
-        .ask(leader.node, Task::Answer, async move |peer| answer(peer, leader.epoch, asked).await)
-        .await?;
-    node.reset_election_timer();
-    if let FetchAnswer::Records { high_watermark, .. } = answer {
-        node.check(|ledger| ledger.told(node.id, leader.epoch, high_watermark));
-    }
-    if node.rng().u8(..8) == 0 {
-        // The network delivers the answer a second time.
-        let answer = answer.clone();
-        node.spawn(Task::Fetch, async move |node| {
-            node.pause(50).await;
-            apply(node, leader, asked, answer).await
-        });
-    }
-    apply(node, leader, asked, answer).await
+/// A second follower, whose calls run at the same time as those of the first one.
+async fn follow_beside(node: &Node, answer: AnswerTo<FetchRequest>) {
+    apply(node, &mut node.member.follower(), answer).await;
 }
 
-async fn apply(node: &Rc<Node>, leader: Leader, asked: EpochEnd, answer: FetchAnswer) -> Option<()> {
-    match node.may_fail(node.log.apply_fetch(leader, asked, answer).await)? {
-        FetchOutcome::Queued(ticket) => {
-            let appended = node.may_fail(ticket.durable().await)?;
-            node.world.trace(node.id, format_args!("{appended:?} from {leader}"));
-        }
-        FetchOutcome::Truncated(end) => node.event("truncation", format_args!("of {asked:?} to {end}")),
-        FetchOutcome::Snapshot(receiver) => {
-            node.spawn(Task::Transfer, async |node| transfer(node, receiver).await)
-        }
-        FetchOutcome::Nothing => {}
+async fn fetch(node: &Node, follower: &mut Follower) -> Option<bool> {
+    if node.leads() {
+        return None;
     }
-    Some(())
+    let mut request = node.must_work("the request of a follower", follower.request())?;
+    node.check(|ledger| ledger.fetches(&request));
+
+    // Small answers end inside of transactions and snapshots.
+    let mut rng = node.rng();
+    let bytes_max = if matches!(request.wanted, Wanted::Snapshot { .. }) { 6000 } else { 200 << rng.u8(..5) };
+    request.bytes_max = rng.usize(1..bytes_max);
+
+    let is_silent = node.now_ms() > node.memory.served_ms.get() + election::TIMEOUT_MS;
+    let leader = request.leader.filter(|_| !is_silent || rng.bool());
+    let to = leader.unwrap_or_else(|| node.world.setup.any_other(node.id, &mut rng));
+
+    let answer = node.ask(to, request).await?;
+    node.check(|ledger| ledger.is_told(&answer));
+    apply(node, follower, answer).await
 }
 
-async fn transfer(node: &Node, mut receiver: SnapshotReceiver) -> Option<()> {
-    let (id, leader) = (receiver.id(), receiver.leader());
-    while !receiver.is_complete() {
-        let position = receiver.position();
-        let part = node.ask(leader.node, Task::Answer, async move |peer| {
-            peer.leads(leader.epoch).then_some(())?;
-            peer.may_fail(peer.log.snapshot_bytes(id, position, peer.rng().usize(1..3000)).await)
-        });
-        node.may_fail(receiver.write(leader, part.await?).await)?;
-        node.reset_election_timer();
+async fn apply(node: &Node, follower: &mut Follower, answer: AnswerTo<FetchRequest>) -> Option<bool> {
+    if answer.result.is_ok() {
+        node.world.ledger.borrow_mut().hears_leader(node.id, answer.epoch);
     }
-    node.may_fail(receiver.finish().await)?;
-    node.event("snapshot received", id);
-    Some(())
+
+    let (leader, wanted) = (answer.leader, answer.request.wanted);
+    let is_transfer = matches!(answer.result, Ok(FetchReply::Snapshot(_)));
+    let applying = node.may_drop(follower.apply(answer));
+    let is_served = if is_transfer {
+        let applied = node.run_as(Task::Transfer, applying).await?;
+        node.allow(excuses(node, leader?, wanted), "a transfer", applied)?
+    } else {
+        node.must_work("a follower", applying.await?)?
+    };
+
+    if is_served {
+        node.memory.served_ms.set(node.now_ms());
+        election::reset_timer(node);
+    }
+    Some(is_served)
+}
+
+impl Request for FetchRequest {
+    type Reply = FetchReply;
+    const TASK: Task = Task::Answer;
+
+    async fn answer(self, node: &Rc<Node>) -> Option<AnswerTo<Self>> {
+        if let Wanted::Records { position, .. } = self.wanted
+            && node.leads()
+            && node.slow.contains(&Task::Answer)
+        {
+            node.spawn(Task::Answer, async move |node| observe_log(node, position).await);
+        }
+
+        let wanted = self.wanted;
+        let answered = node.member.answer_fetch(self, node.pause(25)).await;
+        let answer = node.allow(excuses(node, node.id, wanted), "answer_fetch", answered)?;
+        node.check(|ledger| ledger.serves(node.id, &answer));
+        Some(answer)
+    }
+}
+
+/// A fetch may fail only if it asks for a snapshot that the history has damaged.
+fn excuses(node: &Node, leader: NodeId, wanted: Wanted) -> &'static [ErrorKind] {
+    match wanted {
+        Wanted::Snapshot { id, .. } if node.world.damaged.borrow().contains(&(leader, id)) => {
+            &[ErrorKind::Corrupt]
+        }
+        _ => &[],
+    }
+}
+
+/// Shows the ledger an answer of the log itself, which is sent to nobody. A member discards the answer if its leadership ends during the
+/// read, but the log promises a consistent one also then.
+async fn observe_log(node: &Node, asked: EpochEnd) {
+    if let Some(answer) = node.may_fail(node.member.log().answer_fetch(asked, 1500).await) {
+        node.check(|ledger| ledger.reads(asked, &answer));
+    }
 }

@@ -1,49 +1,19 @@
-//! The tasks that replay the log, write snapshots, and remove old records; and damage to snapshots.
+//! The tasks that write snapshots and remove old records; and damage to snapshots.
 
 use super::node::{Node, Task};
-use super::records;
-use kraftlog::{Offset, Replayed, SnapshotId};
+use kraftlog::{Offset, SnapshotId};
 use kraftlog_io::sim::SimDisk;
 use std::rc::Rc;
 
-/// Builds the state as a metadata loader does, and sometimes begins again without any.
-pub(super) async fn replay(node: &Rc<Node>) -> Option<()> {
-    let (mut replay, mut state) = (node.log.replay(None), Vec::new());
-    loop {
-        match node.must_work("a replay", replay.next().await)? {
-            Replayed::Batch(batch) => {
-                for record in node.must_work("a replay", batch.records())? {
-                    state.push(records::number(node.must_work("a replay", record)?.payload()));
-                }
-            }
-            Replayed::Snapshot { .. } => state.clear(),
-            Replayed::Restart { damaged, .. } => {
-                node.event("replay restarted", damaged);
-                state.clear();
-            }
-            Replayed::CaughtUp(id) => {
-                node.check(|ledger| ledger.replayed(id.end_offset, &state));
-                node.memory.replayed.set(id.end_offset);
-                match node.rng().u8(..24) {
-                    0 => (replay, state) = (node.log.replay(None), Vec::new()),
-                    1..4 => {
-                        let records: Vec<_> = state.iter().map(|number| number.to_be_bytes()).collect();
-                        node.spawn(Task::Snapshot, async move |node| write(node, id, &records).await);
-                    }
-                    _ => {}
-                }
-            }
-            _ => {}
-        }
+/// Asks the loader for a snapshot from time to time. It also writes those that are due.
+pub(super) async fn write(node: &Rc<Node>) {
+    while node.runs() {
+        node.pause(300).await;
+        node.spawn(Task::Snapshot, async |node| {
+            let written = node.may_drop(node.member.loader().write_snapshot()).await?;
+            node.may_fail(written).map(|frozen| node.event("snapshot written", frozen.id))
+        });
     }
-}
-
-async fn write(node: &Node, id: SnapshotId, records: &[[u8; 8]]) -> Option<()> {
-    let mut writer = node.may_fail(node.log.create_snapshot(id).await)?;
-    node.may_fail(writer.append(records).await)?;
-    node.may_fail(writer.freeze().await)?;
-    node.event("snapshot written", id);
-    Some(())
 }
 
 /// Removes old records from time to time. It may damage a snapshot instead, and then removes nothing more: a log that has verified
@@ -56,11 +26,15 @@ pub(super) async fn clean(node: &Rc<Node>) {
         if rng.u8(..12) == 0 && !is_cleaning && damage(node, node.machine().disk()).is_some() {
             return;
         }
-        let Some((id, _)) = rng.choice(node.log.snapshots()) else { continue };
+
+        let Some((id, _)) = rng.choice(node.member.log().snapshots()) else { continue };
         let is_by_retention = rng.bool();
         node.spawn(Task::Clean, async move |node| {
-            let start =
-                if is_by_retention { node.log.clean().await } else { node.log.delete_before(id).await };
+            let start = if is_by_retention {
+                node.member.log().clean().await
+            } else {
+                node.member.log().delete_before(id).await
+            };
             node.may_fail(start).inspect(|start| node.event("cleaning", start))
         });
     }
@@ -69,15 +43,21 @@ pub(super) async fn clean(node: &Rc<Node>) {
 /// Damages or removes a snapshot, mostly the newest, if the node can build its state without it.
 pub(super) fn damage(node: &Node, disk: &SimDisk) -> Option<()> {
     let (mut rng, mut damaged) = (node.rng(), node.world.damaged.borrow_mut());
-    let mut intact = node.log.snapshots();
-    intact.retain(|(id, _)| !damaged.contains(&(node.id, *id)));
-    if node.world.is_calm() || (intact.len() < 2 && node.log.start_offset() > Offset::ZERO) {
+    let mut intact = node.member.log().snapshots();
+    intact.retain(|(id, _)| *id != SnapshotId::ZERO && !damaged.contains(&(node.id, *id)));
+    if node.world.clock.is_calm()
+        || node.memory.had_full_disk.get()
+        || (intact.len() < 2 && node.member.log().start_offset() > Offset::ZERO)
+    {
         return None;
     }
+
     let (id, _) = if rng.bool() { intact.pop() } else { rng.choice(intact) }?;
-    let path = node.log.snapshot_path(id);
+    let path = node.member.log().snapshot_path(id);
     let mut bytes = disk.read(&path)?;
     damaged.insert((node.id, id));
+    node.world.ledger.borrow_mut().allow_early_start(node.id);
+
     // The CRC of a batch does not cover its first bytes, so a change must be longer than these.
     let at = rng.usize(..bytes.len() - 32);
     let (event, done) = match rng.u8(..3) {

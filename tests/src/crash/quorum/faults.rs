@@ -1,0 +1,95 @@
+//! What happens to machines and to their connections. The faults of single messages are in `network`.
+
+use super::cluster::Cluster;
+use super::election;
+use super::node::{Node, Task};
+use crate::crash::report::Tally;
+use kraftlog::NodeId;
+use kraftlog_io::sim::SimDisk;
+use std::collections::BTreeSet;
+
+impl Cluster {
+    /// What may happen in one millisecond.
+    pub(super) fn disturb(&mut self) {
+        let setup = self.world.setup;
+        setup.ids().for_each(|id| self.disturb_node(id));
+
+        match self.rng.u32(..3000) {
+            0 => setup.ids().for_each(|id| self.cut_power(id)),
+            1..10 => self.split_network(),
+            10..30 => self.join_network(),
+            _ => {}
+        }
+    }
+
+    pub(super) fn join_network(&self) {
+        for id in self.world.separated.take() {
+            self.world.trace(id, "is connected again");
+        }
+    }
+
+    pub(super) fn free_disk(&mut self, id: NodeId) {
+        if self.full_disks.remove(&id) {
+            self.world.trace(id, "has space again");
+            self.machines[&id].disk().set_capacity(None);
+        }
+    }
+
+    fn disturb_node(&mut self, id: NodeId) {
+        let node = self.world.node(id);
+        let is_in_task = node.as_ref().is_some_and(|node| node.has_task(self.stops_in[&id]));
+        if self.rng.u32(..if is_in_task { 12 } else { 1500 }) == 0 {
+            return match (self.rng.u8(..6), node) {
+                (0..3, Some(node)) => node.close(),
+                (3, _) => self.restart(id, "kill", SimDisk::fork),
+                _ => self.cut_power(id),
+            };
+        }
+
+        let Some(node) = node.filter(|node| node.runs()) else { return };
+        match self.rng.u32(..6000) {
+            0 => self.fill_disk(&node),
+            1..80 => self.free_disk(id),
+            80..85 => node.spawn(Task::Vote, election::campaign),
+            85..90 => self.end_all_timers(),
+            _ => {}
+        }
+    }
+
+    /// A node that campaigns grants pre-votes. So this can begin an election while the leader still works.
+    fn end_all_timers(&self) {
+        for node in self.world.nodes.borrow().values().filter(|node| node.runs()) {
+            node.spawn(Task::Vote, election::campaign);
+        }
+    }
+
+    fn cut_power(&mut self, id: NodeId) {
+        self.world.tally.borrow_mut().add(Tally { moments: 1, images: 1, ..Tally::default() });
+        self.restart(id, "power cut", SimDisk::crash);
+    }
+
+    fn fill_disk(&mut self, node: &Node) {
+        node.event("full disk", "");
+        node.memory.had_full_disk.set(true);
+        self.world.ledger.borrow_mut().allow_early_start(node.id);
+
+        self.full_disks.insert(node.id);
+        self.machines[&node.id].disk().set_capacity(Some(0));
+    }
+
+    /// Separates one node from the others, or two of five.
+    fn split_network(&mut self) {
+        let setup = self.world.setup;
+        let first = NodeId(self.rng.i32(0..setup.nodes));
+        let mut group = BTreeSet::from([first]);
+
+        if setup.nodes == 5 && self.rng.bool() {
+            let second = setup.any_other(first, &mut self.rng);
+            self.world.event(first, "minority group", format_args!("with {second}"));
+            group.insert(second);
+        } else {
+            self.world.event(first, "isolation", "");
+        }
+        self.world.separated.replace(group);
+    }
+}

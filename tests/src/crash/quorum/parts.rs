@@ -1,0 +1,152 @@
+//! The parts of a history, and what the nodes must reach in each.
+//!
+//! 1. Faults and delays.
+//! 2. The calm time begins. All nodes follow one leader, and deliver a new commit.
+//! 3. The leadership does not move, although one follower loses its connection and campaigns.
+//! 4. The clients stop. Each node has all committed records, and so each acknowledged append.
+//! 5. All nodes close, and each call returns.
+
+use super::cluster::Cluster;
+use super::election::{self, TIMEOUT_MS};
+use super::node::{Node, Task};
+use super::records::Value;
+use super::view::View;
+use crate::crash::report::Tally;
+use kraftlog::{Leader, Offset};
+use kraftlog_io::sim::SimDisk;
+use std::rc::Rc;
+
+/// The limit for each wait in the calm time.
+const PATIENCE_MS: u64 = 10_000;
+
+impl Cluster {
+    /// Returns what was tried, and the first violation with the files of all nodes.
+    pub(super) fn run(mut self) -> (Tally, Option<(String, SimDisk)>) {
+        let found = self.run_parts().err().map(|what| (what, self.files()));
+
+        // Nodes and world refer to each other.
+        self.world.nodes.take();
+        (self.world.tally.take(), found)
+    }
+
+    fn run_parts(&mut self) -> Result<(), String> {
+        while !self.world.clock.is_calm() {
+            self.disturb();
+            self.tick()?;
+            self.restart_closed();
+        }
+
+        let leader = self.recover()?;
+        self.keep_leader(leader)?;
+        self.compare_nodes()?;
+
+        self.nodes().iter().for_each(Node::close);
+        self.wait("end its calls after close", |_| {}, Node::has_ended)
+    }
+
+    fn recover(&mut self) -> Result<Leader, String> {
+        self.join_network();
+        self.world.setup.ids().for_each(|id| self.free_disk(id));
+
+        // What the last faults have begun, such as a close or a resignation, needs this time.
+        let settled_ms = self.world.clock.now_ms() + TIMEOUT_MS;
+        self.wait("start", Cluster::restart_closed, |node| node.is_open() && node.now_ms() >= settled_ms)?;
+
+        let end = self.world.ledger.borrow().committed_end();
+        self.wait("deliver a new commit", |_| {}, |node| node.memory.delivered.get() > end)?;
+        self.wait("follow the newest leader", |_| {}, is_with_newest_leader)?;
+        Ok(self.world.ledger.borrow().newest_leader().expect("the nodes follow it"))
+    }
+
+    fn keep_leader(&mut self, leader: Leader) -> Result<(), String> {
+        let other = self.world.setup.any_other(leader.node, &mut self.rng);
+        if self.world.ledger.borrow().has_majority_without(other) {
+            self.world.separated.borrow_mut().insert(other);
+        }
+        self.expect_leader(leader, 2 * TIMEOUT_MS)?;
+
+        self.join_network();
+        self.world.node(other).expect("all nodes run").spawn(Task::Vote, election::campaign);
+        self.expect_leader(leader, TIMEOUT_MS)
+    }
+
+    fn expect_leader(&self, leader: Leader, for_ms: u64) -> Result<(), String> {
+        for _ in 0..for_ms {
+            self.tick()?;
+            for node in self.nodes() {
+                let election = node.member.election();
+                if election.known_leader() != Some(leader) {
+                    return Err(format!(
+                        "{leader} reaches a majority, but node {} has {election:?}",
+                        node.id
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn compare_nodes(&mut self) -> Result<(), String> {
+        self.world.has_clients.set(false);
+        self.wait(
+            "get all committed records",
+            |_| {},
+            |node| {
+                let end = node.world.ledger.borrow().committed_end();
+                let loaded = Offset(node.member.loader().image().provenance().end_offset);
+                [node.member.log().end_offset(), node.memory.delivered.get(), loaded] == [end; 3]
+            },
+        )?;
+
+        for node in self.nodes() {
+            let image = node.member.loader().image();
+            let topics: Vec<Value> =
+                image.topics().iter_by_name().map(|topic| Value::topic(topic.name())).collect();
+
+            node.check(|ledger| ledger.ends_with(&topics));
+            node.check(|ledger| ledger.rests(node.id));
+        }
+        self.tick()
+    }
+
+    /// Runs until all nodes are done at one moment, and calls `between` after each tick.
+    fn wait(
+        &mut self,
+        what: &str,
+        between: fn(&mut Cluster),
+        is_done: impl Fn(&Node) -> bool,
+    ) -> Result<(), String> {
+        let world = Rc::clone(&self.world);
+        let deadline = world.clock.now_ms() + PATIENCE_MS;
+
+        while let Some(id) = world.setup.ids().find(|id| !world.node(*id).is_some_and(|node| is_done(&node)))
+        {
+            if world.clock.now_ms() > deadline {
+                let states: String = self.nodes().iter().map(|node| describe(node)).collect();
+                return Err(format!("node {id} does not {what} in {PATIENCE_MS} ms without faults{states}"));
+            }
+            self.tick()?;
+            between(self);
+        }
+        Ok(())
+    }
+
+    fn nodes(&self) -> Vec<Rc<Node>> {
+        self.world.nodes.borrow().values().cloned().collect()
+    }
+}
+
+/// True if the node is that leader, or was just served by it, and takes part in no election.
+fn is_with_newest_leader(node: &Node) -> bool {
+    let newest = node.world.ledger.borrow().newest_leader();
+    let is_served = node.now_ms() < node.memory.served_ms.get() + TIMEOUT_MS / 4;
+
+    node.member.election().known_leader() == newest
+        && (node.leads() || is_served)
+        && !node.has_task(Task::Vote)
+}
+
+fn describe(node: &Node) -> String {
+    let (phase, tasks) = (node.memory.phase.get(), node.memory.tasks.borrow());
+    format!("\n  node {}: {phase:?} with the tasks {tasks:?} and {:?}", node.id, View::of(&node.member))
+}

@@ -1,0 +1,117 @@
+//! The kind of quorum in a history, and the format and the configuration of its nodes.
+
+use super::records::Voters;
+use crate::crash::identity::{self, CLUSTER_ID};
+use crate::crash::{NODE_DIR, configs};
+use kraftlog::format::{FormatRequest, InitialController, QuorumArgument};
+use kraftlog::node::NodeConfig;
+use kraftlog::{Endpoint, LogConfig, NodeId};
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::sim::{Machine, SimDisk};
+use std::num::NonZeroUsize;
+
+/// Addresses are only stored. The simulated network goes by the ids of the nodes.
+const HOST: &str = "node";
+const FIRST_PORT: u16 = 9093;
+
+/// An append with more records becomes a transaction.
+pub(super) const BATCH_RECORDS_MAX: i32 = 3;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Setup {
+    pub(super) nodes: i32,
+    pub(super) is_dynamic: bool,
+    /// The other nodes begin as observers.
+    first_voters: i32,
+}
+
+impl Setup {
+    pub(super) fn any(rng: &mut fastrand::Rng) -> Setup {
+        let nodes = if rng.u8(..3) == 0 { 5 } else { 3 };
+        let is_dynamic = rng.u8(..3) > 0;
+        let first_voters = if is_dynamic && rng.bool() { rng.i32(1..nodes) } else { nodes };
+
+        Setup { nodes, is_dynamic, first_voters }
+    }
+
+    /// The name under which such histories are counted.
+    pub(super) fn name(self) -> &'static str {
+        match (self.is_dynamic, self.nodes) {
+            (false, 3) => "static quorum of three",
+            (false, _) => "static quorum of five",
+            (true, 3) => "dynamic quorum of three",
+            (true, _) => "dynamic quorum of five",
+        }
+    }
+
+    pub(super) fn ids(self) -> impl Iterator<Item = NodeId> {
+        (0..self.nodes).map(NodeId)
+    }
+
+    pub(super) fn any_other(self, id: NodeId, rng: &mut fastrand::Rng) -> NodeId {
+        NodeId((id.0 + rng.i32(1..self.nodes)) % self.nodes)
+    }
+
+    pub(super) fn first_voters(self) -> Voters {
+        (0..self.first_voters).map(|id| (NodeId(id), FIRST_PORT)).collect()
+    }
+
+    pub(super) fn node_config(self, id: NodeId) -> NodeConfig {
+        let builder = NodeConfig::builder(id, NODE_DIR);
+        let builder = if self.is_dynamic {
+            builder.listener(HOST, FIRST_PORT).bootstrap_server(HOST, FIRST_PORT)
+        } else {
+            self.ids().fold(builder, |builder, voter| builder.voter(voter, HOST, FIRST_PORT))
+        };
+        builder.build().expect("the configuration is valid")
+    }
+
+    pub(super) fn formatted_disk(self, id: NodeId, seed: u64) -> SimDisk {
+        let mut request = FormatRequest::new(self.node_config(id), CLUSTER_ID);
+        request.quorum = self.quorum_argument(id);
+
+        let machine = Machine::new(seed);
+        machine.block_on(identity::format(&machine, request)).expect("the disk is empty");
+        machine.disk().fork(seed)
+    }
+
+    fn quorum_argument(self, id: NodeId) -> QuorumArgument {
+        if !self.is_dynamic {
+            return QuorumArgument::None;
+        }
+        if !self.first_voters().contains(id) {
+            return QuorumArgument::NoInitialControllers;
+        }
+
+        let controller = |id: NodeId| InitialController {
+            id,
+            host: HOST.to_owned(),
+            port: FIRST_PORT,
+            directory_id: Uuid::from_halves(1, id.0.unsigned_abs().into()),
+        };
+        let controllers: Vec<_> = self.first_voters().ids().map(controller).collect();
+        QuorumArgument::initial_controllers(&controllers)
+    }
+}
+
+pub(super) fn endpoint(port: u16) -> Endpoint {
+    Endpoint { name: "CONTROLLER".into(), host: HOST.into(), port, ..Endpoint::default() }
+}
+
+/// The options for one run of a node.
+pub(super) fn log_config(rng: &mut fastrand::Rng) -> LogConfig {
+    let mut config = rng.choice(configs()).expect("there are configurations");
+    config.batch_records_max = BATCH_RECORDS_MAX;
+    config.retention_bytes = Some(rng.u64(..10_000));
+    config.snapshot_every_bytes = rng.u64(2000..20_000);
+
+    // A seed must give the same history with any number of processors.
+    config.load_threads = NonZeroUsize::new(rng.usize(1..3));
+    // Only a read from disk has an await.
+    config.tail_cache_bytes_max = if rng.u8(..4) == 0 { 2000 } else { 0 };
+    // With small groups, a leader can stop in the middle of a transaction.
+    if rng.bool() {
+        config.group_batches_max = 2;
+    }
+    config
+}
