@@ -344,6 +344,23 @@ on_every_backend! {
         assert_eq!(checkpoint_names(place).len(), 2);
     }
 
+    // A slow subscription failed for ever with "no snapshot can be used", although the log had a good one.
+    fn a_damaged_snapshot_that_was_written_again_is_used_after_the_cleaning(place: &Place) {
+        with_a_damaged_snapshot(place);
+        let (log, _) = place.open();
+        log.update_high_watermark(Offset(8));
+
+        let mut replay = log.replay(None);
+        assert_eq!(place.run(step(&mut replay)).unwrap(), Seen::Snapshot(id(6, 1)));
+        assert_eq!(place.run(step(&mut replay)).unwrap(), Seen::Restart(id(6, 1), Some(id(2, 1))));
+
+        write_snapshot(&log, 6);
+        assert_eq!(place.run(log.delete_before(id(6, 1))).unwrap(), Offset(6));
+
+        let seen = place.run(until_caught_up(&mut replay));
+        assert_eq!(seen[..2], [Seen::Snapshot(id(6, 1)), Seen::Records(vec![106], true)]);
+    }
+
     fn a_damaged_snapshot_without_a_replacement_is_an_error(place: &Place) {
         with_a_damaged_snapshot(place);
         remove_everything_below_6(place);

@@ -212,6 +212,8 @@ pub struct Replay {
     interrupted: Option<SnapshotId>,
     /// Snapshots that were found damaged.
     damaged: Vec<(SnapshotId, SnapshotFault)>,
+    /// The log start at the last choice of a snapshot.
+    chosen_at: Offset,
     #[cfg(feature = "loader")]
     offers_snapshots: bool,
 }
@@ -232,6 +234,7 @@ impl MetadataLog {
             caught_up: None,
             interrupted: None,
             damaged: Vec::new(),
+            chosen_at: Offset::ZERO,
             #[cfg(feature = "loader")]
             offers_snapshots: false,
         }
@@ -283,11 +286,7 @@ impl Replay {
     #[cfg(feature = "loader")]
     pub(crate) fn bookmark(&self) -> Replay {
         let State::Log(read) = &self.state else { unreachable!("the log is being read") };
-        Replay {
-            state: State::Log(read.clone()),
-            damaged: self.damaged.clone(),
-            ..self.log.replay(self.next)
-        }
+        Replay { state: State::Log(read.clone()), ..self.log.replay(self.next) }
     }
 
     /// For a caller that reads snapshots itself. [`Replayed::Snapshot`] has an empty head, and the next call must be
@@ -348,14 +347,20 @@ impl Replay {
 
     /// The newest snapshot that can be used, by the rules of open; `None` if the log is replayed from offset
     /// 0.
-    fn choose(&self) -> Result<Option<SnapshotId>, ReplayError> {
-        let is_damaged = |id| self.damaged.iter().any(|(damaged, _)| *damaged == id);
+    fn choose(&mut self) -> Result<Option<SnapshotId>, ReplayError> {
         let mut found: Vec<Inspected> = Vec::new();
         // In one step: a received snapshot may replace the log.
         let (known, ends) = self.log.shared().contents.with(|contents| {
             let known: Vec<(SnapshotId, u64)> = contents.snapshots().known().collect();
             (known, contents.ends())
         });
+
+        // A damaged snapshot can be written again with the same id, and the cleaning may then leave no other one.
+        if std::mem::replace(&mut self.chosen_at, ends.start) != ends.start {
+            self.damaged.clear();
+        }
+
+        let is_damaged = |id| self.damaged.iter().any(|(damaged, _)| *damaged == id);
         for (id, len) in known {
             if !is_damaged(id) {
                 // Only the fact that there is no fault matters here.
