@@ -1,7 +1,9 @@
 //! The state of the cluster with all records that a leader has queued, and the append that keeps it so.
 //!
 //! A committed record that does not fit the state stops each node that replays it, for ever. So records are applied here first.
+//! `controller_rules.rs` adds what only a Kafka controller demands.
 
+use super::controller_rules;
 use super::error::QuorumError;
 use super::term::Term;
 use crate::bootstrap::ReplayedState;
@@ -43,6 +45,8 @@ impl Draft {
     ) -> Result<Offset, EngineError> {
         let mut replayed = self.replayed.clone();
         let values = encode(records, self.end(), &mut replayed)?;
+        controller_rules::check(self.image(), records, &values)?;
+
         let mut batches = pack(term, &values, version_of(&self.replayed))?;
         let mut share = term.log.take_share(batches.iter().map(|batch| batch.bytes.len()).sum())?;
 

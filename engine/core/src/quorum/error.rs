@@ -58,6 +58,10 @@ pub enum QuorumError {
     )]
     Conflict(#[source] kraftlog_image::Conflict),
     #[error(
+        "record {index} of this append could stop the nodes that replay it, so nothing was appended: {reason}; correct it, or leave it out"
+    )]
+    NotReplayable { index: usize, reason: String },
+    #[error(
         "record {index} begins or ends a transaction; give all records to one `append`, which makes a transaction if it needs one"
     )]
     TransactionMarker { index: usize },
@@ -110,6 +114,7 @@ impl QuorumError {
             | E::OtherCluster
             | E::OtherQuorum { .. }
             | E::Conflict(_)
+            | E::NotReplayable { .. }
             | E::AlreadyVoter { .. }
             | E::RemovesLeader { .. } => ErrorKind::Refused,
         }

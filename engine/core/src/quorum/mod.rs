@@ -18,6 +18,7 @@
 // A leadership locks its phase before a lock of the log.
 
 mod candidacy;
+mod controller_rules;
 mod draft;
 mod error;
 mod fetches;

@@ -5,5 +5,6 @@ mod elections;
 mod following;
 mod leading;
 mod nodes;
+mod refused_records;
 mod subscriptions;
 mod voter_changes;
