@@ -21,8 +21,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     for id in [1, 2, 3].map(NodeId) {
         network.insert(id, start(id, &dir.path().join(id.to_string())).await?);
     }
-    for node in network.values().cloned() {
-        let network = network.clone();
+    for node in network.values() {
+        let (node, network) = (node.clone(), network.clone());
         tokio::spawn(
             async move { println!("node {} has ended: {:?}", node.id(), run(&node, &network).await) },
         );

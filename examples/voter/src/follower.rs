@@ -27,6 +27,7 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
             turn = turn_after_resignation(voter, election.epoch) => turn?,
         }
 
+        // If another node leads by now, the answers name it.
         if let Some(leadership) = voter.member.campaign(|request| rpc::vote::ask(voter, request)).await? {
             return Ok(leadership);
         }

@@ -94,7 +94,7 @@ async fn reason_to_stop(member: &Member) -> Result<()> {
     }
 
     while !has_signal.load(Ordering::Relaxed) {
-        let is_static = member.log().kraft_version() == 0;
+        let is_static = member.kraft_version() == 0;
         ensure!(is_static, "the log belongs to a dynamic quorum; start a Kafka controller on it instead");
 
         if let Some(error) = member.loader().status().stopped {

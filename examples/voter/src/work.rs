@@ -10,8 +10,6 @@ use std::cell::Cell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const BROKER_RESOURCE: i8 = 4;
-
 pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
     let options = &voter.config.options;
     leadership.activate().await?;
@@ -28,7 +26,7 @@ pub(crate) async fn run(voter: &Voter, leadership: &Leadership) -> Result<()> {
     // This record has 256 bytes, and sets a key of this node that Kafka does not know.
     let value = "x".repeat(236);
     let record = ConfigRecord {
-        resource_type: BROKER_RESOURCE,
+        resource_type: ConfigRecord::BROKER,
         resource_name: &voter.member.id().to_string(),
         name: "voter.load",
         value: Some(&value),

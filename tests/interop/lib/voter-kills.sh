@@ -15,6 +15,9 @@ voter_survives_kills() {
     said="${#killed[@]} kills with seed $seed ($(printf '%s\n' "${killed[@]}" | sort | uniq -c | sed 's/^ *//' | paste -sd, | sed 's/,/, /g')); "
     said+="each node has all $(topic_count) acknowledged topics, $(appended | wc -l) of them from our voter; "
     said+="no JVM logged a fault; verify says sound; Kafka became the active controller on the directory of our voter"
+
+    where=$cluster why="our voter was never killed as the leader, or has appended no topic: $said"
+    ((kills < 50)) || [[ ${killed[*]} == *"leading voter"* && -n $(appended) ]]
 }
 
 kill_any() {

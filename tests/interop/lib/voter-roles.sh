@@ -151,7 +151,7 @@ voter_bootstraps() {
     for id in 1 2; do has_all_users "$id" || return 1; done
     # The JVM that has started later may have got them in a snapshot.
     where=$cluster why="the logs of Kafka lack the records of the transaction"
-    (($("$kraftlog" dump --output json "$cluster"/[12]/__cluster_metadata-0/*.log | grep -c voter.load) >= transaction_records)) || return 1
+    has_transaction 1 || has_transaction 2 || return 1
 
     bytes=$(bootstrap_bytes)
     said="our voter led first, and wrote a bootstrap of $bytes bytes and a transaction of $transaction_records records; "
@@ -159,6 +159,10 @@ voter_bootstraps() {
 
     where=$cluster why="the bootstrap is too small: $said"
     ((bytes > 8 * 1024 * 1024))
+}
+
+has_transaction() { # ID
+    (($("$kraftlog" dump --output json "$cluster/$1"/__cluster_metadata-0/*.log | grep -c voter.load) >= transaction_records))
 }
 
 has_all_users() { # ID: in the image that Kafka's classes load from the directory

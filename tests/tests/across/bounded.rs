@@ -319,7 +319,7 @@ fn a_subscription_does_not_keep_a_transaction_in_memory() {
         let member = Member::open(&node, node.log_config()).await.unwrap();
         member
             .loader()
-            .wait_for(member.log().update_high_watermark(member.log().end_offset()))
+            .wait_for(member.unchecked_log().update_high_watermark(member.ends().end))
             .await
             .unwrap();
         member

@@ -28,7 +28,7 @@ const EXPECTATIONS: &[(&str, &str, &str)] = &[
     ("backup/src/lib.rs", "backups api", "crash fit simulated-observers"),
     ("./engine/", "crash repair-crashes", "alerts"),
     ("engine/tests/behaviour/model/node.rs", "model without-uring", "crash raft-live"),
-    ("image/src/draft.rs", "crash fit drill-seeds", "quorums raft-simulation"),
+    ("image/src/draft.rs", "crash quorums fit drill-seeds", "raft-simulation"),
     ("replica/src/revert/plan.rs", "effects undo drill-cases", "soak simulated-observers"),
     ("cli/src/commands/verify/check.rs", "agreement s3", "effects round-trips"),
     ("cli/src/commands/manual.rs", "release-x86_64", "agreement soak"),

@@ -2,7 +2,7 @@
 #![cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Leadership` counts fetches"))]
 
 use crate::values::election::{ReplicaKey, majority_of};
-use crate::values::ids::{Epoch, Offset};
+use crate::values::ids::{Epoch, Offset, SnapshotId};
 use std::collections::BTreeMap;
 
 /// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
@@ -25,6 +25,8 @@ struct Progress {
     awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
     has_fetched_since_announcement: bool,
+    /// The snapshot whose last part was the last one that it got.
+    sent_snapshot: Option<SnapshotId>,
 }
 
 impl Replicas {
@@ -75,6 +77,12 @@ impl Replicas {
     /// `None` if the replica has never fetched, or was forgotten.
     pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> Option<bool> {
         self.fetched.get(&replica).map(|progress| progress.awaited_end.is_some())
+    }
+
+    /// Notes which snapshot a replica has got to its end, and returns the note before.
+    pub(crate) fn replace_sent(&mut self, replica: ReplicaKey, id: Option<SnapshotId>) -> Option<SnapshotId> {
+        let (_, progress) = self.fetched.iter_mut().find(|(key, _)| key.names(replica))?;
+        std::mem::replace(&mut progress.sent_snapshot, id)
     }
 
     /// True if a majority, with the leader, has fetched since the last call. Forgets the observers that have not.

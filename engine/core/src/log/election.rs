@@ -19,7 +19,6 @@ impl MetadataLog {
     }
 
     /// True if the node is in a newer epoch, or is storing one.
-    #[cfg(feature = "loader")]
     pub(crate) fn has_passed(&self, epoch: Epoch) -> bool {
         self.shared().log_queue.with(|order, _| order.has_passed(epoch))
     }

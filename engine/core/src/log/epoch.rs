@@ -48,6 +48,11 @@ impl MetadataLog {
             .with(|contents| contents.control().epoch_start(leader).map(drop))
             .map_err(LeaderChangeError::from)?;
         self.change_vote(epoch, VoteChange::Lead(given)).await.map(drop)?;
+
+        // The lane would refuse it, too. But until then, this log would refuse the older records that its new leader sends.
+        if self.has_passed(epoch) {
+            return Err(EpochError::Ended { given: epoch }.into());
+        }
         self.initialize_leader_epoch(epoch).await?;
         Ok(self.append_leader_change(epoch, leader, granting)?)
     }

@@ -38,7 +38,73 @@ use std::sync::Arc;
 /// | [`append_as_follower`](Self::append_as_follower) | you follow, and a leader has answered a fetch | its batches | it fails |
 /// | [`append_at`](Self::append_at) | you assign offsets and decide who leads yourself | one batch | it fails |
 ///
-#[doc = include_str!("own_consensus.md")]
+/// # With a consensus of your own
+///
+/// The module `quorum` applies the rules of this section for you. They matter only if you vote, lead, and follow with the calls of this type.
+/// Most async calls have a twin that ends with `_blocking`; do not call such a twin inside an async task.
+///
+/// ## What must be durable before which answer
+///
+/// | before you send | wait for | otherwise, after a power cut |
+/// | --- | --- | --- |
+/// | a granted vote, or a request for votes | `vote` | the node can vote twice in one epoch |
+/// | the answer to BeginQuorumEpoch, or the first fetch of an epoch | `follow` | the node can return to an older leader |
+/// | BeginQuorumEpoch | `become_leader` | the node can lead one epoch twice, with different records |
+/// | a fetch from an offset | the tickets below that offset, the truncation, or the `finish` of a received snapshot | the leader has counted records that are lost |
+/// | a high watermark that counts the leader | `durable_end()` to reach that offset | only a minority has a committed record |
+/// | the answer to a client | the high watermark to pass the client's records, in the epoch of the append | the change can be lost |
+///
+/// ## Vote
+///
+/// Continue in the epoch of [`election`](Self::election), and campaign only in a higher one. A leader does not stay leader across a restart.
+/// [`vote`](Self::vote) compares the logs and stores its decision in one step. It does not check that the candidate is a voter. If your code decides on votes
+/// itself, as Kafka's does, keep this order:
+///
+/// 1. Write the new epoch without a vote, with [`quorum_state`](Self::quorum_state). From then on, the old leader cannot add records that the comparison would miss.
+/// 2. Compare the candidate's position with [`position`](Self::position).
+/// 3. Write the vote.
+///
+/// ## Lead
+///
+/// 1. Call [`become_leader`](Self::become_leader), when you have counted a majority.
+/// 2. In other tasks, call [`answer_fetch`](Self::answer_fetch) and [`snapshot_bytes`](Self::snapshot_bytes) for the followers. To delay an empty answer, wait
+///    with a [`watch`](Self::watch). Keep one watch for as long as you lead: then followers can get a batch during its sync.
+/// 3. Call [`update_high_watermark`](Self::update_high_watermark) when a majority of the voters has all records below an offset, and the first batch of your epoch
+///    is among them. Count a follower at its last fetch in your epoch that got the answer `Records`. **Count the leader at [`durable_end`](Self::durable_end).**
+///    The log checks none of this.
+/// 4. When the first batch is committed and replayed, call [`activate`](Self::activate). **Append no metadata records before it has returned.**
+/// 5. Append. The log does not compare records with the state of the cluster. A committed record that does not fit, such as a second topic with one name, stops
+///    each loader for ever. So apply each record to an `image::Replayer` first.
+///
+/// Kafka's leader counts itself directly before its `flush`. So as the only voter, it can commit records that are not durable yet, with Kafka's own log as well as
+/// with this one.
+///
+/// ## Follow
+///
+/// Call [`follow`](Self::follow). Then send [`durable_position`](Self::durable_position) in each fetch, and give the answer to [`apply_fetch`](Self::apply_fetch), whose
+/// result says what comes next. After `Gap`, `Overlap`, and `BadBatch`, fetch again. A correct node can also be refused because another task has just stored a newer
+/// epoch; ignore the late answer then.
+///
+/// [`truncate_to`](Self::truncate_to) and [`truncate_to_end_offset`](Self::truncate_to_end_offset) do not know which leader has asked. Never give them the answer of
+/// an older one.
+///
+/// ## Snapshots without a loader
+///
+/// 1. Apply each step of a [`replay`](Self::replay) to your state, and to a [`ReplayedState`](crate::bootstrap::ReplayedState), which `activate` needs.
+/// 2. At `Replayed::CaughtUp(id)`, ask [`snapshot_due`](Self::snapshot_due), and call [`create_snapshot`](Self::create_snapshot) with that id.
+/// 3. Append your state to the writer, and freeze it. The writer adds header, footer, and voters.
+///
+/// After `AlreadyKnown` or `Outdated`, drop your snapshot: the log has received one from the leader meanwhile.
+///
+/// ## Without a `Node`
+///
+/// If your program manages `meta.properties` itself, open the log with [`MetadataDir::open`] and [`open`](Self::open). **Set
+/// [`LogConfig::node_id`](crate::LogConfig::node_id)**: a voter of a static quorum looks like a node that is alone until its first election. Also set `role` for a broker,
+/// and `static_voters` for a static quorum.
+///
+/// If your program also locks the file `.lock` itself, give [`DirLock::assume_held`](kraftlog_io::DirLock::assume_held) to [`MetadataDir::with_lock`], and keep your lock
+/// until `close` has returned. It must be an `fcntl` lock, as Java takes it: **`flock` and Rust's `File::lock` keep out neither Kafka nor kraftlog**. To have the lock
+/// before you open the log, take it with [`DirLock::acquire_new`](kraftlog_io::DirLock::acquire_new).
 #[derive(Clone)]
 pub struct MetadataLog {
     handle: Arc<Handle>,

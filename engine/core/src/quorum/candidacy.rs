@@ -137,8 +137,7 @@ impl Candidacy<'_> {
         let mut open = FuturesUnordered::new();
         for request in &self.requests {
             let answer = ask(request.clone());
-            // The answer of another voter, or of another round, is no answer.
-            open.push(async move { answer.await.ok().filter(|answer| answer.request == *request) });
+            open.push(async move { answer.await.ok().filter(|answer| belongs_to(answer, request)) });
         }
 
         let needed = majority_of(self.requests.len() + 1);
@@ -158,4 +157,13 @@ impl Candidacy<'_> {
         }
         Ok(Some(granting))
     }
+}
+
+/// The answer of another voter, or of another round, is no answer.
+fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
+    let belongs = answer.request == *request;
+    if !belongs {
+        tracing::warn!(target: target!(), voter = %request.voter.id, "the answer to a vote has another request, and does not count");
+    }
+    belongs
 }

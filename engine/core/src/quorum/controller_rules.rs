@@ -110,6 +110,9 @@ fn check_record<'a>(image: &Image, record: &MetadataRecord<'a>, acl_ids: &mut Ac
             let id = record.controller_id;
             require!(image.controllers().get(&id).is_some(), "controller {id} is not registered");
         }
+        R::Topic(record) => {
+            require!(record.topic_id != Uuid::ZERO, "the topic has no id; take one from `Member::random_id`");
+        }
         R::Partition(record) => check_members(Some(record.isr), record.eligible_leader_replicas)?,
         R::PartitionChange(record) => check_members(record.isr, record.eligible_leader_replicas)?,
         R::Config(record) if record.resource_type == ConfigRecord::BROKER => {

@@ -79,6 +79,8 @@ pub enum QuorumError {
     ChangePending,
     #[error("node {node} is a voter already; to replace its directory, remove it first")]
     AlreadyVoter { node: NodeId },
+    #[error("node {node} is not a voter, so nothing was removed")]
+    UnknownVoter { node: NodeId },
     #[error(
         "the key of node {node} has no directory id; only a controller can become a voter, with the key that it reports"
     )]
@@ -116,6 +118,7 @@ impl QuorumError {
             | E::Conflict(_)
             | E::NotReplayable { .. }
             | E::AlreadyVoter { .. }
+            | E::UnknownVoter { .. }
             | E::RemovesLeader { .. } => ErrorKind::Refused,
         }
     }

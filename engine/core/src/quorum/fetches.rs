@@ -8,9 +8,10 @@ use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::error::ErrorKind;
-use crate::values::ids::Offset;
+use crate::values::ids::{Offset, SnapshotId};
 use crate::values::position::{EpochEnd, Validity};
 use crate::values::snapshot::fault::SnapshotError;
+use crate::values::snapshot::transfer::SnapshotBytes;
 use futures_util::future::select;
 use kraftlog_codecs::batch::Batch;
 use std::cmp::Ordering;
@@ -84,7 +85,7 @@ async fn serve(
 
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
             let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, log.leaders_high_watermark());
-            if count(term, request, Some(position)) {
+            if note_and_commit(term, request, Some(position)) {
                 let news = term
                     .wait(|_| offered_end() > position.end_offset || log.leaders_high_watermark() > known);
                 select(pin!(news), pin!(timer)).await;
@@ -97,14 +98,40 @@ async fn serve(
             Ok(Ok(FetchReply::Log(reply)))
         }
         Wanted::Snapshot { id, position } => {
-            count(term, request, None);
-            match log.snapshot_bytes(id, position, request.bytes_max.max(1)).await {
+            note_and_commit(term, request, None);
+            match snapshot_part(term, request, id, position).await {
                 Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
                 Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
                 part => Ok(Ok(FetchReply::Snapshot(part?))),
             }
         }
     }
+}
+
+/// A follower that begins a snapshot again after its last part may have found it damaged. The leader then reads the file, so that the log
+/// stops offering it. Otherwise a quorum that needs this follower would commit nothing, and never get a newer snapshot.
+async fn snapshot_part(
+    term: &Term,
+    request: &FetchRequest,
+    id: SnapshotId,
+    position: u64,
+) -> Result<SnapshotBytes, SnapshotError> {
+    let replace_sent = |sent| {
+        term.log.shared().contents.change_quietly(|contents| {
+            contents.with_replicas(term.epoch, |replicas, _| replicas.replace_sent(request.replica, sent))?
+        })
+    };
+
+    if position == 0 && replace_sent(None) == Some(id) {
+        let mut reader = term.log.open_snapshot(id).await?;
+        while reader.next_batch().await?.is_some() {}
+    }
+
+    let part = term.log.snapshot_bytes(id, position, request.bytes_max.max(1)).await?;
+    if position + part.bytes.len() as u64 == part.len {
+        replace_sent(Some(id));
+    }
+    Ok(part)
 }
 
 /// The end of the records that a replica may have. One that is no voter gets a change of the voters only after its commit.
@@ -131,7 +158,7 @@ fn len_below(bytes: &[u8], end: Offset) -> usize {
 }
 
 /// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
-fn count(term: &Term, request: &FetchRequest, position: Option<EpochEnd>) -> bool {
+fn note_and_commit(term: &Term, request: &FetchRequest, position: Option<EpochEnd>) -> bool {
     let shared = term.log.shared();
     let (is_prefix, is_news) = shared.contents.change_quietly(|contents| {
         let prefix =

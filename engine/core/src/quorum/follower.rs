@@ -8,7 +8,9 @@ use crate::log::fetch::{FetchAnswer, FetchOutcome};
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::values::ids::{Epoch, Leader};
 use crate::values::position::EpochEnd;
+use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::transfer::SnapshotBytes;
+use crate::values::snapshot::write_error::SnapshotWriteError;
 use std::sync::Arc;
 
 /// What a Kafka node asks for.
@@ -153,7 +155,11 @@ impl Follower {
         transfer.write(leader, part).await.inspect_err(|_| self.transfer = None)?;
 
         if let Some(complete) = self.transfer.take_if(|transfer| transfer.is_complete()) {
-            complete.finish().await?;
+            match complete.finish().await {
+                // Another answer has brought the same snapshot, or its records, during the transfer.
+                Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => {}
+                finished => drop(finished?),
+            }
         }
         Ok(())
     }

@@ -120,12 +120,14 @@ impl Leadership {
     }
 
     /// Queues records after those of all earlier calls. They take effect together or not at all: as one batch, or as a metadata transaction
-    /// if they exceed the limits of a batch. Each gets the version that Kafka writes at the cluster's metadata.version.
+    /// if they exceed the limits of a batch. Below metadata.version 3.6, so many are refused.
+    /// Each gets the version that Kafka writes at the cluster's metadata.version.
     ///
     /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync.
     ///
     /// # Errors
-    /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; it begins or ends a transaction; the queue
+    /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
+    /// replay it; it begins or ends a transaction; the queue
     /// is full (`Retry`); or the leadership is not [active](Leadership::activate). These refusals change nothing, and the leadership continues.
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
@@ -169,12 +171,13 @@ impl Leadership {
         Ok(())
     }
 
-    /// The voters and observers that have fetched, each with the end of what it has of this log. None after the end of the leadership.
+    /// The voters and observers that have fetched, each with the end of what it has of this log. That is 0 while it diverges or fetches a
+    /// snapshot. The list is empty after the end of the leadership.
     pub fn replicas(&self) -> Vec<(ReplicaKey, Offset)> {
         self.with_replicas(|replicas, _| replicas.ends().collect()).unwrap_or_default()
     }
 
-    /// Refuses new appends, waits until the others are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
+    /// Refuses new appends, waits until the queued ones are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
     /// client is left without an answer, and the first successor has the whole log, so that it can be elected at once.
     ///
     /// # Cancel safety
@@ -261,12 +264,7 @@ impl Leadership {
 }
 
 impl Commit {
-    /// The offset after the last record.
-    pub fn end(&self) -> Offset {
-        self.end
-    }
-
-    /// Waits until the records are committed, and returns their [`end`](Commit::end). From then on, each later leader has them. The loader
+    /// Waits until the records are committed, and returns the offset after the last one. From then on, each later leader has them. The loader
     /// shows them after its [`wait_for`](crate::loader::Loader::wait_for).
     ///
     /// # Errors

@@ -2,10 +2,12 @@
 
 use super::error::QuorumError;
 use super::messages::{Answer, Refusal};
+use crate::contents::log::Ends;
 use crate::contents::vote::VoteChange;
 use crate::error::EngineError;
 use crate::loader::Loader;
 use crate::log::handle::MetadataLog;
+use crate::metrics::Metrics;
 use crate::node::{ClusterId, Listener, Node, NodeConfig};
 use crate::sync::Mutex;
 use crate::values::config::{LogConfig, Role};
@@ -150,13 +152,28 @@ impl Member {
         &self.inner.loader
     }
 
-    /// The log, for its offsets and metrics. **Its calls that vote, append, truncate, or raise the high watermark bypass the rules of this
-    /// module.**
-    pub fn log(&self) -> &MetadataLog {
-        &self.inner.log
+    /// The offsets of the log.
+    pub fn ends(&self) -> Ends {
+        self.log().ends()
     }
 
-    /// The voters with their addresses, also if their last change is not committed yet. A new observer of a dynamic quorum knows none.
+    /// The counters of the log.
+    pub fn metrics(&self) -> &Metrics {
+        self.log().metrics()
+    }
+
+    /// 0 in a static quorum, and 1 in a dynamic one.
+    pub fn kraft_version(&self) -> i16 {
+        self.log().kraft_version()
+    }
+
+    /// The log itself. It is safe to read it, to clean it, and to publish its metrics. **Its calls that vote, append, truncate, or raise the high
+    /// watermark bypass the rules of this module, and can lose committed records.**
+    pub fn unchecked_log(&self) -> &MetadataLog {
+        self.log()
+    }
+
+    /// The voters with their addresses, even if their last change is not committed yet. A new observer of a dynamic quorum knows none.
     pub fn voters(&self) -> Vec<Voter> {
         self.log().voters().iter().flat_map(distinct_voters).cloned().collect()
     }
@@ -235,6 +252,10 @@ impl Member {
             Err(QuorumWriteError::EpochGoesDown { .. }) => Ok(()),
             stored => stored.map(drop),
         }
+    }
+
+    pub(super) fn log(&self) -> &MetadataLog {
+        &self.inner.log
     }
 
     pub(super) fn cluster_id(&self) -> Option<Arc<str>> {

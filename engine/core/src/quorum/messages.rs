@@ -1,6 +1,7 @@
 //! What the nodes of a quorum send to each other. No I/O.
 //!
 //! A network must carry each field and each variant. So these types are exhaustive: a program that forgets one does not compile.
+//! The exception is `Refusal`, which travels as its code.
 
 use crate::log::fetch::FetchAnswer;
 use crate::values::election::{Election, ReplicaKey};
@@ -106,7 +107,7 @@ pub enum FetchReply {
 pub struct Answer<R, T = ()> {
     /// The request. A network need not send it back, because the asking side has it.
     pub request: R,
-    /// The epoch of the node that answers.
+    /// The epoch of the node that answers. For a pre-vote, that of the request if it is higher.
     pub epoch: Epoch,
     /// The leader of that epoch, if the node knows it.
     pub leader: Option<NodeId>,

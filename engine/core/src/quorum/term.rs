@@ -16,7 +16,7 @@ pub(super) struct Term {
 }
 
 impl Term {
-    /// Fails unless the log still leads this epoch.
+    /// Fails unless the log still leads this epoch. A leadership that is found ended is never given back.
     pub(super) fn check(&self) -> Result<(), EngineError> {
         self.log.check_writable()?;
         let led = self.log.shared().log_queue.with(|order, _| order.leading.map(|leading| leading.epoch));

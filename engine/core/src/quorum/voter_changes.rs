@@ -1,7 +1,7 @@
 //! Adds and removes voters of a dynamic quorum.
 //!
 //! A change adds or removes one voter, so that each majority of the old set has a voter in common with each majority of the new one. That
-//! holds only between two sets that follow each other. So a change waits for the commit of the one before, and for a commit in this epoch,
+//! holds only between two sets that follow each other. So a change is refused until the commit of the one before, and until a commit in this epoch,
 //! which the activation has had.
 
 use super::draft::Draft;
@@ -49,10 +49,10 @@ impl Leadership {
         })
     }
 
-    /// Removes a voter. It does not count any more from now on, also not for this change. It can still follow.
+    /// Removes a voter. It does not count any more from now on, not even for this change. It can still follow.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed. The quorum is static, or the node is no voter or this leader. These refusals change nothing.
+    /// `Retry` until the last change is committed. The quorum is static, or the node is not a voter, or is the leader. These refusals change nothing.
     pub fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
         self.change_voters(|voters| {
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
@@ -60,8 +60,10 @@ impl Leadership {
                 return Err(QuorumError::RemovesLeader { node }.into());
             }
 
-            let at =
-                voters.iter().position(|voter| voter.id == node.0).ok_or(QuorumError::NotAVoter { node })?;
+            let at = voters
+                .iter()
+                .position(|voter| voter.id == node.0)
+                .ok_or(QuorumError::UnknownVoter { node })?;
             voters.remove(at);
             Ok(())
         })

@@ -42,7 +42,7 @@ on_every_backend! {
         assert!(place.run(campaign(&one, &[&two])).is_none());
         assert!(matches!(refusal(place.run(one.lead_alone())), QuorumError::NotAlone { .. }));
         for node in [&one, &two] {
-            assert_eq!(node.log().quorum_state().read_blocking().unwrap(), None);
+            assert_eq!(node.unchecked_log().quorum_state().read_blocking().unwrap(), None);
         }
 
         let leadership = place.run(campaign(&one, &[&two, &three])).unwrap();
@@ -182,7 +182,7 @@ on_every_backend! {
                 }
 
                 drop(campaign);
-                one.log().quorum_state().read().await.unwrap();
+                one.unchecked_log().quorum_state().read().await.unwrap();
                 assert_eq!(one.election().leader, None, "after {polls} polls");
             }
         });

@@ -16,20 +16,20 @@ on_every_backend! {
         let (one, two) = (voter(place, 1, 2), voter(&slow, 2, 2));
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
-            let commit = leadership.append([topic("a")]).unwrap();
-            one.log().flush().await.unwrap();
+            let _ = leadership.append([topic("a")]).unwrap();
+            one.unchecked_log().flush().await.unwrap();
 
             let release = delay_next_append(&faults);
-            let (mut follower, mut watch) = (two.follower(), two.log().watch());
+            let (mut follower, mut watch) = (two.follower(), two.unchecked_log().watch());
             let answer = ask(&one, &follower, 1).await;
             assert!(follower.apply(answer.clone()).now_or_never().is_none());
 
-            watch.wait_for(|ends| ends.end == commit.end()).await;
+            watch.wait_for(|ends| ends.end == one.ends().end).await;
             assert_eq!(follower.request().unwrap().wanted, answer.request.wanted);
 
             release();
             assert!(follower.apply(answer).await.unwrap());
-            assert_eq!(two.log().durable_end(), commit.end());
+            assert_eq!(two.ends().durable_end, one.ends().end);
         });
     }
 
@@ -40,8 +40,9 @@ on_every_backend! {
             let _ = leadership.append([topic("a")]).unwrap();
             catch_up(&one, &two).await;
             let id = compact(&one).await;
-            let end = leadership.append([topic("b")]).unwrap().end();
-            one.log().flush().await.unwrap();
+            let _ = leadership.append([topic("b")]).unwrap();
+            let end = queued_end(&leadership);
+            one.unchecked_log().flush().await.unwrap();
 
             let mut follower = three.follower();
             assert_eq!(follower.request().unwrap().leader, None);
@@ -49,14 +50,14 @@ on_every_backend! {
             assert_eq!(follower.request().unwrap().leader, Some(NodeId(1)));
 
             let mut answers = Vec::new();
-            while three.log().high_watermark() < end {
+            while three.ends().high_watermark < end {
                 assert!(answers.len() < 20, "the transfer begins again and again");
                 answers.push(ask(&one, &follower, 100).await);
                 for answer in answers.iter().rev() {
                     follower.apply(answer.clone()).await.unwrap();
                 }
             }
-            assert_eq!(three.log().latest_snapshot(), Some(id));
+            assert_eq!(three.unchecked_log().latest_snapshot(), Some(id));
             assert_eq!(topics(&three).await, ["a", "b"]);
         });
     }
@@ -82,8 +83,31 @@ on_every_backend! {
             let _ = three.answer_begin_epoch(new.announcements().remove(0)).await.unwrap();
 
             assert!(!wants_snapshot(&follower) && !follower.apply(late).await.unwrap());
-            assert_eq!(three.log().end_offset(), Offset::ZERO);
+            assert_eq!(three.ends().end, Offset::ZERO);
         });
+    }
+
+    fn a_leader_stops_offering_a_snapshot_that_a_follower_finds_damaged(place: &Place) {
+        let (one, other) = (voter(place, 1, 1), broker(&place.another()));
+        let leadership = place.run(lead(&one, &[]));
+        let good = place.run(compact(&one));
+        let damaged = place.run(async {
+            let end = leadership.append([topic("a")]).unwrap().committed().await.unwrap();
+            one.loader().wait_for(end).await.unwrap();
+            one.unchecked_log().snapshot_path(one.loader().write_snapshot().await.unwrap().id)
+        });
+        let mut bytes = place.read(&damaged);
+        bytes[200] ^= 1;
+        place.write(&damaged, &bytes);
+
+        let mut follower = other.follower();
+        for _ in 0..10 {
+            if let Ok(answer) = place.run(one.answer_fetch(follower.request().unwrap(), async {})) {
+                let _ = place.run(follower.apply(answer));
+            }
+        }
+        assert_eq!(other.unchecked_log().latest_snapshot(), Some(good));
+        assert_eq!(place.run(topics(&other)), ["a"]);
     }
 
     fn answers_for_another_node_or_from_another_cluster_are_refused(place: &Place) {

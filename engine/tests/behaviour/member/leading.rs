@@ -3,7 +3,7 @@
 use super::nodes::*;
 use futures_util::FutureExt;
 use futures_util::future::{join, join3};
-use kraftlog::codecs::metadata::{AbortTransactionRecord, ClearElrRecord, PartitionRecord};
+use kraftlog::codecs::metadata::{AbortTransactionRecord, ClearElrRecord, PartitionRecord, TopicRecord};
 use kraftlog::prelude::*;
 use kraftlog::quorum::{FetchReply, QuorumError, Refusal};
 use kraftlog::{AppendError, FetchAnswer, Isolation};
@@ -21,9 +21,9 @@ on_every_backend! {
             catch_up(&one, &two).await;
             catch_up(&one, &broker).await;
             assert!(commit.committed().now_or_never().is_none());
-            assert!(leadership.replicas().contains(&(broker.key(), commit.end())));
+            assert!(leadership.replicas().contains(&(broker.key(), queued_end(&leadership))));
 
-            assert_eq!(join(commit.committed(), catch_up(&one, &three)).await.0.unwrap(), commit.end());
+            assert_eq!(join(commit.committed(), catch_up(&one, &three)).await.0.unwrap(), queued_end(&leadership));
             assert_eq!(topics(&three).await, ["a"]);
             assert!(matches!(refusal(broker.lead_alone().await), QuorumError::NotAVoter { .. }));
         });
@@ -40,7 +40,7 @@ on_every_backend! {
             let mut follower = two.follower();
             follower.apply(one.answer_fetch(follower.request().unwrap(), pending()).await.unwrap()).await.unwrap();
             let _ = ask(&one, &follower, 1).await;
-            assert_eq!(leadership.replicas()[0].1, commit.end());
+            assert_eq!(leadership.replicas()[0].1, queued_end(&leadership));
             assert!(commit.committed().now_or_never().is_none());
 
             // No further fetch is needed.
@@ -52,13 +52,16 @@ on_every_backend! {
     fn records_of_an_older_epoch_are_committed_only_with_one_of_the_new_epoch(place: &Place) {
         let [one, two] = voters(place);
         place.run(async {
-            let old = lead(&one, &[&two]).await.append([topic("a")]).unwrap();
+            let old = lead(&one, &[&two]).await;
+            let _ = old.append([topic("a")]).unwrap();
+            let old_end = queued_end(&old);
+            drop(old);
             let _leadership = campaign(&one, &[&two]).await.unwrap();
 
-            fetch_up_to(&one, &two, old.end()).await;
-            assert_eq!(one.log().high_watermark(), old.end() - 1);
-            fetch_up_to(&one, &two, old.end() + 1).await;
-            assert_eq!(one.log().high_watermark(), old.end() + 1);
+            fetch_up_to(&one, &two, old_end).await;
+            assert_eq!(one.ends().high_watermark, old_end - 1);
+            fetch_up_to(&one, &two, old_end + 1).await;
+            assert_eq!(one.ends().high_watermark, old_end + 1);
         });
     }
 
@@ -69,19 +72,20 @@ on_every_backend! {
             let kept = old.append([topic("kept")]).unwrap();
             catch_up(&one, &two).await;
             let lost = old.append([topic("lost")]).unwrap();
+            let lost_end = queued_end(&old);
 
             let new = campaign(&two, &[&three]).await.unwrap();
             let (waited, _) = join(lost.committed(), one.answer_begin_epoch(new.announcements().remove(0))).await;
             assert_eq!(waited.unwrap_err().kind(), ErrorKind::LeadershipEnded);
 
             // The log of the old leader is as long as that of the new one.
-            two.log().flush().await.unwrap();
+            two.unchecked_log().flush().await.unwrap();
             let diverged = ask(&two, &one.follower(), 1).await;
             assert!(matches!(diverged.result, Ok(FetchReply::Log(FetchAnswer::Diverging(_)))));
-            assert_eq!(two.log().high_watermark(), kept.end());
+            assert_eq!(two.ends().high_watermark, lost_end - 1);
 
             catch_up(&two, &one).await;
-            assert_eq!((one.log().high_watermark(), topics(&one).await), (lost.end(), vec!["kept".to_owned()]));
+            assert_eq!((one.ends().high_watermark, topics(&one).await), (lost_end, vec!["kept".to_owned()]));
             assert_eq!(lost.committed().await.unwrap_err().kind(), ErrorKind::LeadershipEnded);
             kept.committed().await.unwrap();
         });
@@ -117,7 +121,7 @@ on_every_backend! {
             assert!(matches!(refusal(leadership.append([topic("a")])), QuorumError::NotActive { .. }));
             let (first, second) = join(leadership.activate(), leadership.activate()).await;
             first.and(second).unwrap();
-            let end = leadership.append([topic("a")]).unwrap().end();
+            let end = leadership.append([topic("a")]).unwrap().committed().await.unwrap();
 
             // The last one has a conflict in the second batch of a transaction.
             let names = Vec::from_iter((0..BATCH_RECORDS_MAX).map(|number| number.to_string()));
@@ -126,6 +130,7 @@ on_every_backend! {
                 (vec![], ErrorKind::Invalid),
                 (vec![topic("0").into(), AbortTransactionRecord::default().into()], ErrorKind::Invalid),
                 (vec![topic("0").into(), topic("a").into()], ErrorKind::Refused),
+                (vec![TopicRecord { name: "no-id", ..Default::default() }.into()], ErrorKind::Refused),
                 (vec![PartitionRecord::default().into()], ErrorKind::Refused),
                 (many.map(MetadataRecord::from).collect(), ErrorKind::Refused),
             ] {
@@ -149,7 +154,7 @@ on_every_backend! {
             let partition = PartitionRecord { partition_id: 0, topic_id: topic("a").topic_id, ..PartitionRecord::default() };
             let end = place.run(leadership.append([MetadataRecord::from(topic("a")), partition.into()]).unwrap().committed()).unwrap();
 
-            let read = one.log().read_blocking(end - 1, Isolation::Committed, 1).unwrap();
+            let read = one.unchecked_log().read_blocking(end - 1, Isolation::Committed, 1).unwrap();
             let last = read.records().last().unwrap().unwrap();
             assert_eq!(MetadataRecord::decode(last.payload()).unwrap().version, version);
             assert_eq!(leadership.append([ClearElrRecord::default()]).is_ok(), release == "4.1");

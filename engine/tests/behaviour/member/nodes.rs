@@ -133,14 +133,15 @@ pub(super) async fn ask(
 
 /// Fetches one batch after the other until `other` is at this offset of the leader's log, and tells the leader so.
 pub(super) async fn fetch_up_to(leader: &Member, other: &Member, end: Offset) {
-    leader.log().flush().await.unwrap();
-    other.log().flush().await.unwrap();
+    leader.unchecked_log().flush().await.unwrap();
+    other.unchecked_log().flush().await.unwrap();
     let mut follower = other.follower();
 
     for _ in 0..200 {
         let answer = ask(leader, &follower, 70).await;
-        let is_there = other.log().end_offset() == end
-            && leader.log().validate(end, other.log().last_epoch()) == kraftlog::Validity::Valid;
+        let is_there = other.ends().end == end
+            && leader.unchecked_log().validate(end, other.unchecked_log().last_epoch())
+                == kraftlog::Validity::Valid;
         if is_there && answer.result.is_ok() {
             return;
         }
@@ -151,8 +152,8 @@ pub(super) async fn fetch_up_to(leader: &Member, other: &Member, end: Offset) {
 
 /// Afterwards, `other` has the leader's log and high watermark.
 pub(super) async fn catch_up(leader: &Member, other: &Member) {
-    leader.log().flush().await.unwrap();
-    fetch_up_to(leader, other, leader.log().end_offset()).await;
+    leader.unchecked_log().flush().await.unwrap();
+    fetch_up_to(leader, other, leader.ends().end).await;
 
     let mut follower = other.follower();
     assert!(follower.apply(ask(leader, &follower, 1).await).await.unwrap());
@@ -165,16 +166,16 @@ pub(super) fn topic(name: &str) -> TopicRecord<'_> {
 
 /// The committed topics, sorted.
 pub(super) async fn topics(member: &Member) -> Vec<String> {
-    let image = member.loader().wait_for(member.log().high_watermark()).await.unwrap();
+    let image = member.loader().wait_for(member.ends().high_watermark).await.unwrap();
     image.topics().iter_by_name().map(|topic| topic.name().to_owned()).collect()
 }
 
 /// Replaces the committed records by a snapshot.
 pub(super) async fn compact(member: &Member) -> kraftlog::SnapshotId {
-    member.loader().wait_for(member.log().high_watermark()).await.unwrap();
+    member.loader().wait_for(member.ends().high_watermark).await.unwrap();
     let id = member.loader().write_snapshot().await.unwrap().id;
 
-    assert_eq!(member.log().delete_before(id).await.unwrap(), id.end_offset);
+    assert_eq!(member.unchecked_log().delete_before(id).await.unwrap(), id.end_offset);
     id
 }
 
@@ -190,4 +191,9 @@ pub(super) fn delay_next_append(faults: &Faults) -> impl FnOnce() {
     faults.prefers_one_step.store(true, Ordering::SeqCst);
     *faults.before_append.lock().unwrap() = Some(Box::pin(released.get()));
     move || release.give(())
+}
+
+/// The end of what a leader has appended so far.
+pub(super) fn queued_end(leadership: &Leadership) -> Offset {
+    Offset(leadership.image().unwrap().provenance().end_offset)
 }

@@ -37,18 +37,19 @@ on_every_backend! {
         let [one, two, three] = voters(place);
         place.run(async {
             let old = lead(&one, &[&two]).await;
-            let start = one.log().end_offset();
+            let start = one.ends().end;
             let mut subscription = two.subscribe(start);
 
             // All but the End record is committed.
             let (aborted, kept) = (names("aborted"), names("kept"));
-            let commit = old.append(aborted.iter().map(|name| topic(name))).unwrap();
-            fetch_up_to(&one, &two, commit.end() - 1).await;
-            assert_eq!(one.log().high_watermark(), commit.end() - 1);
+            let _ = old.append(aborted.iter().map(|name| topic(name))).unwrap();
+            fetch_up_to(&one, &two, queued_end(&old) - 1).await;
+            assert_eq!(one.ends().high_watermark, queued_end(&old) - 1);
 
             let new = lead(&two, &[&three]).await;
-            let begun = two.log().end_offset() + 1;
-            let end = new.append(kept.iter().map(|name| topic(name))).unwrap().end();
+            let begun = two.ends().end + 1;
+            let _ = new.append(kept.iter().map(|name| topic(name))).unwrap();
+            let end = queued_end(&new);
             catch_up(&two, &three).await;
 
             let (found, complete) = read(&mut subscription, end).await;
@@ -88,9 +89,9 @@ on_every_backend! {
             let one = voter(&place.another(), 1, 1);
             place.run(async {
                 let leadership = lead(&one, &[]).await;
-                let mut subscription = one.subscribe(one.log().end_offset());
+                let mut subscription = one.subscribe(one.ends().end);
                 for records in [wrong, vec![value(topic("a"))]] {
-                    let _ = one.log().append_records(leadership.epoch(), records).unwrap();
+                    let _ = one.unchecked_log().append_records(leadership.epoch(), records).unwrap();
                 }
 
                 for _ in 0..2 {
@@ -110,7 +111,7 @@ fn each_first_offset_gives_what_takes_effect_from_there_on() {
         let (place, mut rng) = (Place::simulated(seed, Latency::None), fastrand::Rng::with_seed(seed));
         let one = voter(&place, 1, 1);
         let leadership = place.run(lead(&one, &[]));
-        let start = one.log().end_offset();
+        let start = one.ends().end;
 
         // Each topic with the offset of the record with which it takes effect.
         let (mut records, mut effects, mut inside) = (Vec::new(), Vec::new(), Vec::new());
@@ -127,7 +128,7 @@ fn each_first_offset_gives_what_takes_effect_from_there_on() {
             effects.extend(names.into_iter().filter(|_| last != Some(abort())).map(|name| (at, name)));
         }
         for batch in records.chunk_by(|_, _| rng.bool()).flat_map(|batch| batch.chunks(BATCH_RECORDS_MAX)) {
-            let _ = one.log().append_records(leadership.epoch(), batch).unwrap();
+            let _ = one.unchecked_log().append_records(leadership.epoch(), batch).unwrap();
         }
 
         let end = start + records.len() as i64;

@@ -19,7 +19,7 @@ on_every_backend! {
             let added = join(add(), ask(&one, &two.follower(), 1)).await.0.unwrap();
             assert!(matches!(refusal(add().await), QuorumError::ChangePending));
             let after = leadership.append([topic("a")]).unwrap();
-            one.log().flush().await.unwrap();
+            one.unchecked_log().flush().await.unwrap();
             assert!(added.committed().now_or_never().is_none());
 
             catch_up(&one, &two).await;
@@ -35,7 +35,7 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[&two, &three]).await;
             assert!(matches!(refusal(leadership.remove_voter(NodeId(1))), QuorumError::RemovesLeader { .. }));
-            assert!(matches!(refusal(leadership.remove_voter(NodeId(9))), QuorumError::NotAVoter { .. }));
+            assert!(matches!(refusal(leadership.remove_voter(NodeId(9))), QuorumError::UnknownVoter { .. }));
 
             let removed = leadership.remove_voter(NodeId(3)).unwrap();
             catch_up(&one, &two).await;
@@ -61,7 +61,7 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[&two, &three, &four]).await;
             let _ = leadership.remove_voter(NodeId(4)).unwrap();
-            one.log().flush().await.unwrap();
+            one.unchecked_log().flush().await.unwrap();
 
             let request = four.follower().request().unwrap();
             assert!(one.answer_fetch(request, std::future::pending()).now_or_never().is_none());
@@ -79,7 +79,7 @@ on_every_backend! {
             assert!(added.is_ok() && follower.apply(answer).await.unwrap());
 
             drop(leadership);
-            one.log().flush().await.unwrap();
+            one.unchecked_log().flush().await.unwrap();
             assert!(!two.is_voter() && campaign(&one, &[&two]).await.is_some());
         });
     }

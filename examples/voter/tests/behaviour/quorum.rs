@@ -12,14 +12,14 @@ fn three_voters_commit_and_survive_the_kill_of_their_leader() {
         quorum.start(node, WITH_LOAD);
     }
 
-    let first = quorum.node_that_says("commits a second");
+    let first = quorum.next_node_that_says("commits a second");
     quorum.end(first, Signal::KILL);
-    let second = quorum.node_that_says("commits a second");
+    let second = quorum.next_node_that_says("commits a second");
 
     // The next majority needs the node that was killed.
     quorum.start(first, WITH_LOAD);
     quorum.end(second, Signal::KILL);
-    quorum.node_that_says("commits a second");
+    quorum.next_node_that_says("commits a second");
 }
 
 #[test]

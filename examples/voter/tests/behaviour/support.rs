@@ -96,6 +96,14 @@ impl Quorum {
         eventually(|| self.running.keys().copied().find(|node| self.output(*node).contains(text)))
     }
 
+    /// As [`node_that_says`](Quorum::node_that_says), for what is printed from now on.
+    pub(crate) fn next_node_that_says(&self, text: &str) -> usize {
+        let seen = NODES.map(|node| self.output(node).len());
+        eventually(|| {
+            self.running.keys().copied().find(|node| self.output(*node)[seen[*node]..].contains(text))
+        })
+    }
+
     pub(crate) fn connect(&self, node: usize) -> TcpStream {
         let stream = eventually(|| TcpStream::connect(self.address(node)).ok());
         stream.set_read_timeout(Some(PATIENCE)).unwrap();

@@ -168,7 +168,7 @@ fn wrapped_rt(delays: Delays, writes: Arc<Writes>, have_run: Arc<AtomicBool>) ->
 
 /// Starts the tasks of a node whose log is open.
 fn begin(node: &Rc<Node>) {
-    let (election, ends) = (node.member.election(), node.member.log().ends());
+    let (election, ends) = (node.member.election(), node.member.unchecked_log().ends());
     node.world.trace(node.id, format_args!("is open with {election:?} and {ends:?}"));
     node.check(|ledger| ledger.rests(node.id));
     node.world.nodes.borrow_mut().insert(node.id, Rc::clone(node));

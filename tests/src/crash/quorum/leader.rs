@@ -147,7 +147,7 @@ async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
 async fn wait_for(node: &Node, epoch: Epoch, commit: &Commit, values: &[Value]) -> Option<Offset> {
     let result = node.may_drop(commit.committed()).await?;
     let Some(end) = node.allow(&[LeadershipEnded], "the wait for a commit", result) else {
-        node.event("outcome unknown", commit.end());
+        node.event("outcome unknown", "");
         return None;
     };
 

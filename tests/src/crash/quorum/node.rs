@@ -207,7 +207,7 @@ impl Node {
     /// Shows the ledger what this node has written, and its state.
     pub(super) fn show(&self) {
         // In most ticks, nothing happens. Without a lane, a call can only end a leadership or raise the high watermark.
-        let state = Some((self.member.election(), self.member.log().ends()));
+        let state = Some((self.member.election(), self.member.unchecked_log().ends()));
         let lanes_have_run = self.lanes_have_run.swap(false, Ordering::Relaxed);
         if self.memory.shown.replace(state) == state && !lanes_have_run {
             return;

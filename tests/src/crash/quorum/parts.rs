@@ -94,7 +94,7 @@ impl Cluster {
             |node| {
                 let end = node.world.ledger.borrow().committed_end();
                 let loaded = Offset(node.member.loader().image().provenance().end_offset);
-                [node.member.log().end_offset(), node.memory.delivered.get(), loaded] == [end; 3]
+                [node.member.unchecked_log().end_offset(), node.memory.delivered.get(), loaded] == [end; 3]
             },
         )?;
 

@@ -112,7 +112,7 @@ fn excuses(node: &Node, leader: NodeId, wanted: Wanted) -> &'static [ErrorKind] 
 /// Shows the ledger an answer of the log itself, which is sent to nobody. A member discards the answer if its leadership ends during the
 /// read, but the log promises a consistent one also then.
 async fn observe_log(node: &Node, asked: EpochEnd) {
-    if let Some(answer) = node.may_fail(node.member.log().answer_fetch(asked, 1500).await) {
+    if let Some(answer) = node.may_fail(node.member.unchecked_log().answer_fetch(asked, 1500).await) {
         node.check(|ledger| ledger.reads(asked, &answer));
     }
 }

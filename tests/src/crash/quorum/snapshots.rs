@@ -27,13 +27,13 @@ pub(super) async fn clean(node: &Rc<Node>) {
             return;
         }
 
-        let Some((id, _)) = rng.choice(node.member.log().snapshots()) else { continue };
+        let Some((id, _)) = rng.choice(node.member.unchecked_log().snapshots()) else { continue };
         let is_by_retention = rng.bool();
         node.spawn(Task::Clean, async move |node| {
             let start = if is_by_retention {
-                node.member.log().clean().await
+                node.member.unchecked_log().clean().await
             } else {
-                node.member.log().delete_before(id).await
+                node.member.unchecked_log().delete_before(id).await
             };
             node.may_fail(start).inspect(|start| node.event("cleaning", start))
         });
@@ -43,17 +43,17 @@ pub(super) async fn clean(node: &Rc<Node>) {
 /// Damages or removes a snapshot, mostly the newest, if the node can build its state without it.
 pub(super) fn damage(node: &Node, disk: &SimDisk) -> Option<()> {
     let (mut rng, mut damaged) = (node.rng(), node.world.damaged.borrow_mut());
-    let mut intact = node.member.log().snapshots();
+    let mut intact = node.member.unchecked_log().snapshots();
     intact.retain(|(id, _)| *id != SnapshotId::ZERO && !damaged.contains(&(node.id, *id)));
     if node.world.clock.is_calm()
         || node.memory.had_full_disk.get()
-        || (intact.len() < 2 && node.member.log().start_offset() > Offset::ZERO)
+        || (intact.len() < 2 && node.member.unchecked_log().start_offset() > Offset::ZERO)
     {
         return None;
     }
 
     let (id, _) = if rng.bool() { intact.pop() } else { rng.choice(intact) }?;
-    let path = node.member.log().snapshot_path(id);
+    let path = node.member.unchecked_log().snapshot_path(id);
     let mut bytes = disk.read(&path)?;
     damaged.insert((node.id, id));
     node.world.ledger.borrow_mut().allow_early_start(node.id);

@@ -19,7 +19,7 @@ pub(super) struct View {
 
 impl View {
     pub(super) fn of(member: &Member) -> View {
-        let log = member.log();
+        let log = member.unchecked_log();
         let snapshots = log.snapshots().into_iter().map(|(id, _)| id).filter(|id| *id != SnapshotId::ZERO);
 
         View {
