@@ -8,7 +8,7 @@ use crate::values::ids::{Epoch, Leader};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 
 impl Member {
-    /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote stores nothing.
+    /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote of a voter stores nothing.
     ///
     /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
     /// its connection cannot disturb the others.
@@ -22,7 +22,13 @@ impl Member {
             return Ok(Answer::new(request, election, Err(refusal)));
         }
         if request.is_pre_vote {
-            return Ok(self.answer_pre_vote(request, election));
+            // A leader hears of a voter's higher epoch when it announces itself. Nobody asks a voter that was removed meanwhile, and no leader
+            // of a lower epoch serves it. So its epoch is adopted, as Kafka does for each pre-vote.
+            let is_voter = self.voters().iter().any(|voter| ReplicaKey::from(voter).names(request.candidate));
+            if !is_voter && request.epoch > election.epoch {
+                self.enter(request.epoch, None).await?;
+            }
+            return Ok(self.answer_pre_vote(request, self.election()));
         }
 
         if let Err(refusal) = self.check_receiver(request.voter) {
@@ -90,7 +96,7 @@ impl Member {
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 
         // The sender would ignore an answer in an older epoch than its own.
-        let epoch = request.epoch;
+        let epoch = request.epoch.max(election.epoch);
         Answer { request, epoch, leader: election.leader.filter(|_| epoch == election.epoch), result }
     }
 

@@ -123,6 +123,20 @@ on_every_backend! {
         });
     }
 
+    fn a_voter_that_is_removed_after_a_lost_campaign_can_follow_again(place: &Place) {
+        let [one, two] = [1, 2].map(|id| dynamic(place, id, 2));
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let only_pre_votes = |request| ready(granted(VoteRequest { is_pre_vote: true, ..request }));
+            assert!(two.campaign(only_pre_votes).await.unwrap().is_none());
+            leadership.remove_voter(two.id()).unwrap().committed().await.unwrap();
+            assert_eq!(ask(&one, &two.follower(), 1).await.result, Err(Refusal::UnknownEpoch));
+
+            assert!(campaign(&two, &[&one]).await.is_none());
+            assert_eq!(lead(&one, &[&two]).await.epoch(), Epoch(3));
+        });
+    }
+
     fn a_restart_keeps_the_vote_and_the_log_corrects_an_old_epoch(place: &Place) {
         let (one, two) = (voter(place, 1, 2), voter(&place.another(), 2, 2));
         assert_eq!(place.run(result(&one, request(&two, &one, 1, false))), Ok(true));
