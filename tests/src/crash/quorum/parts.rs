@@ -9,8 +9,9 @@
 use super::cluster::Cluster;
 use super::election::{self, TIMEOUT_MS};
 use super::node::{Node, Task};
-use super::records::Value;
+use super::records::{Value, Voters};
 use super::view::View;
+use super::world::FAULTS_MS;
 use crate::crash::report::Tally;
 use kraftlog::{Leader, Offset};
 use kraftlog_io::sim::SimDisk;
@@ -18,6 +19,8 @@ use std::rc::Rc;
 
 /// The limit for each wait in the calm time.
 const PATIENCE_MS: u64 = 10_000;
+/// For this long, the nodes must recover without help.
+const OPERATOR_DELAY_MS: u64 = 3000;
 
 impl Cluster {
     /// Returns what was tried, and the first violation with the files of all nodes.
@@ -53,9 +56,29 @@ impl Cluster {
         self.wait("start", Cluster::restart_closed, |node| node.is_open() && node.now_ms() >= settled_ms)?;
 
         let end = self.world.ledger.borrow().committed_end();
-        self.wait("deliver a new commit", |_| {}, |node| node.memory.delivered.get() > end)?;
-        self.wait("follow the newest leader", |_| {}, is_with_newest_leader)?;
+        self.wait("deliver a new commit", Cluster::help_observers, |node| node.memory.delivered.get() > end)?;
+        self.wait("follow the newest leader", Cluster::help_observers, is_with_newest_leader)?;
         Ok(self.world.ledger.borrow().newest_leader().expect("the nodes follow it"))
+    }
+
+    /// As in Kafka, no leader serves a fetch with a higher epoch, or adopts that epoch. So an observer that has the epoch of a lost election
+    /// waits for the next one. The manual tells the operator to restart the leader then.
+    fn help_observers(&mut self) {
+        self.restart_closed();
+        if self.world.clock.now_ms() < FAULTS_MS + OPERATOR_DELAY_MS {
+            return;
+        }
+
+        let nodes = self.nodes();
+        let Some(leader) = nodes.iter().find(|node| node.is_open() && node.leads()) else { return };
+        let (epoch, voters) = (leader.member.election().epoch, Voters::of(&leader.member.voters()));
+
+        if let Some(ahead) =
+            nodes.iter().find(|node| !voters.contains(node.id) && node.member.election().epoch > epoch)
+        {
+            ahead.event("observer ahead of the leader", epoch);
+            leader.close();
+        }
     }
 
     fn keep_leader(&mut self, leader: Leader) -> Result<(), String> {

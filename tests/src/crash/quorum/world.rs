@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// The length of the first part of a history.
-const FAULTS_MS: u64 = 3000;
+pub(super) const FAULTS_MS: u64 = 3000;
 
 /// Simulated milliseconds since the start of the history.
 #[derive(Clone)]
