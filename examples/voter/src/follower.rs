@@ -3,16 +3,19 @@
 use crate::rpc;
 use crate::voter::Voter;
 use anyhow::Result;
-use kraftlog::Epoch;
 use kraftlog::quorum::Leadership;
+use kraftlog::{Epoch, ErrorKind};
 use std::time::Duration;
+use tokio::sync::watch::Receiver;
 use tokio::time::{Instant, sleep, timeout_at};
 
 pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
+    let mut resignations = voter.resignation.subscribe();
+    let mut last_lost = None;
     loop {
         let election = voter.member.election();
         let mut patience = random_election_timeout(voter);
-        if let Some(leader) = election.leader {
+        if let Some(leader) = election.leader.filter(|_| last_lost != Some(election)) {
             println!("follows node {leader} in epoch {}", election.epoch);
             patience = voter.config.fetch_timeout;
         }
@@ -24,18 +27,23 @@ pub(crate) async fn follow_until_elected(voter: &Voter) -> Result<Leadership> {
                 continue;
             }
             silence = fetch_until_silence(voter, patience) => silence?,
-            turn = turn_after_resignation(voter, election.epoch) => turn?,
+            turn = turn_after_resignation(&mut resignations, election.epoch) => turn?,
         }
 
         // If another node leads by now, the answers name it.
-        if let Some(leadership) = voter.member.campaign(|request| rpc::vote::ask(voter, request)).await? {
-            return Ok(leadership);
+        match voter.member.campaign(|request| rpc::vote::ask(voter, request)).await {
+            Ok(Some(leadership)) => return Ok(leadership),
+            Ok(None) => {}
+            Err(error) if error.kind() == ErrorKind::Retry => eprintln!("cannot campaign: {error:#}"),
+            Err(error) => return Err(error.into()),
         }
+        last_lost = Some(election);
     }
 }
 
 async fn fetch_until_silence(voter: &Voter, patience: Duration) -> Result<()> {
-    let voters = voter.config.node.static_voters();
+    let voters = voter.config.node.static_voters().iter().map(|one| one.id);
+    let others: Vec<_> = voters.filter(|id| *id != voter.member.id()).collect();
     let mut follower = voter.member.follower();
     let mut deadline = Instant::now() + patience;
     let mut last_error = None;
@@ -43,7 +51,7 @@ async fn fetch_until_silence(voter: &Voter, patience: Duration) -> Result<()> {
     while Instant::now() < deadline {
         // Any voter that knows the leader names it in its answer.
         let request = follower.request()?;
-        let to = request.leader.unwrap_or_else(|| voters[fastrand::usize(..voters.len())].id);
+        let Some(to) = request.leader.or_else(|| fastrand::choice(&others).copied()) else { break };
         let Ok(answer) = timeout_at(deadline, rpc::fetch(voter, to, request)).await else { break };
 
         match async { anyhow::Ok(follower.apply(answer?).await?) }.await {
@@ -64,12 +72,15 @@ async fn fetch_until_silence(voter: &Voter, patience: Duration) -> Result<()> {
     Ok(())
 }
 
-async fn turn_after_resignation(voter: &Voter, epoch: Epoch) -> Result<()> {
-    let (_, pause) = *voter.resignation.subscribe().wait_for(|(ended, _)| *ended == epoch).await?;
+/// Each resignation gives one turn. If that campaign is lost, the next one comes after the usual time.
+async fn turn_after_resignation(resignations: &mut Receiver<(Epoch, Duration)>, epoch: Epoch) -> Result<()> {
+    // If this future is dropped, the resignation stays unread.
+    let mut unread = resignations.clone();
+    unread.changed().await?;
+    let (_, pause) = *unread.wait_for(|(ended, _)| *ended == epoch).await?;
 
-    // If this campaign is lost, the next one comes after the usual time.
-    voter.resignation.send_replace((epoch, random_election_timeout(voter)));
     sleep(pause).await;
+    *resignations = unread;
     Ok(())
 }
 
