@@ -17,10 +17,18 @@ pub(crate) struct Replicas {
     fetched: BTreeMap<ReplicaKey, Progress>,
 }
 
+/// What one fetch says about its replica.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Report {
+    /// Below this offset, its log is durable and equal to the leader's.
+    pub(crate) end: Offset,
+    /// A new voter, which cannot elect a leader, tells none.
+    pub(crate) has_high_watermark: bool,
+}
+
 #[derive(Debug, Default)]
 struct Progress {
-    /// Below this offset, its log is durable and equal to the leader's.
-    end: Offset,
+    last: Report,
     /// It is to become a voter, after a new fetch at this offset.
     awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
@@ -34,10 +42,10 @@ impl Replicas {
         Replicas { epoch, leader, fetched: BTreeMap::new() }
     }
 
-    /// Notes a fetch of a replica whose log is equal to the leader's below `equal_end`. True if it was [awaited](Replicas::await_fetch).
+    /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).
     ///
     /// The last fetch counts, not the highest one: in a static quorum, a voter can come back with an empty disk.
-    pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, equal_end: Offset) -> bool {
+    pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, report: Report) -> bool {
         let voter = voters.iter().copied().find(|voter| voter.names(replica));
         let has_space = self.fetched.len() < REPLICAS_MAX || self.fetched.contains_key(&replica);
         let Some(key) = voter.or(has_space.then_some(replica)).filter(|key| key.id.0 >= 0) else {
@@ -45,10 +53,10 @@ impl Replicas {
         };
 
         let progress = self.fetched.entry(key).or_default();
-        progress.end = equal_end;
+        progress.last = report;
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
-        progress.awaited_end.take_if(|end| *end <= equal_end).is_some()
+        progress.awaited_end.take_if(|end| *end <= report.end).is_some()
     }
 
     /// The highest offset below which a majority of the voters has all records.
@@ -62,11 +70,11 @@ impl Replicas {
     }
 
     pub(crate) fn end_of(&self, replica: ReplicaKey) -> Offset {
-        self.fetched.get(&replica).map_or(Offset::ZERO, |progress| progress.end)
+        self.fetched.get(&replica).map_or(Offset::ZERO, |progress| progress.last.end)
     }
 
     pub(crate) fn ends(&self) -> impl Iterator<Item = (ReplicaKey, Offset)> {
-        self.fetched.iter().map(|(key, progress)| (*key, progress.end))
+        self.fetched.iter().map(|(key, progress)| (*key, progress.last.end))
     }
 
     /// From now on, a replica that is known is awaited, until it fetches at `end` or later.
@@ -74,9 +82,13 @@ impl Replicas {
         self.fetched.entry(replica).and_modify(|progress| progress.awaited_end = Some(end));
     }
 
-    /// `None` if the replica has never fetched, or was forgotten.
-    pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> Option<bool> {
-        self.fetched.get(&replica).map(|progress| progress.awaited_end.is_some())
+    pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> bool {
+        self.fetched.get(&replica).is_some_and(|progress| progress.awaited_end.is_some())
+    }
+
+    /// False if the replica has never fetched, or was forgotten.
+    pub(crate) fn knows(&self, replica: ReplicaKey) -> bool {
+        self.fetched.contains_key(&replica)
     }
 
     /// Notes which snapshot a replica has got to its end, and returns the note before.
@@ -85,16 +97,29 @@ impl Replicas {
         std::mem::replace(&mut progress.sent_snapshot, id)
     }
 
-    /// True if a majority, with the leader, has fetched since the last call. Forgets the observers that have not.
-    pub(crate) fn check_majority(&mut self, voters: &[ReplicaKey]) -> bool {
-        let has_fetched =
-            |voter| self.fetched.get(voter).is_some_and(|progress| progress.has_fetched_since_check);
-        let heard = voters.iter().filter(|voter| voter.names(self.leader) || has_fetched(*voter)).count();
+    /// True if a majority of these voters could elect the next leader.
+    pub(crate) fn can_elect(&self, voters: &[ReplicaKey]) -> bool {
+        self.has_majority(voters, |progress| progress.last.has_high_watermark)
+    }
 
+    /// True if a majority has fetched since [`begin_check`](Replicas::begin_check).
+    pub(crate) fn has_heard_majority(&self, voters: &[ReplicaKey]) -> bool {
+        self.has_majority(voters, |progress| progress.has_fetched_since_check)
+    }
+
+    /// Forgets the observers that have not fetched since the last call.
+    pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) {
         self.fetched.retain(|key, progress| {
             std::mem::take(&mut progress.has_fetched_since_check) || voters.contains(key)
         });
-        heard >= majority_of(voters.len())
+    }
+
+    /// The leader always counts.
+    fn has_majority(&self, voters: &[ReplicaKey], counts: fn(&Progress) -> bool) -> bool {
+        let counted = voters
+            .iter()
+            .filter(|voter| voter.names(self.leader) || self.fetched.get(voter).is_some_and(counts));
+        counted.count() >= majority_of(voters.len())
     }
 
     /// The other voters that have not fetched since the last call.

@@ -10,6 +10,9 @@ use crate::values::position::EpochEnd;
 use kraftlog_codecs::quorum::{QuorumState, VersionData, Vote};
 use kraftlog_codecs::uuid::Uuid;
 
+/// An empty file in the partition directory of a voter that may have forgotten votes and records.
+pub(crate) const NEW_VOTER_FILE: &str = "kraftlog.new-voter";
+
 /// What a caller wants to record for an epoch.
 pub(crate) enum VoteChange {
     /// This state. If it repeats the stored vote without a leader, the stored leader stays.

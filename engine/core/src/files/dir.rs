@@ -46,14 +46,22 @@ impl DirError {
     /// What the caller can do.
     pub fn kind(&self) -> ErrorKind {
         match self {
-            DirError::Lock(LockError::Io(cause)) | DirError::Backend(BackendError::Io(cause)) => {
-                io_kind(cause)
-            }
-            DirError::Lock(_) => ErrorKind::Locked,
+            DirError::Lock(error) => lock_kind(error),
             DirError::OfTheLog { .. } => ErrorKind::Invalid,
-            DirError::Backend(error) if error.is_shortage() => ErrorKind::Retry,
-            DirError::Backend(_) => ErrorKind::Unsupported,
+            DirError::Backend(error) => backend_kind(error),
         }
+    }
+}
+
+pub(crate) fn lock_kind(error: &LockError) -> ErrorKind {
+    if let LockError::Io(cause) = error { io_kind(cause) } else { ErrorKind::Locked }
+}
+
+pub(crate) fn backend_kind(error: &BackendError) -> ErrorKind {
+    match error {
+        BackendError::Io(cause) => io_kind(cause),
+        _ if error.is_shortage() => ErrorKind::Retry,
+        _ => ErrorKind::Unsupported,
     }
 }
 

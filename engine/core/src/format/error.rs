@@ -2,6 +2,7 @@
 
 use super::voters::InitialControllersError;
 use crate::bootstrap::{BootstrapTooLarge, KafkaLimit};
+use crate::files::dir::{backend_kind, lock_kind};
 use crate::node::{ConfigError, IdentityError, LogDirError};
 use crate::scram::ScramError;
 use crate::values::error::{ErrorKind, io_kind};
@@ -143,12 +144,10 @@ impl FormatError {
             | E::EmptyMetaProperties { .. }
             | E::MetadataDirUnavailable { .. }
             | E::NoDirAvailable { .. } => ErrorKind::Refused,
-            E::Locked(LockError::Io(cause)) | E::Backend(BackendError::Io(cause)) | E::Io(cause) => {
-                io_kind(cause)
-            }
-            E::Locked(_) | E::Changed { .. } => ErrorKind::Locked,
-            E::Backend(error) if error.is_shortage() => ErrorKind::Retry,
-            E::Backend(_) => ErrorKind::Unsupported,
+            E::Io(cause) => io_kind(cause),
+            E::Locked(error) => lock_kind(error),
+            E::Changed { .. } => ErrorKind::Locked,
+            E::Backend(error) => backend_kind(error),
             E::LaneGone => ErrorKind::Fenced,
             _ => ErrorKind::Invalid,
         }

@@ -12,6 +12,7 @@ use crate::values::outcome::append::AppendError;
 use crate::values::outcome::epoch::{EpochError, LeadError, LeaderChangeError};
 use crate::values::outcome::vote::QuorumWriteError;
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::control::ControlRecord;
 
 impl MetadataLog {
     /// Makes this node leader of `epoch`, after it was elected: records the leadership in `quorum-state`, begins the
@@ -154,12 +155,20 @@ impl MetadataLog {
 
         let start = self.shared().contents.with(|contents| contents.control().epoch_start(leader))?;
         let granting: Vec<i32> = granting.iter().map(|node| node.0).collect();
+        self.append_first(epoch, self.control_batch(epoch, start.records(&granting))?)
+    }
+
+    pub(crate) fn control_batch<'a>(
+        &self,
+        epoch: Epoch,
+        records: impl IntoIterator<Item = ControlRecord<'a>>,
+    ) -> Result<Vec<u8>, LeaderChangeError> {
         let mut batch = Vec::new();
         let mut builder = BatchBuilder::new(&mut batch, BatchOptions::control(0, epoch.0, self.now_ms()));
-        for record in start.records(&granting) {
+        for record in records {
             builder.append_control(&record)?;
         }
         builder.finish();
-        self.append_first(epoch, batch)
+        Ok(batch)
     }
 }

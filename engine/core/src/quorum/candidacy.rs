@@ -36,7 +36,8 @@ impl Member {
     /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
     ///
     /// # Errors
-    /// This node is no [voter](Member::is_voter), leads, or campaigns already; or its log could not store the election.
+    /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, or
+    /// is a [new voter](Member::is_new_voter) that must catch up first.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -60,6 +61,7 @@ impl Member {
         self.inner.contact.lock().heard = Weak::new();
         let pre_votes =
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
+        self.check_may_campaign(before.epoch)?;
         if pre_votes.run(&mut ask).await?.is_none() {
             return Ok(None);
         }
@@ -102,7 +104,7 @@ impl Candidacy<'_> {
 
         let others = voters.iter().filter(|voter| voter.id != own_entry.id);
         let requests = others.map(|voter| VoteRequest {
-            cluster_id: member.cluster_id(),
+            cluster: member.cluster(),
             voter: ReplicaKey::from(voter),
             candidate: member.key(),
             epoch: election.epoch,

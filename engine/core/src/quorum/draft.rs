@@ -12,7 +12,6 @@ use crate::log::leader_batch::LeaderBatch;
 use crate::values::config::LogConfig;
 use crate::values::error::ErrorKind;
 use crate::values::ids::Offset;
-use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::batch::{Batch, HEADER_BYTES, data_record_bytes, patch_offset_and_epoch};
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_codecs::metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord};
@@ -135,10 +134,7 @@ fn value(
 fn pack(term: &Term, values: &[Vec<u8>], version: MetadataVersion) -> Result<Vec<LeaderBatch>, EngineError> {
     let (config, now_ms) = (&term.log.shared().config, term.log.now_ms());
     let build = |values: &[Vec<u8>]| LeaderBatch::build(config, term.epoch, now_ms, values);
-    if values.is_empty() {
-        return Err(AppendError::Empty.into());
-    }
-    if fitting(config, values) == values.len() || !version.has_transactions() {
+    if fitting(config, values) >= values.len() || !version.has_transactions() {
         return Ok(vec![build(values)?]);
     }
 

@@ -2,9 +2,10 @@
 
 use crate::error::EngineError;
 use crate::values::error::ErrorKind;
-use crate::values::ids::{Epoch, NodeId};
+use crate::values::ids::{Epoch, Leader, NodeId};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::features::MetadataVersion;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A refusal of this module. Calls return it inside an [`EngineError`].
@@ -35,6 +36,10 @@ pub enum QuorumError {
         "node {node} with this directory is not one of the voters; it can only follow until a leader adds it"
     )]
     NotAVoter { node: NodeId },
+    #[error(
+        "node {node} has missed the first election, or has lost its disk, so it takes part in elections only after it has fetched the log of a leader; start the other voters. Only if this node has never had another disk, you can instead stop it and delete {mark:?}"
+    )]
+    NewVoter { node: NodeId, mark: PathBuf },
     #[error("node {node} is not the only voter; use `campaign`, which asks the others")]
     NotAlone { node: NodeId },
     #[error("there is no epoch after {epoch}, so this quorum can elect no leader any more")]
@@ -43,6 +48,14 @@ pub enum QuorumError {
         "the node that has answered belongs to another cluster; check its address, and the cluster id of each format"
     )]
     OtherCluster,
+    #[error(
+        "this node has the voters {own:?}, and the node that has answered has others; configure the same voters on each node"
+    )]
+    OtherVoterSet { own: Vec<i32> },
+    #[error(
+        "this observer is in epoch {epoch}, so node {} does not serve it as the leader of epoch {}; if that lasts, let the leader hand over, or restart it", leader.node, leader.epoch
+    )]
+    AheadOfLeader { epoch: Epoch, leader: Leader },
     #[error(
         "this node is the only voter of its quorum, so node {node} leads another one; only a node that was formatted with `NoInitialControllers` can join that"
     )]
@@ -93,6 +106,14 @@ pub enum QuorumError {
     WrongEndpoints { node: NodeId, listeners: Vec<String> },
     #[error("node {node} leads and cannot remove itself; resign, and let the next leader remove it")]
     RemovesLeader { node: NodeId },
+    #[error(
+        "without node {node}, too few voters are known to follow this leader; let the others fetch, and try again"
+    )]
+    TooFewLeft { node: NodeId },
+    #[error(
+        "node {node} is registered only as a broker, and a broker does not vote; if it is also a controller, register it as one first"
+    )]
+    IsBroker { node: NodeId },
 }
 
 impl QuorumError {
@@ -101,7 +122,12 @@ impl QuorumError {
         use QuorumError as E;
         match self {
             E::Ended { .. } | E::NoMajority { .. } | E::HandingOver { .. } => ErrorKind::LeadershipEnded,
-            E::Campaigning | E::ChangePending | E::NotFetching { .. } => ErrorKind::Retry,
+            E::Campaigning
+            | E::ChangePending
+            | E::NotFetching { .. }
+            | E::NewVoter { .. }
+            | E::AheadOfLeader { .. }
+            | E::TooFewLeft { .. } => ErrorKind::Retry,
             E::OtherRequest { .. }
             | E::TransactionMarker { .. }
             | E::WrongEndpoints { .. }
@@ -114,6 +140,8 @@ impl QuorumError {
             | E::NotInVersion { .. }
             | E::EpochsUsedUp { .. }
             | E::OtherCluster
+            | E::OtherVoterSet { .. }
+            | E::IsBroker { .. }
             | E::OtherQuorum { .. }
             | E::Conflict(_)
             | E::NotReplayable { .. }

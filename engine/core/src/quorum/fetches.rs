@@ -4,12 +4,13 @@ use super::member::Member;
 use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
 use super::term::Term;
 use crate::contents::log::Contents;
+use crate::contents::replicas::Report;
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
 use crate::values::error::ErrorKind;
 use crate::values::ids::{Offset, SnapshotId};
-use crate::values::position::{EpochEnd, Validity};
+use crate::values::position::Validity;
 use crate::values::snapshot::fault::SnapshotError;
 use crate::values::snapshot::transfer::SnapshotBytes;
 use futures_util::future::select;
@@ -56,7 +57,7 @@ impl Member {
     }
 
     fn check_fetch(&self, request: &FetchRequest, election: Election) -> Result<(), Refusal> {
-        self.check_cluster(request.cluster_id.as_deref())?;
+        self.check_cluster(&request.cluster)?;
         if let Wanted::Records { position, .. } = request.wanted
             && !position.is_possible_in(request.epoch)
         {
@@ -81,24 +82,27 @@ async fn serve(
     let log = &term.log;
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
-            let offered_end = || log.shared().contents.with(|contents| end_for(contents, request.replica));
+            let limit = || log.shared().contents.with(|contents| limit_for(contents, request.replica));
 
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
             let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, log.leaders_high_watermark());
-            if note_and_commit(term, request, Some(position)) {
-                let news = term
-                    .wait(|_| offered_end() > position.end_offset || log.leaders_high_watermark() > known);
+            if note_and_commit(term, request) {
+                let news = term.wait(|ends| {
+                    limit().unwrap_or(ends.end) > position.end_offset || log.leaders_high_watermark() > known
+                });
                 select(pin!(news), pin!(timer)).await;
             }
 
             let mut reply = log.answer_fetch(position, request.bytes_max).await?;
-            if let FetchAnswer::Records { bytes, .. } = &mut reply {
-                bytes.truncate(len_below(bytes, offered_end()));
+            if let FetchAnswer::Records { bytes, .. } = &mut reply
+                && let Some(end) = limit()
+            {
+                bytes.truncate(len_below(bytes, end));
             }
             Ok(Ok(FetchReply::Log(reply)))
         }
         Wanted::Snapshot { id, position } => {
-            note_and_commit(term, request, None);
+            note_and_commit(term, request);
             match snapshot_part(term, request, id, position).await {
                 Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
                 Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
@@ -134,16 +138,16 @@ async fn snapshot_part(
     Ok(part)
 }
 
-/// The end of the records that a replica may have. One that is no voter gets a change of the voters only after its commit.
+/// The end of the records that a replica may have, unless it may have all. One that is no voter gets a change of the voters only after its commit.
 ///
 /// If only a removed voter had that record, it would not campaign. It would also refuse its vote to the shorter logs of the others, which
 /// may still need it.
-fn end_for(contents: &Contents, replica: ReplicaKey) -> Offset {
-    let ends = contents.ends();
-    let Some((Some(changed_at), set)) = contents.control().last_voters() else { return ends.end };
+fn limit_for(contents: &Contents, replica: ReplicaKey) -> Option<Offset> {
+    let (changed_at, set) = contents.control().last_voters()?;
+    let committed = contents.ends().high_watermark;
 
-    let is_voter = || distinct_voters(set).any(|voter| ReplicaKey::from(voter).names(replica));
-    if changed_at < ends.high_watermark || is_voter() { ends.end } else { ends.high_watermark }
+    let is_voter = || replica.entry_in(distinct_voters(set)).is_some();
+    (changed_at? >= committed && !is_voter()).then_some(committed)
 }
 
 /// The length of the batches that end at or before `end`.
@@ -158,22 +162,28 @@ fn len_below(bytes: &[u8], end: Offset) -> usize {
 }
 
 /// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
-fn note_and_commit(term: &Term, request: &FetchRequest, position: Option<EpochEnd>) -> bool {
+fn note_and_commit(term: &Term, request: &FetchRequest) -> bool {
     let shared = term.log.shared();
     let (is_prefix, is_news) = shared.contents.change_quietly(|contents| {
-        let prefix =
-            position.filter(|position| matches!(validate_fetch(contents, *position), Ok(Validity::Valid)));
-        let equal_end = prefix.map_or(Offset::ZERO, |position| position.end_offset);
+        let report = report_of(contents, request.wanted);
 
         let before = contents.ends().high_watermark;
-        let was_awaited = contents
-            .with_replicas(term.epoch, |replicas, voters| replicas.note(voters, request.replica, equal_end));
+        let was_awaited = contents.with_replicas(term.epoch, |replicas, voters| {
+            replicas.note(voters, request.replica, report.unwrap_or_default())
+        });
         contents.commit_by_majority();
-        (prefix.is_some(), was_awaited == Some(true) || contents.ends().high_watermark > before)
+        (report.is_some(), was_awaited == Some(true) || contents.ends().high_watermark > before)
     });
 
     if is_news {
         shared.contents.wake_all();
     }
     is_prefix
+}
+
+/// `None` unless the follower's log is a prefix of the leader's.
+fn report_of(contents: &Contents, wanted: Wanted) -> Option<Report> {
+    let Wanted::Records { position, high_watermark } = wanted else { return None };
+    let report = Report { end: position.end_offset, has_high_watermark: high_watermark >= Offset::ZERO };
+    matches!(validate_fetch(contents, position), Ok(Validity::Valid)).then_some(report)
 }

@@ -46,7 +46,11 @@ impl Follower {
         // In one step: the leader of one epoch must not be told of the log that this node had in another.
         let (election, records) = shared.log_queue.with(|order, _| {
             shared.contents.with(|contents| {
-                let told = contents.first_high_watermark.map(|_| contents.ends().high_watermark);
+                // A leader concludes from a high watermark that the voter is not new.
+                let told = contents
+                    .first_high_watermark
+                    .filter(|_| !order.is_marked_new)
+                    .map(|_| contents.ends().high_watermark);
                 let high_watermark = told.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK);
                 let records = Wanted::Records { position: contents.durable_position(), high_watermark };
                 (order.election(shared.config.node_id, contents), records)
@@ -55,7 +59,7 @@ impl Follower {
         self.member.check_is_no_leader(election)?;
 
         Ok(FetchRequest {
-            cluster_id: self.member.cluster_id(),
+            cluster: self.member.cluster(),
             leader: election.leader,
             replica: self.member.key(),
             epoch: election.epoch,
@@ -70,8 +74,8 @@ impl Follower {
     /// Returns true if the current leader has served the request: restart your timer, and send the next one. After false, pause for a moment.
     ///
     /// # Errors
-    /// The answer is damaged, comes from another cluster, or would remove committed records; or the log could not store it. Report the error.
-    /// Unless its kind is `Fenced`, it is safe to go on with the next request after a pause.
+    /// The answer is damaged, comes from another cluster, or would remove committed records; this observer is in a higher epoch than the leader; or
+    /// the log could not store the answer. Report the error. Unless its kind is `Fenced`, it is safe to go on with the next request after a pause.
     ///
     /// # Cancel safety
     /// The answer may be applied anyway. Go on with the next request.
@@ -80,10 +84,9 @@ impl Follower {
         if answer.request.replica != self.member.key() {
             return Err(QuorumError::OtherRequest { node: self.member.id() }.into());
         }
-        if matches!(answer.result, Err(Refusal::OtherCluster)) {
-            return Err(QuorumError::OtherCluster.into());
-        }
+        self.member.check_sender(&answer)?;
         self.member.learn(&answer).await?;
+        self.check_is_not_ahead(&answer)?;
 
         // Snapshots with one id have other bytes on each node, so a transfer ends with its leader.
         let current = self.member.election().known_leader().filter(|leader| leader.node != self.member.id());
@@ -120,6 +123,16 @@ impl Follower {
         Ok(true)
     }
 
+    /// A leader hears of a voter's higher epoch when it announces itself, but never of an observer's.
+    fn check_is_not_ahead(&self, answer: &Answer<FetchRequest, FetchReply>) -> Result<(), QuorumError> {
+        let (Err(Refusal::UnknownEpoch), Some(node)) = (&answer.result, answer.leader) else { return Ok(()) };
+        let own = self.member.election();
+        if own.leader.is_some() || self.member.is_voter() {
+            return Ok(());
+        }
+        Err(QuorumError::AheadOfLeader { epoch: own.epoch, leader: Leader { node, epoch: answer.epoch } })
+    }
+
     fn next_part(&self, leader: Leader) -> Option<Wanted> {
         let transfer = self.transfer.as_ref().filter(|transfer| transfer.leader() == leader)?;
         Some(Wanted::Snapshot { id: transfer.id(), position: transfer.position() })
@@ -141,12 +154,17 @@ impl Follower {
             return Ok(());
         }
 
+        let high_watermark = match reply {
+            FetchAnswer::Records { high_watermark, .. } => high_watermark,
+            FetchAnswer::Diverging(_) | FetchAnswer::Snapshot(_) => FetchAnswer::NO_HIGH_WATERMARK,
+        };
+        let mut durable_end = asked.end_offset;
         match log.apply_fetch(leader, asked, reply).await? {
-            FetchOutcome::Queued(ticket) => drop(ticket.durable().await?),
+            FetchOutcome::Queued(ticket) => durable_end = ticket.durable().await?.end(),
             FetchOutcome::Snapshot(receiver) => self.transfer = Some(receiver),
             FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
         }
-        Ok(())
+        Ok(self.member.note_progress(high_watermark, durable_end).await?)
     }
 
     /// After an error, the next request asks for records, and the leader offers a snapshot again.

@@ -146,11 +146,8 @@ impl Leadership {
     pub fn announcements(&self) -> Vec<BeginEpochRequest> {
         let silent = self.with_replicas(Replicas::take_silent).unwrap_or_default();
 
-        let request = |voter| BeginEpochRequest {
-            cluster_id: self.member().cluster_id(),
-            voter,
-            leader: self.leader(),
-        };
+        let request =
+            |voter| BeginEpochRequest { cluster: self.member().cluster(), voter, leader: self.leader() };
         silent.into_iter().map(request).collect()
     }
 
@@ -160,7 +157,11 @@ impl Leadership {
     /// # Errors
     /// The leadership is over.
     pub fn check_quorum(&self) -> Result<(), EngineError> {
-        let has_majority = self.with_replicas(Replicas::check_majority)?;
+        let has_majority = self.with_replicas(|replicas, voters| {
+            let has_majority = replicas.has_heard_majority(voters);
+            replicas.begin_check(voters);
+            has_majority
+        })?;
         // `add_voter` may wait for an observer that is forgotten now.
         self.term().log.shared().contents.wake_all();
 
@@ -198,7 +199,7 @@ impl Leadership {
             .with_replicas(|replicas, _| successors.sort_by_key(|voter| Reverse(replicas.end_of(*voter))));
 
         self.term().end();
-        EndEpochRequest { cluster_id: self.member().cluster_id(), leader: self.leader(), successors }
+        EndEpochRequest { cluster: self.member().cluster(), leader: self.leader(), successors }
     }
 
     /// Waits for the end of the leadership, and returns the reason.

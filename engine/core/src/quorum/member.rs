@@ -1,7 +1,7 @@
 //! The handle of a started node: its start, its close, and its election. Its other calls are in the files of their roles.
 
 use super::error::QuorumError;
-use super::messages::{Answer, Refusal};
+use super::messages::{Answer, Cluster, Refusal};
 use crate::contents::log::Ends;
 use crate::contents::vote::VoteChange;
 use crate::error::EngineError;
@@ -19,6 +19,7 @@ use crate::values::outcome::vote::QuorumWriteError;
 use crate::values::target::target;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::task::unblock;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Weak};
 
@@ -35,6 +36,8 @@ pub(super) struct Inner {
     key: ReplicaKey,
     config: NodeConfig,
     cluster_id: ClusterId,
+    /// The ids in `config`, in the form that each request shares.
+    static_voters: Arc<BTreeSet<NodeId>>,
     log: MetadataLog,
     loader: Loader,
     report: OpenReport,
@@ -91,6 +94,7 @@ impl Member {
             .unwrap_or(Uuid::ZERO);
         let inner = Inner {
             key: ReplicaKey { id: config.node_id(), directory_id },
+            static_voters: Arc::new(config.static_voters().iter().map(|voter| voter.id).collect()),
             config,
             cluster_id: node.cluster_id().clone(),
             loader: Loader::start(node, &log)?,
@@ -211,8 +215,8 @@ impl Member {
     /// The answer names a second leader for this epoch or the leader of another quorum, or could not be stored.
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
         // This is no error, because one wrong address must not keep the other voters from having a leader.
-        if matches!(answer.result, Err(Refusal::OtherCluster)) {
-            tracing::warn!(target: target!(), "{}", QuorumError::OtherCluster);
+        if let Err(error) = self.check_sender(answer) {
+            tracing::warn!(target: target!(), "{error}");
             return Ok(());
         }
         if let Some(node) =
@@ -247,6 +251,7 @@ impl Member {
             return Ok(());
         }
 
+        self.stay_new().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
             // Another task has stored a newer epoch meanwhile.
             Err(QuorumWriteError::EpochGoesDown { .. }) => Ok(()),
@@ -258,14 +263,34 @@ impl Member {
         &self.inner.log
     }
 
-    pub(super) fn cluster_id(&self) -> Option<Arc<str>> {
-        self.inner.cluster_id.get()
+    pub(super) fn cluster(&self) -> Cluster {
+        let voters = &self.inner.static_voters;
+        let is_static_voter = voters.contains(&self.id()) && self.kraft_version() == 0;
+        Cluster {
+            id: self.inner.cluster_id.get(),
+            static_voters: is_static_voter.then(|| Arc::clone(voters)),
+        }
     }
 
     /// As in Kafka, a request need not name its cluster.
-    pub(super) fn check_cluster(&self, given: Option<&str>) -> Result<(), Refusal> {
-        match (given, self.cluster_id()) {
-            (Some(given), Some(own)) if *given != *own => Err(Refusal::OtherCluster),
+    pub(super) fn check_cluster(&self, given: &Cluster) -> Result<(), Refusal> {
+        let own = self.cluster();
+        if differ(&given.id, &own.id) {
+            return Err(Refusal::OtherCluster);
+        }
+        if differ(&given.static_voters, &own.static_voters) {
+            return Err(Refusal::OtherVoterSet);
+        }
+        Ok(())
+    }
+
+    /// Fails if the answer comes from a node with another [`Cluster`]. Its epoch and its leader mean nothing here.
+    pub(super) fn check_sender<R, T>(&self, answer: &Answer<R, T>) -> Result<(), QuorumError> {
+        match answer.result {
+            Err(Refusal::OtherCluster) => Err(QuorumError::OtherCluster),
+            Err(Refusal::OtherVoterSet) => Err(QuorumError::OtherVoterSet {
+                own: self.inner.static_voters.iter().map(|id| id.0).collect(),
+            }),
             _ => Ok(()),
         }
     }
@@ -276,7 +301,7 @@ impl Member {
     }
 
     pub(super) fn own_entry<'a>(&self, voters: &'a [Voter]) -> Option<&'a Voter> {
-        voters.iter().find(|voter| self.may_vote() && ReplicaKey::from(*voter).names(self.key()))
+        self.key().entry_in(voters).filter(|_| self.may_vote())
     }
 
     pub(super) fn check_is_no_leader(&self, election: Election) -> Result<(), EngineError> {
@@ -286,6 +311,10 @@ impl Member {
         }
         Ok(())
     }
+}
+
+fn differ<T: PartialEq>(one: &Option<T>, other: &Option<T>) -> bool {
+    one.is_some() && other.is_some() && one != other
 }
 
 impl fmt::Debug for Member {

@@ -8,13 +8,24 @@ use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::transfer::SnapshotBytes;
+use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// The cluster as the sender of a request knows it. The receiver refuses the request if it knows another one. `None` is not compared.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Cluster {
+    /// The cluster id, unless the sender has not learned it yet.
+    pub id: Option<Arc<str>>,
+    /// The voters, if the sender is one of a static quorum. Kafka's messages lack this field. Carry it in any other network: two lists can have
+    /// majorities without a common voter.
+    pub static_voters: Option<Arc<BTreeSet<NodeId>>>,
+}
 
 /// Kafka's Vote request. Its answer has `true` if the vote is granted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VoteRequest {
-    /// The cluster of the sender, if it knows that.
-    pub cluster_id: Option<Arc<str>>,
+    /// The cluster of the sender.
+    pub cluster: Cluster,
     /// The receiver. The id -1 means any.
     pub voter: ReplicaKey,
     /// The sender.
@@ -30,8 +41,8 @@ pub struct VoteRequest {
 /// Kafka's BeginQuorumEpoch request: the sender leads.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BeginEpochRequest {
-    /// The cluster of the sender, if it knows that.
-    pub cluster_id: Option<Arc<str>>,
+    /// The cluster of the sender.
+    pub cluster: Cluster,
     /// The receiver. The id -1 means any.
     pub voter: ReplicaKey,
     /// The sender.
@@ -41,8 +52,8 @@ pub struct BeginEpochRequest {
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndEpochRequest {
-    /// The cluster of the sender, if it knows that.
-    pub cluster_id: Option<Arc<str>>,
+    /// The cluster of the sender.
+    pub cluster: Cluster,
     /// The sender.
     pub leader: Leader,
     /// The other voters, the one with the longest log first. That one should campaign at once, and the others after a pause.
@@ -59,8 +70,8 @@ impl EndEpochRequest {
 /// Kafka's Fetch or FetchSnapshot request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FetchRequest {
-    /// The cluster of the sender, if it knows that.
-    pub cluster_id: Option<Arc<str>>,
+    /// The cluster of the sender.
+    pub cluster: Cluster,
     /// The receiver. If there is none, or if it is silent, ask any other voter: its answer names the leader. The receiver ignores this field.
     pub leader: Option<NodeId>,
     /// The sender.
@@ -133,6 +144,8 @@ pub enum Refusal {
     OldEpoch,
     /// `UNKNOWN_LEADER_EPOCH`: the node is in an older epoch.
     UnknownEpoch,
+    /// `INCONSISTENT_VOTER_SET`: the node has other [static voters](Cluster::static_voters).
+    OtherVoterSet,
     /// `SNAPSHOT_NOT_FOUND`.
     SnapshotNotFound,
     /// `POSITION_OUT_OF_RANGE`: the snapshot is shorter.
@@ -153,6 +166,7 @@ impl Refusal {
             Refusal::InvalidRequest => 42,
             Refusal::OldEpoch => 74,
             Refusal::UnknownEpoch => 75,
+            Refusal::OtherVoterSet => 94,
             Refusal::SnapshotNotFound => 98,
             Refusal::PositionOutOfRange => 99,
             Refusal::OtherCluster => 104,
@@ -169,6 +183,7 @@ impl Refusal {
             InvalidRequest,
             OldEpoch,
             UnknownEpoch,
+            OtherVoterSet,
             SnapshotNotFound,
             PositionOutOfRange,
             OtherCluster,

@@ -26,6 +26,7 @@ mod follower;
 mod leadership;
 mod member;
 mod messages;
+mod new_voter;
 mod subscription;
 mod term;
 mod voter_changes;
@@ -36,6 +37,7 @@ pub use follower::Follower;
 pub use leadership::{Commit, Leadership};
 pub use member::Member;
 pub use messages::{
-    Answer, BeginEpochRequest, EndEpochRequest, FetchReply, FetchRequest, Refusal, VoteRequest, Wanted,
+    Answer, BeginEpochRequest, Cluster, EndEpochRequest, FetchReply, FetchRequest, Refusal, VoteRequest,
+    Wanted,
 };
 pub use subscription::{Event, Records, Subscription};

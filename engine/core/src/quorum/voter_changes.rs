@@ -11,14 +11,12 @@ use crate::error::EngineError;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
-use crate::values::outcome::epoch::LeaderChangeError;
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
 
 impl Leadership {
     /// Makes a controller that follows this leader a voter. It takes the [`key`](super::Member::key) and the
-    /// [`endpoints`](super::Member::endpoints) of that node. **Never add a Kafka broker**: it fetches as a controller does, but it does not vote.
+    /// [`endpoints`](super::Member::endpoints) of that node. A broker does not vote, and is refused; but one of Kafka only after its registration.
     ///
     /// The new voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
     /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait.
@@ -42,6 +40,12 @@ impl Leadership {
 
         self.wait_for_fetch(key).await?;
 
+        // A Kafka broker fetches as a controller does.
+        let image = self.image()?;
+        if image.brokers().get(&id.0).is_some() && image.controllers().get(&id.0).is_none() {
+            return Err(QuorumError::IsBroker { node: id }.into());
+        }
+
         self.change_voters(|voters| {
             self.check_new(voters, &new)?;
             voters.push(new);
@@ -52,7 +56,8 @@ impl Leadership {
     /// Removes a voter. It does not count any more from now on, not even for this change. It can still follow.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed. The quorum is static, or the node is not a voter, or is the leader. These refusals change nothing.
+    /// `Retry` until the last change is committed, and until a majority of the remaining voters has caught up with this leader. The quorum is static,
+    /// or the node is not a voter, or is the leader. These refusals change nothing.
     pub fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
         self.change_voters(|voters| {
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
@@ -65,6 +70,11 @@ impl Leadership {
                 .position(|voter| voter.id == node.0)
                 .ok_or(QuorumError::UnknownVoter { node })?;
             voters.remove(at);
+
+            let left: Vec<ReplicaKey> = voters.iter().map(ReplicaKey::from).collect();
+            if !self.with_replicas(|replicas, _| replicas.can_elect(&left))? {
+                return Err(QuorumError::TooFewLeft { node }.into());
+            }
             Ok(())
         })
     }
@@ -91,8 +101,12 @@ impl Leadership {
         self.with_replicas(|replicas, _| replicas.await_fetch(key, end))?;
 
         let is_awaited = || self.with_replicas(|replicas, _| replicas.is_awaited(key));
-        self.term().wait(|_| !matches!(is_awaited(), Ok(Some(true)))).await?;
-        is_awaited()?.map(drop).ok_or(QuorumError::NotFetching { node: key.id }.into())
+        self.term().wait(|_| !is_awaited().unwrap_or(false)).await?;
+
+        if !self.with_replicas(|replicas, _| replicas.knows(key))? {
+            return Err(QuorumError::NotFetching { node: key.id }.into());
+        }
+        Ok(())
     }
 
     fn changeable_voters(&self, draft: &Draft) -> Result<Vec<Voter>, EngineError> {
@@ -115,13 +129,8 @@ impl Leadership {
             let mut voters = self.changeable_voters(draft)?;
             change(&mut voters)?;
 
-            let mut batch = Vec::new();
-            let mut builder =
-                BatchBuilder::new(&mut batch, BatchOptions::control(0, term.epoch.0, term.log.now_ms()));
-            builder
-                .append_control(&ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() }))
-                .map_err(LeaderChangeError::from)?;
-            builder.finish();
+            let record = ControlRecord::Voters(VoterSet { voters, ..VoterSet::default() });
+            let batch = term.log.control_batch(term.epoch, [record])?;
 
             let queued = term.log.append_as_leader(term.epoch, batch);
             let end =

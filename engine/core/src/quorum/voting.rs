@@ -1,7 +1,7 @@
 //! The answers to Vote, BeginQuorumEpoch, and EndQuorumEpoch, with the checks in Kafka's order.
 
 use super::member::Member;
-use super::messages::{Answer, BeginEpochRequest, EndEpochRequest, Refusal, VoteRequest};
+use super::messages::{Answer, BeginEpochRequest, Cluster, EndEpochRequest, Refusal, VoteRequest};
 use crate::error::EngineError;
 use crate::values::election::{Election, ReplicaKey};
 use crate::values::ids::{Epoch, Leader};
@@ -11,7 +11,7 @@ impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote of a voter stores nothing.
     ///
     /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
-    /// its connection cannot disturb the others.
+    /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate without records.
     ///
     /// # Errors
     /// The log is closed, or could not store the vote. Send no answer then.
@@ -24,16 +24,17 @@ impl Member {
         if request.is_pre_vote {
             // A leader hears of a voter's higher epoch when it announces itself. Nobody asks a voter that was removed meanwhile, and no leader
             // of a lower epoch serves it. So its epoch is adopted, as Kafka does for each pre-vote.
-            let is_voter = self.voters().iter().any(|voter| ReplicaKey::from(voter).names(request.candidate));
+            let is_voter = request.candidate.entry_in(&self.voters()).is_some();
             if !is_voter && request.epoch > election.epoch {
                 self.enter(request.epoch, None).await?;
             }
             return Ok(self.answer_pre_vote(request, self.election()));
         }
 
-        if let Err(refusal) = self.check_receiver(request.voter) {
+        let may_grant = self.check_receiver(request.voter).map(|()| self.can_judge(request.position));
+        if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
-            return Ok(Answer::new(request, self.election(), Err(refusal)));
+            return Ok(Answer::new(request, self.election(), may_grant));
         }
 
         let result = match self.log().vote(request.epoch, request.candidate.into(), request.position).await? {
@@ -51,7 +52,7 @@ impl Member {
         &self,
         request: BeginEpochRequest,
     ) -> Result<Answer<BeginEpochRequest>, EngineError> {
-        let accepted = self.accept_leader(request.cluster_id.as_deref(), request.leader).await?;
+        let accepted = self.accept_leader(&request.cluster, request.leader).await?;
         let result = accepted.and_then(|()| self.check_receiver(request.voter));
 
         Ok(Answer::new(request, self.election(), result))
@@ -66,7 +67,7 @@ impl Member {
         &self,
         request: EndEpochRequest,
     ) -> Result<Answer<EndEpochRequest>, EngineError> {
-        let result = self.accept_leader(request.cluster_id.as_deref(), request.leader).await?;
+        let result = self.accept_leader(&request.cluster, request.leader).await?;
         if result.is_ok() {
             self.inner.contact.lock().resigned = Some(request.leader.epoch);
         }
@@ -75,7 +76,7 @@ impl Member {
     }
 
     fn check_vote(&self, request: &VoteRequest, election: Election) -> Result<(), Refusal> {
-        self.check_cluster(request.cluster_id.as_deref())?;
+        self.check_cluster(&request.cluster)?;
 
         // The epoch of a vote has had no leader yet, and so no records.
         let has_own_records = !request.is_pre_vote && request.position.epoch == request.epoch;
@@ -92,7 +93,9 @@ impl Member {
         // A node that does not know yet that it is a voter has no timer that would end its contact.
         let hears_leader = self.is_voter() && self.inner.contact.lock().has_leader_in(election.epoch);
         let has_leader = hears_leader || election.leader == Some(self.id());
-        let is_granted = !has_leader && !request.position.is_behind(self.log().position());
+        let is_granted = !has_leader
+            && self.can_judge(request.position)
+            && !request.position.is_behind(self.log().position());
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 
         // The sender would ignore an answer in an older epoch than its own.
@@ -107,11 +110,11 @@ impl Member {
 
     async fn accept_leader(
         &self,
-        cluster_id: Option<&str>,
+        cluster: &Cluster,
         leader: Leader,
     ) -> Result<Result<(), Refusal>, EngineError> {
         self.log().check_writable()?;
-        if let Err(refusal) = self.check_cluster(cluster_id) {
+        if let Err(refusal) = self.check_cluster(cluster) {
             return Ok(Err(refusal));
         }
 

@@ -2,7 +2,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::{STATE_BYTES_MAX, STATE_FILE, State};
-use crate::contents::vote::OwnId;
+use crate::contents::vote::{NEW_VOTER_FILE, OwnId};
 use crate::recover::choose_snapshot::{LogExtent, SnapshotPlan, Truncation, choose};
 use crate::recover::kafka_signs;
 use crate::recover::kafka_signs::KafkaSign;
@@ -219,7 +219,10 @@ pub(crate) async fn look_at_all(
                 return Err(OpenError::RestoreInterrupted { path: part_dir.join(&entry.name) });
             }
             Name::Malformed | Name::Swap(..) => found.malformed.push(entry.name),
-            Name::Foreign if is_file && entry.name == format!("{STATE_FILE}.tmp") => {
+            Name::Foreign
+                if is_file
+                    && matches!(entry.name.strip_suffix(".tmp"), Some(STATE_FILE | NEW_VOTER_FILE)) =>
+            {
                 found.temporary.push(entry.name);
             }
             _ => {}

@@ -18,6 +18,12 @@ impl ReplicaKey {
     pub(crate) fn names(self, replica: ReplicaKey) -> bool {
         self.id == replica.id && [Uuid::ZERO, replica.directory_id].contains(&self.directory_id)
     }
+
+    /// The voter that this replica is.
+    #[cfg(feature = "loader")]
+    pub(crate) fn entry_in<'a>(self, voters: impl IntoIterator<Item = &'a Voter>) -> Option<&'a Voter> {
+        voters.into_iter().find(|voter| ReplicaKey::from(*voter).names(self))
+    }
 }
 
 impl From<&Voter> for ReplicaKey {

@@ -18,7 +18,7 @@ fn at(epoch: i32, end: i64) -> EpochEnd {
 fn request(candidate: &Member, voter: &Member, epoch: i32, is_pre_vote: bool) -> VoteRequest {
     let position = at(if is_pre_vote { epoch } else { epoch - 1 }, 1000);
     VoteRequest {
-        cluster_id: Some(CLUSTER.into()),
+        cluster: cluster(Some(CLUSTER)),
         voter: voter.key(),
         candidate: candidate.key(),
         epoch: Epoch(epoch),
@@ -82,10 +82,10 @@ on_every_backend! {
                 let voter = |id, directory_id| VoteRequest { voter: ReplicaKey { id: NodeId(id), directory_id }, ..good() };
                 for (request, expected) in [
                     (good(), Ok(is_pre_vote)),
-                    (VoteRequest { cluster_id: None, ..good() }, Ok(is_pre_vote)),
+                    (VoteRequest { cluster: cluster(None), ..good() }, Ok(is_pre_vote)),
                     (voter(-1, Uuid::ZERO), Ok(is_pre_vote)),
                     (VoteRequest { position: at(1, 1000), ..good() }, Ok(false)),
-                    (VoteRequest { cluster_id: Some("x".into()), epoch: Epoch(9), ..good() }, Err(104)),
+                    (VoteRequest { cluster: cluster(Some("x")), epoch: Epoch(9), ..good() }, Err(104)),
                     (voter(77, Uuid::ZERO), Err(125)),
                     (voter(2, three.key().directory_id), Err(125)),
                     (request(&three, &two, 1, is_pre_vote), Err(74)),
@@ -137,6 +137,23 @@ on_every_backend! {
         });
     }
 
+    fn an_observer_in_a_higher_epoch_says_so_and_follows_after_a_hand_over(place: &Place) {
+        let ([one, two, three], observer) = (voters(place), broker(place));
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three]).await;
+            let only_pre_votes = |request| ready(granted(VoteRequest { is_pre_vote: true, ..request }));
+            assert!(three.campaign(only_pre_votes).await.unwrap().is_none());
+
+            let fetch = async |node: &Member, from| node.follower().apply(ask(from, &node.follower(), 1).await).await;
+            assert!(!fetch(&observer, &three).await.unwrap() && !fetch(&three, &one).await.unwrap());
+            assert!(matches!(refusal(fetch(&observer, &one).await), QuorumError::AheadOfLeader { .. }));
+
+            leadership.hand_over(async {}).await;
+            let _leadership = lead(&two, &[&one]).await;
+            catch_up(&two, &observer).await;
+        });
+    }
+
     fn a_restart_keeps_the_vote_and_the_log_corrects_an_old_epoch(place: &Place) {
         let (one, two) = (voter(place, 1, 2), voter(&place.another(), 2, 2));
         assert_eq!(place.run(result(&one, request(&two, &one, 1, false))), Ok(true));
@@ -159,7 +176,7 @@ on_every_backend! {
         let one = voter(place, 1, 3);
         let begin = async |node, epoch| {
             let leader = Leader { node: NodeId(node), epoch: Epoch(epoch) };
-            let answer = one.answer_begin_epoch(BeginEpochRequest { cluster_id: None, voter: one.key(), leader }).await;
+            let answer = one.answer_begin_epoch(BeginEpochRequest { cluster: cluster(None), voter: one.key(), leader }).await;
             answer.unwrap().result.map_err(Refusal::code)
         };
         place.run(async {

@@ -9,7 +9,7 @@ use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Answer, FetchReply, FetchRequest, QuorumError};
+use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, QuorumError};
 use kraftlog::{LogConfig, Preallocation};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -86,11 +86,18 @@ pub(super) fn restart(place: &Place, member: Member) -> Member {
 
 /// A campaign in which only these voters answer.
 pub(super) async fn campaign(candidate: &Member, reached: &[&Member]) -> Option<Leadership> {
+    try_campaign(candidate, reached).await.unwrap()
+}
+
+pub(super) async fn try_campaign(
+    candidate: &Member,
+    reached: &[&Member],
+) -> Result<Option<Leadership>, EngineError> {
     let elected = candidate.campaign(|request| async move {
         let voter = reached.iter().find(|voter| voter.id() == request.voter.id).ok_or(())?;
         Ok::<_, ()>(voter.answer_vote(request).await.unwrap())
     });
-    elected.await.unwrap()
+    elected.await
 }
 
 /// An active leadership. These voters have its whole log.
@@ -157,6 +164,11 @@ pub(super) async fn catch_up(leader: &Member, other: &Member) {
 
     let mut follower = other.follower();
     assert!(follower.apply(ask(leader, &follower, 1).await).await.unwrap());
+}
+
+/// As a request of Kafka names it.
+pub(super) fn cluster(id: Option<&str>) -> Cluster {
+    Cluster { id: id.map(Into::into), static_voters: None }
 }
 
 pub(super) fn topic(name: &str) -> TopicRecord<'_> {

@@ -36,7 +36,7 @@ on_every_backend! {
     fn a_transaction_comes_whole_or_never(place: &Place) {
         let [one, two, three] = voters(place);
         place.run(async {
-            let old = lead(&one, &[&two]).await;
+            let old = lead(&one, &[&two, &three]).await;
             let start = one.ends().end;
             let mut subscription = two.subscribe(start);
 

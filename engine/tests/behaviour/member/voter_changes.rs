@@ -3,8 +3,9 @@
 use super::nodes::*;
 use futures_util::FutureExt;
 use futures_util::future::join;
+use kraftlog::codecs::metadata::{RegisterBrokerRecord, RegisterControllerRecord};
 use kraftlog::prelude::*;
-use kraftlog::quorum::QuorumError;
+use kraftlog::quorum::{QuorumError, Refusal};
 
 on_every_backend! {
     fn a_new_voter_counts_from_its_append_on(place: &Place) {
@@ -107,6 +108,42 @@ on_every_backend! {
             assert!(matches!(refusal(alone.follower().apply(answer).await), QuorumError::OtherQuorum { .. }));
             assert!(alone.answer_begin_epoch(leadership.announcements().remove(0)).await.unwrap().result.is_err());
             assert_eq!((alone.election().epoch, alone.election().leader), (Epoch(1), None));
+        });
+    }
+
+    fn voters_with_different_lists_refuse_each_other_until_the_list_is_corrected(place: &Place) {
+        let [one, two, _] = voters(place);
+        let wrong = voter(place, 3, 4);
+        let _leadership = place.run(async {
+            assert!(campaign(&wrong, &[&one, &two]).await.is_none() && campaign(&one, &[&wrong]).await.is_none());
+
+            let resigned = lead(&one, &[&two]).await.resign();
+            assert_eq!(wrong.answer_end_epoch(resigned).await.unwrap().result.map_err(Refusal::code), Err(94));
+            let leadership = lead(&one, &[&two]).await;
+            let announced = wrong.answer_begin_epoch(leadership.announcements().remove(0)).await.unwrap();
+            assert_eq!(announced.result.err(), Refusal::from_code(94));
+
+            let answer = ask(&one, &wrong.follower(), 1).await;
+            wrong.learn(&answer).await.unwrap();
+            assert!(matches!(refusal(wrong.follower().apply(answer).await), QuorumError::OtherVoterSet { .. }));
+            wrong.close().await.unwrap();
+            leadership
+        });
+
+        let corrected = start(place, static_config(place, 3, 3));
+        place.run(catch_up(&one, &corrected));
+    }
+
+    fn a_registered_broker_becomes_a_voter_only_as_a_registered_controller(place: &Place) {
+        let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
+        place.run(async {
+            let leadership = lead(&one, &[&two]).await;
+            let add = async || join(leadership.add_voter(two.key(), two.endpoints()), catch_up(&one, &two)).await.0;
+
+            let _ = leadership.append([RegisterBrokerRecord { broker_id: 2, ..Default::default() }]).unwrap();
+            assert!(matches!(refusal(add().await), QuorumError::IsBroker { .. }));
+            let _ = leadership.append([RegisterControllerRecord { controller_id: 2, ..Default::default() }]).unwrap();
+            assert!(add().await.is_ok());
         });
     }
 

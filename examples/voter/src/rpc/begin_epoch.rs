@@ -21,7 +21,7 @@ pub(crate) async fn ask(voter: &Voter, request: BeginEpochRequest) -> Result<Ans
         .with_voter_directory_id(fields::directory_id(request.voter));
     let topic = asked::TopicData::default().with_topic_name(TOPIC).with_partitions(vec![partition]);
     let message = Request::default()
-        .with_cluster_id(fields::cluster_id(&request.cluster_id))
+        .with_cluster_id(fields::cluster_id(&request.cluster))
         .with_voter_id(request.voter.id.0.into())
         .with_topics(vec![topic]);
 
@@ -37,7 +37,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
         return Ok(Response::default().with_error_code(Refusal::InvalidRequest.code()));
     };
     let request = BeginEpochRequest {
-        cluster_id: message.cluster_id.as_deref().map(Into::into),
+        cluster: fields::cluster(&message.cluster_id),
         voter: fields::key(message.voter_id, asked.voter_directory_id),
         leader: Leader { node: NodeId(asked.leader_id.0), epoch: Epoch(asked.leader_epoch) },
     };

@@ -22,7 +22,7 @@ pub(crate) async fn tell(voter: &Voter, to: NodeId, request: &EndEpochRequest) -
         .with_preferred_candidates(candidates.collect());
     let topic = asked::TopicData::default().with_topic_name(TOPIC).with_partitions(vec![partition]);
     let message =
-        Request::default().with_cluster_id(fields::cluster_id(&request.cluster_id)).with_topics(vec![topic]);
+        Request::default().with_cluster_id(fields::cluster_id(&request.cluster)).with_topics(vec![topic]);
 
     voter.peers.call(to, message, VERSION).await
 }
@@ -33,7 +33,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     };
     let candidates = asked.preferred_candidates.iter();
     let request = EndEpochRequest {
-        cluster_id: message.cluster_id.as_deref().map(Into::into),
+        cluster: fields::cluster(&message.cluster_id),
         leader: Leader { node: NodeId(asked.leader_id.0), epoch: Epoch(asked.leader_epoch) },
         successors: candidates.map(|one| fields::key(one.candidate_id, one.candidate_directory_id)).collect(),
     };

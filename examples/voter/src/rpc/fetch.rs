@@ -28,7 +28,7 @@ pub(super) async fn ask(
         .with_replica_directory_id(fields::directory_id(request.replica));
     let topic = asked::FetchTopic::default().with_topic_id(TOPIC_ID).with_partitions(vec![partition]);
     let message = Request::default()
-        .with_cluster_id(fields::cluster_id(&request.cluster_id))
+        .with_cluster_id(fields::cluster_id(&request.cluster))
         .with_replica_state(asked::ReplicaState::default().with_replica_id(request.replica.id.0.into()))
         .with_max_wait_ms(wait.as_millis().try_into()?)
         .with_max_bytes(request.bytes_max.try_into()?)
@@ -63,7 +63,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     };
     let position = fields::position(asked.last_fetched_epoch, asked.fetch_offset);
     let request = FetchRequest {
-        cluster_id: message.cluster_id.as_deref().map(Into::into),
+        cluster: fields::cluster(&message.cluster_id),
         leader: None,
         replica: fields::key(message.replica_state.replica_id, asked.replica_directory_id),
         epoch: Epoch(asked.current_leader_epoch),

@@ -26,7 +26,7 @@ pub(super) async fn ask(
         .with_replica_directory_id(fields::directory_id(request.replica));
     let topic = asked::TopicSnapshot::default().with_name(TOPIC).with_partitions(vec![partition]);
     let message = Request::default()
-        .with_cluster_id(fields::cluster_id(&request.cluster_id))
+        .with_cluster_id(fields::cluster_id(&request.cluster))
         .with_replica_id(request.replica.id.0.into())
         .with_max_bytes(request.bytes_max.try_into()?)
         .with_topics(vec![topic]);
@@ -55,7 +55,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
     };
     let id = SnapshotId::new(asked.snapshot_id.end_offset, asked.snapshot_id.epoch);
     let request = FetchRequest {
-        cluster_id: message.cluster_id.as_deref().map(Into::into),
+        cluster: fields::cluster(&message.cluster_id),
         leader: None,
         replica: fields::key(message.replica_id, asked.replica_directory_id),
         epoch: Epoch(asked.current_leader_epoch),

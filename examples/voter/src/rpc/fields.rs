@@ -3,9 +3,8 @@
 use crate::voter::Voter;
 use kafka_protocol::messages::{BrokerId, TopicName};
 use kafka_protocol::protocol::StrBytes;
-use kraftlog::quorum::{Answer, FetchReply, FetchRequest, Refusal};
+use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, Refusal};
 use kraftlog::{Epoch, EpochEnd, NodeId, Offset, ReplicaKey};
-use std::sync::Arc;
 use uuid::Uuid;
 
 pub(super) const TOPIC: TopicName = TopicName(StrBytes::from_static_str("__cluster_metadata"));
@@ -39,8 +38,13 @@ macro_rules! endpoints {
 
 pub(super) use {endpoints, only_partition};
 
-pub(super) fn cluster_id(id: &Option<Arc<str>>) -> Option<StrBytes> {
-    id.as_ref().map(|id| id.to_string().into())
+pub(super) fn cluster_id(cluster: &Cluster) -> Option<StrBytes> {
+    cluster.id.as_ref().map(|id| id.to_string().into())
+}
+
+/// Kafka's messages have no list of the voters.
+pub(super) fn cluster(id: &Option<StrBytes>) -> Cluster {
+    Cluster { id: id.as_deref().map(Into::into), static_voters: None }
 }
 
 pub(super) fn directory_id(key: ReplicaKey) -> Uuid {

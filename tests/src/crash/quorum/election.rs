@@ -44,9 +44,9 @@ pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
     });
     let result = node.may_drop(watched).await?;
 
-    use QuorumError::{Campaigning, IsLeader, NotAVoter};
+    use QuorumError::{Campaigning, IsLeader, NewVoter, NotAVoter};
     let refusal = result.as_ref().err().and_then(|error| error.downcast_ref());
-    if matches!(refusal, Some(Campaigning | IsLeader { .. } | NotAVoter { .. })) {
+    if matches!(refusal, Some(Campaigning | IsLeader { .. } | NewVoter { .. } | NotAVoter { .. })) {
         node.event("campaign refused", "");
         return None;
     }

@@ -9,7 +9,7 @@ use super::writes::Writes;
 use crate::crash::check::chain;
 use futures_util::future::{Either, select};
 use kraftlog::quorum::Member;
-use kraftlog::{Election, Ends, EngineError, ErrorKind, NodeId, Offset};
+use kraftlog::{Election, Ends, EngineError, ErrorKind, Leader, NodeId, Offset};
 use kraftlog_io::sim::Machine;
 use std::cell::{Cell, RefCell};
 use std::error::Error;
@@ -56,6 +56,8 @@ pub(super) struct Memory {
     pub(super) campaign_ms: Cell<u64>,
     /// When a leader has last served its fetch.
     pub(super) served_ms: Cell<u64>,
+    /// The leader that its follower has last advised to restart.
+    pub(super) ahead_of: Cell<Option<Leader>>,
     /// The end of what its subscription has delivered.
     pub(super) delivered: Cell<Offset>,
     pub(super) had_full_disk: Cell<bool>,

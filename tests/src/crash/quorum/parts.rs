@@ -9,7 +9,7 @@
 use super::cluster::Cluster;
 use super::election::{self, TIMEOUT_MS};
 use super::node::{Node, Task};
-use super::records::{Value, Voters};
+use super::records::Value;
 use super::view::View;
 use super::world::FAULTS_MS;
 use crate::crash::report::Tally;
@@ -62,7 +62,7 @@ impl Cluster {
     }
 
     /// As in Kafka, no leader serves a fetch with a higher epoch, or adopts that epoch. So an observer that has the epoch of a lost election
-    /// waits for the next one. The manual tells the operator to restart the leader then.
+    /// waits for the next one. Its follower tells the operator to restart the leader then.
     fn help_observers(&mut self) {
         self.restart_closed();
         if self.world.clock.now_ms() < FAULTS_MS + OPERATOR_DELAY_MS {
@@ -71,12 +71,10 @@ impl Cluster {
 
         let nodes = self.nodes();
         let Some(leader) = nodes.iter().find(|node| node.is_open() && node.leads()) else { return };
-        let (epoch, voters) = (leader.member.election().epoch, Voters::of(&leader.member.voters()));
+        let election = leader.member.election();
 
-        if let Some(ahead) =
-            nodes.iter().find(|node| !voters.contains(node.id) && node.member.election().epoch > epoch)
-        {
-            ahead.event("observer ahead of the leader", epoch);
+        if let Some(ahead) = nodes.iter().find(|node| node.memory.ahead_of.get() == election.known_leader()) {
+            ahead.event("observer ahead of the leader", election.epoch);
             leader.close();
         }
     }

@@ -3,7 +3,7 @@
 use super::election;
 use super::network::{AnswerTo, Request};
 use super::node::{Node, Task};
-use kraftlog::quorum::{FetchReply, FetchRequest, Follower, Wanted};
+use kraftlog::quorum::{FetchReply, FetchRequest, Follower, QuorumError, Wanted};
 use kraftlog::{EpochEnd, ErrorKind, NodeId};
 use std::rc::Rc;
 
@@ -69,7 +69,14 @@ async fn apply(node: &Node, follower: &mut Follower, answer: AnswerTo<FetchReque
         let applied = node.run_as(Task::Transfer, applying).await?;
         node.allow(excuses(node, leader?, wanted), "a transfer", applied)?
     } else {
-        node.must_work("a follower", applying.await?)?
+        let applied = applying.await?;
+        if let Some(QuorumError::AheadOfLeader { leader, .. }) =
+            applied.as_ref().err().and_then(|error| error.downcast_ref())
+        {
+            node.memory.ahead_of.set(Some(*leader));
+            return Some(false);
+        }
+        node.must_work("a follower", applied)?
     };
 
     if is_served {

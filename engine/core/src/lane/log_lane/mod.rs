@@ -13,6 +13,7 @@ pub(crate) mod commit;
 pub(crate) mod epoch;
 mod gather;
 pub(crate) mod move_start;
+mod new_voter;
 mod other_process;
 mod replace;
 pub(crate) mod roll;

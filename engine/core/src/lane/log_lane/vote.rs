@@ -40,6 +40,10 @@ impl LogLane {
         let (state, outcome) = self.shared.contents.with(|contents| {
             self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
         });
+        if matches!(op.change, VoteChange::Request { .. }) && outcome == VoteOutcome::Granted {
+            self.mark_new_voter(false).await?;
+        }
+
         if let Some(state) = state {
             self.replace_vote(&state).await?;
             if matches!(op.change, VoteChange::Follow(_)) {
@@ -131,7 +135,7 @@ impl LogLane {
         Ok(())
     }
 
-    fn vote_failed(&self, cause: IoError) -> QuorumWriteError {
+    pub(super) fn vote_failed(&self, cause: IoError) -> QuorumWriteError {
         self.shared.fenced_or(QuorumWriteError::Io(cause))
     }
 }

@@ -32,6 +32,11 @@ pub(crate) enum LogOp {
         answer: Sender<Option<QuorumState>>,
     },
     WriteQuorumState(VoteOp),
+    #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` asks for it"))]
+    MarkNewVoter {
+        is_new: bool,
+        answer: Sender<Result<(), QuorumWriteError>>,
+    },
     Truncate(TruncateOp),
     InstallSnapshot(InstallOp),
     MoveStart(MoveStartOp),

@@ -27,6 +27,8 @@ pub(crate) struct Order {
     pub(crate) recorded: Option<Election>,
     /// The epochs of the writes of `quorum-state` that are queued or run, in the order of the calls.
     pub(crate) recording: VecDeque<Epoch>,
+    /// The directory has the [file of a new voter](crate::contents::vote::NEW_VOTER_FILE).
+    pub(crate) is_marked_new: bool,
     /// Number of operations that keep appends out: truncations that are queued or run, and snapshots that are about to replace
     /// the log.
     pub(crate) holds: usize,
@@ -48,6 +50,7 @@ impl Order {
             leading: None,
             recorded: None,
             recording: VecDeque::new(),
+            is_marked_new: false,
             holds: 0,
             turn: 0,
             small_batches: SmallBatches::default(),
