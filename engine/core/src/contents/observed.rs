@@ -35,11 +35,31 @@ pub(crate) struct Observed<T> {
     /// Number of entries in `waiting`.
     waiters: AtomicUsize,
     /// Sorted by id, because each client of a leader may wait here.
-    waiting: Mutex<Vec<(u64, Waker)>>,
+    waiting: Mutex<Vec<Entry>>,
     next_waiter: AtomicU64,
     /// Number of [`Watch`]es.
     watches: AtomicUsize,
     closed: AtomicBool,
+}
+
+/// A task that waits.
+struct Entry {
+    id: u64,
+    /// Progress wakes it only from this high watermark on.
+    from: Offset,
+    waker: Waker,
+}
+
+impl Observed<Contents> {
+    /// As [`change`](Observed::change), if records are only appended, synced, or committed. A task that waits for a later commit sleeps on.
+    pub(crate) fn progress(&self, change: impl FnOnce(&mut Contents)) {
+        change(&mut self.value.lock());
+        self.wake_after_progress();
+    }
+
+    pub(crate) fn wake_after_progress(&self) {
+        self.wake(|| self.view().high_watermark);
+    }
 }
 
 impl<T: View> Observed<T> {
@@ -97,27 +117,48 @@ impl<T: View> Observed<T> {
 
     /// Wakes all tasks that wait, so that they look at the value again. To be called after the change.
     pub(crate) fn wake_all(&self) {
+        self.wake(|| Offset(i64::MAX));
+    }
+
+    fn wake(&self, reached: impl FnOnce() -> Offset) {
         // Either this sees the entry of a waiting task, or the task sees the change: a task adds its entry first and
         // looks at the value again after it, with the other fence between the two.
         fence(Ordering::SeqCst);
         if self.waiters.load(Ordering::Relaxed) == 0 {
             return;
         }
+
+        let reached = reached();
         let woken = {
             let mut waiting = self.waiting.lock();
-            self.waiters.store(0, Ordering::Relaxed);
-            std::mem::take(&mut *waiting)
+            let woken: Vec<Entry> = waiting.extract_if(.., |entry| entry.from <= reached).collect();
+            self.waiters.store(waiting.len(), Ordering::Relaxed);
+            woken
         };
-        for (_, waker) in woken {
-            waker.wake();
+        for entry in woken {
+            entry.waker.wake();
         }
+    }
+
+    /// Waits for the close.
+    pub(crate) async fn closed(&self) {
+        self.wait_from(Offset(i64::MAX), |_| None::<()>).await;
     }
 
     /// Waits until `ready` returns something. `None` if the log was closed first.
     ///
     /// # Cancel safety
     /// Dropping the future loses nothing.
-    pub(crate) async fn wait<R>(&self, mut ready: impl FnMut(T::Seen) -> Option<R>) -> Option<R> {
+    pub(crate) async fn wait<R>(&self, ready: impl FnMut(T::Seen) -> Option<R>) -> Option<R> {
+        self.wait_from(Offset::ZERO, ready).await
+    }
+
+    /// As [`wait`](Observed::wait), for a condition that [progress](Observed::progress) below this high watermark cannot fulfil.
+    pub(crate) async fn wait_from<R>(
+        &self,
+        from: Offset,
+        mut ready: impl FnMut(T::Seen) -> Option<R>,
+    ) -> Option<R> {
         let waiter = Waiter { observed: self, id: self.next_waiter.fetch_add(1, Ordering::Relaxed) };
         poll_fn(|context| {
             if let Some(answer) = ready(self.view()) {
@@ -125,9 +166,11 @@ impl<T: View> Observed<T> {
             }
             {
                 let mut waiting = self.waiting.lock();
-                match waiting.binary_search_by_key(&waiter.id, |(id, _)| *id) {
-                    Ok(at) => waiting[at].1.clone_from(context.waker()),
-                    Err(at) => waiting.insert(at, (waiter.id, context.waker().clone())),
+                match waiting.binary_search_by_key(&waiter.id, |entry| entry.id) {
+                    Ok(at) => waiting[at].waker.clone_from(context.waker()),
+                    Err(at) => {
+                        waiting.insert(at, Entry { id: waiter.id, from, waker: context.waker().clone() })
+                    }
                 }
                 self.waiters.store(waiting.len(), Ordering::Relaxed);
             }
@@ -154,7 +197,7 @@ struct Waiter<'a, T> {
 impl<T> Drop for Waiter<'_, T> {
     fn drop(&mut self) {
         let mut waiting = self.observed.waiting.lock();
-        if let Ok(at) = waiting.binary_search_by_key(&self.id, |(id, _)| *id) {
+        if let Ok(at) = waiting.binary_search_by_key(&self.id, |entry| entry.id) {
             waiting.remove(at);
         }
         self.observed.waiters.store(waiting.len(), Ordering::Relaxed);

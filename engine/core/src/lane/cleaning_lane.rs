@@ -248,7 +248,7 @@ impl CleaningLane {
             Ok::<_, SnapshotError>(())
         };
         // Closing the log must not wait until a large snapshot is read.
-        let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.wait(|_| None::<()>)));
+        let (mut read, mut closed) = (pin!(read), pin!(self.shared.contents.closed()));
         poll_fn(|context| match closed.as_mut().poll(context) {
             Poll::Ready(_) => Poll::Ready(Err(DeleteError::Closed)),
             Poll::Pending => read.as_mut().poll(context).map_err(DeleteError::Snapshot),

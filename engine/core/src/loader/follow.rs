@@ -38,7 +38,7 @@ impl LoaderLane {
     /// Publishes images until an error, the close of the log, or the end of `wanted`.
     pub(super) async fn run(self, wanted: impl Future) {
         // This wait ends with the log, also during a pause or a long load.
-        let closed = self.log.shared().contents.wait(|_| None::<()>);
+        let closed = self.log.shared().contents.closed();
         let (wanted, closed, timer) = (pin!(wanted), pin!(closed), pin!(self.watch_the_time()));
         let error = match select(select(select(wanted, closed), timer), pin!(self.follow())).await {
             Either::Left(_) => LoadError::Closed,

@@ -494,7 +494,8 @@ impl Replay {
             let has_moved = now.high_watermark > before.high_watermark || now.start > before.start;
             (has_moved || shared.fenced().is_some()).then_some(())
         };
-        shared.contents.wait(changed).await.ok_or(ReplayError::Closed).map(|()| None)
+        let next_commit = Offset(before.high_watermark.0.saturating_add(1));
+        shared.contents.wait_from(next_commit, changed).await.ok_or(ReplayError::Closed).map(|()| None)
     }
 
     /// The id of a snapshot of everything below `end`.

@@ -176,7 +176,7 @@ fn note_and_commit(term: &Term, request: &FetchRequest) -> bool {
     });
 
     if is_news {
-        shared.contents.wake_all();
+        shared.contents.wake_after_progress();
     }
     is_prefix
 }

@@ -54,17 +54,31 @@ impl Term {
     }
 
     /// Waits for a condition on the log, and succeeds only if the term has lasted until then.
-    pub(super) async fn wait(&self, mut condition: impl FnMut(Ends) -> bool) -> Result<(), EngineError> {
+    pub(super) async fn wait(&self, condition: impl FnMut(Ends) -> bool) -> Result<(), EngineError> {
+        self.wait_from(Offset::ZERO, condition).await
+    }
+
+    /// The condition must be false below this high watermark.
+    async fn wait_from(
+        &self,
+        from: Offset,
+        mut condition: impl FnMut(Ends) -> bool,
+    ) -> Result<(), EngineError> {
         let decide = |ends| match (condition(ends), self.check()) {
             (false, Ok(())) => None,
             (_, checked) => Some(checked),
         };
-        self.log.shared().contents.wait(decide).await.unwrap_or_else(|| Err(AppendError::Closed.into()))
+        self.log
+            .shared()
+            .contents
+            .wait_from(from, decide)
+            .await
+            .unwrap_or_else(|| Err(AppendError::Closed.into()))
     }
 
     /// Waits until the records that this term has appended below `end` are committed.
     pub(super) async fn committed(&self, end: Offset) -> Result<(), EngineError> {
-        let waited = self.wait(|ends| ends.high_watermark >= end).await;
+        let waited = self.wait_from(end, |ends| ends.high_watermark >= end).await;
 
         // The caller may ask after the end of the term. Only this leader has written records with its epoch.
         let is_own_commit = |contents: &Contents| {

@@ -218,7 +218,7 @@ impl LogLane {
 
         let when = self.when_to_publish(group);
         let publish = || {
-            contents.change(|contents| {
+            contents.progress(|contents| {
                 contents.has_unwritten_group = when == Publish::DuringWrite;
                 ops().for_each(|op| contents.append(op.bytes.clone(), op.batches.iter()));
             });
@@ -241,7 +241,7 @@ impl LogLane {
 
         self.active.wrote_group(bufs, group.end());
         let ops = self.pending.iter_mut().take(group.appends);
-        contents.change(|contents| {
+        contents.progress(|contents| {
             for op in ops {
                 let LogOp::Append(op) = op else { unreachable!("a group has only appends") };
                 if when == Publish::AfterSync {
