@@ -87,6 +87,21 @@ on_every_backend! {
         });
     }
 
+    fn two_followers_of_one_node_can_fetch_the_same_snapshot(place: &Place) {
+        let (one, other) = (voter(place, 1, 1), broker(&place.another()));
+        place.run(async {
+            let _leadership = lead(&one, &[]).await;
+            compact(&one).await;
+            let mut slow = other.follower();
+            while !wants_snapshot(&slow) {
+                slow.apply(ask(&one, &slow, 10).await).await.unwrap();
+            }
+
+            catch_up(&one, &other).await;
+            assert!(slow.apply(ask(&one, &slow, 1 << 20).await).await.unwrap() && !wants_snapshot(&slow));
+        });
+    }
+
     fn a_leader_stops_offering_a_snapshot_that_a_follower_finds_damaged(place: &Place) {
         let (one, other) = (voter(place, 1, 1), broker(&place.another()));
         let leadership = place.run(lead(&one, &[]));

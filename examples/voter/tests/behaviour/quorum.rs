@@ -12,6 +12,7 @@ fn three_voters_commit_and_survive_the_kill_of_their_leader() {
         quorum.start(node, WITH_LOAD);
     }
 
+    quorum.wait_until_all_can_vote();
     let first = quorum.next_node_that_says("commits a second");
     quorum.end(first, Signal::KILL);
     let second = quorum.next_node_that_says("commits a second");
@@ -31,11 +32,12 @@ fn a_leader_hands_over_when_a_signal_stops_it() {
         quorum.start(node, &["--lead-seconds", "3600"]);
     }
 
-    let first = quorum.node_that_says("is active");
+    quorum.wait_until_all_can_vote();
+    let (epoch, first) = quorum.leader_after(0);
     assert!(quorum.end(first, Signal::TERM).success());
     assert!(quorum.output(first).ends_with("closed the log\n"));
 
-    quorum.node_that_says("is active");
+    quorum.leader_after(epoch);
 }
 
 #[test]
@@ -44,9 +46,9 @@ fn a_leader_without_followers_resigns() {
     quorum.start(0, WITH_LOAD);
     quorum.start(1, WITH_LOAD);
 
-    let leader = quorum.node_that_says("is active");
+    let (epoch, leader) = quorum.leader_after(0);
     quorum.end(1 - leader, Signal::KILL);
-    quorum.node_that_says("resigned");
+    quorum.node_that_says(&format!("resigned epoch {epoch}\n"));
 }
 
 #[test]

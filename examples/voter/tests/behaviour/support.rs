@@ -104,6 +104,29 @@ impl Quorum {
         })
     }
 
+    /// Waits until a node has been active in a later epoch than this one. Returns the last such epoch, with its leader.
+    pub(crate) fn leader_after(&self, epoch: u32) -> (u32, usize) {
+        let last_epoch = |node| {
+            let output = self.output(node);
+            output.lines().rev().find_map(|line| line.strip_prefix("is active in epoch ")?.parse().ok())
+        };
+        eventually(|| {
+            NODES
+                .iter()
+                .filter_map(|node| Some((last_epoch(*node)?, *node)))
+                .max()
+                .filter(|last| last.0 > epoch)
+        })
+    }
+
+    /// A node that has missed the first election must catch up first.
+    pub(crate) fn wait_until_all_can_vote(&self) {
+        for node in NODES {
+            let has = |name| self.path(node, "data").join("__cluster_metadata-0").join(name).exists();
+            eventually(|| (has("quorum-state") && !has("kraftlog.new-voter")).then_some(()));
+        }
+    }
+
     pub(crate) fn connect(&self, node: usize) -> TcpStream {
         let stream = eventually(|| TcpStream::connect(self.address(node)).ok());
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
