@@ -28,6 +28,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         );
     }
 
+    // A voter that has missed the first election must catch up before the others can rely on it.
+    while network.values().any(Member::is_new_voter) {
+        sleep(Duration::from_millis(20)).await;
+    }
+
     let first = wait_for_topic_of_leader(&network[&NodeId(1)], None).await?;
     network[&first].close().await?;
     network.remove(&first);

@@ -106,7 +106,7 @@ impl Follower {
                 self.apply_to_log(leader, position, reply).await
             }
             (Wanted::Snapshot { .. }, Ok(FetchReply::Snapshot(part))) if is_next_part => {
-                self.store(leader, part).await
+                self.apply_part(leader, part).await
             }
             (Wanted::Snapshot { .. }, Ok(FetchReply::Snapshot(_))) => Ok(()),
             _ => return Err(QuorumError::OtherRequest { node: self.member.id() }.into()),
@@ -167,17 +167,23 @@ impl Follower {
         Ok(self.member.note_progress(high_watermark, durable_end).await?)
     }
 
+    async fn apply_part(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), EngineError> {
+        match self.store(leader, part).await {
+            // Another answer has brought the same snapshot, or its records, during the transfer.
+            Err(SnapshotReceiveError::Write(
+                SnapshotWriteError::AlreadyKnown { .. } | SnapshotWriteError::Outdated { .. },
+            )) => Ok(()),
+            stored => Ok(stored?),
+        }
+    }
+
     /// After an error, the next request asks for records, and the leader offers a snapshot again.
-    async fn store(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), EngineError> {
+    async fn store(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), SnapshotReceiveError> {
         let Some(transfer) = &mut self.transfer else { unreachable!("only a transfer has a next part") };
         transfer.write(leader, part).await.inspect_err(|_| self.transfer = None)?;
 
         if let Some(complete) = self.transfer.take_if(|transfer| transfer.is_complete()) {
-            match complete.finish().await {
-                // Another answer has brought the same snapshot, or its records, during the transfer.
-                Err(SnapshotReceiveError::Write(SnapshotWriteError::AlreadyKnown { .. })) => {}
-                finished => drop(finished?),
-            }
+            complete.finish().await?;
         }
         Ok(())
     }

@@ -57,6 +57,25 @@ on_every_backend! {
         });
     }
 
+    fn a_voter_with_a_new_directory_is_removed_and_added_as_the_refusals_advise(place: &Place) {
+        let [one, two, three] = [1, 2, 3].map(|id| dynamic(place, id, 3));
+        let new = dynamic(place, 3, 0);
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three, &new]).await;
+            let add = || leadership.add_voter(new.key(), new.endpoints());
+            assert!(matches!(refusal(try_campaign(&new, &[&two]).await), QuorumError::NotAVoter { .. }));
+            assert!(matches!(refusal(add().await), QuorumError::AlreadyVoter { .. }));
+
+            let removed = leadership.remove_voter(new.id()).unwrap();
+            assert!(matches!(refusal(add().await), QuorumError::ChangePending));
+            while_fetching(&one, &[&two], removed.committed()).await.unwrap();
+
+            let _ = while_fetching(&one, &[&new], add()).await.unwrap();
+            catch_up(&one, &new).await;
+            assert!(campaign(&new, &[&two]).await.is_some());
+        });
+    }
+
     fn a_majority_elects_although_the_leader_stops_during_a_removal(place: &Place) {
         let [one, two, three, four] = [1, 2, 3, 4].map(|id| dynamic(place, id, 4));
         place.run(async {
