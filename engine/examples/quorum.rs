@@ -4,6 +4,7 @@
 //!
 //! Where one node calls a method of another, a real node sends a request, with a timeout.
 
+use kraftlog::Leader;
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::prelude::*;
 use std::collections::BTreeMap;
@@ -28,17 +29,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         );
     }
 
-    // A voter that has missed the first election must catch up before the others can rely on it.
-    while network.values().any(Member::is_new_voter) {
-        sleep(Duration::from_millis(20)).await;
-    }
-
-    let first = wait_for_topic_of_leader(&network[&NodeId(1)], None).await?;
-    network[&first].close().await?;
-    network.remove(&first);
+    let first = wait_for_topic_of_leader(&network[&NodeId(1)], Epoch::ZERO).await?;
+    network[&first.node].close().await?;
+    network.remove(&first.node);
 
     for node in network.values() {
-        wait_for_topic_of_leader(node, Some(first)).await?;
+        wait_for_topic_of_leader(node, first.epoch).await?;
         assert!(node.loader().image().topics().len() >= 2, "the topic of the first leader is lost");
     }
     for node in network.values() {
@@ -58,19 +54,19 @@ async fn start(id: NodeId, dir: &Path) -> Result<Member> {
     Member::start(config).await
 }
 
-/// Waits until `node` has the topic of its leader, which must not be `stopped`. Returns that leader.
-async fn wait_for_topic_of_leader(node: &Member, stopped: Option<NodeId>) -> Result<NodeId> {
+/// Waits until `node` has the topic of a leader with an epoch above `after`. Returns that leader.
+async fn wait_for_topic_of_leader(node: &Member, after: Epoch) -> Result<Leader> {
     let mut subscription = node.subscribe(Offset::ZERO);
     loop {
         let Event::Complete(end) = subscription.next().await? else { continue };
         let image = node.loader().wait_for(end).await?;
         let names: Vec<&str> = image.topics().iter_by_name().map(|topic| topic.name()).collect();
 
-        if let Some(leader) = node.election().known_leader().filter(|leader| Some(leader.node) != stopped)
+        if let Some(leader) = node.election().known_leader().filter(|leader| leader.epoch > after)
             && names.contains(&format!("epoch-{}", leader.epoch).as_str())
         {
             println!("node {} has {names:?} from {leader}", node.id());
-            return Ok(leader.node);
+            return Ok(leader);
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::values::election::{ReplicaKey, majority_of};
 use crate::values::ids::{Epoch, Offset, SnapshotId};
+use kraftlog_codecs::uuid::Uuid;
 use std::collections::BTreeMap;
 
 /// Anybody can send a fetch. With this many entries, a new observer still gets its answer, but no entry.
@@ -22,13 +23,15 @@ pub(crate) struct Replicas {
 pub(crate) struct Report {
     /// Below this offset, its log is durable and equal to the leader's.
     pub(crate) end: Offset,
-    /// A new voter, which cannot elect a leader, tells none.
-    pub(crate) has_high_watermark: bool,
+    /// It has sent a high watermark, which a new voter does not.
+    pub(crate) can_vote: bool,
 }
 
 #[derive(Debug, Default)]
 struct Progress {
     last: Report,
+    /// The directory that fetches for this voter. `None` after a whole check without a fetch.
+    directory_id: Option<Uuid>,
     /// It is to become a voter, after a new fetch at this offset.
     awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
@@ -42,11 +45,25 @@ impl Replicas {
         Replicas { epoch, leader, fetched: BTreeMap::new() }
     }
 
+    /// False if another directory fetches for this voter, which a static quorum knows only by its id.
+    ///
+    /// So a voter with a new disk waits for a check. That ends a leader whose successor this voter has elected with its old disk.
+    pub(crate) fn admit(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> bool {
+        let Some(voter) = voter_of(voters, replica) else { return true };
+        let known = &mut self.fetched.entry(voter).or_default().directory_id;
+
+        // Older versions of Kafka's requests name no directory.
+        if known.is_none_or(|known| known == Uuid::ZERO) {
+            *known = Some(replica.directory_id);
+        }
+        replica.directory_id == Uuid::ZERO || *known == Some(replica.directory_id)
+    }
+
     /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).
     ///
     /// The last fetch counts, not the highest one: in a static quorum, a voter can come back with an empty disk.
     pub(crate) fn note(&mut self, voters: &[ReplicaKey], replica: ReplicaKey, report: Report) -> bool {
-        let voter = voters.iter().copied().find(|voter| voter.names(replica));
+        let voter = voter_of(voters, replica);
         let has_space = self.fetched.len() < REPLICAS_MAX || self.fetched.contains_key(&replica);
         let Some(key) = voter.or(has_space.then_some(replica)).filter(|key| key.id.0 >= 0) else {
             return false;
@@ -56,7 +73,7 @@ impl Replicas {
         progress.last = report;
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
-        progress.awaited_end.take_if(|end| *end <= report.end).is_some()
+        progress.awaited_end.take_if(|end| *end <= report.end && report.can_vote).is_some()
     }
 
     /// The highest offset below which a majority of the voters has all records.
@@ -77,7 +94,7 @@ impl Replicas {
         self.fetched.iter().map(|(key, progress)| (*key, progress.last.end))
     }
 
-    /// From now on, a replica that is known is awaited, until it fetches at `end` or later.
+    /// From now on, a replica that is known is awaited, until it fetches at `end` or later, and is no new voter.
     pub(crate) fn await_fetch(&mut self, replica: ReplicaKey, end: Offset) {
         self.fetched.entry(replica).and_modify(|progress| progress.awaited_end = Some(end));
     }
@@ -99,7 +116,7 @@ impl Replicas {
 
     /// True if a majority of these voters could elect the next leader.
     pub(crate) fn can_elect(&self, voters: &[ReplicaKey]) -> bool {
-        self.has_majority(voters, |progress| progress.last.has_high_watermark)
+        self.has_majority(voters, |progress| progress.last.can_vote)
     }
 
     /// True if a majority has fetched since [`begin_check`](Replicas::begin_check).
@@ -107,10 +124,14 @@ impl Replicas {
         self.has_majority(voters, |progress| progress.has_fetched_since_check)
     }
 
-    /// Forgets the observers that have not fetched since the last call.
+    /// Forgets the observers that have not fetched since the last call. Of such a voter, only its end stays known.
     pub(crate) fn begin_check(&mut self, voters: &[ReplicaKey]) {
         self.fetched.retain(|key, progress| {
-            std::mem::take(&mut progress.has_fetched_since_check) || voters.contains(key)
+            let has_fetched = std::mem::take(&mut progress.has_fetched_since_check);
+            if !has_fetched {
+                (progress.directory_id, progress.last.can_vote) = (None, false);
+            }
+            has_fetched || voters.contains(key)
         });
     }
 
@@ -131,4 +152,8 @@ impl Replicas {
         };
         voters.iter().copied().filter(|voter| !voter.names(self.leader) && !has_fetched(voter)).collect()
     }
+}
+
+fn voter_of(voters: &[ReplicaKey], replica: ReplicaKey) -> Option<ReplicaKey> {
+    voters.iter().copied().find(|voter| voter.names(replica))
 }

@@ -1,6 +1,8 @@
 //! A campaign: a round of pre-votes, the node's own vote in the next epoch, and a round of votes.
 //!
 //! A higher epoch ends the leadership of whoever hears of it. So the node raises its epoch only when a majority has granted a pre-vote.
+//!
+//! A candidate without records needs all voters. Otherwise two empty voters of three could begin the cluster again, and the third one would lose its records.
 
 use super::error::QuorumError;
 use super::leadership::Leadership;
@@ -23,6 +25,7 @@ struct Candidacy<'a> {
     /// The round is lost if this changes.
     election: Election,
     own_entry: Voter,
+    position: EpochEnd,
     /// One for each other voter.
     requests: Vec<VoteRequest>,
 }
@@ -30,14 +33,14 @@ struct Candidacy<'a> {
 impl Member {
     /// Asks the voters to elect this node. Call it when no leader has answered for some time. It returns a leadership only if a majority of
     /// the voters has voted for this node, and `None` if the election is lost. Then follow, and try again after a random pause.
-    /// Each answer is an event of `tracing`.
+    /// Each answer is an event of `tracing`. **The first election of a cluster needs all voters.**
     ///
     /// `ask` sends one request to its [`voter`](VoteRequest::voter), and **needs a timeout**. An error counts as no vote. All voters are asked
     /// at the same time, first for a pre-vote and then for the vote. The call drops the futures whose answers it does not need any more.
     ///
     /// # Errors
-    /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, or
-    /// is a [new voter](Member::is_new_voter) that must catch up first.
+    /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
+    /// is a [new voter](Member::is_new_voter) that must catch up first, or if only a majority has granted a first election. Report that, and follow.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -61,8 +64,12 @@ impl Member {
         self.inner.contact.lock().heard = Weak::new();
         let pre_votes =
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
-        self.check_may_campaign(before.epoch)?;
+        pre_votes.check()?;
         if pre_votes.run(&mut ask).await?.is_none() {
+            // The others may wait for the vote of this node, so its program should learn why they do not get it.
+            if self.is_marked_new() && self.election() == before {
+                return Err(QuorumError::NewVoter { node: self.id() }.into());
+            }
             return Ok(None);
         }
 
@@ -111,10 +118,28 @@ impl Candidacy<'_> {
             position,
             is_pre_vote,
         });
-        Some(Candidacy { member, election, requests: requests.collect(), own_entry })
+        Some(Candidacy { member, election, requests: requests.collect(), own_entry, position })
     }
 
-    /// The voters that have granted the request, with this node, as soon as they are a majority. `None` if the round is lost.
+    /// Refuses a campaign that must not be won.
+    fn check(&self) -> Result<(), QuorumError> {
+        // No other voter could keep such a node from beginning a second cluster.
+        let begins_alone = self.needs_all() && self.requests.is_empty();
+
+        if !self.member.may_vote_for(self.position) || (begins_alone && self.member.is_marked_new()) {
+            return Err(QuorumError::NewVoter { node: self.member.id() });
+        }
+        if begins_alone && self.member.inner.contact.lock().has_met_other_voter_set {
+            return Err(self.member.other_voter_set());
+        }
+        Ok(())
+    }
+
+    fn needs_all(&self) -> bool {
+        self.position.end_offset == Offset::ZERO
+    }
+
+    /// The voters that have granted the request, with this node, as soon as they are enough. `None` if the round is lost.
     async fn run<F, E>(
         &self,
         ask: &mut impl FnMut(VoteRequest) -> F,
@@ -142,12 +167,19 @@ impl Candidacy<'_> {
             open.push(async move { answer.await.ok().filter(|answer| belongs_to(answer, request)) });
         }
 
-        let needed = majority_of(self.requests.len() + 1);
+        let voters = self.requests.len() + 1;
+        let needed = if self.needs_all() { voters } else { majority_of(voters) };
         let mut granting = vec![self.member.id()];
         while granting.len() < needed {
-            if granting.len() + open.len() < needed {
+            if granting.len() + open.len() < majority_of(voters) {
                 return Ok(None);
             }
+            if open.is_empty() {
+                let asked = self.requests.iter().map(|request| request.voter.id);
+                let missing = asked.filter(|id| !granting.contains(id)).map(|id| id.0).collect();
+                return Err(QuorumError::NeedsAllVoters { missing }.into());
+            }
+
             let Some(answer) = open.next().await.flatten() else { continue };
             let VoteRequest { voter, is_pre_vote, .. } = answer.request;
             tracing::info!(target: target!(), voter = %voter.id, is_pre_vote, result = ?answer.result, "a voter has answered");

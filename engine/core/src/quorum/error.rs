@@ -5,7 +5,6 @@ use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::features::MetadataVersion;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A refusal of this module. Calls return it inside an [`EngineError`].
@@ -37,9 +36,17 @@ pub enum QuorumError {
     )]
     NotAVoter { node: NodeId },
     #[error(
-        "node {node} has missed the first election, or has lost its disk, so it takes part in elections only after it has fetched the log of a leader; start the other voters. Only if this node has never had another disk, you can instead stop it and delete {mark:?}"
+        "node {node} has not caught up since its format, and may have lost records with an earlier disk; start enough other voters to elect a leader without it. If they are lost for good, the cluster needs `kraftlog restore`"
     )]
-    NewVoter { node: NodeId, mark: PathBuf },
+    NewVoter { node: NodeId },
+    #[error(
+        "this node has no records, so it needs the votes of all voters, but lacks those of {missing:?}; to begin a new cluster, start all its voters"
+    )]
+    NeedsAllVoters { missing: Vec<i32> },
+    #[error(
+        "another process with the id {node} fetches from the leader; give each node its own id. If that was this node with its old disk, wait for two calls of the leader's `check_quorum`"
+    )]
+    DuplicateVoter { node: NodeId },
     #[error("node {node} is not the only voter; use `campaign`, which asks the others")]
     NotAlone { node: NodeId },
     #[error("there is no epoch after {epoch}, so this quorum can elect no leader any more")]
@@ -126,6 +133,8 @@ impl QuorumError {
             | E::ChangePending
             | E::NotFetching { .. }
             | E::NewVoter { .. }
+            | E::NeedsAllVoters { .. }
+            | E::DuplicateVoter { .. }
             | E::AheadOfLeader { .. }
             | E::TooFewLeft { .. } => ErrorKind::Retry,
             E::OtherRequest { .. }

@@ -80,6 +80,13 @@ async fn serve(
     timer: impl Future<Output = ()>,
 ) -> Result<Result<FetchReply, Refusal>, EngineError> {
     let log = &term.log;
+    let is_admitted = log.shared().contents.change_quietly(|contents| {
+        contents.with_replicas(term.epoch, |replicas, voters| replicas.admit(voters, request.replica))
+    });
+    if is_admitted == Some(false) {
+        return Ok(Err(Refusal::DuplicateVoter));
+    }
+
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
             let limit = || log.shared().contents.with(|contents| limit_for(contents, request.replica));
@@ -184,6 +191,6 @@ fn note_and_commit(term: &Term, request: &FetchRequest) -> bool {
 /// `None` unless the follower's log is a prefix of the leader's.
 fn report_of(contents: &Contents, wanted: Wanted) -> Option<Report> {
     let Wanted::Records { position, high_watermark } = wanted else { return None };
-    let report = Report { end: position.end_offset, has_high_watermark: high_watermark >= Offset::ZERO };
+    let report = Report { end: position.end_offset, can_vote: high_watermark >= Offset::ZERO };
     matches!(validate_fetch(contents, position), Ok(Validity::Valid)).then_some(report)
 }

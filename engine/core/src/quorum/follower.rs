@@ -98,6 +98,9 @@ impl Follower {
         let wanted = answer.request.wanted;
         let is_next_part = self.next_part(leader) == Some(wanted);
         let applied = match (wanted, answer.result) {
+            (_, Err(Refusal::DuplicateVoter)) => {
+                return Err(QuorumError::DuplicateVoter { node: self.member.id() }.into());
+            }
             (_, Err(_)) => {
                 self.transfer.take_if(|_| is_next_part);
                 return Ok(false);
@@ -164,7 +167,7 @@ impl Follower {
             FetchOutcome::Snapshot(receiver) => self.transfer = Some(receiver),
             FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
         }
-        Ok(self.member.note_progress(high_watermark, durable_end).await?)
+        Ok(self.member.unmark_if_caught_up(high_watermark, durable_end).await?)
     }
 
     async fn apply_part(&mut self, leader: Leader, part: SnapshotBytes) -> Result<(), EngineError> {

@@ -204,7 +204,7 @@ impl Leadership {
 
     /// Waits for the end of the leadership, and returns the reason.
     pub async fn ended(&self) -> EngineError {
-        self.term().wait(|_| false).await.expect_err("the condition is never true")
+        self.term().wait_from(Offset(i64::MAX), |_| false).await.expect_err("the condition is never true")
     }
 
     pub(super) fn member(&self) -> &Member {

@@ -47,13 +47,15 @@ pub(super) struct Inner {
     pub(super) campaign: futures_util::lock::Mutex<()>,
 }
 
-/// Whether the leader is known to be alive. A voter grants no pre-vote then.
+/// What the node has heard of the others since its start. A voter grants no pre-vote while its leader is known to be alive.
 #[derive(Default)]
 pub(super) struct Contact {
     /// The epoch whose leader has answered a follower that still exists.
     pub(super) heard: Weak<Epoch>,
     /// The last epoch whose leader has resigned. Its last answer to a fetch may arrive after that.
     pub(super) resigned: Option<Epoch>,
+    /// A node has refused this one because of its static voters.
+    pub(super) has_met_other_voter_set: bool,
 }
 
 impl Contact {
@@ -237,8 +239,9 @@ impl Member {
             return false;
         }
 
+        // A new voter has no records of its own. It may be the first voter of that quorum, formatted as before.
         let voters = self.voters();
-        voters.len() == 1 && self.own_entry(&voters).is_some()
+        voters.len() == 1 && self.own_entry(&voters).is_some() && !self.is_new_voter()
     }
 
     /// Stores this epoch and its leader, unless the node has them or a newer epoch.
@@ -251,7 +254,7 @@ impl Member {
             return Ok(());
         }
 
-        self.stay_new().await?;
+        self.mark_before_first_epoch().await?;
         match self.log().change_vote(epoch, leader.map_or(VoteChange::Enter, VoteChange::Follow)).await {
             // Another task has stored a newer epoch meanwhile.
             Err(QuorumWriteError::EpochGoesDown { .. }) => Ok(()),
@@ -288,11 +291,16 @@ impl Member {
     pub(super) fn check_sender<R, T>(&self, answer: &Answer<R, T>) -> Result<(), QuorumError> {
         match answer.result {
             Err(Refusal::OtherCluster) => Err(QuorumError::OtherCluster),
-            Err(Refusal::OtherVoterSet) => Err(QuorumError::OtherVoterSet {
-                own: self.inner.static_voters.iter().map(|id| id.0).collect(),
-            }),
+            Err(Refusal::OtherVoterSet) => {
+                self.inner.contact.lock().has_met_other_voter_set = true;
+                Err(self.other_voter_set())
+            }
             _ => Ok(()),
         }
+    }
+
+    pub(super) fn other_voter_set(&self) -> QuorumError {
+        QuorumError::OtherVoterSet { own: self.inner.static_voters.iter().map(|id| id.0).collect() }
     }
 
     /// A broker removes damaged records at its start, so it can never be a voter.

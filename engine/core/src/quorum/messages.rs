@@ -92,6 +92,7 @@ pub enum Wanted {
         /// The follower promises that its log is durable up to here.
         position: EpochEnd,
         /// What it knows as committed, or -1. For a request without this field, use `i64::MAX`, as Kafka does.
+        /// A change of the voters needs this field: a [new voter](super::Member::is_new_voter) sends -1.
         high_watermark: Offset,
     },
     /// FetchSnapshot: a part of a snapshot.
@@ -154,6 +155,8 @@ pub enum Refusal {
     OtherCluster,
     /// `INVALID_VOTER_KEY`: the request was meant for another node or directory.
     OtherVoter,
+    /// `DUPLICATE_VOTER`: another directory has recently fetched with the id of this voter.
+    DuplicateVoter,
     /// Any other error code of Kafka.
     Code(i16),
 }
@@ -171,6 +174,7 @@ impl Refusal {
             Refusal::PositionOutOfRange => 99,
             Refusal::OtherCluster => 104,
             Refusal::OtherVoter => 125,
+            Refusal::DuplicateVoter => 126,
             Refusal::Code(code) => code,
         }
     }
@@ -188,6 +192,7 @@ impl Refusal {
             PositionOutOfRange,
             OtherCluster,
             OtherVoter,
+            DuplicateVoter,
         ];
 
         (code != 0).then(|| named.into_iter().find(|refusal| refusal.code() == code).unwrap_or(Code(code)))

@@ -59,7 +59,7 @@ impl Term {
     }
 
     /// The condition must be false below this high watermark.
-    async fn wait_from(
+    pub(super) async fn wait_from(
         &self,
         from: Offset,
         mut condition: impl FnMut(Ends) -> bool,

@@ -16,9 +16,10 @@ use kraftlog_codecs::uuid::Uuid;
 
 impl Leadership {
     /// Makes a controller that follows this leader a voter. It takes the [`key`](super::Member::key) and the
-    /// [`endpoints`](super::Member::endpoints) of that node. A broker does not vote, and is refused; but one of Kafka only after its registration.
+    /// [`endpoints`](super::Member::endpoints) of that node. A broker is refused, because it does not vote. **Never add a Kafka broker**: it is
+    /// recognized only after it has registered.
     ///
-    /// The new voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
+    /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
     /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
@@ -56,8 +57,9 @@ impl Leadership {
     /// Removes a voter. It does not count any more from now on, not even for this change. It can still follow.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and until a majority of the remaining voters has caught up with this leader. The quorum is static,
-    /// or the node is not a voter, or is the leader. These refusals change nothing.
+    /// `Retry` until the last change is committed, and until a majority of the remaining voters follows this leader. A voter stops counting for that
+    /// after two calls of [`check_quorum`](Leadership::check_quorum) without a fetch. The quorum is static, or the node is not a voter, or is the leader.
+    /// These refusals change nothing.
     pub fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
         self.change_voters(|voters| {
             // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.

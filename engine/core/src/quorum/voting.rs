@@ -31,7 +31,7 @@ impl Member {
             return Ok(self.answer_pre_vote(request, self.election()));
         }
 
-        let may_grant = self.check_receiver(request.voter).map(|()| self.can_judge(request.position));
+        let may_grant = self.check_receiver(request.voter).map(|()| self.may_vote_for(request.position));
         if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
             return Ok(Answer::new(request, self.election(), may_grant));
@@ -94,7 +94,7 @@ impl Member {
         let hears_leader = self.is_voter() && self.inner.contact.lock().has_leader_in(election.epoch);
         let has_leader = hears_leader || election.leader == Some(self.id());
         let is_granted = !has_leader
-            && self.can_judge(request.position)
+            && self.may_vote_for(request.position)
             && !request.position.is_behind(self.log().position());
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 

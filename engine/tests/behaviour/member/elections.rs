@@ -4,7 +4,7 @@ use super::nodes::*;
 use futures_util::FutureExt;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Answer, BeginEpochRequest, QuorumError, Refusal, VoteRequest};
+use kraftlog::quorum::{BeginEpochRequest, QuorumError, Refusal, VoteRequest};
 use kraftlog::{EpochEnd, Leader, ReplicaKey};
 use std::future::{pending, poll_fn, ready};
 use std::pin::pin;
@@ -31,22 +31,19 @@ async fn result(voter: &Member, request: VoteRequest) -> Result<bool, i16> {
     voter.answer_vote(request).await.unwrap().result.map_err(Refusal::code)
 }
 
-fn granted(request: VoteRequest) -> Result<Answer<VoteRequest, bool>, ()> {
-    Ok(Answer { epoch: request.epoch, request, leader: None, result: Ok(true) })
-}
-
 on_every_backend! {
     fn half_of_the_voters_are_no_majority_and_change_nothing(place: &Place) {
-        let [one, two, three, _] = voters(place);
+        let [one, two, three, four] = voters(place);
+        drop(place.run(lead(&one, &[&two, &three, &four])));
+        let stored = || [&one, &two].map(|node| node.unchecked_log().quorum_state().read_blocking().unwrap());
+        let before = stored();
 
         assert!(place.run(campaign(&one, &[&two])).is_none());
         assert!(matches!(refusal(place.run(one.lead_alone())), QuorumError::NotAlone { .. }));
-        for node in [&one, &two] {
-            assert_eq!(node.unchecked_log().quorum_state().read_blocking().unwrap(), None);
-        }
+        assert_eq!(stored(), before);
 
         let leadership = place.run(campaign(&one, &[&two, &three])).unwrap();
-        assert_eq!(one.election().known_leader(), Some(Leader { node: NodeId(1), epoch: Epoch(1) }));
+        assert_eq!(one.election().known_leader(), Some(Leader { node: NodeId(1), epoch: Epoch(2) }));
         assert_eq!(two.election().vote.map(|vote| vote.id), Some(NodeId(1)));
         assert!(matches!(refusal(place.run(one.lead_alone())), QuorumError::IsLeader { .. }));
         assert!(matches!(refusal(one.follower().request()), QuorumError::IsLeader { .. }));
@@ -146,7 +143,7 @@ on_every_backend! {
 
             let fetch = async |node: &Member, from| node.follower().apply(ask(from, &node.follower(), 1).await).await;
             assert!(!fetch(&observer, &three).await.unwrap() && !fetch(&three, &one).await.unwrap());
-            assert!(matches!(refusal(fetch(&observer, &one).await), QuorumError::AheadOfLeader { .. }));
+            assert!(matches!(retry(fetch(&observer, &one).await), QuorumError::AheadOfLeader { .. }));
 
             leadership.hand_over(async {}).await;
             let _leadership = lead(&two, &[&one]).await;

@@ -93,9 +93,10 @@ on_every_backend! {
             let _leadership = lead(&one, &[]).await;
             compact(&one).await;
             let mut slow = other.follower();
-            while !wants_snapshot(&slow) {
+            for _ in 0..3 {
                 slow.apply(ask(&one, &slow, 10).await).await.unwrap();
             }
+            assert!(wants_snapshot(&slow) && !other.is_new_voter());
 
             catch_up(&one, &other).await;
             assert!(slow.apply(ask(&one, &slow, 1 << 20).await).await.unwrap() && !wants_snapshot(&slow));

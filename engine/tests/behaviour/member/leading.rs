@@ -1,14 +1,19 @@
 //! When records are committed, which are refused, and how a leadership ends.
 
 use super::nodes::*;
+use crate::support::Place;
 use futures_util::FutureExt;
 use futures_util::future::{join, join3};
 use kraftlog::codecs::metadata::{AbortTransactionRecord, ClearElrRecord, PartitionRecord, TopicRecord};
+use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{FetchReply, QuorumError, Refusal};
 use kraftlog::{AppendError, FetchAnswer, Isolation};
 use std::future::pending;
-use std::sync::atomic::Ordering;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Wake, Waker};
 
 on_every_backend! {
     fn a_commit_needs_a_majority_and_an_observer_does_not_count(place: &Place) {
@@ -212,4 +217,35 @@ on_every_backend! {
             }
         });
     }
+}
+
+#[derive(Default)]
+struct Wakes(AtomicUsize);
+
+impl Wake for Wakes {
+    fn wake(self: Arc<Self>) {
+        self.0.fetch_add(1, Ordering::SeqCst);
+    }
+}
+
+#[test]
+fn a_client_and_a_subscriber_are_woken_by_their_commit_and_not_before() {
+    let place = &Place::simulated(1, Latency::None);
+    let [one, two] = voters(place);
+    place.run(async {
+        let leadership = lead(&one, &[&two]).await;
+        let mut subscription = one.subscribe(one.ends().end);
+        while subscription.next().now_or_never().is_some() {}
+        let commit = leadership.append([topic("a")]).unwrap();
+
+        let wakes = Arc::new(Wakes::default());
+        let waker = Waker::from(Arc::clone(&wakes));
+        let mut both = pin!(join(commit.committed(), subscription.next()));
+        assert!(both.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
+
+        one.unchecked_log().flush().await.unwrap();
+        assert_eq!(wakes.0.load(Ordering::SeqCst), 0);
+        catch_up(&one, &two).await;
+        assert_eq!(wakes.0.load(Ordering::SeqCst), 2);
+    });
 }

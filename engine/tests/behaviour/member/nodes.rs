@@ -9,7 +9,7 @@ use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, QuorumError};
+use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, QuorumError, VoteRequest};
 use kraftlog::{LogConfig, Preallocation};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -100,9 +100,25 @@ pub(super) async fn try_campaign(
     elected.await
 }
 
+pub(super) fn granted(request: VoteRequest) -> Result<Answer<VoteRequest, bool>, ()> {
+    Ok(Answer { epoch: request.epoch, request, leader: None, result: Ok(true) })
+}
+
+/// A campaign that is won. In a first election, the test answers for the other voters, as if they had lost their disks afterwards.
+pub(super) async fn elect(candidate: &Member, reached: &[&Member]) -> Leadership {
+    let elected = candidate.campaign(|request| async move {
+        match reached.iter().find(|voter| voter.id() == request.voter.id) {
+            Some(voter) => Ok(voter.answer_vote(request).await.unwrap()),
+            None if request.position.end_offset == Offset::ZERO => granted(request),
+            None => Err(()),
+        }
+    });
+    elected.await.unwrap().expect("the election is won")
+}
+
 /// An active leadership. These voters have its whole log.
 pub(super) async fn lead(leader: &Member, others: &[&Member]) -> Leadership {
-    let leadership = campaign(leader, others).await.expect("the election is won");
+    let leadership = elect(leader, others).await;
     while_fetching(leader, others, leadership.activate()).await.unwrap();
 
     for other in others {
@@ -195,6 +211,13 @@ pub(super) async fn compact(member: &Member) -> kraftlog::SnapshotId {
 pub(super) fn refusal(result: Result<impl Debug, EngineError>) -> QuorumError {
     let error = result.unwrap_err();
     error.downcast_ref::<QuorumError>().unwrap_or_else(|| panic!("{error:?}")).clone()
+}
+
+/// A refusal after which the node can go on.
+#[track_caller]
+pub(super) fn retry(result: Result<impl Debug, EngineError>) -> QuorumError {
+    assert_eq!(result.as_ref().unwrap_err().kind(), ErrorKind::Retry, "{result:?}");
+    refusal(result)
 }
 
 /// The next append can be read, but is not durable until the result is called.

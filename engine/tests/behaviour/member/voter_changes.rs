@@ -8,7 +8,7 @@ use kraftlog::prelude::*;
 use kraftlog::quorum::{QuorumError, Refusal};
 
 on_every_backend! {
-    fn a_new_voter_counts_from_its_append_on(place: &Place) {
+    fn an_added_voter_counts_from_its_append_on(place: &Place) {
         let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
         place.run(async {
             let leadership = lead(&one, &[]).await;
@@ -90,7 +90,7 @@ on_every_backend! {
         });
     }
 
-    fn a_new_voter_votes_before_it_knows_that_it_is_one(place: &Place) {
+    fn an_added_voter_votes_before_it_knows_that_it_is_one(place: &Place) {
         let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
         place.run(async {
             let leadership = lead(&one, &[&two]).await;

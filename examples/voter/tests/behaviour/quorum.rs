@@ -12,7 +12,6 @@ fn three_voters_commit_and_survive_the_kill_of_their_leader() {
         quorum.start(node, WITH_LOAD);
     }
 
-    quorum.wait_until_all_can_vote();
     let first = quorum.next_node_that_says("commits a second");
     quorum.end(first, Signal::KILL);
     let second = quorum.next_node_that_says("commits a second");
@@ -32,7 +31,6 @@ fn a_leader_hands_over_when_a_signal_stops_it() {
         quorum.start(node, &["--lead-seconds", "3600"]);
     }
 
-    quorum.wait_until_all_can_vote();
     let (epoch, first) = quorum.leader_after(0);
     assert!(quorum.end(first, Signal::TERM).success());
     assert!(quorum.output(first).ends_with("closed the log\n"));
@@ -43,21 +41,25 @@ fn a_leader_hands_over_when_a_signal_stops_it() {
 #[test]
 fn a_leader_without_followers_resigns() {
     let Some(mut quorum) = Quorum::format() else { return };
-    quorum.start(0, WITH_LOAD);
-    quorum.start(1, WITH_LOAD);
+    for node in NODES {
+        quorum.start(node, WITH_LOAD);
+    }
 
     let (epoch, leader) = quorum.leader_after(0);
-    quorum.end(1 - leader, Signal::KILL);
+    for follower in NODES.into_iter().filter(|node| *node != leader) {
+        quorum.end(follower, Signal::KILL);
+    }
     quorum.node_that_says(&format!("resigned epoch {epoch}\n"));
 }
 
 #[test]
-fn by_default_each_leader_hands_over() {
+fn a_cluster_begins_with_all_voters_and_each_leader_hands_over_by_default() {
     let Some(mut quorum) = Quorum::format() else { return };
     quorum.start(0, &[]);
     quorum.start(1, &[]);
+    quorum.node_that_says("start all its voters");
+    quorum.start(2, &[]);
 
-    for node in [0, 1] {
-        eventually(|| quorum.output(node).find("is active"));
-    }
+    let (epoch, first) = quorum.leader_after(0);
+    eventually(|| (quorum.leader_after(epoch).1 != first).then_some(()));
 }

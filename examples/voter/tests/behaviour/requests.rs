@@ -128,7 +128,7 @@ fn slow_and_silent_connections_are_closed() {
 
         stream.write_all(sent).unwrap();
         assert_eq!(response(&mut stream), None);
-        quorum.node_that_says("deadline");
+        quorum.node_that_says(&format!("{}: deadline", stream.local_addr().unwrap()));
     }
 }
 

@@ -58,7 +58,7 @@ impl Quorum {
              listeners=CONTROLLER://{}
              controller.listener.names=CONTROLLER
              controller.quorum.voters={voters}
-             controller.quorum.election.timeout.ms=500
+             controller.quorum.request.timeout.ms=30000
              {lines}",
             self.path(node, "data").display(),
             self.address(node),
@@ -117,14 +117,6 @@ impl Quorum {
                 .max()
                 .filter(|last| last.0 > epoch)
         })
-    }
-
-    /// A node that has missed the first election must catch up first.
-    pub(crate) fn wait_until_all_can_vote(&self) {
-        for node in NODES {
-            let has = |name| self.path(node, "data").join("__cluster_metadata-0").join(name).exists();
-            eventually(|| (has("quorum-state") && !has("kraftlog.new-voter")).then_some(()));
-        }
     }
 
     pub(crate) fn connect(&self, node: usize) -> TcpStream {

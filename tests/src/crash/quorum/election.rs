@@ -44,9 +44,12 @@ pub(super) async fn campaign(node: &Rc<Node>) -> Option<()> {
     });
     let result = node.may_drop(watched).await?;
 
-    use QuorumError::{Campaigning, IsLeader, NewVoter, NotAVoter};
+    use QuorumError::{Campaigning, IsLeader, NeedsAllVoters, NewVoter, NotAVoter};
     let refusal = result.as_ref().err().and_then(|error| error.downcast_ref());
-    if matches!(refusal, Some(Campaigning | IsLeader { .. } | NewVoter { .. } | NotAVoter { .. })) {
+    if matches!(
+        refusal,
+        Some(Campaigning | IsLeader { .. } | NeedsAllVoters { .. } | NewVoter { .. } | NotAVoter { .. })
+    ) {
         node.event("campaign refused", "");
         return None;
     }

@@ -40,6 +40,8 @@ impl LogLane {
         let (state, outcome) = self.shared.contents.with(|contents| {
             self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
         });
+
+        // A new voter grants a vote only in the first election, before which there was nothing to forget.
         if matches!(op.change, VoteChange::Request { .. }) && outcome == VoteOutcome::Granted {
             self.mark_new_voter(false).await?;
         }
