@@ -60,7 +60,7 @@ pub enum QuorumError {
     )]
     OtherVoterSet { own: Vec<i32> },
     #[error(
-        "this observer is in epoch {epoch}, so node {} does not serve it as the leader of epoch {}; if that lasts, let the leader hand over, or restart it", leader.node, leader.epoch
+        "this observer is in epoch {epoch}, and its leader, {leader}, serves no higher epoch; if that lasts, hand over on the leader, or restart the leader"
     )]
     AheadOfLeader { epoch: Epoch, leader: Leader },
     #[error(

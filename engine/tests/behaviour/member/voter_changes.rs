@@ -64,7 +64,7 @@ on_every_backend! {
             let leadership = lead(&one, &[&two, &three, &new]).await;
             let add = || leadership.add_voter(new.key(), new.endpoints());
             assert!(matches!(refusal(try_campaign(&new, &[&two]).await), QuorumError::NotAVoter { .. }));
-            assert!(matches!(refusal(add().await), QuorumError::AlreadyVoter { .. }));
+            assert!(matches!(refusal(add().now_or_never().unwrap()), QuorumError::AlreadyVoter { .. }));
 
             let removed = leadership.remove_voter(new.id()).unwrap();
             assert!(matches!(refusal(add().await), QuorumError::ChangePending));

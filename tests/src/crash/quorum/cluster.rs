@@ -9,7 +9,7 @@ use super::{election, replication, snapshots, subscriber};
 use crate::crash::wrapped::{with_layer, wrap_lanes};
 use kraftlog::node::StartOptions;
 use kraftlog::quorum::Member;
-use kraftlog::{EngineError, NodeId};
+use kraftlog::{EngineError, NodeId, Offset};
 use kraftlog_io::Rt;
 use kraftlog_io::sim::{FileSystem, Latency, Machine, SimDisk};
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,6 +76,9 @@ impl Cluster {
         let disk = leave(self.machines[&id].disk(), self.rng.u64(..));
 
         let node = self.world.nodes.borrow_mut().remove(&id);
+        if node.as_ref().is_some_and(|node| !node.member.is_new_voter()) {
+            self.world.were_not_new.borrow_mut().insert(id);
+        }
         if let Some(node) = node.filter(|_| self.rng.bool()) {
             snapshots::damage(&node, &disk);
         }
@@ -171,6 +174,7 @@ fn begin(node: &Rc<Node>) {
     let (election, ends) = (node.member.election(), node.member.unchecked_log().ends());
     node.world.trace(node.id, format_args!("is open with {election:?} and {ends:?}"));
     node.check(|ledger| ledger.rests(node.id));
+    check_mark(node);
     node.world.nodes.borrow_mut().insert(node.id, Rc::clone(node));
 
     node.spawn(Task::Timer, election::run_timer);
@@ -178,4 +182,17 @@ fn begin(node: &Rc<Node>) {
     node.spawn(Task::Subscribe, subscriber::subscribe_always);
     node.spawn(Task::Timer, snapshots::write);
     node.spawn(Task::Timer, snapshots::clean);
+}
+
+/// No crash may bring the mark of a new voter back, or lose it.
+fn check_mark(node: &Node) {
+    let (world, is_new) = (&node.world, node.member.is_new_voter());
+    if is_new && world.were_not_new.borrow().contains(&node.id) {
+        world.fail(node.id, "it is a new voter again");
+    }
+
+    let may_have_voted = world.setup.first_voters().contains(node.id);
+    if !is_new && !may_have_voted && node.member.ends().end == Offset::ZERO {
+        world.fail(node.id, "it has never caught up, but is no new voter");
+    }
 }

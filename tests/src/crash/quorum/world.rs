@@ -29,6 +29,8 @@ pub(super) struct World {
     pub(super) nodes: RefCell<BTreeMap<NodeId, Rc<Node>>>,
     /// These nodes reach only each other.
     pub(super) separated: RefCell<BTreeSet<NodeId>>,
+    /// The nodes that were no new voters when they stopped.
+    pub(super) were_not_new: RefCell<BTreeSet<NodeId>>,
     /// The snapshots that were damaged or removed.
     pub(super) damaged: RefCell<BTreeSet<(NodeId, SnapshotId)>>,
     /// Without clients, a leader appends nothing.
@@ -65,6 +67,7 @@ impl World {
             ledger: RefCell::new(Ledger::new(setup)),
             nodes: RefCell::default(),
             separated: RefCell::default(),
+            were_not_new: RefCell::default(),
             damaged: RefCell::default(),
             has_clients: Cell::new(true),
             tally: RefCell::default(),
