@@ -60,7 +60,7 @@ pub enum QuorumError {
     )]
     OtherVoterSet { own: Vec<i32> },
     #[error(
-        "this observer is in epoch {epoch}, and its leader, {leader}, serves no higher epoch; if that lasts, hand over on the leader, or restart the leader"
+        "this observer is in epoch {epoch}, and is therefore not served by {leader}; if that lasts, let that leader hand over, or restart it"
     )]
     AheadOfLeader { epoch: Epoch, leader: Leader },
     #[error(
