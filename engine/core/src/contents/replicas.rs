@@ -119,6 +119,11 @@ impl Replicas {
         self.has_majority(voters, |progress| progress.last.can_vote)
     }
 
+    /// As [`can_elect`](Replicas::can_elect), without the voters that are still [awaited](Replicas::await_fetch).
+    pub(crate) fn can_elect_now(&self, voters: &[ReplicaKey]) -> bool {
+        self.has_majority(voters, |progress| progress.last.can_vote && progress.awaited_end.is_none())
+    }
+
     /// True if a majority has fetched since [`begin_check`](Replicas::begin_check).
     pub(crate) fn has_heard_majority(&self, voters: &[ReplicaKey]) -> bool {
         self.has_majority(voters, |progress| progress.has_fetched_since_check)

@@ -40,7 +40,7 @@ impl Member {
     ///
     /// # Errors
     /// This node is no [voter](Member::is_voter), or leads; or its log could not store the election. `Retry` if it campaigns already, if it
-    /// is a [new voter](Member::is_new_voter) that must catch up first, or if only a majority has granted a first election. Report that, and follow.
+    /// is a [new voter](Member::is_new_voter) that must catch up first, or if a voter is missing in the first election. Report that, and follow.
     ///
     /// # Cancel safety
     /// The node may be in the next epoch, but does not lead it.
@@ -66,10 +66,6 @@ impl Member {
             Candidacy::new(self, before, true).ok_or(QuorumError::NotAVoter { node: self.id() })?;
         pre_votes.check()?;
         if pre_votes.run(&mut ask).await?.is_none() {
-            // The others may wait for the vote of this node, so its program should learn why they do not get it.
-            if self.is_marked_new() && self.election() == before {
-                return Err(QuorumError::NewVoter { node: self.id() }.into());
-            }
             return Ok(None);
         }
 
@@ -86,8 +82,13 @@ impl Member {
     /// # Errors
     /// Those of [`campaign`](Member::campaign). A quorum with other voters is refused, and nothing changes.
     pub async fn lead_alone(&self) -> Result<Leadership, EngineError> {
-        let elected = self.campaign(|_| std::future::ready(Err(()))).await?;
-        Ok(elected.ok_or(QuorumError::NotAlone { node: self.id() })?)
+        let not_alone = || QuorumError::NotAlone { node: self.id() }.into();
+        match self.campaign(|_| std::future::ready(Err(()))).await {
+            Err(error) if matches!(error.downcast_ref(), Some(QuorumError::NeedsAllVoters { .. })) => {
+                Err(not_alone())
+            }
+            elected => elected?.ok_or_else(not_alone),
+        }
     }
 
     /// `None` if the node has meanwhile voted for another one, or has heard of a leader or of a later epoch.
@@ -170,14 +171,14 @@ impl Candidacy<'_> {
         let voters = self.requests.len() + 1;
         let needed = if self.needs_all() { voters } else { majority_of(voters) };
         let mut granting = vec![self.member.id()];
+        let mut is_denied = false;
         while granting.len() < needed {
-            if granting.len() + open.len() < majority_of(voters) {
-                return Ok(None);
+            // A node that needs all voters hears each of them, so that it can say which ones are missing.
+            if self.needs_all() && open.is_empty() {
+                return self.explain_loss(&granting, is_denied).map_or(Ok(None), |reason| Err(reason.into()));
             }
-            if open.is_empty() {
-                let asked = self.requests.iter().map(|request| request.voter.id);
-                let missing = asked.filter(|id| !granting.contains(id)).map(|id| id.0).collect();
-                return Err(QuorumError::NeedsAllVoters { missing }.into());
+            if !self.needs_all() && granting.len() + open.len() < needed {
+                return Ok(None);
             }
 
             let Some(answer) = open.next().await.flatten() else { continue };
@@ -185,11 +186,26 @@ impl Candidacy<'_> {
             tracing::info!(target: target!(), voter = %voter.id, is_pre_vote, result = ?answer.result, "a voter has answered");
 
             self.member.learn(&answer).await?;
+            is_denied |= answer.result == Ok(false);
             if answer.result == Ok(true) && answer.epoch == self.election.epoch {
                 granting.push(voter.id);
             }
         }
         Ok(Some(granting))
+    }
+
+    /// Why a candidate without records has lost, if its operator may have to act.
+    fn explain_loss(&self, granting: &[NodeId], is_denied: bool) -> Option<QuorumError> {
+        if self.member.election() != self.election {
+            return None;
+        }
+        if is_denied {
+            return self.member.is_new_voter().then_some(QuorumError::NewVoter { node: self.member.id() });
+        }
+
+        let asked = self.requests.iter().map(|request| request.voter.id);
+        let missing = asked.filter(|id| !granting.contains(id)).map(|id| id.0).collect();
+        Some(QuorumError::NeedsAllVoters { missing })
     }
 }
 

@@ -40,7 +40,7 @@ pub enum QuorumError {
     )]
     NewVoter { node: NodeId },
     #[error(
-        "this node has no records, so it needs the votes of all voters, but lacks those of {missing:?}; to begin a new cluster, start all its voters"
+        "this node has no records, so it needs the votes of all voters, but lacks those of {missing:?}; start all voters, and check that they have the same first voters and cluster id"
     )]
     NeedsAllVoters { missing: Vec<i32> },
     #[error(

@@ -162,7 +162,7 @@ impl Leadership {
             replicas.begin_check(voters);
             has_majority
         })?;
-        // `add_voter` may wait for an observer that is forgotten now.
+        // A change of the voters may wait for a node that is known to be silent now.
         self.term().log.shared().contents.wake_all();
 
         if !has_majority {

@@ -240,8 +240,12 @@ impl Member {
         }
 
         // A new voter has no records of its own. It may be the first voter of that quorum, formatted as before.
+        self.is_only_voter() && !self.is_new_voter()
+    }
+
+    pub(super) fn is_only_voter(&self) -> bool {
         let voters = self.voters();
-        voters.len() == 1 && self.own_entry(&voters).is_some() && !self.is_new_voter()
+        voters.len() == 1 && self.own_entry(&voters).is_some()
     }
 
     /// Stores this epoch and its leader, unless the node has them or a newer epoch.

@@ -9,7 +9,7 @@ use super::error::QuorumError;
 use super::leadership::{Commit, Leadership};
 use crate::error::EngineError;
 use crate::values::election::ReplicaKey;
-use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
+use crate::values::ids::{Endpoint, NodeId, Offset, Voter, VoterSet};
 use crate::values::outcome::control::KRAFT_VERSION_MAX;
 use kraftlog_codecs::control::ControlRecord;
 use kraftlog_codecs::uuid::Uuid;
@@ -54,31 +54,53 @@ impl Leadership {
         })
     }
 
-    /// Removes a voter. It does not count any more from now on, not even for this change. It can still follow.
+    /// Removes a voter. It does not count any more, not even for this change. It can still follow.
+    ///
+    /// The call first waits for new fetches of a majority of the remaining voters. If they are silent, the second
+    /// [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and until a majority of the remaining voters follows this leader. A voter stops counting for that
-    /// after two calls of [`check_quorum`](Leadership::check_quorum) without a fetch. The quorum is static, or the node is not a voter, or is the leader.
-    /// These refusals change nothing.
-    pub fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
+    /// `Retry` until the last change is committed, and if too few of the remaining voters follow this leader. The quorum is static, or the node
+    /// is not a voter, or is the leader. These refusals change nothing.
+    ///
+    /// # Cancel safety
+    /// Dropping the future changes nothing.
+    pub async fn remove_voter(&self, node: NodeId) -> Result<Commit, EngineError> {
+        let left = self.with_draft(|draft| self.remove(&mut self.changeable_voters(draft)?, node))?;
+        self.wait_for_majority(&left).await?;
+
         self.change_voters(|voters| {
-            // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
-            if node == self.member().id() {
-                return Err(QuorumError::RemovesLeader { node }.into());
-            }
-
-            let at = voters
-                .iter()
-                .position(|voter| voter.id == node.0)
-                .ok_or(QuorumError::UnknownVoter { node })?;
-            voters.remove(at);
-
-            let left: Vec<ReplicaKey> = voters.iter().map(ReplicaKey::from).collect();
-            if !self.with_replicas(|replicas, _| replicas.can_elect(&left))? {
+            let left = self.remove(voters, node)?;
+            if !self.with_replicas(|replicas, _| replicas.can_elect_now(&left))? {
                 return Err(QuorumError::TooFewLeft { node }.into());
             }
             Ok(())
         })
+    }
+
+    /// Returns the keys of the remaining voters.
+    fn remove(&self, voters: &mut Vec<Voter>, node: NodeId) -> Result<Vec<ReplicaKey>, EngineError> {
+        // If it were one of two voters, and stopped before the other had this record, neither could ever be elected.
+        if node == self.member().id() {
+            return Err(QuorumError::RemovesLeader { node }.into());
+        }
+
+        let at =
+            voters.iter().position(|voter| voter.id == node.0).ok_or(QuorumError::UnknownVoter { node })?;
+        voters.remove(at);
+        Ok(voters.iter().map(ReplicaKey::from).collect())
+    }
+
+    /// Waits until a majority of these voters has fetched again, or cannot be expected to.
+    async fn wait_for_majority(&self, voters: &[ReplicaKey]) -> Result<(), EngineError> {
+        self.with_replicas(|replicas, _| {
+            voters.iter().for_each(|voter| replicas.await_fetch(*voter, Offset::ZERO))
+        })?;
+
+        let is_decided = || {
+            self.with_replicas(|replicas, _| replicas.can_elect_now(voters) || !replicas.can_elect(voters))
+        };
+        self.term().wait(|_| is_decided().unwrap_or(true)).await
     }
 
     fn check_new(&self, voters: &[Voter], new: &Voter) -> Result<(), EngineError> {

@@ -4,7 +4,7 @@ use super::member::Member;
 use super::messages::{Answer, BeginEpochRequest, Cluster, EndEpochRequest, Refusal, VoteRequest};
 use crate::error::EngineError;
 use crate::values::election::{Election, ReplicaKey};
-use crate::values::ids::{Epoch, Leader};
+use crate::values::ids::{Epoch, Leader, Offset};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
 
 impl Member {
@@ -105,7 +105,10 @@ impl Member {
 
     fn check_receiver(&self, voter: ReplicaKey) -> Result<(), Refusal> {
         let is_meant = voter.id.0 < 0 || voter.names(self.key());
-        if is_meant && self.may_vote() { Ok(()) } else { Err(Refusal::OtherVoter) }
+
+        // This node could begin a cluster of its own, so it must not help to begin another one.
+        let is_alone = self.ends().end == Offset::ZERO && self.is_only_voter();
+        if is_meant && self.may_vote() && !is_alone { Ok(()) } else { Err(Refusal::OtherVoter) }
     }
 
     async fn accept_leader(

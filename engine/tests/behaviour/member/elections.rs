@@ -54,16 +54,18 @@ on_every_backend! {
 
     fn an_answer_counts_only_for_its_voter_and_its_round(place: &Place) {
         let (one, two) = (voter(place, 1, 5), voter(&place.another(), 2, 5));
+        drop(place.run(elect(&one, &[&two])));
+        place.run(one.unchecked_log().flush()).unwrap();
         place.run(async {
             assert!(one.campaign(|request| two.answer_vote(request)).await.unwrap().is_none());
 
             let of_one_voter = |request| ready(granted(VoteRequest { voter: two.key(), ..request }));
             assert!(one.campaign(of_one_voter).await.unwrap().is_none());
-            assert_eq!(one.election().epoch, Epoch(0));
+            assert_eq!(one.election().epoch, Epoch(1));
 
             let only_pre_votes = |request| ready(granted(VoteRequest { is_pre_vote: true, ..request }));
             assert!(one.campaign(only_pre_votes).await.unwrap().is_none());
-            assert_eq!((one.election().epoch, one.election().leader), (Epoch(1), None));
+            assert_eq!((one.election().epoch, one.election().leader), (Epoch(2), None));
         });
     }
 
@@ -126,7 +128,7 @@ on_every_backend! {
             let leadership = lead(&one, &[&two]).await;
             let only_pre_votes = |request| ready(granted(VoteRequest { is_pre_vote: true, ..request }));
             assert!(two.campaign(only_pre_votes).await.unwrap().is_none());
-            leadership.remove_voter(two.id()).unwrap().committed().await.unwrap();
+            leadership.remove_voter(two.id()).await.unwrap().committed().await.unwrap();
             assert_eq!(ask(&one, &two.follower(), 1).await.result, Err(Refusal::UnknownEpoch));
 
             assert!(campaign(&two, &[&one]).await.is_none());

@@ -137,7 +137,7 @@ on_every_backend! {
             let answer = ask(&one, &stranger.follower(), 1).await;
             assert!(matches!(refusal(stranger.follower().apply(answer).await), QuorumError::OtherCluster));
 
-            assert!(campaign(&stranger, &[&one, &two]).await.is_none());
+            assert!(matches!(retry(try_campaign(&stranger, &[&one, &two]).await), QuorumError::NeedsAllVoters { .. }));
             assert_eq!([three.election(), stranger.election()], [Election::default(); 2]);
         });
     }

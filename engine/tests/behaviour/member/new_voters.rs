@@ -79,6 +79,7 @@ on_every_backend! {
         let lacks_first = |result| matches!(retry(result), QuorumError::NeedsAllVoters { missing } if missing == [1]);
         let [one, two, three] = voters(place);
         assert!(lacks_first(place.run(try_campaign(&two, &[&three]))));
+        assert!(matches!(refusal(place.run(two.lead_alone())), QuorumError::NotAlone { .. }));
         drop(place.run(lead(&two, &[&one, &three])));
 
         let [_, two, three] = voters(place);
@@ -86,8 +87,8 @@ on_every_backend! {
             for node in [&two, &three] {
                 fetch_once(&one, node).await.unwrap();
             }
-            assert!(lacks_first(try_campaign(&three, &[&one, &two]).await));
-            assert!(matches!(retry(try_campaign(&three, &[&one]).await), QuorumError::NewVoter { .. }));
+            assert!(lacks_first(try_campaign(&three, &[&two]).await));
+            assert!(matches!(retry(try_campaign(&three, &[&one, &two]).await), QuorumError::NewVoter { .. }));
         });
     }
 
@@ -169,6 +170,7 @@ on_every_backend! {
             let [two, three] = [2, 3].map(|id| format_voter(place, id, 3, is_dynamic));
             let alone = format_voter(place, 1, 1, is_dynamic);
             place.run(async {
+                assert!(try_campaign(&two, &[&three, &alone]).await.is_err());
                 let _leadership = lead(&two, &[&three]).await;
                 assert_eq!(fetch_once(&two, &alone).await.is_ok(), is_dynamic);
                 assert!(alone.lead_alone().await.is_err());
@@ -207,14 +209,14 @@ on_every_backend! {
             while_fetching(&one, &[&two], commit.committed()).await.unwrap();
 
             fetch_up_to(&one, &late, end).await;
-            assert!(matches!(retry(leadership.remove_voter(two.id())), QuorumError::TooFewLeft { .. }));
+            assert!(matches!(retry(leadership.remove_voter(two.id()).now_or_never().unwrap()), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;
-            check_twice(&leadership, &one, &two).await;
-            assert!(matches!(retry(leadership.remove_voter(two.id())), QuorumError::TooFewLeft { .. }));
+            let (removed, ()) = join(leadership.remove_voter(two.id()), check_twice(&leadership, &one, &two)).await;
+            assert!(matches!(retry(removed), QuorumError::TooFewLeft { .. }));
 
             catch_up(&one, &late).await;
-            assert!(leadership.remove_voter(two.id()).is_ok());
+            let _ = remove(&leadership, &two, &one, &[&late]).await;
         });
     }
 }

@@ -3,13 +3,13 @@
 use crate::support::Place;
 use crate::support::answer::answer;
 use crate::support::faulty::Faults;
-use futures_util::future::{Either, select, select_all};
+use futures_util::future::{Either, join, select, select_all};
 use kraftlog::codecs::metadata::TopicRecord;
 use kraftlog::codecs::uuid::Uuid;
 use kraftlog::format::{FormatPlan, InitialController, QuorumArgument};
 use kraftlog::node::{Node, StartOptions};
 use kraftlog::prelude::*;
-use kraftlog::quorum::{Answer, Cluster, FetchReply, FetchRequest, QuorumError, VoteRequest};
+use kraftlog::quorum::{Answer, Cluster, Commit, FetchReply, FetchRequest, QuorumError, VoteRequest};
 use kraftlog::{LogConfig, Preallocation};
 use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -143,6 +143,22 @@ pub(super) async fn while_fetching<T>(
     let fetchers = select_all(others.iter().map(|other| Box::pin(fetch_always(other.follower()))));
     let Either::Left((result, _)) = select(pin!(work), fetchers).await;
     result
+}
+
+/// These voters show that they follow, but get no records.
+pub(super) async fn remove(
+    leadership: &Leadership,
+    node: &Member,
+    leader: &Member,
+    others: &[&Member],
+) -> Commit {
+    let fetch = async || {
+        for other in others {
+            let _ = ask(leader, &other.follower(), 1).await;
+        }
+    };
+    fetch().await;
+    join(leadership.remove_voter(node.id()), fetch()).await.0.unwrap()
 }
 
 /// The answer to the follower's next request, without a wait for news.

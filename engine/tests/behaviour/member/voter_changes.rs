@@ -35,10 +35,10 @@ on_every_backend! {
         let two_with_new_disk = dynamic(place, 2, 0);
         place.run(async {
             let leadership = lead(&one, &[&two, &three]).await;
-            assert!(matches!(refusal(leadership.remove_voter(NodeId(1))), QuorumError::RemovesLeader { .. }));
-            assert!(matches!(refusal(leadership.remove_voter(NodeId(9))), QuorumError::UnknownVoter { .. }));
+            assert!(matches!(refusal(leadership.remove_voter(NodeId(1)).await), QuorumError::RemovesLeader { .. }));
+            assert!(matches!(refusal(leadership.remove_voter(NodeId(9)).await), QuorumError::UnknownVoter { .. }));
 
-            let removed = leadership.remove_voter(NodeId(3)).unwrap();
+            let removed = remove(&leadership, &three, &one, &[&two]).await;
             catch_up(&one, &two).await;
             removed.committed().await.unwrap();
 
@@ -53,7 +53,7 @@ on_every_backend! {
             assert!(campaign(&one, &[&three, &two_with_new_disk]).await.is_none());
 
             // As the refusal has advised.
-            lead(&two, &[&one]).await.remove_voter(NodeId(1)).unwrap().committed().await.unwrap();
+            lead(&two, &[&one]).await.remove_voter(NodeId(1)).await.unwrap().committed().await.unwrap();
         });
     }
 
@@ -66,7 +66,7 @@ on_every_backend! {
             assert!(matches!(refusal(try_campaign(&new, &[&two]).await), QuorumError::NotAVoter { .. }));
             assert!(matches!(refusal(add().now_or_never().unwrap()), QuorumError::AlreadyVoter { .. }));
 
-            let removed = leadership.remove_voter(new.id()).unwrap();
+            let removed = remove(&leadership, &new, &one, &[&two]).await;
             assert!(matches!(refusal(add().await), QuorumError::ChangePending));
             while_fetching(&one, &[&two], removed.committed()).await.unwrap();
 
@@ -80,7 +80,7 @@ on_every_backend! {
         let [one, two, three, four] = [1, 2, 3, 4].map(|id| dynamic(place, id, 4));
         place.run(async {
             let leadership = lead(&one, &[&two, &three, &four]).await;
-            let _ = leadership.remove_voter(NodeId(4)).unwrap();
+            let _ = remove(&leadership, &four, &one, &[&two]).await;
             one.unchecked_log().flush().await.unwrap();
 
             let request = four.follower().request().unwrap();
@@ -134,7 +134,9 @@ on_every_backend! {
         let [one, two, _] = voters(place);
         let wrong = voter(place, 3, 4);
         let _leadership = place.run(async {
-            assert!(campaign(&wrong, &[&one, &two]).await.is_none() && campaign(&one, &[&wrong]).await.is_none());
+            for lost in [try_campaign(&wrong, &[&one, &two]).await, try_campaign(&one, &[&two, &wrong]).await] {
+                assert!(matches!(retry(lost), QuorumError::NeedsAllVoters { .. }));
+            }
 
             let resigned = lead(&one, &[&two]).await.resign();
             assert_eq!(wrong.answer_end_epoch(resigned).await.unwrap().result.map_err(Refusal::code), Err(94));
@@ -169,6 +171,6 @@ on_every_backend! {
     fn a_static_quorum_keeps_its_voters(place: &Place) {
         let [one, two] = voters(place);
         let leadership = place.run(lead(&one, &[&two]));
-        assert!(matches!(refusal(leadership.remove_voter(NodeId(2))), QuorumError::StaticQuorum));
+        assert!(matches!(refusal(place.run(leadership.remove_voter(NodeId(2)))), QuorumError::StaticQuorum));
     }
 }

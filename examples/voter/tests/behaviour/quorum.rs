@@ -57,7 +57,7 @@ fn a_cluster_begins_with_all_voters_and_each_leader_hands_over_by_default() {
     let Some(mut quorum) = Quorum::format() else { return };
     quorum.start(0, &[]);
     quorum.start(1, &[]);
-    quorum.node_that_says("start all its voters");
+    quorum.node_that_says("[2]; start all voters");
     quorum.start(2, &[]);
 
     let (epoch, first) = quorum.leader_after(0);

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// Longer than an election takes, so that an old leader and a new one can work at the same time.
 const CHECK_QUORUM_MS: u64 = 150;
-const ADD_VOTER_TIMEOUT: Duration = Duration::from_millis(30);
+const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_millis(30);
 
 /// The leadership ends with this task, or with a change of the voters that still has a clone.
 pub(super) async fn lead(node: &Rc<Node>, leadership: Leadership) {
@@ -124,7 +124,8 @@ fn append(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
 async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     let mut rng = node.rng();
     let (event, queued) = if rng.u8(..3) == 0 {
-        ("voter removed", leadership.remove_voter(node.world.setup.any_other(node.id, &mut rng)))
+        let removing = leadership.remove_voter(node.world.setup.any_other(node.id, &mut rng));
+        ("voter removed", node.timeout(VOTER_CHANGE_TIMEOUT, removing).await?)
     } else {
         let voters = Voters::of(&node.member.voters());
         let mut observers = leadership.replicas();
@@ -132,7 +133,7 @@ async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
 
         let (key, _) = rng.choice(observers)?;
         let adding = leadership.add_voter(key, vec![setup::endpoint(rng.u16(1..))]);
-        ("voter added", node.timeout(ADD_VOTER_TIMEOUT, adding).await?)
+        ("voter added", node.timeout(VOTER_CHANGE_TIMEOUT, adding).await?)
     };
     let commit = node.allow(&[LeadershipEnded, Refused, Retry], "a change of the voters", queued)?;
     node.show();
