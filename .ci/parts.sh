@@ -52,7 +52,7 @@ parts_with_random_tests() {
     $part quorums evening,more 8 "$LOADER_CODE $EXPLORATION" "5,000 histories of three and five nodes" crash --quorums 5000 --seed $((FIRST_SEED + 1))
     $part mistakes-log evening 5 "$LOG_CODE $EXPLORATION $mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
-    $part mistakes-quorum evening 7 "$LOADER_CODE $EXPLORATION $mistakes" "The histories of a quorum find each planted mistake" \
+    $part mistakes-quorum evening 12 "$LOADER_CODE $EXPLORATION $mistakes" "The histories of a quorum find each planted mistake" \
         tests/mistakes/run tests/mistakes/q*.patch
     $part model evening,more 1 "$LOG_CODE $(below $ENGINE_TESTS model support)" \
         "200 sequences of random operations agree with a plain list" \
