@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
-/// A request of Raft has about 150 bytes. For an array, kafka-protocol reserves up to one element for each remaining byte.
+/// A request of Raft has about 150 bytes.
 const REQUEST_BYTES_MAX: u32 = 16 << 10;
 
 pub(crate) async fn accept(voter: Rc<Voter>, listener: TcpListener) {

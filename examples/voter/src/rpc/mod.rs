@@ -11,14 +11,13 @@ pub(crate) mod vote;
 use crate::frame;
 use crate::voter::Voter;
 use anyhow::{Result, bail};
-use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ResponseHeader};
 use kafka_protocol::protocol::{Decodable, decode_request_header_from_buffer};
 use kraftlog::NodeId;
 use kraftlog::quorum::{FetchRequest, Wanted};
 
 /// Takes a request, and returns the frame of its response.
-pub(crate) async fn respond(voter: &Voter, mut bytes: Bytes) -> Result<Vec<u8>> {
+pub(crate) async fn respond(voter: &Voter, mut bytes: frame::Message) -> Result<Vec<u8>> {
     let asked = decode_request_header_from_buffer(&mut bytes)?;
     let version = asked.request_api_version;
     let header = ResponseHeader::default().with_correlation_id(asked.correlation_id);

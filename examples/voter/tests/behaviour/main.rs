@@ -6,4 +6,5 @@
 mod config;
 mod quorum;
 mod requests;
+mod responses;
 mod support;

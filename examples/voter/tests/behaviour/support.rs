@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
 /// Only a test that fails waits this long.
-const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) const NODES: [usize; 3] = [0, 1, 2];
 
