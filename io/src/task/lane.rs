@@ -22,10 +22,14 @@ type Lane = BoxFuture<'static, ()>;
 
 pub(super) fn places(ring: Option<(RingFd, Arc<Timer>)>) -> (Helper, Task) {
     let (for_helper, for_task) = (Mailbox::new(), Mailbox::new());
-    let offer = if ring.is_some() { Offer::TaskWithRing } else { Offer::Task };
+    let offer = offer_of_task(ring.is_some());
 
     let helper = Helper { inbox: Arc::clone(&for_helper), for_task: Closing(Arc::clone(&for_task)), offer };
-    (helper, Task { inbox: for_task, for_helper, offer, ring })
+    (helper, Task { inbox: for_task, for_helper, ring })
+}
+
+fn offer_of_task(has_ring: bool) -> Offer {
+    if has_ring { Offer::TaskWithRing } else { Offer::Task }
 }
 
 pub(super) struct Helper {
@@ -77,7 +81,6 @@ impl Helper {
 pub(super) struct Task {
     inbox: Arc<Mailbox<Lane>>,
     for_helper: Arc<Mailbox<Lane>>,
-    offer: Offer,
     ring: Option<(RingFd, Arc<Timer>)>,
 }
 
@@ -117,10 +120,11 @@ impl RunningTask {
         }
         let Some(lane) = &mut self.lane else { return Poll::Ready(()) };
 
+        let offer = offer_of_task(self.ring.is_some());
         let mut poll = |context: &mut Context<'_>| {
             if !self.wants_to_move {
                 let polled;
-                (polled, self.wants_to_move) = poll_at(Place::Task, self.task.offer, lane.as_mut(), context);
+                (polled, self.wants_to_move) = poll_at(Place::Task, offer, lane.as_mut(), context);
                 assert!(polled.is_pending(), "a lane has ended in its task");
             }
         };

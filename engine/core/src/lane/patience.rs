@@ -81,10 +81,6 @@ impl Wait {
         self.present = present;
     }
 
-    fn most_came(&self) -> bool {
-        self.missing() <= self.expected / 4
-    }
-
     pub(crate) fn missing(&self) -> usize {
         self.expected.saturating_sub(self.present)
     }
@@ -133,7 +129,8 @@ impl Patience {
         let was_short = wait.time <= times(self.gap_max(), joined.max(1)).min(self.sync);
 
         // A short wait for a few last clients is no loss. It must not prevent the next wait, which is for all the others.
-        if !wait.most_came() || !was_short {
+        let most_came = wait.missing() <= wait.expected / 4;
+        if !most_came || !was_short {
             let loss = wait.time.div_duration_f32(self.sync) * UNITS_PER_SYNC as f32;
             self.account -= (loss as i32).clamp(LOSS_MIN, LOSS_MAX);
             self.is_machine_busy = wait.longest_step > WAIT_MAX;
