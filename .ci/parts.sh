@@ -50,6 +50,8 @@ parts_with_random_tests() {
     $part crash-short evening 1 "$LOG_CODE $EXPLORATION tests/tests/crash.rs" "Every case of tests/tests/crash.rs" \
         with KRAFTLOG_CRASHES=all optimized_test -p kraftlog-tests --test crash
     $part quorums evening,more 8 "$LOADER_CODE $EXPLORATION" "5,000 histories of three and five nodes" crash --quorums 5000 --seed $((FIRST_SEED + 1))
+    $part lost-disks evening,more 2 "$LOADER_CODE $(modules $ENGINE_TESTS member support)" "1,000 histories in which voters lose their disks" \
+        with "KRAFTLOG_FIRST_SEED=$FIRST_SEED" KRAFTLOG_SEEDS=500 test_crates kraftlog --test behaviour member::lost_disks
     $part mistakes-log evening 5 "$LOG_CODE $EXPLORATION $mistakes" "The crash exploration finds each planted mistake" \
         tests/mistakes/run tests/mistakes/[!q]*.patch
     $part mistakes-quorum evening 12 "$LOADER_CODE $EXPLORATION $mistakes" "The histories of a quorum find each planted mistake" \

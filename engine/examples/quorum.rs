@@ -136,7 +136,7 @@ async fn keep_followers(node: &Member, leadership: &Leadership, network: &Networ
     }
 }
 
-/// A real node gives a clone of the leadership to the tasks of its clients.
+/// A real node gives clones of the leadership to the tasks of its clients, and calls `resign` at the end.
 async fn serve_clients(node: &Member, leadership: &Leadership) -> Result {
     leadership.activate().await?;
 

@@ -1,5 +1,6 @@
 //! One error type for a program that does not want to name the error of each call.
 
+use crate::files::dir::{backend_kind, lock_kind};
 use crate::values::error::{ErrorKind, io_kind};
 use std::error::Error;
 use std::fmt;
@@ -96,13 +97,18 @@ convert!(|_| ErrorKind::Invalid =>
     crate::node::ConfigError,
     crate::scram::ScramError,
     crate::settings::FileError,
+    crate::settings::ProviderError,
     crate::values::config::LogConfigError,
     crate::values::outcome::control::ControlError,
     kraftlog_codecs::error::EncodeError,
+    kraftlog_codecs::properties::PropertiesError,
 );
 convert!(|_| ErrorKind::Corrupt => crate::bootstrap::HistoryError, kraftlog_codecs::error::DecodeError);
 convert!(|_| ErrorKind::Fenced => crate::values::error::Fenced);
+convert!(|_| ErrorKind::Refused => crate::node::IdentityError);
 convert!(io_kind => kraftlog_io::IoError);
+convert!(lock_kind => kraftlog_io::lock::LockError);
+convert!(backend_kind => kraftlog_io::BackendError);
 
 #[cfg(feature = "loader")]
 convert!(|error| error.kind() => crate::loader::LoadError);

@@ -4,10 +4,10 @@ pub use crate::error::EngineError;
 pub use crate::format::{FormatRequest, format};
 pub use crate::node::NodeConfig;
 pub use crate::quorum::{
-    Answer, BeginEpochRequest, EndEpochRequest, Event, FetchReply, FetchRequest, Follower, Leadership,
-    Member, Subscription, VoteRequest,
+    Answer, BeginEpochRequest, Cluster, Commit, EndEpochRequest, Event, FetchReply, FetchRequest, Follower,
+    Leadership, Member, Refusal, Subscription, VoteRequest, Wanted,
 };
-pub use crate::values::election::Election;
+pub use crate::values::election::{Election, ReplicaKey};
 pub use crate::values::error::ErrorKind;
 pub use crate::values::ids::{Epoch, NodeId, Offset};
 pub use kraftlog_codecs::metadata::MetadataRecord;

@@ -50,6 +50,10 @@ async fn run_node(config: Config) -> Result<()> {
     let node = Node::start_with(config.node.clone(), start).await?;
     let member = Member::open(&node, node.log_config()).await?;
     println!("listens on {}; back end: {}", config.listen_address, member.open_report().backend);
+    if !member.open_report().is_quiet() {
+        eprintln!("{}", member.open_report());
+    }
+    tokio_uring::spawn(report_new_voter(member.clone()));
 
     let voter = Rc::new(Voter::new(member, config));
     tokio_uring::spawn(server::accept(voter.clone(), listener));
@@ -61,6 +65,16 @@ async fn run_node(config: Config) -> Result<()> {
     closed?;
     println!("closed the log");
     Ok(())
+}
+
+async fn report_new_voter(member: Member) {
+    if member.is_new_voter() {
+        println!("is a new voter; stop no other voter until it is up to date");
+        while member.is_new_voter() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        println!("is up to date");
+    }
 }
 
 /// Follows and leads in turn.

@@ -16,6 +16,8 @@ pub(crate) struct Replicas {
     leader: ReplicaKey,
     /// A voter has the key of its entry in the voter set.
     fetched: BTreeMap<ReplicaKey, Progress>,
+    /// The number of fetches that were noted.
+    fetches: u64,
 }
 
 /// What one fetch says about its replica.
@@ -30,6 +32,10 @@ pub(crate) struct Report {
 #[derive(Debug, Default)]
 struct Progress {
     last: Report,
+    /// The number of its last fetch, from 1.
+    last_fetch: u64,
+    /// The number of fetches before it first came as a new voter.
+    new_since: Option<u64>,
     /// The directory that fetches for this voter. `None` after a whole check without a fetch.
     directory_id: Option<Uuid>,
     /// It is to become a voter, after a new fetch at this offset.
@@ -40,23 +46,40 @@ struct Progress {
     sent_snapshot: Option<SnapshotId>,
 }
 
+impl Report {
+    fn has_caught_up(self, end: Offset) -> bool {
+        self.end >= end && self.can_vote
+    }
+}
+
 impl Replicas {
     pub(crate) fn new(epoch: Epoch, leader: ReplicaKey) -> Replicas {
-        Replicas { epoch, leader, fetched: BTreeMap::new() }
+        Replicas { epoch, leader, fetched: BTreeMap::new(), fetches: 0 }
     }
 
-    /// False if another directory fetches for this voter, which a static quorum knows only by its id.
-    ///
-    /// So a voter with a new disk waits for a check. That ends a leader whose successor this voter has elected with its old disk.
+    /// False if another directory fetches for this voter, which a static quorum knows only by its id. Also false for a replica that has the id of a
+    /// voter, but names no directory: it is a broker.
     pub(crate) fn admit(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> bool {
         let Some(voter) = voter_of(voters, replica) else { return true };
         let known = &mut self.fetched.entry(voter).or_default().directory_id;
 
-        // Older versions of Kafka's requests name no directory.
-        if known.is_none_or(|known| known == Uuid::ZERO) {
-            *known = Some(replica.directory_id);
+        replica.directory_id != Uuid::ZERO
+            && *known.get_or_insert(replica.directory_id) == replica.directory_id
+    }
+
+    /// For the fetch of a new voter. True if this leader has no successor which that voter has elected and forgotten.
+    ///
+    /// That is known when each majority has another voter which has fetched in this epoch after the new one came.
+    pub(crate) fn confirm_for_new(&mut self, voters: &[ReplicaKey], replica: ReplicaKey) -> bool {
+        let Some(new) = voter_of(voters, replica) else { return true };
+        let progress = self.fetched.entry(new).or_default();
+        if progress.new_since.is_none() {
+            progress.last = Report::default();
         }
-        replica.directory_id == Uuid::ZERO || *known == Some(replica.directory_id)
+        let since = *progress.new_since.get_or_insert(self.fetches);
+
+        let others = voters.iter().filter(|voter| **voter != new);
+        self.count(others, |progress| progress.last_fetch > since) > voters.len() - majority_of(voters.len())
     }
 
     /// Notes a fetch. True if it was [awaited](Replicas::await_fetch).
@@ -69,11 +92,13 @@ impl Replicas {
             return false;
         };
 
+        self.fetches += 1;
         let progress = self.fetched.entry(key).or_default();
-        progress.last = report;
+        (progress.last, progress.last_fetch) = (report, self.fetches);
+        progress.new_since.take_if(|_| report.can_vote);
         progress.has_fetched_since_check = true;
         progress.has_fetched_since_announcement = true;
-        progress.awaited_end.take_if(|end| *end <= report.end && report.can_vote).is_some()
+        progress.awaited_end.take_if(|end| report.has_caught_up(*end)).is_some()
     }
 
     /// The highest offset below which a majority of the voters has all records.
@@ -103,9 +128,9 @@ impl Replicas {
         self.fetched.get(&replica).is_some_and(|progress| progress.awaited_end.is_some())
     }
 
-    /// False if the replica has never fetched, or was forgotten.
-    pub(crate) fn knows(&self, replica: ReplicaKey) -> bool {
-        self.fetched.contains_key(&replica)
+    /// True if the last fetch of this replica shows that it has the records below `end`, and is no new voter.
+    pub(crate) fn has_caught_up(&self, replica: ReplicaKey, end: Offset) -> bool {
+        self.fetched.get(&replica).is_some_and(|progress| progress.last.has_caught_up(end))
     }
 
     /// Notes which snapshot a replica has got to its end, and returns the note before.
@@ -134,18 +159,25 @@ impl Replicas {
         self.fetched.retain(|key, progress| {
             let has_fetched = std::mem::take(&mut progress.has_fetched_since_check);
             if !has_fetched {
-                (progress.directory_id, progress.last.can_vote) = (None, false);
+                (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
             has_fetched || voters.contains(key)
         });
     }
 
-    /// The leader always counts.
     fn has_majority(&self, voters: &[ReplicaKey], counts: fn(&Progress) -> bool) -> bool {
-        let counted = voters
-            .iter()
-            .filter(|voter| voter.names(self.leader) || self.fetched.get(voter).is_some_and(counts));
-        counted.count() >= majority_of(voters.len())
+        self.count(voters.iter(), counts) >= majority_of(voters.len())
+    }
+
+    /// The leader always counts.
+    fn count<'a>(
+        &self,
+        voters: impl Iterator<Item = &'a ReplicaKey>,
+        counts: impl Fn(&Progress) -> bool,
+    ) -> usize {
+        voters
+            .filter(|voter| voter.names(self.leader) || self.fetched.get(voter).is_some_and(&counts))
+            .count()
     }
 
     /// The other voters that have not fetched since the last call.

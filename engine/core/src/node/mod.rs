@@ -305,6 +305,8 @@ impl Node {
     /// it. If the id is known already, nothing is written, but another id is an error. So call it after every start: only this
     /// finds out that the node has the address of another cluster.
     ///
+    /// A log keeps the id that the node had at its open. So a controller that has learned its id must open the log again before it leads.
+    ///
     /// # Errors
     /// [`LearnError`]. The id in memory did not change.
     ///

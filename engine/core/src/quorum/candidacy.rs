@@ -71,7 +71,11 @@ impl Member {
 
         // Until its own vote is stored, an older leader can change the log and the voters. So the second round reads them again.
         let Some(election) = self.vote_for_itself(epoch).await? else { return Ok(None) };
-        let Some(votes) = Candidacy::new(self, election, false) else { return Ok(None) };
+        let votes = Candidacy::new(self, election, false);
+        // A new voter trusts that a candidate without records has had the pre-votes of all.
+        let Some(votes) = votes.filter(|votes| votes.needs_all() == pre_votes.needs_all()) else {
+            return Ok(None);
+        };
         let Some(granting) = votes.run(&mut ask).await? else { return Ok(None) };
 
         Leadership::begin(self, epoch, &votes.own_entry, &granting).await
@@ -93,7 +97,7 @@ impl Member {
 
     /// `None` if the node has meanwhile voted for another one, or has heard of a leader or of a later epoch.
     async fn vote_for_itself(&self, epoch: Epoch) -> Result<Option<Election>, EngineError> {
-        // A log is as new as itself, whatever is still being appended to it.
+        // With the highest offset, the comparison of the logs passes, also while appends still run.
         let position = EpochEnd { epoch: Epoch(epoch.0 - 1), end_offset: Offset(i64::MAX) };
         let outcome = self.log().vote(epoch, self.key().into(), position).await?;
 
@@ -200,20 +204,20 @@ impl Candidacy<'_> {
             return None;
         }
         if is_denied {
-            return self.member.is_new_voter().then_some(QuorumError::NewVoter { node: self.member.id() });
+            return self.member.must_catch_up().then_some(QuorumError::NewVoter { node: self.member.id() });
         }
 
         let asked = self.requests.iter().map(|request| request.voter.id);
-        let missing = asked.filter(|id| !granting.contains(id)).map(|id| id.0).collect();
+        let missing = asked.filter(|id| !granting.contains(id)).collect();
         Some(QuorumError::NeedsAllVoters { missing })
     }
 }
 
 /// The answer of another voter, or of another round, is no answer.
 fn belongs_to(answer: &Answer<VoteRequest, bool>, request: &VoteRequest) -> bool {
-    let belongs = answer.request == *request;
+    let belongs = answer.request == *request && answer.from == request.voter.id;
     if !belongs {
-        tracing::warn!(target: target!(), voter = %request.voter.id, "the answer to a vote has another request, and does not count");
+        tracing::warn!(target: target!(), voter = %request.voter.id, "the answer to a vote has another request or sender, and does not count");
     }
     belongs
 }

@@ -62,11 +62,11 @@ impl Draft {
             let queued = term.log.queue_as_leader(share, leader, batch, |order| order.check_ends_at(end));
             end = queued.map_err(|error| term.end_after(error))?.appended.end();
         }
-        self.pass_control_batches(term, end);
+        self.advance_to(term, end);
         Ok(end)
     }
 
-    pub(super) fn pass_control_batches(&mut self, term: &Term, end: Offset) {
+    pub(super) fn advance_to(&mut self, term: &Term, end: Offset) {
         self.replayer.advance(end.0, term.epoch.0);
     }
 

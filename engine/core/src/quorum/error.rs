@@ -2,7 +2,7 @@
 
 use crate::error::EngineError;
 use crate::values::error::ErrorKind;
-use crate::values::ids::{Epoch, Leader, NodeId};
+use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::features::MetadataVersion;
 use std::sync::Arc;
@@ -13,8 +13,10 @@ use std::sync::Arc;
 #[allow(missing_docs, reason = "the messages describe the variants")]
 pub enum QuorumError {
     #[error(
-        "this node does not lead epoch {epoch} any more, for example after a newer epoch or the drop of its `Leadership`; the next leader may commit or remove the records that still waited"
+        "this node does not lead epoch {epoch} any more, after {}; the next leader may commit or remove the records that still waited",
+        if cause.is_some() { "a failed append" } else { "a newer epoch, a failed `check_quorum`, a resignation, or the drop of its `Leadership`" }
     )]
+    #[non_exhaustive]
     Ended {
         epoch: Epoch,
         /// The failure of an append, if that has ended the leadership.
@@ -24,54 +26,78 @@ pub enum QuorumError {
     #[error(
         "this node has stopped leading epoch {epoch}, because no majority has fetched since the election or the last `check_quorum`"
     )]
+    #[non_exhaustive]
     NoMajority { epoch: Epoch },
-    #[error("the leader of epoch {epoch} is handing over, and has appended nothing; ask the next leader")]
+    #[error(
+        "the leader of epoch {epoch} is handing over, so these records were not appended; ask the next leader"
+    )]
+    #[non_exhaustive]
     HandingOver { epoch: Epoch },
     #[error("this node leads epoch {epoch}; resign before it follows or campaigns")]
+    #[non_exhaustive]
     IsLeader { epoch: Epoch },
     #[error("another campaign of this node is running; wait for its result")]
     Campaigning,
     #[error(
         "node {node} with this directory is not one of the voters; it can only follow until a leader adds it"
     )]
+    #[non_exhaustive]
     NotAVoter { node: NodeId },
     #[error(
-        "node {node} has not caught up since its format, and may have lost records with an earlier disk; start enough other voters to elect a leader without it. If they are lost for good, the cluster needs `kraftlog restore`"
+        "node {node} may have forgotten votes or records: no leader has brought it up to date on kraftlog since its format, or since the loss of its quorum-state; start enough other voters to elect a leader without it. Only if they are lost for good, the cluster needs `kraftlog restore`"
     )]
+    #[non_exhaustive]
     NewVoter { node: NodeId },
     #[error(
-        "this node has no records, so it needs the votes of all voters, but lacks those of {missing:?}; start all voters, and check that they have the same first voters and cluster id"
+        "this node has no records, so it needs the votes of all voters, but lacks those of {}; start all voters, and check that they have the same first voters and cluster id",
+        list(missing)
     )]
-    NeedsAllVoters { missing: Vec<i32> },
+    #[non_exhaustive]
+    NeedsAllVoters { missing: Vec<NodeId> },
     #[error(
-        "another process with the id {node} fetches from the leader; give each node its own id. If that was this node with its old disk, wait for two calls of the leader's `check_quorum`"
+        "the leader knows another node as the voter {node}; give each node its own id. If that was this node with its old disk, wait for two calls of the leader's `check_quorum`"
     )]
+    #[non_exhaustive]
     DuplicateVoter { node: NodeId },
     #[error("node {node} is not the only voter; use `campaign`, which asks the others")]
+    #[non_exhaustive]
     NotAlone { node: NodeId },
     #[error("there is no epoch after {epoch}, so this quorum can elect no leader any more")]
+    #[non_exhaustive]
     EpochsUsedUp { epoch: Epoch },
     #[error(
-        "the node that has answered belongs to another cluster; check its address, and the cluster id of each format"
+        "node {node} has another cluster id than this node; check its address, and the cluster id in the meta.properties of both"
     )]
-    OtherCluster,
+    #[non_exhaustive]
+    OtherCluster { node: NodeId },
     #[error(
-        "this node has the voters {own:?}, and the node that has answered has others; configure the same voters on each node"
+        "this node has the voters {}, and the node that has answered has others; configure the same voters on each node",
+        list(own)
     )]
-    OtherVoterSet { own: Vec<i32> },
+    #[non_exhaustive]
+    OtherVoterSet { own: Vec<NodeId> },
+    #[error(
+        "{leader} asks to remove the records from offset {from} on, but those below {committed} are committed; the quorum has lost records that this node still has, so keep its directory, and tell an operator"
+    )]
+    #[non_exhaustive]
+    LeaderLacksCommitted { leader: Leader, from: Offset, committed: Offset },
     #[error(
         "this observer is in epoch {epoch}, and is therefore not served by {leader}; if that lasts, let that leader hand over, or restart it"
     )]
+    #[non_exhaustive]
     AheadOfLeader { epoch: Epoch, leader: Leader },
     #[error(
         "this node is the only voter of its quorum, so node {node} leads another one; only a node that was formatted with `NoInitialControllers` can join that"
     )]
+    #[non_exhaustive]
     OtherQuorum { node: NodeId },
     #[error(
         "this answer does not belong to a request of node {node}; give each answer to the follower that has asked for it"
     )]
+    #[non_exhaustive]
     OtherRequest { node: NodeId },
     #[error("the leader of epoch {epoch} is not active yet; wait for `activate` first")]
+    #[non_exhaustive]
     NotActive { epoch: Epoch },
     #[error(
         "a record does not fit the state of the cluster, so nothing was appended; compare it with `Leadership::image`"
@@ -80,46 +106,59 @@ pub enum QuorumError {
     #[error(
         "record {index} of this append could stop the nodes that replay it, so nothing was appended: {reason}; correct it, or leave it out"
     )]
+    #[non_exhaustive]
     NotReplayable { index: usize, reason: String },
     #[error(
         "record {index} begins or ends a transaction; give all records to one `append`, which makes a transaction if it needs one"
     )]
+    #[non_exhaustive]
     TransactionMarker { index: usize },
     #[error(
         "a cluster with metadata.version {version} cannot have record {index} of this append; leave it out, or upgrade the cluster"
     )]
+    #[non_exhaustive]
     NotInVersion { index: usize, version: MetadataVersion },
     #[error(
         "this build cannot check records against the state of the cluster ({reason}); use a newer build, or let another node lead"
     )]
+    #[non_exhaustive]
     NotUnderstood { reason: String },
     #[error("the voters of a static quorum (kraft.version 0) cannot be changed")]
     StaticQuorum,
     #[error("the last change of the voters is not committed yet; wait for it")]
     ChangePending,
     #[error("node {node} is a voter already; to replace its directory, remove it first")]
+    #[non_exhaustive]
     AlreadyVoter { node: NodeId },
     #[error("node {node} is not a voter, so nothing was removed")]
+    #[non_exhaustive]
     UnknownVoter { node: NodeId },
     #[error(
         "the key of node {node} has no directory id; only a controller can become a voter, with the key that it reports"
     )]
+    #[non_exhaustive]
     NoDirectory { node: NodeId },
     #[error("node {node} does not fetch from this leader with this directory; let it follow first")]
+    #[non_exhaustive]
     NotFetching { node: NodeId },
     #[error(
-        "node {node} needs one endpoint with a host and a port for each listener of the leader: {listeners:?}"
+        "node {node} needs one endpoint with a host and a port for each listener of the leader: {}",
+        list(listeners)
     )]
+    #[non_exhaustive]
     WrongEndpoints { node: NodeId, listeners: Vec<String> },
     #[error("node {node} leads and cannot remove itself; resign, and let the next leader remove it")]
+    #[non_exhaustive]
     RemovesLeader { node: NodeId },
     #[error(
         "without node {node}, too few voters are known to follow this leader; let the others fetch, and try again"
     )]
+    #[non_exhaustive]
     TooFewLeft { node: NodeId },
     #[error(
         "node {node} is registered only as a broker, and a broker does not vote; if it is also a controller, register it as one first"
     )]
+    #[non_exhaustive]
     IsBroker { node: NodeId },
 }
 
@@ -148,7 +187,8 @@ impl QuorumError {
             | E::NotAlone { .. }
             | E::NotInVersion { .. }
             | E::EpochsUsedUp { .. }
-            | E::OtherCluster
+            | E::OtherCluster { .. }
+            | E::LeaderLacksCommitted { .. }
             | E::OtherVoterSet { .. }
             | E::IsBroker { .. }
             | E::OtherQuorum { .. }
@@ -165,4 +205,9 @@ impl From<QuorumError> for EngineError {
     fn from(error: QuorumError) -> EngineError {
         EngineError::new(error.kind(), error)
     }
+}
+
+fn list(items: &[impl ToString]) -> String {
+    let items: Vec<String> = items.iter().map(ToString::to_string).collect();
+    format!("[{}]", items.join(", "))
 }

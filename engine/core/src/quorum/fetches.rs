@@ -1,10 +1,10 @@
 //! The answers to Fetch and FetchSnapshot. A leader counts the fetch, waits for news, and then reads.
 
 use super::member::Member;
-use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
+use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use super::term::Term;
 use crate::contents::log::Contents;
-use crate::contents::replicas::Report;
+use crate::contents::replicas::{Replicas, Report};
 use crate::error::EngineError;
 use crate::log::fetch::{FetchAnswer, validate_fetch};
 use crate::values::election::{Election, ReplicaKey, distinct_voters};
@@ -38,7 +38,7 @@ impl Member {
         self.log().check_writable()?;
         let election = self.election();
         if let Err(refusal) = self.check_fetch(&request, election) {
-            return Ok(Answer::new(request, election, Err(refusal)));
+            return Ok(self.answer(request, election, Err(refusal)));
         }
 
         let term = Term { log: self.log().clone(), epoch: election.epoch };
@@ -46,11 +46,11 @@ impl Member {
 
         // After the end of the term, another leader may have changed what was read.
         match term.check() {
-            Ok(()) => Ok(Answer::new(request, election, served?)),
+            Ok(()) => Ok(self.answer(request, election, served?)),
             Err(error) if error.kind() == ErrorKind::LeadershipEnded => {
                 let election = self.election();
                 let refusal = self.check_fetch(&request, election).err().unwrap_or(Refusal::NotLeader);
-                Ok(Answer::new(request, election, Err(refusal)))
+                Ok(self.answer(request, election, Err(refusal)))
             }
             Err(error) => Err(error),
         }
@@ -80,11 +80,11 @@ async fn serve(
     timer: impl Future<Output = ()>,
 ) -> Result<Result<FetchReply, Refusal>, EngineError> {
     let log = &term.log;
-    let is_admitted = log.shared().contents.change_quietly(|contents| {
-        contents.with_replicas(term.epoch, |replicas, voters| replicas.admit(voters, request.replica))
+    let admitted = log.shared().contents.change_quietly(|contents| {
+        contents.with_replicas(term.epoch, |replicas, voters| admit(replicas, voters, request))
     });
-    if is_admitted == Some(false) {
-        return Ok(Err(Refusal::DuplicateVoter));
+    if let Some(Err(refusal)) = admitted {
+        return Ok(Err(refusal));
     }
 
     match request.wanted {
@@ -117,6 +117,19 @@ async fn serve(
             }
         }
     }
+}
+
+/// A fetch that is refused here counts for nothing.
+fn admit(replicas: &mut Replicas, voters: &[ReplicaKey], request: &FetchRequest) -> Result<(), Refusal> {
+    if !replicas.admit(voters, request.replica) {
+        return Err(Refusal::DuplicateVoter);
+    }
+
+    let is_new = matches!(request.wanted, Wanted::Records { high_watermark: NEW_VOTER, .. });
+    if is_new && !replicas.confirm_for_new(voters, request.replica) {
+        return Err(Refusal::Unconfirmed);
+    }
+    Ok(())
 }
 
 /// A follower that begins a snapshot again after its last part may have found it damaged. The leader then reads the file, so that the log

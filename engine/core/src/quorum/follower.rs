@@ -2,11 +2,12 @@
 
 use super::error::QuorumError;
 use super::member::Member;
-use super::messages::{Answer, FetchReply, FetchRequest, Refusal, Wanted};
+use super::messages::{Answer, FetchReply, FetchRequest, NEW_VOTER, Refusal, Wanted};
 use crate::error::EngineError;
-use crate::log::fetch::{FetchAnswer, FetchOutcome};
+use crate::log::fetch::{FetchAnswer, FetchError, FetchOutcome};
 use crate::log::snapshot::receive::SnapshotReceiver;
 use crate::values::ids::{Epoch, Leader};
+use crate::values::outcome::truncate::TruncateError;
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::receive_error::SnapshotReceiveError;
 use crate::values::snapshot::transfer::SnapshotBytes;
@@ -46,12 +47,11 @@ impl Follower {
         // In one step: the leader of one epoch must not be told of the log that this node had in another.
         let (election, records) = shared.log_queue.with(|order, _| {
             shared.contents.with(|contents| {
-                // A leader concludes from a high watermark that the voter is not new.
-                let told = contents
-                    .first_high_watermark
-                    .filter(|_| !order.is_marked_new)
-                    .map(|_| contents.ends().high_watermark);
-                let high_watermark = told.unwrap_or(FetchAnswer::NO_HIGH_WATERMARK);
+                let high_watermark = match contents.first_high_watermark {
+                    _ if order.is_marked_new => NEW_VOTER,
+                    Some(_) => contents.ends().high_watermark,
+                    None => FetchAnswer::NO_HIGH_WATERMARK,
+                };
                 let records = Wanted::Records { position: contents.durable_position(), high_watermark };
                 (order.election(shared.config.node_id, contents), records)
             })
@@ -68,14 +68,15 @@ impl Follower {
         })
     }
 
-    /// Does what the answer asks for. Records, a truncation, or a complete snapshot are durable on return. A late or repeated answer changes
-    /// nothing.
+    /// Does what the answer asks for. Records, a truncation, or a complete snapshot are durable on return. A late or repeated answer does not
+    /// change the records.
     ///
     /// Returns true if the current leader has served the request: restart your timer, and send the next one. After false, pause for a moment.
     ///
     /// # Errors
-    /// The answer is damaged, comes from another cluster, or would remove committed records; this observer is in a higher epoch than the leader; or
-    /// the log could not store the answer. Report the error. Unless its kind is `Fenced`, it is safe to go on with the next request after a pause.
+    /// The answer is damaged, is for another node, comes from another cluster or voter set, or would remove committed records; another node has this
+    /// node's id; this observer is in a higher epoch than the leader; or the log could not store the answer. Report the error. Unless its kind is
+    /// `Fenced`, it is safe to go on with the next request after a pause.
     ///
     /// # Cancel safety
     /// The answer may be applied anyway. Go on with the next request.
@@ -162,7 +163,7 @@ impl Follower {
             FetchAnswer::Diverging(_) | FetchAnswer::Snapshot(_) => FetchAnswer::NO_HIGH_WATERMARK,
         };
         let mut durable_end = asked.end_offset;
-        match log.apply_fetch(leader, asked, reply).await? {
+        match log.apply_fetch(leader, asked, reply).await.map_err(|error| explain(error, leader))? {
             FetchOutcome::Queued(ticket) => durable_end = ticket.durable().await?.end(),
             FetchOutcome::Snapshot(receiver) => self.transfer = Some(receiver),
             FetchOutcome::Truncated(_) | FetchOutcome::Nothing => {}
@@ -189,5 +190,14 @@ impl Follower {
             complete.finish().await?;
         }
         Ok(())
+    }
+}
+
+fn explain(error: FetchError, leader: Leader) -> EngineError {
+    match error {
+        FetchError::Truncate(TruncateError::Committed { given, committed }) => {
+            QuorumError::LeaderLacksCommitted { leader, from: given, committed }.into()
+        }
+        error => error.into(),
     }
 }

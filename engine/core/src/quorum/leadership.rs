@@ -11,7 +11,7 @@ use crate::error::EngineError;
 use crate::sync::Mutex;
 use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset, Voter};
-use futures_util::future::select;
+use futures_util::future::{Either, select};
 use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_image::Image;
 use std::cmp::Reverse;
@@ -54,6 +54,16 @@ enum Phase {
 pub struct Commit {
     pub(super) term: Term,
     pub(super) end: Offset,
+}
+
+/// A voter or an observer that has fetched; see [`Leadership::replicas`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Replica {
+    /// The node. A voter has the key of its entry in the voter set.
+    pub key: ReplicaKey,
+    /// The end of what it has of the leader's log. That is 0 while it diverges or fetches a snapshot.
+    pub end: Offset,
 }
 
 impl Leadership {
@@ -102,7 +112,11 @@ impl Leadership {
     pub async fn activate(&self) -> Result<(), EngineError> {
         let _only_activation = self.inner.activation.lock().await;
         if matches!(*self.inner.phase.lock(), Phase::Elected) {
-            let draft = self.first_draft().await.map_err(|error| self.term().end_after(error))?;
+            // The loader may be repeating a read, and knows nothing of the term.
+            let draft = match select(pin!(self.first_draft()), pin!(self.ended())).await {
+                Either::Left((draft, _)) => draft.map_err(|error| self.term().end_after(error))?,
+                Either::Right((reason, _)) => return Err(reason),
+            };
             if let phase @ Phase::Elected = &mut *self.inner.phase.lock() {
                 *phase = Phase::Active(Box::new(draft));
             }
@@ -120,15 +134,15 @@ impl Leadership {
     }
 
     /// Queues records after those of all earlier calls. They take effect together or not at all: as one batch, or as a metadata transaction
-    /// if they exceed the limits of a batch. Below metadata.version 3.6, so many are refused.
+    /// if they exceed the limits of a batch. Below metadata.version 3.6, an append that exceeds one batch is refused.
     /// Each gets the version that Kafka writes at the cluster's metadata.version.
     ///
     /// Nothing is durable on return. You need not wait for one [`Commit`] before the next append; appends that wait together share a sync.
     ///
     /// # Errors
     /// A record does not fit the [`image`](Leadership::image), such as a second topic with one name; a Kafka controller could not
-    /// replay it; it begins or ends a transaction; the queue
-    /// is full (`Retry`); or the leadership is not [active](Leadership::activate). These refusals change nothing, and the leadership continues.
+    /// replay it; it begins or ends a transaction; the queue is full (`Retry`); or the leadership is not [active](Leadership::activate). These
+    /// refusals change nothing, and the leadership continues.
     pub fn append<'a, R: Into<MetadataRecord<'a>>>(
         &self,
         records: impl IntoIterator<Item = R>,
@@ -172,10 +186,10 @@ impl Leadership {
         Ok(())
     }
 
-    /// The voters and observers that have fetched, each with the end of what it has of this log. That is 0 while it diverges or fetches a
-    /// snapshot. The list is empty after the end of the leadership.
-    pub fn replicas(&self) -> Vec<(ReplicaKey, Offset)> {
-        self.with_replicas(|replicas, _| replicas.ends().collect()).unwrap_or_default()
+    /// The voters and observers that have fetched. The list is empty after the end of the leadership.
+    pub fn replicas(&self) -> Vec<Replica> {
+        let replica = |(key, end)| Replica { key, end };
+        self.with_replicas(|replicas, _| replicas.ends().map(replica).collect()).unwrap_or_default()
     }
 
     /// Refuses new appends, waits until the queued ones are committed or `timer` ends, and [resigns](Leadership::resign). After that commit, no
@@ -250,7 +264,6 @@ impl Leadership {
     async fn first_draft(&self) -> Result<Draft, EngineError> {
         let (term, loader) = (self.term(), self.member().loader());
 
-        // The loader gets only committed records, and would wait for them also after the end of the term.
         let end = term.queued_end();
         term.committed(end).await?;
         let replayed = loader.replayed(end).await?;

@@ -106,7 +106,10 @@ impl Member {
             contact: Mutex::default(),
             campaign: futures_util::lock::Mutex::new(()),
         };
-        Ok(Member { inner: Arc::new(inner) })
+
+        let member = Member { inner: Arc::new(inner) };
+        member.mark_if_vote_is_outdated().await?;
+        Ok(member)
     }
 
     /// Makes the queued appends durable, and ends all calls of this node with [`ErrorKind::Fenced`](crate::ErrorKind::Fenced). After
@@ -130,7 +133,7 @@ impl Member {
         self.key().id
     }
 
-    /// The id of this node, with that of its metadata directory. A broker names no directory, so that no leader can make it a voter.
+    /// The id of this node, with that of its metadata directory. A broker names no directory, so that no leader of this crate takes it for a voter.
     pub fn key(&self) -> ReplicaKey {
         self.inner.key
     }
@@ -266,6 +269,15 @@ impl Member {
         }
     }
 
+    pub(super) fn answer<R, T>(
+        &self,
+        request: R,
+        election: Election,
+        result: Result<T, Refusal>,
+    ) -> Answer<R, T> {
+        Answer { request, from: self.id(), epoch: election.epoch, leader: election.leader, result }
+    }
+
     pub(super) fn log(&self) -> &MetadataLog {
         &self.inner.log
     }
@@ -294,7 +306,7 @@ impl Member {
     /// Fails if the answer comes from a node with another [`Cluster`]. Its epoch and its leader mean nothing here.
     pub(super) fn check_sender<R, T>(&self, answer: &Answer<R, T>) -> Result<(), QuorumError> {
         match answer.result {
-            Err(Refusal::OtherCluster) => Err(QuorumError::OtherCluster),
+            Err(Refusal::OtherCluster) => Err(QuorumError::OtherCluster { node: answer.from }),
             Err(Refusal::OtherVoterSet) => {
                 self.inner.contact.lock().has_met_other_voter_set = true;
                 Err(self.other_voter_set())
@@ -304,7 +316,7 @@ impl Member {
     }
 
     pub(super) fn other_voter_set(&self) -> QuorumError {
-        QuorumError::OtherVoterSet { own: self.inner.static_voters.iter().map(|id| id.0).collect() }
+        QuorumError::OtherVoterSet { own: self.inner.static_voters.iter().copied().collect() }
     }
 
     /// A broker removes damaged records at its start, so it can never be a voter.

@@ -4,7 +4,7 @@
 //! The exception is `Refusal`, which travels as its code.
 
 use crate::log::fetch::FetchAnswer;
-use crate::values::election::{Election, ReplicaKey};
+use crate::values::election::ReplicaKey;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset, SnapshotId};
 use crate::values::position::EpochEnd;
 use crate::values::snapshot::transfer::SnapshotBytes;
@@ -51,6 +51,7 @@ pub struct BeginEpochRequest {
 
 /// Kafka's EndQuorumEpoch request: the sender has resigned. It goes to each of the successors.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use = "send it to its successors; otherwise they wait for their timers"]
 pub struct EndEpochRequest {
     /// The cluster of the sender.
     pub cluster: Cluster,
@@ -92,7 +93,7 @@ pub enum Wanted {
         /// The follower promises that its log is durable up to here.
         position: EpochEnd,
         /// What it knows as committed, or -1. For a request without this field, use `i64::MAX`, as Kafka does.
-        /// A change of the voters needs this field: a [new voter](super::Member::is_new_voter) sends -1.
+        /// A [new voter](super::Member::is_new_voter) sends -2 instead, so a lost disk and a change of the voters need this field.
         high_watermark: Offset,
     },
     /// FetchSnapshot: a part of a snapshot.
@@ -103,6 +104,9 @@ pub enum Wanted {
         position: u64,
     },
 }
+
+/// What a new voter sends as its high watermark. For a Kafka leader, it is only lower than its own.
+pub(super) const NEW_VOTER: Offset = Offset(-2);
 
 /// What a leader sends for a [`FetchRequest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -117,8 +121,10 @@ pub enum FetchReply {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use = "the sender of the request needs this answer"]
 pub struct Answer<R, T = ()> {
-    /// The request. A network need not send it back, because the asking side has it.
+    /// The request. If your network does not send it back, it must pair each answer with exactly the request that has caused it.
     pub request: R,
+    /// The node that answers. Kafka's responses lack this field, so there it is the node at the other end of the connection.
+    pub from: NodeId,
     /// The epoch of the node that answers. For a pre-vote, that of the request if it is higher.
     pub epoch: Epoch,
     /// The leader of that epoch, if the node knows it.
@@ -127,16 +133,12 @@ pub struct Answer<R, T = ()> {
     pub result: Result<T, Refusal>,
 }
 
-impl<R, T> Answer<R, T> {
-    pub(super) fn new(request: R, election: Election, result: Result<T, Refusal>) -> Answer<R, T> {
-        Answer { request, epoch: election.epoch, leader: election.leader, result }
-    }
-}
-
 /// Why a node has refused a request. Send it as its [`code`](Refusal::code).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Refusal {
+    /// `LEADER_NOT_AVAILABLE`: the leader serves a [new voter](super::Member::is_new_voter) only after it has heard from the other voters again.
+    Unconfirmed,
     /// `NOT_LEADER_OR_FOLLOWER`: the node does not lead.
     NotLeader,
     /// `INVALID_REQUEST`: no correct node sends these values.
@@ -155,9 +157,10 @@ pub enum Refusal {
     OtherCluster,
     /// `INVALID_VOTER_KEY`: the request was meant for another node or directory.
     OtherVoter,
-    /// `DUPLICATE_VOTER`: another directory has recently fetched with the id of this voter.
+    /// `DUPLICATE_VOTER`: the sender has the id of a voter, but it names no directory, or another one has recently fetched.
     DuplicateVoter,
-    /// Any other error code of Kafka.
+    /// Any other error code of Kafka. Only [`from_code`](Refusal::from_code) makes it, so that no code has two forms.
+    #[non_exhaustive]
     Code(i16),
 }
 
@@ -165,6 +168,7 @@ impl Refusal {
     /// Kafka's error code.
     pub fn code(self) -> i16 {
         match self {
+            Refusal::Unconfirmed => 5,
             Refusal::NotLeader => 6,
             Refusal::InvalidRequest => 42,
             Refusal::OldEpoch => 74,
@@ -183,6 +187,7 @@ impl Refusal {
     pub fn from_code(code: i16) -> Option<Refusal> {
         use Refusal::*;
         let named = [
+            Unconfirmed,
             NotLeader,
             InvalidRequest,
             OldEpoch,

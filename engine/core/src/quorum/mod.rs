@@ -7,8 +7,8 @@
 //! | [`Follower`] | Gives the next fetch, and takes its answer. |
 //! | [`Subscription`] | The committed records, on any node. |
 //!
-//! Requests and [answers](Answer) are plain values with the fields of Kafka's messages. Your network may lose, delay, and repeat them. It
-//! must not forge them: as in Kafka, a node believes what another one says.
+//! Requests and [answers](Answer) are plain values with the fields of Kafka's messages, but without addresses. Your network may lose, delay, and
+//! repeat them. It must not forge them: as in Kafka, a node believes what another one says.
 //!
 //! `docs/embedding.md` in the repository leads from a first program to a voter in a quorum of Kafka controllers.
 //!
@@ -34,7 +34,7 @@ mod voting;
 
 pub use error::QuorumError;
 pub use follower::Follower;
-pub use leadership::{Commit, Leadership};
+pub use leadership::{Commit, Leadership, Replica};
 pub use member::Member;
 pub use messages::{
     Answer, BeginEpochRequest, Cluster, EndEpochRequest, FetchReply, FetchRequest, Refusal, VoteRequest,

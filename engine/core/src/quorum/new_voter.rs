@@ -1,9 +1,12 @@
-//! A voter that was just formatted, and may have had another disk before.
+//! A voter that was just formatted, and may have had another disk before; or one whose `quorum-state` is older than its log.
 //!
-//! Then it has forgotten its votes, and records that a leader has counted. Its vote could elect a node that lacks them. So a controller is *new* until it
+//! It may have forgotten votes, and records that a leader has counted. Its vote could elect a node that lacks them. So a controller is *new* until it
 //! has the committed log of a leader, or has voted for a candidate without records.
 //!
 //! Such a candidate needs all voters, also for its pre-votes. So it asks for votes only if no voter has records, and after its election no voter is new.
+//!
+//! The leader must not be one that the voter has deposed with a forgotten vote. So a new voter says in its fetches that it is one, and the leader first
+//! hears the others again (`Replicas::confirm_for_new`). Both rules assume that no message from before the loss arrives any more.
 //!
 //! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of `lane/log_lane/new_voter.rs` does.
 
@@ -17,8 +20,8 @@ use crate::values::position::EpochEnd;
 impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, or has fetched all that a leader has committed.
     ///
-    /// It may replace a lost disk. So it votes for no candidate that has records, not even for itself. A static quorum of one or two voters
-    /// needs no such rule, and has no new voters.
+    /// It may replace a lost disk. So it votes for no candidate that has records, not even for itself, unless it is one of two static voters. A voter
+    /// also becomes new if it starts with a missing or [outdated](crate::OpenReport::outdated_vote) `quorum-state`. An only static voter is never new.
     pub fn is_new_voter(&self) -> bool {
         // In this order, because the mark is stored before the first epoch.
         self.is_new_in_epoch_zero() || self.is_marked_new()
@@ -26,10 +29,22 @@ impl Member {
 
     /// False if this node cannot know whether a candidate with this log has all committed records.
     pub(super) fn may_vote_for(&self, candidate: EpochEnd) -> bool {
-        candidate.end_offset == Offset::ZERO || !self.is_new_voter()
+        candidate.end_offset == Offset::ZERO || !self.must_catch_up()
     }
 
-    /// To be called before the node stores an epoch without a vote.
+    pub(super) fn must_catch_up(&self) -> bool {
+        // In a static quorum of two, the other voter has each committed record, and is needed for each election.
+        self.is_new_voter() && !self.is_static_voter_among(2)
+    }
+
+    /// To be called at the start.
+    pub(super) async fn mark_if_vote_is_outdated(&self) -> Result<(), QuorumWriteError> {
+        let may_have_forgotten =
+            self.open_report().outdated_vote.is_some() && self.may_vote() && !self.is_only_voter();
+        if may_have_forgotten { self.mark_new(true).await } else { Ok(()) }
+    }
+
+    /// To be called before the node stores an epoch, unless it votes for a candidate without records.
     pub(super) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
         if self.is_new_in_epoch_zero() { self.mark_new(true).await } else { Ok(()) }
     }
@@ -45,11 +60,12 @@ impl Member {
     }
 
     fn is_new_in_epoch_zero(&self) -> bool {
-        // In a static quorum of two, the other voter has each committed record, and is needed for each election.
-        let is_harmless = || self.cluster().static_voters.is_some_and(|voters| voters.len() <= 2);
-
         // A voter of a dynamic quorum that has lost its log does not know that it is one.
-        self.election().epoch == Epoch::ZERO && self.may_vote() && !is_harmless()
+        self.election().epoch == Epoch::ZERO && self.may_vote() && !self.is_static_voter_among(1)
+    }
+
+    fn is_static_voter_among(&self, count: usize) -> bool {
+        self.cluster().static_voters.is_some_and(|voters| voters.len() == count)
     }
 
     pub(super) fn is_marked_new(&self) -> bool {

@@ -1,10 +1,10 @@
 //! The committed records as one stream, without the transactions that were aborted.
 //!
-//! A transaction can be larger than the memory. So the subscription passes over it first, and keeps only a bookmark at its Begin record. At an
+//! A transaction can be larger than the memory. So the subscription first reads it without delivering it, and keeps only a bookmark at its Begin record. At an
 //! End record, it returns to the bookmark and delivers. At an Abort record, it goes on.
 //!
 //! The first offset may be inside a transaction. So the subscription begins at the end of the snapshot before that offset, where none is open,
-//! and passes over the records in between.
+//! and does not deliver the records in between.
 
 use super::member::Member;
 use crate::bootstrap::HistoryError;
@@ -70,7 +70,7 @@ impl Member {
     /// [`Offset::ZERO`].
     ///
     /// The records of a metadata transaction come only when its end is committed, and those of an aborted one never. If `from` is inside a
-    /// transaction, all of that comes. Control records and the markers of transactions are left out.
+    /// transaction, you get that whole transaction. Control records and the markers of transactions are left out.
     ///
     /// After a start, the node knows as committed only what is in its newest snapshot. The rest follows when it hears from a leader.
     pub fn subscribe(&self, from: Offset) -> Subscription {

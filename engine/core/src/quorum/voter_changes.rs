@@ -20,7 +20,8 @@ impl Leadership {
     /// recognized only after it has registered.
     ///
     /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
-    /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait.
+    /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait. A node that fetches
+    /// but has a full disk never catches up, so **the call needs a timeout**.
     ///
     /// # Errors
     /// `Retry` until the last change is committed, and if the node does not fetch. The quorum is static, the id is that of a voter, or an
@@ -127,7 +128,8 @@ impl Leadership {
         let is_awaited = || self.with_replicas(|replicas, _| replicas.is_awaited(key));
         self.term().wait(|_| !is_awaited().unwrap_or(false)).await?;
 
-        if !self.with_replicas(|replicas, _| replicas.knows(key))? {
+        // A check may have forgotten the node, and the wait with it.
+        if !self.with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }
         Ok(())
@@ -160,7 +162,7 @@ impl Leadership {
             let end =
                 queued.map_err(|error| term.check().err().unwrap_or_else(|| error.into()))?.appended.end();
             draft.voters_end = end;
-            draft.pass_control_batches(term, end);
+            draft.advance_to(term, end);
             Ok(Commit { term: term.clone(), end })
         })
     }

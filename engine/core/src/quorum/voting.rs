@@ -19,7 +19,7 @@ impl Member {
         self.log().check_writable()?;
         let election = self.election();
         if let Err(refusal) = self.check_vote(&request, election) {
-            return Ok(Answer::new(request, election, Err(refusal)));
+            return Ok(self.answer(request, election, Err(refusal)));
         }
         if request.is_pre_vote {
             // A leader hears of a voter's higher epoch when it announces itself. Nobody asks a voter that was removed meanwhile, and no leader
@@ -34,14 +34,17 @@ impl Member {
         let may_grant = self.check_receiver(request.voter).map(|()| self.may_vote_for(request.position));
         if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
-            return Ok(Answer::new(request, self.election(), may_grant));
+            return Ok(self.answer(request, self.election(), may_grant));
         }
 
+        if request.position.end_offset > Offset::ZERO {
+            self.mark_before_first_epoch().await?;
+        }
         let result = match self.log().vote(request.epoch, request.candidate.into(), request.position).await? {
             VoteOutcome::OldEpoch(_) => Err(Refusal::OldEpoch),
             outcome => Ok(outcome == VoteOutcome::Granted),
         };
-        Ok(Answer::new(request, self.election(), result))
+        Ok(self.answer(request, self.election(), result))
     }
 
     /// Stores the leader that announces itself. It is durable on return.
@@ -55,7 +58,7 @@ impl Member {
         let accepted = self.accept_leader(&request.cluster, request.leader).await?;
         let result = accepted.and_then(|()| self.check_receiver(request.voter));
 
-        Ok(Answer::new(request, self.election(), result))
+        Ok(self.answer(request, self.election(), result))
     }
 
     /// Notes that the leader has resigned, so that this node grants pre-votes. If the result is `Ok`, shorten your timer by the
@@ -72,7 +75,7 @@ impl Member {
             self.inner.contact.lock().resigned = Some(request.leader.epoch);
         }
 
-        Ok(Answer::new(request, self.election(), result))
+        Ok(self.answer(request, self.election(), result))
     }
 
     fn check_vote(&self, request: &VoteRequest, election: Election) -> Result<(), Refusal> {
@@ -86,6 +89,11 @@ impl Member {
         if request.epoch < election.epoch {
             return Err(Refusal::OldEpoch);
         }
+
+        // A wrong address must not give a candidate its own vote again.
+        if request.candidate.id == self.id() {
+            return Err(Refusal::OtherVoter);
+        }
         Ok(())
     }
 
@@ -98,9 +106,10 @@ impl Member {
             && !request.position.is_behind(self.log().position());
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 
-        // The sender would ignore an answer in an older epoch than its own.
+        // The sender would ignore an answer whose epoch is below the sender's epoch.
         let epoch = request.epoch.max(election.epoch);
-        Answer { request, epoch, leader: election.leader.filter(|_| epoch == election.epoch), result }
+        let leader = election.leader.filter(|_| epoch == election.epoch);
+        self.answer(request, Election { epoch, leader, ..election }, result)
     }
 
     fn check_receiver(&self, voter: ReplicaKey) -> Result<(), Refusal> {

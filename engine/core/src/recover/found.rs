@@ -85,6 +85,10 @@ pub(crate) struct FoundDir {
 }
 
 impl FoundDir {
+    pub(crate) fn has_new_voter_mark(&self) -> bool {
+        self.entries.iter().any(|entry| entry.name == NEW_VOTER_FILE)
+    }
+
     /// A directory without files.
     pub(crate) fn empty() -> FoundDir {
         FoundDir {

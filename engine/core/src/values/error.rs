@@ -9,7 +9,7 @@ use kraftlog_io::{IoError, IoErrorKind};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// Nothing was changed; the same call may work later (queue or disk full; no file handles, threads, or memory).
+    /// The same call may work later (queue or disk full; no file handles, threads, or memory). Nothing was changed, except for the vote of a campaign.
     Retry,
     /// The call is wrong and will stay wrong.
     Invalid,

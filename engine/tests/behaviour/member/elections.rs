@@ -32,6 +32,45 @@ async fn result(voter: &Member, request: VoteRequest) -> Result<bool, i16> {
 }
 
 on_every_backend! {
+    fn a_vote_of_an_older_epoch_does_not_count(place: &Place) {
+        let [one, two] = voters(place);
+        place.run(async {
+            drop(lead(&one, &[&two]).await);
+            let elected = one.campaign(async |request| granted(request).map(|answer| Answer { epoch: Epoch(1), ..answer }));
+            assert!(elected.await.unwrap().is_none() && one.election().epoch == Epoch(2));
+        });
+    }
+
+    fn a_voter_that_has_campaigned_grants_pre_votes_although_it_keeps_its_follower(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let _leadership = lead(&one, &[&two, &three]).await;
+            let mut follower = two.follower();
+            assert!(follower.apply(ask(&one, &follower, 1).await).await.unwrap());
+            assert!(campaign(&three, &[&two]).await.is_none());
+
+            assert!(campaign(&two, &[]).await.is_none());
+            assert!(campaign(&three, &[&two]).await.is_some());
+        });
+    }
+
+    fn a_network_with_wrong_addresses_gives_no_vote_twice(place: &Place) {
+        let [one, two, three, four, five] = voters(place);
+        place.run(async {
+            drop(lead(&one, &[&two, &three, &four, &five]).await);
+            let any = kraftlog::ReplicaKey { id: NodeId(-1), ..two.key() };
+
+            for receiver in [&two, &one] {
+                let elected = one.campaign(async |request| {
+                    let answer = receiver.answer_vote(VoteRequest { voter: any, ..request.clone() }).await?;
+                    assert_eq!(answer.result.is_ok(), receiver.id() != one.id());
+                    Ok::<_, EngineError>(Answer { request, ..answer })
+                });
+                assert!(elected.await.unwrap().is_none());
+            }
+        });
+    }
+
     fn half_of_the_voters_are_no_majority_and_change_nothing(place: &Place) {
         let [one, two, three, four] = voters(place);
         drop(place.run(lead(&one, &[&two, &three, &four])));
@@ -147,7 +186,7 @@ on_every_backend! {
             assert!(!fetch(&observer, &three).await.unwrap() && !fetch(&three, &one).await.unwrap());
             assert!(matches!(retry(fetch(&observer, &one).await), QuorumError::AheadOfLeader { .. }));
 
-            leadership.hand_over(async {}).await;
+            let _ = leadership.hand_over(async {}).await;
             let _leadership = lead(&two, &[&one]).await;
             catch_up(&two, &observer).await;
         });

@@ -4,7 +4,7 @@ use super::nodes::*;
 use futures_util::FutureExt;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{Answer, FetchRequest, QuorumError, Refusal, Wanted};
-use kraftlog::{EpochEnd, SnapshotId};
+use kraftlog::{EpochEnd, FetchAnswer, SnapshotId};
 
 fn wants_snapshot(follower: &Follower) -> bool {
     matches!(follower.request().unwrap().wanted, Wanted::Snapshot { .. })
@@ -49,6 +49,7 @@ on_every_backend! {
             assert!(!follower.apply(ask(&two, &follower, 1).await).await.unwrap());
             assert_eq!(follower.request().unwrap().leader, Some(NodeId(1)));
 
+            introduce(&three, &one, &two).await;
             let mut answers = Vec::new();
             while three.ends().high_watermark < end {
                 assert!(answers.len() < 20, "the transfer begins again and again");
@@ -67,13 +68,14 @@ on_every_backend! {
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
             compact(&one).await;
+            introduce(&three, &one, &two).await;
             let mut follower = three.follower();
             for _ in 0..3 {
                 follower.apply(ask(&one, &follower, 10).await).await.unwrap();
             }
             assert!(wants_snapshot(&follower));
 
-            let refused = Answer { result: Err(Refusal::Code(-1)), ..ask(&one, &follower, 10).await };
+            let refused = Answer { result: Err(Refusal::from_code(-1).unwrap()), ..ask(&one, &follower, 10).await };
             assert!(!follower.apply(refused).await.unwrap() && !wants_snapshot(&follower));
 
             follower.apply(ask(&one, &follower, 10).await).await.unwrap();
@@ -135,10 +137,23 @@ on_every_backend! {
             let answer = ask(&one, &two.follower(), 1).await;
             assert!(matches!(refusal(three.follower().apply(answer).await), QuorumError::OtherRequest { .. }));
             let answer = ask(&one, &stranger.follower(), 1).await;
-            assert!(matches!(refusal(stranger.follower().apply(answer).await), QuorumError::OtherCluster));
+            assert!(matches!(refusal(stranger.follower().apply(answer).await), QuorumError::OtherCluster { node: NodeId(1), .. }));
 
             assert!(matches!(retry(try_campaign(&stranger, &[&one, &two]).await), QuorumError::NeedsAllVoters { .. }));
             assert_eq!([three.election(), stranger.election()], [Election::default(); 2]);
+        });
+    }
+
+    fn a_follower_keeps_the_committed_records_that_its_leader_lacks(place: &Place) {
+        let [one, two] = voters(place);
+        place.run(async {
+            let _leadership = lead(&one, &[&two]).await;
+            let end = two.ends().end;
+
+            let diverging = FetchAnswer::Diverging(EpochEnd { epoch: Epoch(1), end_offset: Offset(1) });
+            let answer = Answer { result: Ok(FetchReply::Log(diverging)), ..ask(&one, &two.follower(), 1).await };
+            assert!(matches!(refusal(two.follower().apply(answer).await), QuorumError::LeaderLacksCommitted { .. }));
+            assert_eq!(two.ends().end, end);
         });
     }
 

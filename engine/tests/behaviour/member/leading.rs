@@ -4,11 +4,13 @@ use super::nodes::*;
 use crate::support::Place;
 use futures_util::FutureExt;
 use futures_util::future::{join, join3};
-use kraftlog::codecs::metadata::{AbortTransactionRecord, ClearElrRecord, PartitionRecord, TopicRecord};
+use kraftlog::codecs::metadata::{
+    AbortTransactionRecord, ClearElrRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
+};
 use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
 use kraftlog::quorum::{FetchReply, QuorumError, Refusal};
-use kraftlog::{AppendError, FetchAnswer, Isolation};
+use kraftlog::{AppendError, EpochEnd, FetchAnswer, Isolation};
 use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
@@ -26,11 +28,47 @@ on_every_backend! {
             catch_up(&one, &two).await;
             catch_up(&one, &broker).await;
             assert!(commit.committed().now_or_never().is_none());
-            assert!(leadership.replicas().contains(&(broker.key(), queued_end(&leadership))));
+            assert!(leadership.replicas().iter().any(|one| (one.key, one.end) == (broker.key(), queued_end(&leadership))));
 
             assert_eq!(join(commit.committed(), catch_up(&one, &three)).await.0.unwrap(), queued_end(&leadership));
             assert_eq!(topics(&three).await, ["a"]);
             assert!(matches!(refusal(broker.lead_alone().await), QuorumError::NotAVoter { .. }));
+        });
+    }
+
+    fn a_voter_that_comes_back_empty_does_not_count_with_its_old_end(place: &Place) {
+        // As a new voter, and as a controller of Kafka.
+        for high_watermark in [Offset(-2), Offset(-1)] {
+            let [one, two, three, _, _] = voters(place);
+            place.run(async {
+                let leadership = lead(&one, &[&two, &three]).await;
+                let commit = leadership.append([topic("a")]).unwrap();
+                catch_up(&one, &two).await;
+
+                let position = EpochEnd { epoch: Epoch::ZERO, end_offset: Offset::ZERO };
+                let empty = FetchRequest { wanted: Wanted::Records { position, high_watermark }, ..two.follower().request().unwrap() };
+                let _ = one.answer_fetch(empty, async {}).await.unwrap();
+
+                catch_up(&one, &three).await;
+                assert!(commit.committed().now_or_never().is_none());
+            });
+        }
+    }
+
+    fn a_waiting_fetch_gets_the_high_watermark_that_another_one_raises(place: &Place) {
+        let [one, two, three, _, _] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three]).await;
+            let _ = leadership.append([topic("a")]).unwrap();
+            catch_up(&one, &two).await;
+
+            let mut follower = two.follower();
+            let mut waiting = pin!(one.answer_fetch(follower.request().unwrap(), pending()));
+            assert!(waiting.as_mut().now_or_never().is_none());
+
+            catch_up(&one, &three).await;
+            follower.apply(waiting.await.unwrap()).await.unwrap();
+            assert_eq!(two.ends().high_watermark, queued_end(&leadership));
         });
     }
 
@@ -45,7 +83,7 @@ on_every_backend! {
             let mut follower = two.follower();
             follower.apply(one.answer_fetch(follower.request().unwrap(), pending()).await.unwrap()).await.unwrap();
             let _ = ask(&one, &follower, 1).await;
-            assert_eq!(leadership.replicas()[0].1, queued_end(&leadership));
+            assert_eq!(leadership.replicas()[0].end, queued_end(&leadership));
             assert!(commit.committed().now_or_never().is_none());
 
             // No further fetch is needed.
@@ -104,8 +142,10 @@ on_every_backend! {
             faults.full.store(true, Ordering::SeqCst);
             let failed = old.append([topic("a")]).unwrap();
 
+            let text = format!("{:#}", failed.committed().await.unwrap_err());
             let QuorumError::Ended { cause: Some(cause), .. } = refusal(failed.committed().await) else { panic!("no cause") };
             assert!(matches!(*cause, AppendError::NoSpace { .. }));
+            assert!(text.contains("after a failed append") && text.contains(&cause.to_string()), "{text}");
             faults.full.store(false, Ordering::SeqCst);
             for _ in 0..2 {
                 assert_eq!(old.append([topic("b")]).unwrap_err().kind(), ErrorKind::LeadershipEnded);
@@ -196,7 +236,7 @@ on_every_backend! {
             assert_eq!(resigned.place_of(three.id()), Some(0));
 
             // Nobody fetches from the next leader, so only the timer ends its wait.
-            campaign(&three, &[&one]).await.unwrap().hand_over(async {}).await;
+            let _ = campaign(&three, &[&one]).await.unwrap().hand_over(async {}).await;
         });
     }
 
@@ -248,4 +288,24 @@ fn a_client_and_a_subscriber_are_woken_by_their_commit_and_not_before() {
         catch_up(&one, &two).await;
         assert_eq!(wakes.0.load(Ordering::SeqCst), 2);
     });
+}
+
+#[test]
+fn a_few_large_records_are_a_transaction_if_the_cluster_has_those() {
+    let salt = vec![7; 3 << 20];
+    let record = UserScramCredentialRecord { name: "user", mechanism: 1, salt: &salt, ..Default::default() };
+
+    for (release, has_transactions) in [("3.5", false), ("3.6", true)] {
+        let place = &Place::simulated(1, Latency::None);
+        let mut request = FormatRequest::new(static_config(place, 1, 1), CLUSTER);
+        request.release_version = Some(release.into());
+        let one = formatted(place, request);
+        let leadership = place.run(lead(&one, &[]));
+        let start = one.ends().end;
+
+        // A transaction has three more records: NoOp, Begin, and End.
+        let end = place.run(async { leadership.append([record; 3])?.committed().await });
+        assert_eq!(end.ok(), has_transactions.then_some(start + 6));
+        assert!(leadership.image().is_ok());
+    }
 }

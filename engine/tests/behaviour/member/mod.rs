@@ -4,6 +4,7 @@ mod configuration;
 mod elections;
 mod following;
 mod leading;
+mod lost_disks;
 mod new_voters;
 mod nodes;
 mod refused_records;

@@ -1,23 +1,13 @@
 //! A voter that has lost its disk and was formatted again, and the first election.
 
 use super::nodes::*;
-use crate::support::{Place, seeds};
 use futures_util::FutureExt;
 use futures_util::future::join;
 use kraftlog::Leader;
-use kraftlog::io::sim::Latency;
 use kraftlog::prelude::*;
-use kraftlog::quorum::{BeginEpochRequest, QuorumError, VoteRequest};
+use kraftlog::quorum::{BeginEpochRequest, QuorumError, Refusal, VoteRequest};
 use std::future::pending;
 use std::pin::pin;
-
-fn format_voter(place: &Place, id: i32, voters: i32, is_dynamic: bool) -> Member {
-    if is_dynamic { dynamic(place, id, voters) } else { voter(&place.another(), id, voters) }
-}
-
-async fn fetch_once(from: &Member, node: &Member) -> Result<bool, EngineError> {
-    node.follower().apply(ask(from, &node.follower(), 70).await).await
-}
 
 /// A candidate of Kafka 3 asks for no pre-vote.
 async fn gets_vote(candidate: &Member, voter: &Member) -> bool {
@@ -30,15 +20,6 @@ async fn gets_vote(candidate: &Member, voter: &Member) -> bool {
         is_pre_vote: false,
     };
     voter.answer_vote(request).await.unwrap().result.unwrap()
-}
-
-/// Two checks of the quorum, during which only this follower fetches.
-async fn check_twice(leadership: &Leadership, leader: &Member, follower: &Member) {
-    follower.learn(&ask(leader, &follower.follower(), 1).await).await.unwrap();
-    for _ in 0..2 {
-        let _ = ask(leader, &follower.follower(), 1).await;
-        leadership.check_quorum().unwrap();
-    }
 }
 
 on_every_backend! {
@@ -54,6 +35,7 @@ on_every_backend! {
             assert_eq!(behind.election().epoch, Epoch(1));
 
             place.run(check_twice(&leadership, &one, &behind));
+            place.run(introduce(&two, &one, &behind));
             place.run(fetch_up_to(&one, &two, behind.ends().end));
             let two = restart(place, two);
             assert!(matches!(retry(place.run(try_campaign(&two, &[&behind]))), QuorumError::NewVoter { .. }));
@@ -63,9 +45,8 @@ on_every_backend! {
             // This leader does not know yet what is committed.
             drop(leadership);
             let leadership = place.run(campaign(&one, &[&behind])).unwrap();
-            for _ in 0..2 {
-                place.run(fetch_once(&one, &two)).unwrap();
-            }
+            place.run(introduce(&two, &one, &behind));
+            assert!(place.run(fetch_once(&one, &two)).unwrap());
             assert!(two.is_new_voter());
 
             place.run(catch_up(&one, &two));
@@ -76,7 +57,7 @@ on_every_backend! {
     }
 
     fn the_first_election_needs_all_voters_so_two_empty_ones_do_not_begin_again(place: &Place) {
-        let lacks_first = |result| matches!(retry(result), QuorumError::NeedsAllVoters { missing } if missing == [1]);
+        let lacks_first = |result| matches!(retry(result), QuorumError::NeedsAllVoters { missing, .. } if missing == [NodeId(1)]);
         let [one, two, three] = voters(place);
         assert!(lacks_first(place.run(try_campaign(&two, &[&three]))));
         assert!(matches!(refusal(place.run(two.lead_alone())), QuorumError::NotAlone { .. }));
@@ -128,12 +109,14 @@ on_every_backend! {
 
     fn a_voter_stays_new_until_the_last_committed_record_is_durable(place: &Place) {
         let (slow, faults) = place.faulty();
-        let ([one, two, empty], new) = (voters(place), voter(&slow, 3, 3));
+        let ([one, two, _], new) = (voters(place), voter(&slow, 3, 3));
+        let empty = voter(&place.another(), 2, 3);
         place.run(async {
             let leadership = lead(&one, &[&two]).await;
             let snapshot = compact(&one).await;
             let _ = leadership.append([topic("a")]).unwrap();
             catch_up(&one, &two).await;
+            introduce(&new, &one, &two).await;
             fetch_up_to(&one, &new, snapshot.end_offset).await;
             assert!(!gets_vote(&empty, &new).await);
 
@@ -189,16 +172,103 @@ on_every_backend! {
             assert!(matches!(retry(second.follower().apply(answer).await), QuorumError::DuplicateVoter { .. }));
 
             check_twice(&leadership, &one, &two).await;
+            introduce(&second, &one, &two).await;
             catch_up(&one, &second).await;
         });
     }
 
-    fn one_of_two_static_voters_can_be_replaced_without_a_leader(place: &Place) {
+    fn a_broker_with_the_id_of_a_voter_commits_nothing(place: &Place) {
+        let [one, two, _] = voters(place);
+        let config = NodeConfig::builder(NodeId(3), place.path()).broker().bootstrap_server("host", 9093);
+        let broker = formatted(place, FormatRequest::new(config.build().unwrap(), CLUSTER));
+        place.run(async {
+            let _leadership = lead(&one, &[&two]).await;
+            fetch_once(&one, &broker).await.unwrap();
+            assert!(matches!(retry(fetch_once(&one, &broker).await), QuorumError::DuplicateVoter { .. }));
+        });
+    }
+
+    fn a_leader_that_a_forgotten_vote_has_deposed_does_not_serve_the_new_voter(place: &Place) {
+        let [one, two, three] = voters(place);
+        drop(place.run(lead(&one, &[&two, &three])));
+        let paused = place.run(lead(&one, &[&three]));
+        let successor = place.run(lead(&three, &[&two]));
+
+        let two = voter(place, 2, 3);
+        place.run(async {
+            for _ in 0..5 {
+                assert!(!fetch_once(&one, &two).await.unwrap());
+            }
+            let refused = ask(&one, &two.follower(), 1).await.result;
+            assert_eq!(refused.unwrap_err(), Refusal::Unconfirmed);
+
+            // Both other voters are needed, and then they are enough.
+            drop(paused);
+            check_twice(&successor, &three, &one).await;
+            introduce(&two, &three, &one).await;
+            catch_up(&three, &two).await;
+            assert!(!two.is_new_voter());
+        });
+    }
+
+    fn a_voter_that_has_lost_its_vote_is_new_until_it_has_caught_up(place: &Place) {
+        let ([one, _, three], two) = (voters(place), voter(place, 2, 3));
+        let vote_file = place.part().join("quorum-state");
+        drop(place.run(lead(&one, &[&two, &three])));
+        let older_vote = place.read(&vote_file);
+
+        let mut two = two;
+        for left in [None, Some(older_vote)] {
+            let _leadership = place.run(lead(&one, &[&two, &three]));
+            place.run(two.close()).unwrap();
+            match left {
+                None => place.remove(&vote_file),
+                Some(bytes) => place.write(&vote_file, &bytes),
+            }
+
+            two = start(place, two.config().clone());
+            assert!(two.is_new_voter() && place.run(campaign(&three, &[&two])).is_none());
+
+            place.run(introduce(&two, &one, &three));
+            place.run(catch_up(&one, &two));
+            assert!(!two.is_new_voter());
+        }
+    }
+
+    fn an_only_voter_leads_without_its_vote(place: &Place) {
+        let one = voter(place, 1, 1);
+        drop(place.run(lead(&one, &[])));
+        place.run(one.close()).unwrap();
+        place.remove(&place.part().join("quorum-state"));
+
+        let one = start(place, one.config().clone());
+        assert_eq!(place.run(lead(&one, &[])).epoch(), Epoch(2));
+    }
+
+    fn one_of_two_static_voters_votes_while_it_is_new(place: &Place) {
         let [one, two] = voters(place);
         drop(place.run(lead(&one, &[&two])));
 
         let two = voter(&place.another(), 2, 2);
-        assert!(place.run(campaign(&one, &[&two])).is_some());
+        let _leadership = place.run(campaign(&one, &[&two])).unwrap();
+        assert!(two.is_new_voter(), "the other disk must not be replaced yet");
+
+        place.run(catch_up(&one, &two));
+        assert!(!two.is_new_voter());
+    }
+
+    fn a_node_that_a_check_has_forgotten_is_not_added_before_it_has_caught_up(place: &Place) {
+        let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
+        place.run(async {
+            let leadership = lead(&one, &[]).await;
+            fetch_up_to(&one, &two, Offset::ZERO).await;
+            let mut added = pin!(leadership.add_voter(two.key(), two.endpoints()));
+            assert!(added.as_mut().now_or_never().is_none());
+
+            leadership.check_quorum().and(leadership.check_quorum()).unwrap();
+            let _ = ask(&one, &two.follower(), 1).await;
+            assert!(matches!(retry(added.await), QuorumError::NotFetching { .. }));
+        });
     }
 
     fn no_voter_is_removed_if_the_next_election_would_need_a_new_or_silent_one(place: &Place) {
@@ -208,6 +278,7 @@ on_every_backend! {
             let (end, commit) = (one.ends().end, leadership.append([topic("a")]).unwrap());
             while_fetching(&one, &[&two], commit.committed()).await.unwrap();
 
+            introduce(&late, &one, &two).await;
             fetch_up_to(&one, &late, end).await;
             assert!(matches!(retry(leadership.remove_voter(two.id()).now_or_never().unwrap()), QuorumError::TooFewLeft { .. }));
 
@@ -219,50 +290,4 @@ on_every_backend! {
             let _ = remove(&leadership, &two, &one, &[&late]).await;
         });
     }
-}
-
-#[test]
-fn no_leader_lacks_a_committed_record_while_voters_lose_their_disks() {
-    let elections: usize = seeds(12).map(lose_disks).sum();
-    assert!(elections >= seeds(12).count() / 2, "only {elections} elections");
-}
-
-/// Random commits, fetches, restarts, and elections. Any follower can lose its disk at any time. Returns the number of elections.
-fn lose_disks(seed: u64) -> usize {
-    let (place, mut rng) = (Place::simulated(seed, Latency::Between(1, 20)), fastrand::Rng::with_seed(seed));
-    let format = |at: usize| format_voter(&place, at as i32 + 1, 3, seed % 2 == 1);
-    let mut nodes = [0, 1, 2].map(format);
-
-    let (mut leader, mut leadership) = (0, place.run(lead(&nodes[0], &[&nodes[1], &nodes[2]])));
-    let (mut committed, mut elections) = (0, 0);
-    for _ in 0..80 {
-        let follower = (leader + rng.usize(1..3)) % 3;
-        let third = 3 - leader - follower;
-
-        match rng.u8(..7) {
-            0 => {
-                let commit = leadership.append([topic(&committed.to_string())]).unwrap();
-                place.run(catch_up(&nodes[leader], &nodes[follower]));
-                commit.committed().now_or_never().unwrap().unwrap();
-                committed += 1;
-            }
-            1 => {
-                nodes[follower] = format(follower);
-                place.run(check_twice(&leadership, &nodes[leader], &nodes[third]));
-            }
-            2 => nodes[follower] = restart(&place, nodes[follower].clone()),
-            3 | 4 => {
-                let Ok(Some(next)) = place.run(try_campaign(&nodes[follower], &[&nodes[third]])) else {
-                    continue;
-                };
-                (leader, leadership, elections) = (follower, next, elections + 1);
-
-                place.run(while_fetching(&nodes[leader], &[&nodes[third]], leadership.activate())).unwrap();
-                assert_eq!(leadership.image().unwrap().topics().len(), committed, "seed {seed}");
-            }
-            _ => (0..rng.u8(1..4))
-                .for_each(|_| _ = place.run(fetch_once(&nodes[leader], &nodes[follower])).unwrap()),
-        }
-    }
-    elections
 }

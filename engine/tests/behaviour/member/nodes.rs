@@ -101,7 +101,7 @@ pub(super) async fn try_campaign(
 }
 
 pub(super) fn granted(request: VoteRequest) -> Result<Answer<VoteRequest, bool>, ()> {
-    Ok(Answer { epoch: request.epoch, request, leader: None, result: Ok(true) })
+    Ok(Answer { from: request.voter.id, epoch: request.epoch, request, leader: None, result: Ok(true) })
 }
 
 /// A campaign that is won. In a first election, the test answers for the other voters, as if they had lost their disks afterwards.
@@ -168,6 +168,30 @@ pub(super) async fn ask(
     bytes_max: usize,
 ) -> Answer<FetchRequest, FetchReply> {
     leader.answer_fetch(FetchRequest { bytes_max, ..follower.request().unwrap() }, async {}).await.unwrap()
+}
+
+pub(super) fn format_voter(place: &Place, id: i32, voters: i32, is_dynamic: bool) -> Member {
+    if is_dynamic { dynamic(place, id, voters) } else { voter(&place.another(), id, voters) }
+}
+
+pub(super) async fn fetch_once(from: &Member, node: &Member) -> Result<bool, EngineError> {
+    node.follower().apply(ask(from, &node.follower(), 70).await).await
+}
+
+/// Two checks of the quorum, during which only this follower fetches.
+pub(super) async fn check_twice(leadership: &Leadership, leader: &Member, follower: &Member) {
+    follower.learn(&ask(leader, &follower.follower(), 1).await).await.unwrap();
+    for _ in 0..2 {
+        let _ = ask(leader, &follower.follower(), 1).await;
+        leadership.check_quorum().unwrap();
+    }
+}
+
+/// Afterwards, the leader serves this new voter. Neither node gets records.
+pub(super) async fn introduce(new: &Member, leader: &Member, other: &Member) {
+    for node in [new, other, new, other] {
+        node.learn(&ask(leader, &node.follower(), 1).await).await.unwrap();
+    }
 }
 
 /// Fetches one batch after the other until `other` is at this offset of the leader's log, and tells the leader so.

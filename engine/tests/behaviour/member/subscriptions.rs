@@ -83,6 +83,31 @@ on_every_backend! {
         });
     }
 
+    fn a_snapshot_ends_the_transaction_whose_end_a_subscriber_has_missed(place: &Place) {
+        let [one, two, three] = voters(place);
+        place.run(async {
+            let leadership = lead(&one, &[&two, &three]).await;
+            let mut subscription = two.subscribe(one.ends().end);
+            let mut expected = names("kept");
+            let _ = leadership.append(expected.iter().map(|name| topic(name))).unwrap();
+
+            // The subscriber gets the NoOp record, and then finds the transaction open.
+            fetch_up_to(&one, &two, queued_end(&leadership) - 1).await;
+            read(&mut subscription, two.ends().high_watermark - expected.len() as i64 - 1).await;
+            assert!(subscription.next().now_or_never().is_none());
+
+            catch_up(&one, &three).await;
+            compact(&one).await;
+            let _ = leadership.append([topic("later")]).unwrap();
+            catch_up(&one, &two).await;
+
+            let (mut found, _) = read(&mut subscription, queued_end(&leadership)).await;
+            found.sort();
+            expected.extend(["later".to_owned(), "restart".to_owned()]);
+            assert_eq!(found, expected);
+        });
+    }
+
     fn a_wrong_record_is_never_skipped(place: &Place) {
         let cut_topic = value(topic("cut"))[..6].to_vec();
         for wrong in [vec![end()], vec![begin(), begin()], vec![cut_topic]] {

@@ -3,6 +3,7 @@
 use super::nodes::*;
 use futures_util::FutureExt;
 use futures_util::future::join;
+use kraftlog::Endpoint;
 use kraftlog::codecs::metadata::{RegisterBrokerRecord, RegisterControllerRecord};
 use kraftlog::prelude::*;
 use kraftlog::quorum::{QuorumError, Refusal};
@@ -15,7 +16,16 @@ on_every_backend! {
             let add = || leadership.add_voter(two.key(), two.endpoints());
             assert!(matches!(refusal(add().await), QuorumError::NotFetching { .. }));
             catch_up(&one, &two).await;
-            assert!(matches!(refusal(leadership.add_voter(two.key(), Vec::new()).await), QuorumError::WrongEndpoints { .. }));
+            let right = two.endpoints().remove(0);
+            for wrong in [
+                vec![],
+                vec![Endpoint { host: String::new(), ..right.clone() }],
+                vec![Endpoint { port: 0, ..right.clone() }],
+                vec![Endpoint { name: "OTHER".into(), ..right }],
+            ] {
+                let added = leadership.add_voter(two.key(), wrong).now_or_never().unwrap();
+                assert!(matches!(refusal(added), QuorumError::WrongEndpoints { .. }));
+            }
 
             let added = join(add(), ask(&one, &two.follower(), 1)).await.0.unwrap();
             assert!(matches!(refusal(add().await), QuorumError::ChangePending));
@@ -152,6 +162,7 @@ on_every_backend! {
         });
 
         let corrected = start(place, static_config(place, 3, 3));
+        place.run(introduce(&corrected, &one, &two));
         place.run(catch_up(&one, &corrected));
     }
 

@@ -36,7 +36,7 @@ pub(super) async fn ask(
 
     let response = voter.peers.call(to, message, VERSION).await?;
     let Some(told) = only_partition!(response.responses, topic_id == TOPIC_ID, partition_index) else {
-        return Ok(fields::refused(request, response.error_code));
+        return Ok(fields::refused(request, to, response.error_code));
     };
 
     let reply = if told.diverging_epoch.epoch >= 0 {
@@ -48,13 +48,8 @@ pub(super) async fn ask(
         FetchAnswer::Records { bytes, high_watermark: Offset(told.high_watermark) }
     };
     let leader = &told.current_leader;
-    Ok(fields::answer(
-        request,
-        leader.leader_epoch,
-        leader.leader_id,
-        told.error_code,
-        FetchReply::Log(reply),
-    ))
+    let result = fields::result(told.error_code, FetchReply::Log(reply));
+    Ok(fields::answer(request, to, leader.leader_epoch, leader.leader_id, result))
 }
 
 pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response> {

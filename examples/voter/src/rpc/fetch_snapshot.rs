@@ -33,20 +33,15 @@ pub(super) async fn ask(
 
     let response = voter.peers.call(to, message, VERSION).await?;
     let Some(told) = only_partition!(response.topics, name == TOPIC, index) else {
-        return Ok(fields::refused(request, response.error_code));
+        return Ok(fields::refused(request, to, response.error_code));
     };
 
     let id = SnapshotId::new(told.snapshot_id.end_offset, told.snapshot_id.epoch);
     let bytes = told.unaligned_records.clone();
     let part = SnapshotBytes::new(id, told.size.try_into()?, told.position.try_into()?, bytes);
     let leader = &told.current_leader;
-    Ok(fields::answer(
-        request,
-        leader.leader_epoch,
-        leader.leader_id,
-        told.error_code,
-        FetchReply::Snapshot(part),
-    ))
+    let result = fields::result(told.error_code, FetchReply::Snapshot(part));
+    Ok(fields::answer(request, to, leader.leader_epoch, leader.leader_id, result))
 }
 
 pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response> {

@@ -68,14 +68,24 @@ pub(super) fn position(epoch: i32, end_offset: i64) -> EpochEnd {
     EpochEnd { epoch: Epoch(epoch), end_offset: Offset(end_offset) }
 }
 
+pub(super) fn result<T>(code: i16, value: T) -> Result<T, Refusal> {
+    Refusal::from_code(code).map_or(Ok(value), Err)
+}
+
 /// The answer in the partition of a response.
-pub(super) fn answer<R, T>(request: R, epoch: i32, leader: BrokerId, code: i16, value: T) -> Answer<R, T> {
+pub(super) fn answer<R, T>(
+    request: R,
+    from: NodeId,
+    epoch: i32,
+    leader: BrokerId,
+    result: Result<T, Refusal>,
+) -> Answer<R, T> {
     let leader = (leader.0 >= 0).then_some(NodeId(leader.0));
-    Answer { request, epoch: Epoch(epoch), leader, result: Refusal::from_code(code).map_or(Ok(value), Err) }
+    Answer { request, from, epoch: Epoch(epoch), leader, result }
 }
 
 /// The answer in a response without a partition, which has only an error code.
-pub(super) fn refused<R, T>(request: R, code: i16) -> Answer<R, T> {
+pub(super) fn refused<R, T>(request: R, from: NodeId, code: i16) -> Answer<R, T> {
     let refusal = Refusal::from_code(code).unwrap_or(Refusal::InvalidRequest);
-    Answer { request, epoch: Epoch::ZERO, leader: None, result: Err(refusal) }
+    Answer { request, from, epoch: Epoch::ZERO, leader: None, result: Err(refusal) }
 }

@@ -25,11 +25,13 @@ pub(crate) async fn ask(voter: &Voter, request: VoteRequest) -> Result<Answer<Vo
         .with_voter_id(request.voter.id.0.into())
         .with_topics(vec![topic]);
 
-    let response = voter.peers.call(request.voter.id, message, VERSION).await?;
+    let to = request.voter.id;
+    let response = voter.peers.call(to, message, VERSION).await?;
     let Some(told) = only_partition!(response.topics, topic_name == TOPIC, partition_index) else {
-        return Ok(fields::refused(request, response.error_code));
+        return Ok(fields::refused(request, to, response.error_code));
     };
-    Ok(fields::answer(request, told.leader_epoch, told.leader_id, told.error_code, told.vote_granted))
+    let result = fields::result(told.error_code, told.vote_granted);
+    Ok(fields::answer(request, to, told.leader_epoch, told.leader_id, result))
 }
 
 pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response> {

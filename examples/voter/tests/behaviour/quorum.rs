@@ -1,6 +1,7 @@
 //! Three voters without Kafka.
 
 use crate::support::{NODES, Quorum, eventually};
+use kraftlog::format::format_blocking;
 use rustix::process::Signal;
 
 const WITH_LOAD: &[&str] = &["--clients", "2", "--lead-seconds", "3600"];
@@ -23,6 +24,23 @@ fn three_voters_commit_and_survive_the_kill_of_their_leader() {
 }
 
 #[test]
+fn a_voter_with_a_new_disk_says_when_it_is_up_to_date() {
+    let Some(mut quorum) = Quorum::format() else { return };
+    for node in NODES {
+        quorum.start(node, &["--lead-seconds", "3600"]);
+    }
+    let (_, leader) = quorum.leader_after(0);
+    let node = (leader + 1) % 3;
+
+    quorum.end(node, Signal::KILL);
+    std::fs::remove_dir_all(quorum.path(node, "data")).unwrap();
+    format_blocking(&quorum.format_request(node)).unwrap();
+
+    quorum.start(node, &[]);
+    eventually(|| quorum.output(node).contains("\nis up to date\n").then_some(()));
+}
+
+#[test]
 fn a_leader_hands_over_when_a_signal_stops_it() {
     let Some(mut quorum) = Quorum::format() else { return };
     for node in NODES {
@@ -42,7 +60,7 @@ fn a_leader_hands_over_when_a_signal_stops_it() {
 fn a_leader_without_followers_resigns() {
     let Some(mut quorum) = Quorum::format() else { return };
     for node in NODES {
-        quorum.start(node, WITH_LOAD);
+        quorum.start(node, &["--lead-seconds", "3600"]);
     }
 
     let (epoch, leader) = quorum.leader_after(0);

@@ -135,7 +135,7 @@ fn slow_and_silent_connections_are_closed() {
 #[test]
 fn connections_above_the_limit_are_closed_until_one_ends() {
     let Some(quorum) = one_voter("max.connections=1") else { return };
-    // Its search for a leader must not take the only connection.
+    // By now it has searched for a leader, which must not have taken the only connection.
     quorum.node_that_says("cannot fetch");
     let mut first = quorum.connect(0);
 

@@ -129,9 +129,9 @@ async fn change_voters(node: &Rc<Node>, leadership: &Leadership) -> Option<()> {
     } else {
         let voters = Voters::of(&node.member.voters());
         let mut observers = leadership.replicas();
-        observers.retain(|(key, _)| !voters.contains(key.id));
+        observers.retain(|replica| !voters.contains(replica.key.id));
 
-        let (key, _) = rng.choice(observers)?;
+        let key = rng.choice(observers)?.key;
         let adding = leadership.add_voter(key, vec![setup::endpoint(rng.u16(1..))]);
         ("voter added", node.timeout(VOTER_CHANGE_TIMEOUT, adding).await?)
     };

@@ -1,7 +1,8 @@
 //! Writes and removes the file that marks a new voter. `quorum/new_voter.rs` has its rules.
 
-use crate::contents::vote::NEW_VOTER_FILE;
+use crate::contents::vote::{NEW_VOTER_FILE, VoteChange};
 use crate::lane::shared::state::LogLane;
+use crate::values::ids::{NodeId, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
 use kraftlog_io::IoError;
 use kraftlog_io::disk::remove_if_exists;
@@ -9,8 +10,10 @@ use kraftlog_io::disk::remove_if_exists;
 impl LogLane {
     /// The change is durable on return.
     pub(crate) async fn mark_new_voter(&mut self, is_new: bool) -> Result<(), QuorumWriteError> {
-        // A vote in the first election may have overtaken this call.
-        let is_too_late = is_new && self.vote.state().is_some_and(|state| state.leader_epoch > 0);
+        // A vote in the first election may have overtaken this call. A vote that is older than the log is another case.
+        let first_current = self.written_end().1.0.max(1);
+        let is_too_late =
+            is_new && self.vote.state().is_some_and(|state| state.leader_epoch >= first_current);
         if is_too_late || self.shared.log_queue.with(|order, _| order.is_marked_new) == is_new {
             return Ok(());
         }
@@ -18,6 +21,12 @@ impl LogLane {
         self.change_mark(is_new).await.map_err(|cause| self.vote_failed(cause))?;
         self.shared.log_queue.with(|order, _| order.is_marked_new = is_new);
         Ok(())
+    }
+
+    /// Before the first election, there was nothing to forget. A node that votes for itself has had the pre-votes that it needs.
+    pub(super) fn ends_new_voter(&self, granted: &VoteChange) -> bool {
+        let VoteChange::Request { candidate, position } = granted else { return false };
+        position.end_offset == Offset::ZERO || self.shared.config.node_id == Some(NodeId(candidate.id))
     }
 
     async fn change_mark(&mut self, is_new: bool) -> Result<(), IoError> {

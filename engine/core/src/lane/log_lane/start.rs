@@ -4,7 +4,7 @@ use crate::contents::epochs::EpochCache;
 use crate::contents::log::{Contents, Recovered};
 use crate::contents::observed::Observed;
 use crate::contents::state::STATE_FILE;
-use crate::contents::vote::{NEW_VOTER_FILE, OwnId, RecordedVote};
+use crate::contents::vote::{OwnId, RecordedVote};
 use crate::files::active_segment::ActiveSegment;
 use crate::files::dir::{LogLease, MetadataDir};
 use crate::lane::cleaning_lane::start_cleaning_if_needed;
@@ -149,7 +149,7 @@ fn lane(
 ) -> LogLane {
     shared.log_queue.with(|order, _| {
         order.set_recorded(found.quorum.as_ref());
-        order.is_marked_new = found.entries.iter().any(|entry| entry.name == NEW_VOTER_FILE);
+        order.is_marked_new = found.has_new_voter_mark();
     });
     LogLane {
         disk: Arc::clone(disk),

@@ -41,8 +41,7 @@ impl LogLane {
             self.vote.decide(op.epoch, &op.change, contents.position(), version_data(contents.control()))
         });
 
-        // A new voter grants a vote only in the first election, before which there was nothing to forget.
-        if matches!(op.change, VoteChange::Request { .. }) && outcome == VoteOutcome::Granted {
+        if outcome == VoteOutcome::Granted && self.ends_new_voter(&op.change) {
             self.mark_new_voter(false).await?;
         }
 

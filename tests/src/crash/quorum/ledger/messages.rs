@@ -11,7 +11,7 @@ impl Ledger {
     /// A node sends any answer.
     pub(crate) fn answers<R, T>(&self, answer: &Answer<R, T>) -> Checked {
         use Refusal::{Code, InvalidRequest, OtherCluster, OtherVoter};
-        if let Err(refusal @ (InvalidRequest | OtherCluster | OtherVoter | Code(_))) = &answer.result {
+        if let Err(refusal @ (InvalidRequest | OtherCluster | OtherVoter | Code { .. })) = &answer.result {
             return Err(format!(
                 "it refuses the {} of a correct node with {refusal:?}",
                 std::any::type_name::<R>()
