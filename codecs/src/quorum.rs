@@ -134,7 +134,9 @@ impl QuorumStateError {
                 "put its content on one line, as `jq -c .` does"
             }
             QuorumStateError::Invalid { what: QuorumStateFault::Encoding(_) } => "correct its encoding",
-            _ => "restore the file from a copy",
+            _ => {
+                "do not replace it by a copy, which may have another vote; `kraftlog repair` prints the ways"
+            }
         }
     }
 }

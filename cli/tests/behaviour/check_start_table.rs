@@ -156,6 +156,13 @@ fn a_node_with_other_voters_can_fetch_its_lost_log() {
 }
 
 #[test]
+fn the_mark_of_a_new_voter_is_a_warning_for_kafka() {
+    let place = prepared("mv $M/quorum-state $M/kraftlog.new-voter; with controller.quorum.voters=1@$C,2@$X");
+    let ran = check(&place, &[]);
+    assert_eq!((ran.code, ran.out.contains("Kafka ignores that file")), (0, true), "{}", ran.out);
+}
+
+#[test]
 fn root_is_told_about_files_that_the_owner_of_the_directory_cannot_use() {
     let place = prepared(":");
     if !rustix::process::getuid().is_root() || place.shell("chown -R 1234:1234 d").code != 0 {

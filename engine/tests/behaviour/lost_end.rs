@@ -190,6 +190,13 @@ fn the_configuration_also_says_that_a_node_is_the_only_voter() {
 }
 
 #[test]
+fn the_mark_of_a_new_voter_is_a_note() {
+    let judged = Files::follower().put("kraftlog.new-voter", b"").judge();
+    assert!(judged.findings.is_empty(), "{judged:?}");
+    assert!(judged.notes.iter().any(|note| note.kind == Kind::NewVoter), "{judged:?}");
+}
+
+#[test]
 fn an_outdated_vote_is_reported_and_stays() {
     let in_log = || Files::follower().segment(10, &batches(10..20, 3)).epochs(&[(1, 0), (3, 10)]);
     let snapshot = snapshot_file(id(20, 3), None, 1);

@@ -110,6 +110,8 @@ pub enum Cause {
     /// `voters` has each as `id@host:port`.
     #[error("this controller is configured for {}, but the voters call each other at the addresses in the metadata log: {}; a leader stores the new address, so move one controller at a time; if most of them have moved, they elect no leader: give them their old addresses, or use `kraftlog restore`", configured.escape_debug(), voters.join(", ").escape_debug())]
     OtherVoterAddress { configured: String, voters: Vec<String> },
+    #[error("{} says that this voter may have forgotten votes or records; Kafka ignores that file, and can elect a leader that lacks committed records; start Kafka here only while the other voters have a leader", path.display())]
+    NewVoter { path: PathBuf },
 }
 
 fn way_out_of(fault: &RecordFault, is_redundant: bool) -> &'static str {
@@ -177,6 +179,7 @@ impl Cause {
             Cause::MisleadingName { .. } => "MisleadingName",
             Cause::EpochsDamaged { .. } => "EpochsDamaged",
             Cause::EpochsWrong { .. } => "EpochsWrong",
+            Cause::NewVoter { .. } => "NewVoter",
             Cause::VoteMissing { .. } => "VoteMissing",
             Cause::LeaderWithoutVoters { .. } => "LeaderWithoutVoters",
             Cause::NoVoters { .. } => "NoVoters",

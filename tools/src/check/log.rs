@@ -14,13 +14,14 @@ use kraftlog_core::node::{NodeConfig, ProcessRole};
 use kraftlog_core::snapshot::SnapshotRefusal;
 use kraftlog_core::{LogConfig, NodeId, Offset, OpenError, VoterSet};
 use kraftlog_io::{Disk, IoError, OpenHow};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// What the other checks need to know about the log.
 pub(super) struct LogFacts {
     /// From the log, or else from the configuration.
     pub(super) voters: Option<VoterSet>,
     pub(super) vote: Option<QuorumState>,
+    pub(super) new_voter_mark: Option<PathBuf>,
     pub(super) end: Offset,
     pub(super) content: Content,
 }
@@ -67,6 +68,7 @@ async fn read(
         return Ok(LogFacts {
             voters: options.static_voters,
             vote: None,
+            new_voter_mark: None,
             end: Offset::ZERO,
             content: Content::default(),
         });
@@ -103,7 +105,13 @@ async fn read(
     findings.extend(lost);
     findings.extend(refused.filter(|_| !is_said).map(|error| *refusal(error)));
 
-    Ok(LogFacts { content: content?, vote: plan.files.vote().cloned(), end: plan.end(), voters: plan.voters })
+    Ok(LogFacts {
+        content: content?,
+        vote: plan.files.vote().cloned(),
+        new_voter_mark: plan.files.new_voter_mark(),
+        end: plan.end(),
+        voters: plan.voters,
+    })
 }
 
 /// The limits for writes keep their defaults. Kafka takes values that an open refuses, and the log must still be checked for it.

@@ -61,6 +61,9 @@ pub(super) fn check(
     if log.vote.is_none() && log.end > Offset::ZERO && !is_alone {
         findings.push(Finding::both(Effect::Warning, Cause::VoteMissing { path }));
     }
+    if let Some(path) = log.new_voter_mark.clone() {
+        findings.push(Finding::kafka(Effect::Warning, Cause::NewVoter { path }));
+    }
     // An only voter elects itself at any address.
     if expected != Uuid::ZERO && !is_alone {
         findings.extend(other_address(config, set, own).map(|cause| Finding::both(Effect::Warning, cause)));

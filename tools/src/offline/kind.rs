@@ -278,6 +278,11 @@ kinds! {
         "run Kafka 3.9, and set one with `kafka-features.sh upgrade`; Kafka 4 needs it. Until then, backups and a restore without \
          surveys work, but a restore with surveys or --at, and revert, do not"
     );
+    /// A voter has not caught up since its format, or since the loss of its vote.
+    NewVoter: Sound, Advice(
+        "stop no other voter until this one has caught up, and do not delete the file. Kafka ignores it, so start Kafka here only while \
+         the other voters have a leader"
+    );
 }
 
 impl Kind {

@@ -2,6 +2,7 @@
 
 use crate::contents::catalog::Catalog;
 use crate::contents::state::State;
+use crate::contents::vote::NEW_VOTER_FILE;
 use crate::recover::found::{FoundDir, FoundSegment, look_at_all};
 use crate::values::config::LogConfig;
 use crate::values::ids::{Offset, SnapshotId};
@@ -101,6 +102,11 @@ impl LogFiles {
     /// The content of `quorum-state`.
     pub fn vote(&self) -> Option<&QuorumState> {
         self.found.quorum.as_ref()
+    }
+
+    /// The path of the file that marks a voter which must catch up before it votes, if there is one.
+    pub fn new_voter_mark(&self) -> Option<PathBuf> {
+        self.found.has_new_voter_mark().then(|| self.part_dir.join(NEW_VOTER_FILE))
     }
 
     /// The entries of `leader-epoch-checkpoint`. A missing file has none.

@@ -46,6 +46,14 @@ pub(super) fn check(
     report.add_all(newest.map(addresses).unwrap_or_default());
     report.add_all(other_directory(report));
     report.add_all(vote(found, report));
+    report.add_all(found.new_voter_mark().map(|path| {
+        Finding::new(
+            Kind::NewVoter,
+            path,
+            "a voter that is up to date",
+            "the mark of one that may have forgotten votes or records",
+        )
+    }));
 }
 
 fn jump(before: &Located<VoterSet>, after: &Located<VoterSet>) -> Option<Finding> {
