@@ -25,7 +25,7 @@ struct Candidacy<'a> {
     /// The round is lost if this changes.
     election: Election,
     own_entry: Voter,
-    position: EpochEnd,
+    needs_all: bool,
     /// One for each other voter.
     requests: Vec<VoteRequest>,
 }
@@ -73,7 +73,7 @@ impl Member {
         let Some(election) = self.vote_for_itself(epoch).await? else { return Ok(None) };
         let votes = Candidacy::new(self, election, false);
         // A new voter trusts that a candidate without records has had the pre-votes of all.
-        let Some(votes) = votes.filter(|votes| votes.needs_all() == pre_votes.needs_all()) else {
+        let Some(votes) = votes.filter(|votes| votes.needs_all == pre_votes.needs_all) else {
             return Ok(None);
         };
         let Some(granting) = votes.run(&mut ask).await? else { return Ok(None) };
@@ -113,6 +113,7 @@ impl Candidacy<'_> {
     fn new(member: &Member, election: Election, is_pre_vote: bool) -> Option<Candidacy<'_>> {
         let (voters, position) = (member.voters(), member.log().position());
         let own_entry = member.own_entry(&voters)?.clone();
+        let needs_all = position.end_offset == Offset::ZERO;
 
         let others = voters.iter().filter(|voter| voter.id != own_entry.id);
         let requests = others.map(|voter| VoteRequest {
@@ -122,26 +123,24 @@ impl Candidacy<'_> {
             epoch: election.epoch,
             position,
             is_pre_vote,
+            needs_all,
         });
-        Some(Candidacy { member, election, requests: requests.collect(), own_entry, position })
+        Some(Candidacy { member, election, requests: requests.collect(), own_entry, needs_all })
     }
 
     /// Refuses a campaign that must not be won.
     fn check(&self) -> Result<(), QuorumError> {
         // No other voter could keep such a node from beginning a second cluster.
-        let begins_alone = self.needs_all() && self.requests.is_empty();
+        let begins_alone = self.needs_all && self.requests.is_empty();
+        let may_lack_records = !self.needs_all && self.member.must_catch_up();
 
-        if !self.member.may_vote_for(self.position) || (begins_alone && self.member.is_marked_new()) {
+        if may_lack_records || (begins_alone && self.member.is_marked_new()) {
             return Err(QuorumError::NewVoter { node: self.member.id() });
         }
         if begins_alone && self.member.inner.contact.lock().has_met_other_voter_set {
             return Err(self.member.other_voter_set());
         }
         Ok(())
-    }
-
-    fn needs_all(&self) -> bool {
-        self.position.end_offset == Offset::ZERO
     }
 
     /// The voters that have granted the request, with this node, as soon as they are enough. `None` if the round is lost.
@@ -173,15 +172,15 @@ impl Candidacy<'_> {
         }
 
         let voters = self.requests.len() + 1;
-        let needed = if self.needs_all() { voters } else { majority_of(voters) };
+        let needed = if self.needs_all { voters } else { majority_of(voters) };
         let mut granting = vec![self.member.id()];
         let mut is_denied = false;
         while granting.len() < needed {
             // A node that needs all voters hears each of them, so that it can say which ones are missing.
-            if self.needs_all() && open.is_empty() {
+            if self.needs_all && open.is_empty() {
                 return self.explain_loss(&granting, is_denied).map_or(Ok(None), |reason| Err(reason.into()));
             }
-            if !self.needs_all() && granting.len() + open.len() < needed {
+            if !self.needs_all && granting.len() + open.len() < needed {
                 return Ok(None);
             }
 

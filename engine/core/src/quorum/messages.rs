@@ -36,6 +36,9 @@ pub struct VoteRequest {
     pub position: EpochEnd,
     /// The sender only asks whether it would get the vote.
     pub is_pre_vote: bool,
+    /// The sender has no records, and leads only with the votes of all voters. A [new voter](super::Member::is_new_voter) votes for no other
+    /// candidate, so **the first election needs this field**. Kafka's message lacks it; for a Kafka controller, it is false.
+    pub needs_all: bool,
 }
 
 /// Kafka's BeginQuorumEpoch request: the sender leads.

@@ -4,6 +4,7 @@
 //! has the committed log of a leader, or has voted for a candidate without records.
 //!
 //! Such a candidate needs all voters, also for its pre-votes. So it asks for votes only if no voter has records, and after its election no voter is new.
+//! An empty Kafka controller needs only a majority, and so gets no vote of a new voter.
 //!
 //! The leader must not be one that the voter has deposed with a forgotten vote. So a new voter says in its fetches that it is one, and the leader first
 //! hears the others again (`Replicas::confirm_for_new`). Both rules assume that no message from before the loss arrives any more.
@@ -11,11 +12,11 @@
 //! In epoch 0, the empty directory shows that the voter is new. In a later epoch, the file of `lane/log_lane/new_voter.rs` does.
 
 use super::member::Member;
+use super::messages::VoteRequest;
 use crate::lane::shared::ops::LogOp;
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
-use crate::values::position::EpochEnd;
 
 impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, or has fetched all that a leader has committed.
@@ -27,9 +28,9 @@ impl Member {
         self.is_new_in_epoch_zero() || self.is_marked_new()
     }
 
-    /// False if this node cannot know whether a candidate with this log has all committed records.
-    pub(super) fn may_vote_for(&self, candidate: EpochEnd) -> bool {
-        candidate.end_offset == Offset::ZERO || !self.must_catch_up()
+    /// False if this node cannot know whether the candidate has all committed records.
+    pub(super) fn may_vote_for(&self, request: &VoteRequest) -> bool {
+        (request.needs_all && request.position.end_offset == Offset::ZERO) || !self.must_catch_up()
     }
 
     pub(super) fn must_catch_up(&self) -> bool {

@@ -11,7 +11,7 @@ impl Member {
     /// Decides on a vote or a pre-vote. A vote and its epoch are durable on return. A pre-vote of a voter stores nothing.
     ///
     /// A voter grants no pre-vote while it leads, or while its [`Follower`](super::Follower) hears from the leader. So a node that has lost
-    /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate without records.
+    /// its connection cannot disturb the others. A [new voter](Member::is_new_voter) votes only for a candidate that [needs all voters](VoteRequest::needs_all).
     ///
     /// # Errors
     /// The log is closed, or could not store the vote. Send no answer then.
@@ -31,7 +31,7 @@ impl Member {
             return Ok(self.answer_pre_vote(request, self.election()));
         }
 
-        let may_grant = self.check_receiver(request.voter).map(|()| self.may_vote_for(request.position));
+        let may_grant = self.check_receiver(request.voter).map(|()| self.may_vote_for(&request));
         if may_grant != Ok(true) {
             self.enter(request.epoch, None).await?;
             return Ok(self.answer(request, self.election(), may_grant));
@@ -101,9 +101,8 @@ impl Member {
         // A node that does not know yet that it is a voter has no timer that would end its contact.
         let hears_leader = self.is_voter() && self.inner.contact.lock().has_leader_in(election.epoch);
         let has_leader = hears_leader || election.leader == Some(self.id());
-        let is_granted = !has_leader
-            && self.may_vote_for(request.position)
-            && !request.position.is_behind(self.log().position());
+        let is_granted =
+            !has_leader && self.may_vote_for(&request) && !request.position.is_behind(self.log().position());
         let result = self.check_receiver(request.voter).map(|()| is_granted);
 
         // The sender would ignore an answer whose epoch is below the sender's epoch.

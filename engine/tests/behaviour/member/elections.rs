@@ -24,6 +24,7 @@ fn request(candidate: &Member, voter: &Member, epoch: i32, is_pre_vote: bool) ->
         epoch: Epoch(epoch),
         position,
         is_pre_vote,
+        needs_all: false,
     }
 }
 

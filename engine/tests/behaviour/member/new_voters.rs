@@ -9,17 +9,21 @@ use kraftlog::quorum::{BeginEpochRequest, QuorumError, Refusal, VoteRequest};
 use std::future::pending;
 use std::pin::pin;
 
-/// A candidate of Kafka 3 asks for no pre-vote.
-async fn gets_vote(candidate: &Member, voter: &Member) -> bool {
-    let request = VoteRequest {
+/// The second round of a campaign, as if the first one had been won.
+fn vote_request(candidate: &Member, voter: &Member) -> VoteRequest {
+    VoteRequest {
         cluster: cluster(None),
         voter: voter.key(),
         candidate: candidate.key(),
         epoch: Epoch(candidate.election().epoch.0 + 1),
         position: candidate.unchecked_log().position(),
         is_pre_vote: false,
-    };
-    voter.answer_vote(request).await.unwrap().result.unwrap()
+        needs_all: candidate.ends().end == Offset::ZERO,
+    }
+}
+
+async fn gets_vote(candidate: &Member, voter: &Member) -> bool {
+    voter.answer_vote(vote_request(candidate, voter)).await.unwrap().result.unwrap()
 }
 
 on_every_backend! {
@@ -71,6 +75,15 @@ on_every_backend! {
             assert!(lacks_first(try_campaign(&three, &[&two]).await));
             assert!(matches!(retry(try_campaign(&three, &[&one, &two]).await), QuorumError::NewVoter { .. }));
         });
+    }
+
+    fn an_empty_kafka_controller_gets_no_vote_of_a_new_voter(place: &Place) {
+        let [kafka, new, _] = voters(place);
+        for is_pre_vote in [true, false] {
+            let request = VoteRequest { is_pre_vote, needs_all: false, ..vote_request(&kafka, &new) };
+            assert_eq!(place.run(new.answer_vote(request)).unwrap().result, Ok(false));
+        }
+        assert!(new.is_new_voter());
     }
 
     fn a_vote_in_the_first_election_removes_the_mark(place: &Place) {

@@ -3,12 +3,15 @@
 use super::fields::{self, TOPIC, endpoints, only_partition};
 use crate::voter::Voter;
 use anyhow::Result;
+use bytes::Bytes;
 use kafka_protocol::messages::vote_request::{self as asked, VoteRequest as Request};
 use kafka_protocol::messages::vote_response::{self as told, VoteResponse as Response};
 use kraftlog::Epoch;
 use kraftlog::quorum::{Answer, Refusal, VoteRequest};
 
 pub(super) const VERSION: i16 = 2;
+/// An empty field of our own, for `VoteRequest::needs_all`. Kafka ignores a tag that it does not know.
+const NEEDS_ALL_TAG: i32 = 10_000;
 
 pub(crate) async fn ask(voter: &Voter, request: VoteRequest) -> Result<Answer<VoteRequest, bool>> {
     let partition = asked::PartitionData::default()
@@ -23,7 +26,10 @@ pub(crate) async fn ask(voter: &Voter, request: VoteRequest) -> Result<Answer<Vo
     let message = Request::default()
         .with_cluster_id(fields::cluster_id(&request.cluster))
         .with_voter_id(request.voter.id.0.into())
-        .with_topics(vec![topic]);
+        .with_topics(vec![topic])
+        .with_unknown_tagged_fields(
+            request.needs_all.then(|| (NEEDS_ALL_TAG, Bytes::new())).into_iter().collect(),
+        );
 
     let to = request.voter.id;
     let response = voter.peers.call(to, message, VERSION).await?;
@@ -45,6 +51,7 @@ pub(super) async fn respond(voter: &Voter, message: Request) -> Result<Response>
         epoch: Epoch(asked.replica_epoch),
         position: fields::position(asked.last_offset_epoch, asked.last_offset),
         is_pre_vote: asked.pre_vote,
+        needs_all: message.unknown_tagged_fields.contains_key(&NEEDS_ALL_TAG),
     };
 
     let answer = voter.member.answer_vote(request).await?;
