@@ -42,6 +42,8 @@ struct Progress {
     awaited_end: Option<Offset>,
     has_fetched_since_check: bool,
     has_fetched_since_announcement: bool,
+    /// It was awaited at the last check already.
+    is_overdue: bool,
     /// The snapshot whose last part was the last one that it got.
     sent_snapshot: Option<SnapshotId>,
 }
@@ -119,9 +121,12 @@ impl Replicas {
         self.fetched.iter().map(|(key, progress)| (*key, progress.last.end))
     }
 
-    /// From now on, a replica that is known is awaited, until it fetches at `end` or later, and is no new voter.
+    /// From now on, a replica that is known is awaited, until it fetches at `end` or later, and is no new voter. The second check
+    /// ends the wait.
     pub(crate) fn await_fetch(&mut self, replica: ReplicaKey, end: Offset) {
-        self.fetched.entry(replica).and_modify(|progress| progress.awaited_end = Some(end));
+        self.fetched
+            .entry(replica)
+            .and_modify(|progress| (progress.awaited_end, progress.is_overdue) = (Some(end), false));
     }
 
     pub(crate) fn is_awaited(&self, replica: ReplicaKey) -> bool {
@@ -161,6 +166,9 @@ impl Replicas {
             if !has_fetched {
                 (progress.directory_id, progress.new_since, progress.last.can_vote) = (None, None, false);
             }
+
+            progress.awaited_end.take_if(|_| progress.is_overdue);
+            progress.is_overdue = progress.awaited_end.is_some();
             has_fetched || voters.contains(key)
         });
     }

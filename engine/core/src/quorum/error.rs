@@ -138,7 +138,9 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     NoDirectory { node: NodeId },
-    #[error("node {node} does not fetch from this leader with this directory; let it follow first")]
+    #[error(
+        "node {node} has not caught up with this leader in this directory; let it follow first, and try again"
+    )]
     #[non_exhaustive]
     NotFetching { node: NodeId },
     #[error(

@@ -20,11 +20,10 @@ impl Leadership {
     /// recognized only after it has registered.
     ///
     /// The added voter counts in each majority, also for this change. So the call first waits for a new fetch in which the node has all records that
-    /// were committed at the call. If the node is silent, the second [`check_quorum`](Leadership::check_quorum) ends that wait. A node that fetches
-    /// but has a full disk never catches up, so **the call needs a timeout**.
+    /// were committed at the call. The second [`check_quorum`](Leadership::check_quorum) ends that wait.
     ///
     /// # Errors
-    /// `Retry` until the last change is committed, and if the node does not fetch. The quorum is static, the id is that of a voter, or an
+    /// `Retry` until the last change is committed, and if the node has not caught up. The quorum is static, the id is that of a voter, or an
     /// endpoint is missing. These refusals change nothing.
     ///
     /// # Cancel safety
@@ -128,7 +127,7 @@ impl Leadership {
         let is_awaited = || self.with_replicas(|replicas, _| replicas.is_awaited(key));
         self.term().wait(|_| !is_awaited().unwrap_or(false)).await?;
 
-        // A check may have forgotten the node, and the wait with it.
+        // A check may have ended the wait.
         if !self.with_replicas(|replicas, _| replicas.has_caught_up(key, end))? {
             return Err(QuorumError::NotFetching { node: key.id }.into());
         }

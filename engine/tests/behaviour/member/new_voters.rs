@@ -284,6 +284,23 @@ on_every_backend! {
         });
     }
 
+    fn the_wait_for_a_node_that_fetches_but_stores_nothing_ends(place: &Place) {
+        let (one, two) = (dynamic(place, 1, 1), dynamic(place, 2, 0));
+        place.run(async {
+            let leadership = lead(&one, &[]).await;
+            fetch_up_to(&one, &two, Offset::ZERO).await;
+            let add = || leadership.add_voter(two.key(), two.endpoints());
+            let mut added = pin!(add());
+            assert!(added.as_mut().now_or_never().is_none());
+
+            check_twice(&leadership, &one, &two).await;
+            assert!(matches!(retry(added.now_or_never().unwrap()), QuorumError::NotFetching { .. }));
+
+            // As the refusal has advised.
+            assert!(join(add(), catch_up(&one, &two)).await.0.is_ok());
+        });
+    }
+
     fn no_voter_is_removed_if_the_next_election_would_need_a_new_or_silent_one(place: &Place) {
         let [one, two, late] = [1, 2, 3].map(|id| dynamic(place, id, 3));
         place.run(async {
