@@ -80,20 +80,19 @@ async fn serve(
     timer: impl Future<Output = ()>,
 ) -> Result<Result<FetchReply, Refusal>, EngineError> {
     let log = &term.log;
-    let admitted = log.shared().contents.change_quietly(|contents| {
-        contents.with_replicas(term.epoch, |replicas, voters| admit(replicas, voters, request))
-    });
-    if let Some(Err(refusal)) = admitted {
-        return Ok(Err(refusal));
-    }
+    let committed_before = log.leaders_high_watermark();
+    let is_prefix = match count(term, request) {
+        Ok(is_prefix) => is_prefix,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
 
     match request.wanted {
         Wanted::Records { position, high_watermark } => {
             let limit = || log.shared().contents.with(|contents| limit_for(contents, request.replica));
 
             // If this fetch raises the high watermark, that is news also for a follower that does not tell its own.
-            let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, log.leaders_high_watermark());
-            if note_and_commit(term, request) {
+            let known = high_watermark.clamp(FetchAnswer::NO_HIGH_WATERMARK, committed_before);
+            if is_prefix {
                 let news = term.wait(|ends| {
                     limit().unwrap_or(ends.end) > position.end_offset || log.leaders_high_watermark() > known
                 });
@@ -108,14 +107,11 @@ async fn serve(
             }
             Ok(Ok(FetchReply::Log(reply)))
         }
-        Wanted::Snapshot { id, position } => {
-            note_and_commit(term, request);
-            match snapshot_part(term, request, id, position).await {
-                Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
-                Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
-                part => Ok(Ok(FetchReply::Snapshot(part?))),
-            }
-        }
+        Wanted::Snapshot { id, position } => match snapshot_part(term, request, id, position).await {
+            Err(SnapshotError::Unknown { .. }) => Ok(Err(Refusal::SnapshotNotFound)),
+            Err(SnapshotError::PositionOutOfRange { .. }) => Ok(Err(Refusal::PositionOutOfRange)),
+            part => Ok(Ok(FetchReply::Snapshot(part?))),
+        },
     }
 }
 
@@ -181,24 +177,25 @@ fn len_below(bytes: &[u8], end: Offset) -> usize {
     len
 }
 
-/// Notes the fetch, and returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
-fn note_and_commit(term: &Term, request: &FetchRequest) -> bool {
+/// Notes the fetch, and commits what a majority now has. Returns true if the follower's log is a prefix of the leader's. Any other log counts as empty.
+fn count(term: &Term, request: &FetchRequest) -> Result<bool, Refusal> {
     let shared = term.log.shared();
     let (is_prefix, is_news) = shared.contents.change_quietly(|contents| {
         let report = report_of(contents, request.wanted);
-
         let before = contents.ends().high_watermark;
-        let was_awaited = contents.with_replicas(term.epoch, |replicas, voters| {
-            replicas.note(voters, request.replica, report.unwrap_or_default())
+
+        let noted = contents.change_replicas_and_commit(term.epoch, |replicas, voters| {
+            admit(replicas, voters, request)?;
+            Ok(replicas.note(voters, request.replica, report.unwrap_or_default()))
         });
-        contents.commit_by_majority();
-        (report.is_some(), was_awaited == Some(true) || contents.ends().high_watermark > before)
-    });
+        let was_awaited = noted.transpose()? == Some(true);
+        Ok((report.is_some(), was_awaited || contents.ends().high_watermark > before))
+    })?;
 
     if is_news {
         shared.contents.wake_after_progress();
     }
-    is_prefix
+    Ok(is_prefix)
 }
 
 /// `None` unless the follower's log is a prefix of the leader's.

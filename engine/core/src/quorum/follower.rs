@@ -85,8 +85,8 @@ impl Follower {
         if answer.request.replica != self.member.key() {
             return Err(QuorumError::OtherRequest { node: self.member.id() }.into());
         }
-        self.member.check_sender(&answer)?;
-        self.member.learn(&answer).await?;
+        self.member.admit_sender(&answer)?;
+        self.member.learn_from_own_cluster(&answer).await?;
         self.check_is_not_ahead(&answer)?;
 
         // Snapshots with one id have other bytes on each node, so a transfer ends with its leader.

@@ -220,10 +220,18 @@ impl Member {
     /// The answer names a second leader for this epoch or the leader of another quorum, or could not be stored.
     pub async fn learn<R, T>(&self, answer: &Answer<R, T>) -> Result<(), EngineError> {
         // This is no error, because one wrong address must not keep the other voters from having a leader.
-        if let Err(error) = self.check_sender(answer) {
+        if let Err(error) = self.admit_sender(answer) {
             tracing::warn!(target: target!(), "{error}");
             return Ok(());
         }
+        self.learn_from_own_cluster(answer).await
+    }
+
+    /// To be called after [`admit_sender`](Member::admit_sender).
+    pub(super) async fn learn_from_own_cluster<R, T>(
+        &self,
+        answer: &Answer<R, T>,
+    ) -> Result<(), EngineError> {
         if let Some(node) =
             answer.leader.filter(|node| self.is_foreign(Leader { node: *node, epoch: answer.epoch }))
         {
@@ -303,8 +311,9 @@ impl Member {
         Ok(())
     }
 
-    /// Fails if the answer comes from a node with another [`Cluster`]. Its epoch and its leader mean nothing here.
-    pub(super) fn check_sender<R, T>(&self, answer: &Answer<R, T>) -> Result<(), QuorumError> {
+    /// Fails if the answer comes from a node with another [`Cluster`]. Its epoch and its leader mean nothing here. Other voters are
+    /// remembered, so that this node does not begin a cluster alone.
+    pub(super) fn admit_sender<R, T>(&self, answer: &Answer<R, T>) -> Result<(), QuorumError> {
         match answer.result {
             Err(Refusal::OtherCluster) => Err(QuorumError::OtherCluster { node: answer.from }),
             Err(Refusal::OtherVoterSet) => {

@@ -13,7 +13,7 @@
 
 use super::member::Member;
 use super::messages::VoteRequest;
-use crate::lane::shared::ops::LogOp;
+use crate::lane::shared::ops::{LogOp, NewVoterMark};
 use crate::sync::oneshot::oneshot;
 use crate::values::ids::{Epoch, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
@@ -42,12 +42,12 @@ impl Member {
     pub(super) async fn mark_if_vote_is_outdated(&self) -> Result<(), QuorumWriteError> {
         let may_have_forgotten =
             self.open_report().outdated_vote.is_some() && self.may_vote() && !self.is_only_voter();
-        if may_have_forgotten { self.mark_new(true).await } else { Ok(()) }
+        if may_have_forgotten { self.mark(NewVoterMark::SetForOutdatedVote).await } else { Ok(()) }
     }
 
     /// To be called before the node stores an epoch, unless it votes for a candidate without records.
     pub(super) async fn mark_before_first_epoch(&self) -> Result<(), QuorumWriteError> {
-        if self.is_new_in_epoch_zero() { self.mark_new(true).await } else { Ok(()) }
+        if self.is_new_in_epoch_zero() { self.mark(NewVoterMark::SetInEpochZero).await } else { Ok(()) }
     }
 
     /// To be called when the log is a prefix of that of the current leader, which has told this high watermark.
@@ -57,7 +57,7 @@ impl Member {
         durable_end: Offset,
     ) -> Result<(), QuorumWriteError> {
         let has_caught_up = Offset::ZERO < high_watermark && high_watermark <= durable_end;
-        if has_caught_up && self.is_marked_new() { self.mark_new(false).await } else { Ok(()) }
+        if has_caught_up && self.is_marked_new() { self.mark(NewVoterMark::Remove).await } else { Ok(()) }
     }
 
     fn is_new_in_epoch_zero(&self) -> bool {
@@ -73,9 +73,9 @@ impl Member {
         self.log().shared().log_queue.with(|order, _| order.is_marked_new)
     }
 
-    async fn mark_new(&self, is_new: bool) -> Result<(), QuorumWriteError> {
+    async fn mark(&self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
         let (answer, stored) = oneshot();
-        self.log().shared().log_queue.push(LogOp::MarkNewVoter { is_new, answer })?;
+        self.log().shared().log_queue.push(LogOp::MarkNewVoter { mark, answer })?;
         stored.into_answer().await.unwrap_or(Err(QuorumWriteError::Closed))
     }
 }

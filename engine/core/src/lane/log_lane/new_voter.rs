@@ -1,6 +1,7 @@
 //! Writes and removes the file that marks a new voter. `quorum/new_voter.rs` has its rules.
 
 use crate::contents::vote::{NEW_VOTER_FILE, VoteChange};
+use crate::lane::shared::ops::NewVoterMark;
 use crate::lane::shared::state::LogLane;
 use crate::values::ids::{NodeId, Offset};
 use crate::values::outcome::vote::QuorumWriteError;
@@ -9,11 +10,10 @@ use kraftlog_io::disk::remove_if_exists;
 
 impl LogLane {
     /// The change is durable on return.
-    pub(crate) async fn mark_new_voter(&mut self, is_new: bool) -> Result<(), QuorumWriteError> {
-        // A vote in the first election may have overtaken this call. A vote that is older than the log is another case.
-        let first_current = self.written_end().1.0.max(1);
-        let is_too_late =
-            is_new && self.vote.state().is_some_and(|state| state.leader_epoch >= first_current);
+    pub(crate) async fn mark_new_voter(&mut self, mark: NewVoterMark) -> Result<(), QuorumWriteError> {
+        let is_new = mark != NewVoterMark::Remove;
+        let is_too_late = mark == NewVoterMark::SetInEpochZero
+            && self.vote.state().is_some_and(|state| state.leader_epoch > 0);
         if is_too_late || self.shared.log_queue.with(|order, _| order.is_marked_new) == is_new {
             return Ok(());
         }

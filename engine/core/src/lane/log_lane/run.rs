@@ -127,7 +127,7 @@ impl LogLane {
                 let written = self.write_vote(&op).await;
                 op.answer.send(written);
             }
-            Some(LogOp::MarkNewVoter { is_new, answer }) => answer.send(self.mark_new_voter(is_new).await),
+            Some(LogOp::MarkNewVoter { mark, answer }) => answer.send(self.mark_new_voter(mark).await),
             Some(LogOp::Truncate(op)) => {
                 let truncated = self.serve_truncate(op.to, op.asked).await;
                 op.answer.send(truncated);

@@ -4,7 +4,7 @@
 use crate::contents::control::ControlHistory;
 use crate::contents::vote::VoteChange;
 use crate::lane::log_lane::commit::newest_epoch;
-use crate::lane::shared::ops::VoteOp;
+use crate::lane::shared::ops::{NewVoterMark, VoteOp};
 use crate::lane::shared::state::LogLane;
 use crate::values::ids::{Epoch, NodeId};
 use crate::values::outcome::vote::{QuorumWriteError, VoteOutcome};
@@ -42,7 +42,7 @@ impl LogLane {
         });
 
         if outcome == VoteOutcome::Granted && self.ends_new_voter(&op.change) {
-            self.mark_new_voter(false).await?;
+            self.mark_new_voter(NewVoterMark::Remove).await?;
         }
 
         if let Some(state) = state {

@@ -34,7 +34,7 @@ pub(crate) enum LogOp {
     WriteQuorumState(VoteOp),
     #[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` asks for it"))]
     MarkNewVoter {
-        is_new: bool,
+        mark: NewVoterMark,
         answer: Sender<Result<(), QuorumWriteError>>,
     },
     Truncate(TruncateOp),
@@ -188,4 +188,14 @@ pub(crate) struct VerifiedSnapshot {
     pub(crate) head: SnapshotHead,
     /// Its file, if it has no name yet, and the epoch of the leader that sent it.
     pub(crate) received: Option<(Prepared, Epoch)>,
+}
+
+/// What happens to the file that marks a new voter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "loader"), allow(dead_code, reason = "only a `Member` sets it"))]
+pub(crate) enum NewVoterMark {
+    /// Does nothing if a vote in the first election has overtaken this operation.
+    SetInEpochZero,
+    SetForOutdatedVote,
+    Remove,
 }
