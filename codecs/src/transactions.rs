@@ -9,6 +9,8 @@ use crate::tagged;
 
 /// The size of a [`Marker`] as a batch.
 pub const MARKER_BYTES: usize = 78;
+/// The size of an [entry](Marker::index_entry) of a `.txnindex`.
+pub const INDEX_ENTRY_BYTES: usize = 34;
 
 /// Places in the header of a batch. The CRC covers everything from the attributes on.
 const CRC_AT: usize = 17;
@@ -48,6 +50,8 @@ pub struct CoordinatorState<'a> {
     pub producer_epoch: i16,
     /// How far the transaction has come.
     pub status: Status,
+    /// True if its commit is decided or complete.
+    pub commits: bool,
     /// The topics of the transaction, each with its partitions. A complete transaction has none.
     pub partitions: Vec<(&'a str, Vec<i32>)>,
     /// When the transaction began, by the clock of the coordinator.
@@ -124,7 +128,8 @@ impl<'a> CoordinatorState<'a> {
 
         let (producer_id, producer_epoch) = (fields.reader.i64()?, fields.reader.i16()?);
         let _timeout_ms = fields.reader.i32()?;
-        let status = match fields.reader.i8()? {
+        let code = fields.reader.i8()?;
+        let status = match code {
             1 => Status::Ongoing,
             2 => Status::PrepareCommit,
             3 => Status::PrepareAbort,
@@ -148,6 +153,7 @@ impl<'a> CoordinatorState<'a> {
             producer_id,
             producer_epoch,
             status,
+            commits: matches!(code, 2 | 4),
             partitions,
             start_ms,
             update_ms,

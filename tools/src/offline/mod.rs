@@ -82,7 +82,7 @@ pub use request::{VerifyError, VerifyOptions};
 pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_with_threads};
 #[cfg(feature = "image")]
 pub use survey::{
-    Authorization, BrokerSettings, CoordinatedTransaction, InternalTopic, OpenTransaction, Replica,
-    ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey, SurveyError, SurveyPool, SurveyedDir,
-    TransactionOutcome,
+    Authorization, BrokerSettings, CoordinatedProducer, CoordinatedTransaction, InternalTopic,
+    OpenTransaction, ProducerState, Replica, ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey,
+    SurveyError, SurveyPool, SurveyedDir, TransactionOutcome,
 };

@@ -7,7 +7,7 @@ use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
 use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Offset;
-use kraftlog_image::{Change, ConfigResource, Difference, Event, Image, Topic};
+use kraftlog_image::{Change, ConfigResource, Difference, Event, Image};
 use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -124,7 +124,6 @@ impl Deletions {
         let cleared_of = |resource: &ConfigResource| {
             cleared.filter(|(owner, _)| owner == resource).map(|(_, configs)| configs).unwrap_or_default()
         };
-        let last = |topic: &Topic, configs| DeletedTopic::new(topic.name(), configs, topic.partition_count());
 
         match passage {
             Passage::Change {
@@ -145,12 +144,13 @@ impl Deletions {
                 if configs.is_empty() {
                     configs = cleared_of(&ConfigResource::topic(topic.name()));
                 }
-                self.in_records.insert(topic.id(), last(topic, configs));
+                self.in_records.insert(topic.id(), DeletedTopic::last(topic, configs));
             }
             Passage::Gap { before: Some(before), after, .. } => {
                 let gone = before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none());
-                self.in_gaps
-                    .extend(gone.map(|topic| (topic.id(), last(topic, configs_in(before, topic.name())))));
+                self.in_gaps.extend(gone.map(|topic| {
+                    (topic.id(), DeletedTopic::earlier(topic, configs_in(before, topic.name())))
+                }));
             }
             _ => {}
         }

@@ -138,8 +138,9 @@ pub use {
     ends::{ComparedEnds, ShortPartition},
     fit::{
         AddedMarker, BrokerTask, DeletedTopic, Doubt, EarlierSettings, EndedBy, Fit, FitChoices, FitError,
-        FitInput, FitReport, FittedTopic, FittedTransaction, KeptReplica, OpenTopics, ReplicaAction,
-        ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicPreference, TopicSide, TransactionChoice, fit,
+        FitInput, FitReport, FittedTopic, FittedTransaction, KeptReplica, LastTransaction, OpenTopics,
+        ReplicaAction, ReplicaChoice, ReplicaSide, SUSPENDED_SETTINGS, TopicPreference, TopicSide,
+        TransactionChoice, TransactionFacts, fit,
     },
     info_report::error::ReportError,
     info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},

@@ -1,6 +1,6 @@
 //! Decides what an operator must know about a plan that is not refused. It does no I/O, and has no words for the operator.
 
-use super::fit::{EndedBy, FitReport};
+use super::fit::FitReport;
 use super::info_report::fields::OwnerRole;
 use super::info_report::read::ReportFile;
 use super::plan::RestorePlan;
@@ -174,9 +174,9 @@ fn of_fit(report: &FitReport, skips_copies: bool) -> Vec<RestoreWarning> {
     }
 
     let transactions: Vec<_> =
-        report.transactions.iter().filter(|one| one.ended_by == EndedBy::Nobody).cloned().collect();
+        report.transactions.iter().filter(|one| one.against.is_some()).cloned().collect();
     if !transactions.is_empty() {
-        all.push(RestoreWarning::EndlessTransactions { transactions });
+        all.push(RestoreWarning::ChoiceAgainstCoordinator { transactions });
     }
     if let Some(partitions) = any(&report.partitions_shorter_than_before) {
         all.push(RestoreWarning::ShorterThanBefore { partitions });

@@ -3,7 +3,7 @@
 use super::error::RestoreError;
 use bytes::BytesMut;
 use kraftlog_core::internal::{PRIVATE_MODE, RESTORE_MARKS, SNAPSHOT_MODE};
-use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
+use kraftlog_io::{Disk, EntryKind, File, IoError, OpenHow};
 use std::ops::Range;
 use std::path::Path;
 
@@ -23,23 +23,36 @@ pub(super) async fn copy_file(
     let is_snapshot = mode == SNAPSHOT_MODE;
     let file =
         disk.open(to, OpenHow::CreateNew { mode: if is_snapshot { PRIVATE_MODE } else { mode } }).await?;
-    let (mut position, start, len) = (0, bytes.start, bytes.end - bytes.start);
-    while position < len {
-        let want = CHUNK_BYTES.min(usize::try_from(len - position).unwrap_or(usize::MAX));
-        let bytes = source.read_at(start + position, want, BytesMut::new()).await?;
-        if bytes.is_empty() {
-            let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
-            return Err(IoError::new(kraftlog_io::Op::Read, from, cause));
-        }
-        let read = bytes.len() as u64;
-        file.write_at(position, vec![bytes.freeze()]).await?;
-        position += read;
-        progress(read);
-    }
+    copy_into(&*source, bytes, &*file, 0, progress).await?;
     if is_snapshot {
         file.set_mode(mode).await?;
     }
     file.sync_all().await
+}
+
+/// Writes a part of `source` into `target`, from `position` on. It does not sync.
+pub(super) async fn copy_into(
+    source: &dyn File,
+    part: Range<u64>,
+    target: &dyn File,
+    position: u64,
+    progress: &mut impl FnMut(u64),
+) -> Result<(), IoError> {
+    let (mut done, len) = (0, part.end - part.start);
+    while done < len {
+        let want = CHUNK_BYTES.min(usize::try_from(len - done).unwrap_or(usize::MAX));
+        let bytes = source.read_at(part.start + done, want, BytesMut::new()).await?;
+        if bytes.is_empty() {
+            let cause = std::io::Error::from(std::io::ErrorKind::UnexpectedEof);
+            return Err(IoError::new(kraftlog_io::Op::Read, source.path(), cause));
+        }
+
+        let read = bytes.len() as u64;
+        target.write_at(position + done, vec![bytes.freeze()]).await?;
+        done += read;
+        progress(read);
+    }
+    Ok(())
 }
 
 /// Moves all files except the identity of this restore. Directories stay.

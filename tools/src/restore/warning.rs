@@ -24,7 +24,7 @@ pub enum RestoreWarning {
     /// No ACL is left for these topics, so everybody may get access.
     #[non_exhaustive]
     OpenTopics { open: OpenTopics },
-    /// Nothing ends these transactions. Consumers with `read_committed` stop there.
+    /// Nothing ends these transactions. No plan has this warning, because a fit refuses that.
     #[non_exhaustive]
     EndlessTransactions { transactions: Vec<FittedTransaction> },
     /// These partitions had more records at the last restore.
@@ -64,6 +64,9 @@ pub enum RestoreWarning {
     /// The restored node was not one of the `controllers` of this cluster.
     #[non_exhaustive]
     NewController { id: i32, controllers: BTreeSet<i32> },
+    /// The operator has chosen outcomes that differ from what the coordinators have last recorded.
+    #[non_exhaustive]
+    ChoiceAgainstCoordinator { transactions: Vec<FittedTransaction> },
 }
 
 impl RestoreWarning {
@@ -72,6 +75,7 @@ impl RestoreWarning {
         match self {
             RestoreWarning::OpenTopics { .. }
             | RestoreWarning::EndlessTransactions { .. }
+            | RestoreWarning::ChoiceAgainstCoordinator { .. }
             | RestoreWarning::ShorterThanBefore { .. }
             | RestoreWarning::UnseenTransactions { .. }
             | RestoreWarning::TooFewSurveys { .. }

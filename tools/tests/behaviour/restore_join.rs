@@ -49,7 +49,7 @@ fn restored(file_system: FileSystem) -> Machine {
     let marked = |name: &str, state: &str| format!("{name}.{:032}-{state}", 5);
     for (name, topic, records, garbage) in [
         ("a/orders-0".to_owned(), 1, 0, 0),
-        (marked("a/orders-0", "stray"), 1, 5, 0),
+        (marked("a/orders-0", "stray"), 1, 5, 20),
         ("b/torn-0".to_owned(), 2, 5, 30),
         (marked("a/torn-0", "future"), 2, 2, 0),
         (marked("b/gone-0", "delete"), 3, 5, 0),
@@ -57,7 +57,7 @@ fn restored(file_system: FileSystem) -> Machine {
     ] {
         let mut bytes = Vec::new();
         for offset in 0..records {
-            let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(offset, 0, 0));
+            let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::data(offset, 0, offset));
             builder.append(None, &[topic]).unwrap();
             builder.finish();
         }
@@ -68,7 +68,14 @@ fn restored(file_system: FileSystem) -> Machine {
             format!("version: 0\ntopic_id: {}\n", Uuid([topic; 16])).as_bytes(),
         );
     }
-    write(&format!("{}/00000000000000000000.timeindex", marked("a/orders-0", "stray")), &[0; 120]);
+    // Both indexes end with zeros. The offset index has an entry for the torn batch, and the time index lacks its last entry.
+    let stray = marked("a/orders-0", "stray");
+    write(
+        &format!("{stray}/00000000000000000000.index"),
+        &[&[0, 0, 0, 5, 0, 0, 1, 89][..], &[0; 72]].concat(),
+    );
+    write(&format!("{stray}/00000000000000000000.timeindex"), &[0; 120]);
+    write(&format!("{stray}/00000000000000000006.snapshot"), b"of a lost batch");
     write("a/.kafka_cleanshutdown", b"");
     write("a/replication-offset-checkpoint", b"0\n2\norders 0 0\nother 0 1\n");
     write("a/__cluster_metadata-0/00000000000000000000.log", b"the old log");
@@ -154,6 +161,10 @@ fn after_a_power_cut_at_any_step_of_a_join_or_an_undo_both_can_be_completed() {
     assert!(after.contains_key(Path::new("/broker/a/orders-0/partition.metadata")) && disks.len() > 50);
     assert!(after.keys().any(|path| path.to_str().unwrap().contains("/expired/behind-0/")));
     assert!(after.contains_key(Path::new("/broker/a/orders-0/00000000000000000005.txnindex")));
+    let closed =
+        |extension| &after[Path::new(&format!("/broker/a/orders-0/00000000000000000000.{extension}"))];
+    assert_eq!((closed("log").len(), closed("index").len()), (5 * 69, 0));
+    assert_eq!(closed("timeindex"), &[0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 4]);
     assert_ne!(after[Path::new(IDENTITY)], before[Path::new(IDENTITY)], "the directory has a new id");
     disks.extend(disks_during(&machine, || undo(&machine).unwrap()));
     assert!(files(machine.disk()) == before);

@@ -17,11 +17,13 @@ use std::path::{Path, PathBuf};
 
 const WITH_SURVEYS: &str = "With the surveys of the brokers";
 const AFTERWARDS: &str = "After a restore";
+const SHORT_HELP: &str = "A plan or a refusal prints the other options when you need them. --help has all.";
 /// Each option of a rebuild needs these conflicts itself: clap does not ask for a required option that conflicts with a given one.
 const NOT_IN_REBUILD: [&str; 2] = ["at", "older_copy"];
 
 #[derive(Args, Clone)]
-#[command(after_help = point::HELP)]
+#[command(after_help = SHORT_HELP, after_long_help = point::HELP)]
+#[command(mut_arg("plan", |plan| plan.hide_short_help(true)))]
 #[command(group(ArgGroup::new("joined").args(["from", "undo"]).multiple(true)))]
 #[command(group(ArgGroup::new("fit").args(["at", "rebuild", "lost_broker", "lost_directory", "undelete", "choose_topic", "choose_replica", "accept_uncompared", "drop_expired", "leave_out", "commit_transaction", "abort_transaction", "skip_copies"])
     .multiple(true).conflicts_with_all(["join", "undo", "discard_old", "compare_ends"])))]
@@ -30,20 +32,21 @@ pub(crate) struct RestoreArgs {
     /// that joins.
     #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf())]
     pub(crate) config: PathBuf,
-    /// A copy: the log directory of a broker or controller, a saved __cluster_metadata-0, a backup, or a store. Or the output of `kraftlog
-    /// info DIR --output json` from another machine, which is only compared. Or a survey: the output of `kraftlog info -c FILE
-    /// --partitions --output json` on a stopped broker, or a folder of surveys. With --join on a broker, its file kraftlog.fit-ID or a
-    /// folder with it. Takes several names, and can be repeated.
+    /// A copy of the metadata log, a backup, a store, or the survey of a broker. Takes several names, and can be repeated.
+    ///
+    /// A copy is the log directory of a broker or controller, or a saved __cluster_metadata-0. The output of `kraftlog info DIR --output json`
+    /// from another machine is only compared. A survey is the output of `kraftlog info -c FILE --partitions --output json` on a stopped broker;
+    /// a folder of surveys works, too. With --join on a broker, name its file kraftlog.fit-ID, or a folder with it.
     #[arg(long, num_args = 1.., value_name = "DIR|FILE", value_parser = ValueParser::path_buf())]
     pub(crate) from: Vec<PathBuf>,
     /// Use this copy, although a newer one is known, or although it is not complete. The plan lists what is missing in it.
     #[arg(long, value_name = "DIR", value_parser = ValueParser::path_buf())]
     pub(crate) older_copy: Option<PathBuf>,
     /// The cluster id, if no copy has a meta.properties.
-    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    #[arg(long, hide_short_help = true, value_name = "ID", allow_hyphen_values = true)]
     pub(crate) cluster_id: Option<String>,
     /// The kind of the restored quorum. Without this option it is dynamic, unless the log shows a Kafka before 3.9.
-    #[arg(long, value_name = "KIND", value_parser = quorum_kind())]
+    #[arg(long, hide_short_help = true, value_name = "KIND", value_parser = quorum_kind())]
     pub(crate) quorum: Option<QuorumKind>,
     /// Restore. Without this option, the plan is printed and nothing is changed. Only --discard-old acts without it.
     #[arg(long)]
@@ -60,60 +63,60 @@ pub(crate) struct RestoreArgs {
     #[arg(long, value_name = "RELEASE", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     release_version: Option<String>,
     /// For --rebuild: the level of a feature, for example group.version=1. Can be repeated.
-    #[arg(long, value_name = "FEATURE=LEVEL", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "FEATURE=LEVEL", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     feature: Vec<String>,
     /// For --rebuild: add a SCRAM user, for example 'SCRAM-SHA-256=[name=alice,password=alice-secret]'. Can be repeated.
-    #[arg(long, value_name = "USER", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "USER", requires = "rebuild", conflicts_with_all = NOT_IN_REBUILD, help_heading = WITH_SURVEYS)]
     pub(crate) add_scram: Vec<String>,
     /// Continue without this broker: its disks are gone for good. Can be repeated.
-    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..), help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..), help_heading = WITH_SURVEYS)]
     lost_broker: Vec<i32>,
     /// Continue without the log directory that had this id. Can be repeated.
-    #[arg(long, value_name = "ID", value_parser = id, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "ID", value_parser = id, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
     lost_directory: Vec<Uuid>,
     /// Bring back this deleted topic, with the records that the disks still have. Can be repeated.
     #[arg(long, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
     undelete: Vec<String>,
     /// Of several topics with one name, keep the one with this id. Can be repeated. `set-aside` or `in-use` decides for all other names.
-    #[arg(long, value_name = "ID|set-aside|in-use", value_parser = topic, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "ID|set-aside|in-use", value_parser = topic, allow_hyphen_values = true, help_heading = WITH_SURVEYS)]
     choose_topic: Vec<TopicChoice>,
     /// Do not bring back this topic, which only the disks have. Its files are kept. Can be repeated.
-    #[arg(long, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "TOPIC", help_heading = WITH_SURVEYS)]
     leave_out: Vec<String>,
-    /// Commit the open transaction of this producer, if no coordinator has its outcome. Can be repeated.
-    #[arg(long, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Commit), help_heading = WITH_SURVEYS)]
+    /// Commit the open transaction of this producer, if no survey shows how it has ended. Can be repeated.
+    #[arg(long, hide_short_help = true, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Commit), help_heading = WITH_SURVEYS)]
     commit_transaction: Vec<TransactionChoice>,
     /// The same for an abort. Can be repeated.
-    #[arg(long, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Abort), help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "PRODUCER[:PARTITION]", value_parser = |text: &str| transaction(text, TransactionOutcome::Abort), help_heading = WITH_SURVEYS)]
     abort_transaction: Vec<TransactionChoice>,
     /// Where the replicas of a partition contradict each other, this one leads. A broker alone decides for all such partitions that it
     /// has. Can be repeated.
-    #[arg(long, value_name = "BROKER[:DIRECTORY]", value_parser = replica, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, value_name = "BROKER[:DIRECTORY]", value_parser = replica, help_heading = WITH_SURVEYS)]
     choose_replica: Vec<ReplicaChoice>,
     /// Decide by the ends of the replicas, although an earlier restore may have left other records in them.
-    #[arg(long, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, help_heading = WITH_SURVEYS)]
     pub(super) accept_uncompared: bool,
     /// Let no join copy the records that a follower has before the log start of its leader. Kafka removes them.
-    #[arg(long, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, help_heading = WITH_SURVEYS)]
     drop_expired: bool,
     /// Before metadata.version 3.7: let no join copy the replicas that it brings back. A broker that starts without its join can then empty them.
-    #[arg(long, help_heading = WITH_SURVEYS)]
+    #[arg(long, hide_short_help = true, help_heading = WITH_SURVEYS)]
     pub(super) skip_copies: bool,
     /// On a broker: do what the restored log in --from says for it. On the other controllers of a static quorum: take that log, unchanged.
     #[arg(long, requires = "joined", conflicts_with_all = ["older_copy", "quorum"], help_heading = AFTERWARDS)]
     join: bool,
     /// Join, although the log of this node is newer than the copy that was restored. What is lost is listed.
-    #[arg(long, requires = "join", help_heading = AFTERWARDS)]
+    #[arg(long, hide_short_help = true, requires = "join", help_heading = AFTERWARDS)]
     pub(crate) accept_loss: bool,
     /// Take back the join of a broker that has not started since.
-    #[arg(long, requires = "join", conflicts_with_all = ["discard_old", "compare_ends"], help_heading = AFTERWARDS)]
+    #[arg(long, hide_short_help = true, requires = "join", conflicts_with_all = ["discard_old", "compare_ends"], help_heading = AFTERWARDS)]
     undo: bool,
     /// Compare the output of kafka-get-offsets.sh with the surveys of the restore. `-` is standard input.
-    #[arg(long, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
+    #[arg(long, hide_short_help = true, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
     #[arg(conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes", "discard_old"])]
     compare_ends: Option<PathBuf>,
     /// Delete the old files that a restore has kept, at once: it needs no --yes. The node may be running.
-    #[arg(long, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join"], help_heading = AFTERWARDS)]
+    #[arg(long, hide_short_help = true, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join"], help_heading = AFTERWARDS)]
     discard_old: bool,
     #[command(flatten)]
     pub(super) read: ReadArgs,

@@ -1,28 +1,84 @@
 //! Why the fit refuses, with both sides of each doubt and the option that chooses one.
 
 use super::args::{replica_text, transaction_text};
-use crate::base::quoting::quote;
+use super::transactions::fact_lines;
+use crate::base::quoting::{program, quote};
 use crate::views::lists::nodes;
 use crate::views::lists::{count, list};
+use kraftlog_codecs::names::PartitionDir;
 use kraftlog_codecs::properties::java_date_utc;
 use kraftlog_tools::restore::{Doubt, ReplicaSide, SURVEY_COMMAND, TopicSide};
+use std::collections::HashSet;
 
-/// More would push the first ones off the screen.
+/// Of those that are no questions. More would push the first ones off the screen.
 const DOUBTS_MAX: usize = 20;
 
 /// The first surveys are in the folder `surveys`.
 const COMPARE: &str = "kraftlog info -c server.properties --partitions --output json --compare-with surveys/*.json > compared-ID.json";
 
+/// Each question has a number. All of them are printed.
 pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
+    let (questions, others): (Vec<_>, Vec<_>) = doubts.iter().partition(|doubt| is_question(doubt));
+    let indented = |doubt| sides(doubt).into_iter().map(|line| format!("  {line}"));
+
     let mut lines = Vec::new();
-    for doubt in doubts.iter().take(DOUBTS_MAX) {
+    for doubt in others.iter().take(DOUBTS_MAX) {
         lines.push(format!("{doubt}"));
-        lines.extend(sides(doubt).into_iter().map(|line| format!("  {line}")));
+        lines.extend(indented(doubt));
     }
     lines.extend(
-        (doubts.len() > DOUBTS_MAX)
-            .then(|| format!("and {} more; --output json has all", doubts.len() - DOUBTS_MAX)),
+        (others.len() > DOUBTS_MAX)
+            .then(|| format!("and {} more; --output json has all", others.len() - DOUBTS_MAX)),
     );
+
+    let undecided = undecided_topics(doubts);
+    for (number, doubt) in (1..).zip(questions) {
+        lines.push(format!("{number}. {doubt}"));
+        if let Doubt::OpenTransaction { partition, .. } = doubt
+            && PartitionDir::parse(partition).is_some_and(|name| undecided.contains(name.topic))
+        {
+            lines.push("  answer this only if you choose the topic that is set aside".to_owned());
+        }
+        lines.extend(indented(doubt));
+    }
+
+    lines.extend(advice(doubts));
+    lines
+}
+
+/// The lines with the command that has a place for the answer to each question. `command` adds words to the one that was refused.
+pub(super) fn command_with_answers(doubts: &[Doubt], command: impl FnOnce(&[&str]) -> String) -> Vec<String> {
+    let count = doubts.iter().filter(|doubt| is_question(doubt)).count();
+    if count == 0 {
+        return Vec::new();
+    }
+
+    let places: Vec<String> = (1..=count).map(|number| format!(r#""${{CHOICE_{number}:?}}""#)).collect();
+    let places: Vec<&str> = places.iter().map(String::as_str).collect();
+    vec![
+        "in this command, replace each CHOICE and its quotes by one option of the question with that number:"
+            .to_owned(),
+        command(&places),
+    ]
+}
+
+/// True if one of several options decides it.
+fn is_question(doubt: &Doubt) -> bool {
+    matches!(doubt, Doubt::TwoTopics { .. } | Doubt::Diverged { .. } | Doubt::OpenTransaction { .. })
+}
+
+fn undecided_topics(doubts: &[Doubt]) -> HashSet<&str> {
+    doubts
+        .iter()
+        .filter_map(
+            |doubt| if let Doubt::TwoTopics { name, .. } = doubt { Some(name.as_str()) } else { None },
+        )
+        .collect()
+}
+
+/// What holds for several doubts.
+fn advice(doubts: &[Doubt]) -> Vec<String> {
+    let mut lines = Vec::new();
     if doubts.iter().filter(|doubt| matches!(doubt, Doubt::TwoTopics { .. })).count() > 1 {
         lines.push(
             "to keep all topics that the brokers have set aside, add: --choose-topic set-aside".to_owned(),
@@ -30,7 +86,10 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
         lines.push("to keep all that they use now, add: --choose-topic in-use".to_owned());
     }
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::OpenTransaction { .. })) {
-        lines.push("add one option for each transaction. The log of its producer, or the other partitions of that transaction, show how it has ended. If its producer has not ended it, stop the producer, and abort. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
+        lines.push("the coordinator's facts may be about a later transaction. The log of the application, or the other partitions of the transaction, show how it has ended. If it is still open, stop its producer, and abort. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
+    }
+    if doubts.iter().any(|doubt| matches!(doubt, Doubt::UnusedChoice { .. })) {
+        lines.push(format!("if a join has already written a wrong marker, and its broker has not started since, take the join back on each broker: {} restore -c server.properties --join --undo --yes. Then survey those brokers again, and repeat this command", program()));
     }
 
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
@@ -39,7 +98,10 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
         ));
     }
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::TwoTopics { .. } | Doubt::Diverged { .. })) {
-        lines.push("add the option of one side; the files of the other sides are kept, but the cluster does not use them".to_owned());
+        lines.push(
+            "the files of the sides that you do not choose are kept, but the cluster does not use them"
+                .to_owned(),
+        );
     }
     lines
 }
@@ -63,12 +125,12 @@ fn sides(doubt: &Doubt) -> Vec<String> {
             ),
         ],
         Doubt::TwoTopics { sides, .. } => sides.iter().map(topic_side).collect(),
-        Doubt::OpenTransaction { partition, transaction, .. } => {
+        Doubt::OpenTransaction { partition, transaction, facts, .. } => {
             let value = quote(&transaction_text(transaction.producer_id, Some(partition)));
-            vec![
-                format!("--commit-transaction {value}   # consumers get its records{}", newest(transaction.last_batch_ms)),
-                format!("--abort-transaction {value}   # consumers with read_committed skip them"),
-            ]
+            let mut lines = fact_lines(transaction, facts);
+            lines.push(format!("--commit-transaction {value}   # consumers get its records"));
+            lines.push(format!("--abort-transaction {value}   # consumers with read_committed skip them"));
+            lines
         }
         Doubt::NotCompared { brokers } => vec![
             format!(

@@ -1,7 +1,8 @@
 //! All doubts of a fit as data.
 
 use super::args::{replica_text, transaction_text};
-use kraftlog_tools::restore::{Doubt, ReplicaSide, TopicSide};
+use kraftlog_tools::offline::OpenTransaction;
+use kraftlog_tools::restore::{Doubt, ReplicaSide, TopicSide, TransactionFacts};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -13,6 +14,17 @@ pub(super) struct DoubtView<'a> {
     name: Option<&'a str>,
     /// One of them decides it.
     choices: Vec<ChoiceView>,
+    #[serde(flatten)]
+    transaction: Option<TransactionView<'a>>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct TransactionView<'a> {
+    transactional_id: Option<&'a str>,
+    #[serde(flatten)]
+    open: &'a OpenTransaction,
+    coordinator: &'a TransactionFacts,
 }
 
 #[derive(Serialize)]
@@ -62,7 +74,16 @@ impl DoubtView<'_> {
             }
             _ => ("other", None, Vec::new()),
         };
-        DoubtView { kind, text: doubt.to_string(), name: name.map(String::as_str), choices }
+
+        let transaction = match doubt {
+            Doubt::OpenTransaction { transaction, facts, .. } => Some(TransactionView {
+                transactional_id: facts.producer.as_ref().map(|one| one.transactional_id.as_str()),
+                open: transaction,
+                coordinator: facts,
+            }),
+            _ => None,
+        };
+        DoubtView { kind, text: doubt.to_string(), name: name.map(String::as_str), choices, transaction }
     }
 }
 

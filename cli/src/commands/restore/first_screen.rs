@@ -1,6 +1,6 @@
 //! The first screen of a plan: what comes back, and what does not.
 
-use super::effects;
+use super::{effects, transactions};
 use crate::views::lists::nodes;
 use crate::views::lists::{count, counted};
 use kraftlog_codecs::names::PartitionDir;
@@ -51,6 +51,11 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
     } else {
         nodes("the lost broker", &report.lost_brokers)
     };
+    let may_lack_replicas = has_lost
+        || report
+            .topics
+            .iter()
+            .any(|topic| topic.is_undeleted && topic.is_adopted && !topic.has_last_configs);
     let or_moved = if has_lost { format!(", or moved to {lost}") } else { String::new() };
     let committed = if report.committed_records_lost > 0 {
         count(report.committed_records_lost, "ACKNOWLEDGED record")
@@ -68,7 +73,7 @@ pub(super) fn left_behind(report: &FitReport) -> Vec<String> {
         effects::lost_offsets(report),
         about(&report.replaced_topics, "topic", |which| format!("Earlier or later topics with the same name as {which}. Their files are kept. To get one back, add --undelete NAME, without --choose-topic.")),
         about(&kept, "replica", |which| format!("Records and bytes that the leader may lack, in {which}. A copy is kept.")),
-        about(&adopted, "topic", |which| format!("The configs of {which}.{}", if has_lost { " Check their number of replicas, too: it may have been higher." } else { "" })),
+        about(&adopted, "topic", |which| format!("The configs of {which}.{}", if may_lack_replicas { " Check their number of replicas, too: it may have been higher." } else { "" })),
         (!report.brokers_with_moved_replicas.is_empty()).then(|| format!(
             "What an earlier join has moved to kraftlog-kept-*/moved on {}. To use a replica there, move it into the log directory of its stopped broker as NAME.00000000000000000000000000000001-stray, and survey again.",
             nodes("broker", &report.brokers_with_moved_replicas)
@@ -120,7 +125,7 @@ fn of_disks(report: &FitReport) -> Vec<String> {
             format!("Group offsets and transactions, in {}.{except}", names(&internal).join(", "))
         }),
     ];
-    lines.into_iter().flatten().chain(effects::ended_transactions(report)).collect()
+    lines.into_iter().flatten().chain(transactions::ended_transactions(report)).collect()
 }
 
 fn settings(image: &Image) -> String {

@@ -7,7 +7,7 @@
 //! - `planning`: from the options to a plan or a refusal; `failure`: exit status and advice for each error; `doubts`,
 //!   `doubts_json`: the refusals of the fit;
 //! - `report`: a plan as text or as JSON. Its parts: `copies`, `first_screen` (what comes back), `effects` (what clients
-//!   will see), `taken_back` (the later changes), `loss`, `outlook` (the kind of quorum, and what an old copy costs), `warnings`, `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
+//!   will see), `transactions`, `taken_back` (the later changes), `loss`, `outlook` (the kind of quorum, and what an old copy costs), `warnings`, `new_dir`, `steps/`, and `wrap`. `steps_left`: the steps for a log that is restored already;
 //! - `progress`: what happens while the engine writes; `owner`: gives new files to the user who runs Kafka.
 
 mod args;
@@ -34,6 +34,7 @@ mod static_join;
 mod steps;
 mod steps_left;
 mod taken_back;
+mod transactions;
 mod usage;
 mod warnings;
 mod wrap;

@@ -2,6 +2,7 @@
 
 use super::args::{Action, RestoreArgs};
 use super::copies::{BadCopy, Copies, KnownCopy};
+use super::doubts;
 use super::doubts_json::DoubtView;
 use super::failure::failure;
 use super::node::Node;
@@ -107,6 +108,11 @@ fn refusal(error: &RestoreError, own: &Path, args: &RestoreArgs, is_json: bool) 
         && *first == own.display().to_string()
     {
         failure.details.extend(set_own_dir_aside(own));
+    }
+    if let RestoreError::Fit(refusal) = error {
+        failure
+            .details
+            .extend(doubts::command_with_answers(&refusal.doubts, |more| args.command(is_json, more)));
     }
     if args.action() == Action::Restore && args.older_copy.is_none() {
         for (what, dir) in error.older_copies(own, args.at.is_some()) {

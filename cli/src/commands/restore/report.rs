@@ -97,9 +97,11 @@ impl<'a> Report<'a> {
         })
     }
 
-    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final.
+    /// Prints which copy is used, what comes back, what does not, and what can be better, if the choice is not final. Of a plan that was
+    /// read, it prints only the warnings.
     pub(crate) fn print_choice(&self, is_final: bool, out: &mut Output) -> Result<(), Failure> {
         match self.plan.fit() {
+            _ if is_final && self.was_read() => {}
             Some(fit) => self.print_fit(fit.report(), out)?,
             None => self.print_copy(out)?,
         }
@@ -114,6 +116,11 @@ impl<'a> Report<'a> {
             out.line("")?;
         }
         Ok(())
+    }
+
+    /// True if the command has the id of this plan.
+    fn was_read(&self) -> bool {
+        self.args.plan.id.is_some()
     }
 
     fn print_fit(&self, fit: &FitReport, out: &mut Output) -> Result<(), Failure> {
@@ -330,11 +337,34 @@ impl<'a> Report<'a> {
 
     /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
-        print_steps(self.survey_step(false).as_slice(), is_done, out)?;
-        print_steps(&self.steps, is_done, out)?;
+        if is_done && self.was_read() {
+            self.print_new_steps(out)?;
+        } else {
+            print_steps(self.survey_step(false).as_slice(), is_done, out)?;
+            print_steps(&self.steps, is_done, out)?;
+        }
         print_wrapped("Warning: ", &self.leader_warning(is_done), out)?;
         out.line(format_args!("         {}", self.about.leader_command()))?;
         out.line("")
+    }
+
+    /// After the restore: the steps of which its plan has shown only the titles.
+    fn print_new_steps(&self, out: &mut Output) -> Result<(), Failure> {
+        let (later, known): (Vec<Step>, Vec<Step>) = self
+            .steps
+            .iter()
+            .filter(|step| !step.is_done_after_restore)
+            .cloned()
+            .partition(|step| step.is_later);
+
+        if let (Some(first), Some(last)) = (known.first(), known.last()) {
+            out.line(format_args!(
+                "The steps {} to {} of the plan come first. To see them again, repeat this command.",
+                first.number, last.number
+            ))?;
+            out.line("")?;
+        }
+        print_steps(&later, true, out)
     }
 
     /// The complete report for programs.

@@ -1,6 +1,7 @@
 //! The words for each warning about a plan. The library decides which warnings apply.
 
-use super::effects::{open_topics, open_transactions};
+use super::effects::open_topics;
+use super::transactions::{self, open_transactions};
 use crate::views::findings::fact;
 use crate::views::lists::{counted, nodes};
 use indicatif::HumanBytes;
@@ -25,10 +26,10 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             counted(partitions, "partition")
         ),
         RestoreWarning::OpenTopics { open, .. } => open_topics(open),
-        RestoreWarning::EndlessTransactions { transactions, .. } => format!(
-            "Nothing ends {}: no coordinator has the outcome, or the replica has a torn end. Consumers with read_committed stop there. If you know the outcome, add --commit-transaction or --abort-transaction PRODUCER. After a torn end, only `kafka-transactions.sh abort` helps, which is wrong for a committed one.",
-            open_transactions(transactions)
-        ),
+        RestoreWarning::EndlessTransactions { transactions, .. } => {
+            format!("Nothing ends {}.", open_transactions(transactions))
+        }
+        RestoreWarning::ChoiceAgainstCoordinator { transactions, .. } => transactions::against(transactions),
         RestoreWarning::ShorterThanBefore { partitions, .. } => format!(
             "RECORDS ARE MISSING in {}: the last restore had more. A broker that started without its join may have removed them. Copy the saved directories back, survey that broker again, and restore again.",
             counted(partitions, "partition")

@@ -8,6 +8,7 @@ mod effects;
 mod guard;
 mod join;
 mod modes;
+mod open_transactions;
 mod plan;
 mod rules;
 mod sources;

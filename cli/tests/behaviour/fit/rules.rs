@@ -134,9 +134,14 @@ fn after_a_restore_without_surveys_the_same_commands_bring_stray_partitions_back
     cluster.replica(&format!("12b/orders-0{STRAY}"), 2, &[run(0, 20)]);
     cluster.offsets("11a", "log-start", &["orders 0 99", "other 0 5"]);
     cluster.place.write("11a/.kafka_cleanshutdown", "");
-    let entries = [vec![1; 24], vec![0; 1200]].concat();
-    for suffix in ["index", "timeindex"] {
-        cluster.place.write(&format!("11a/orders-0{STRAY}/00000000000000000000.{suffix}"), &entries);
+    let time_entry =
+        |offset: i32| [&(TIME_MS + i64::from(offset)).to_be_bytes()[..], &offset.to_be_bytes()].concat();
+    let offset_entry = vec![0, 0, 0, 10, 0, 0, 4, 56];
+    for (suffix, entry) in [("index", offset_entry.clone()), ("timeindex", time_entry(10))] {
+        cluster.place.write(
+            &format!("11a/orders-0{STRAY}/00000000000000000000.{suffix}"),
+            [entry, vec![0; 1200]].concat(),
+        );
     }
     cluster.place.write("12b/.kafka_cleanshutdown", "");
     cluster
@@ -151,9 +156,11 @@ fn after_a_restore_without_surveys_the_same_commands_bring_stray_partitions_back
     assert_eq!(cluster.place.read("12b/orders-0/00000000000000000000.snapshot"), producer_snapshot(5, 0));
     // With that log start, Kafka would remove all segments. With the zeros, it would take the segment for one from 1970.
     assert_eq!(cluster.place.read("11a/log-start-offset-checkpoint"), b"0\n1\nother 0 5\n");
-    for suffix in ["index", "timeindex"] {
-        assert_eq!(cluster.place.read(&format!("11a/orders-0/00000000000000000000.{suffix}")), [1; 24]);
-    }
+    assert_eq!(cluster.place.read("11a/orders-0/00000000000000000000.index"), offset_entry);
+    assert_eq!(
+        cluster.place.read("11a/orders-0/00000000000000000000.timeindex"),
+        [10, 29].map(time_entry).concat()
+    );
     assert_eq!(cluster.place.read("11a/orders-0/00000000000000000000.snapshot").len(), 10);
 }
 

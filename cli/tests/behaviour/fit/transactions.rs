@@ -6,7 +6,6 @@ use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::Marker;
 use kraftlog_tools::offline::Survey;
-use serde_json::Value;
 use std::collections::BTreeMap;
 
 const PRODUCER: i64 = 7;
@@ -22,6 +21,14 @@ struct Story {
     version: u8,
     epoch: i16,
     time_ms: i64,
+    /// From one transaction to the next.
+    pause_ms: i64,
+    /// The producer gives its records a time that is this much earlier.
+    delay_ms: i64,
+    /// That of the next record in `pay-0`.
+    sequence: i32,
+    /// True if the broker of the replica has left the ISR, and has the replica as `*-stray`.
+    is_stale: bool,
     /// The values in `__transaction_state`.
     states: Vec<Vec<u8>>,
     partition: Vec<Vec<u8>>,
@@ -29,7 +36,7 @@ struct Story {
 
 impl Story {
     fn new(version: u8) -> Story {
-        Story { version, time_ms: TIME_MS, ..Story::default() }
+        Story { version, time_ms: TIME_MS, pause_ms: 60_000, ..Story::default() }
     }
 
     /// As in `TransactionLogValue.json` of Kafka.
@@ -62,21 +69,29 @@ impl Story {
         self.states.push(value);
     }
 
+    /// The producer starts, with a new epoch.
+    fn start(&mut self) {
+        (self.epoch, self.sequence) = (self.epoch + 1, 0);
+        self.state(0, None);
+    }
+
     /// With `is_stored`, the replica gets its record.
     fn begin(&mut self, topic: &str, is_stored: bool) {
-        self.time_ms += 60_000;
+        self.time_ms += self.pause_ms;
         self.state(1, Some(topic));
 
         if is_stored {
             let mut bytes = Vec::new();
             let mut builder = BatchBuilder::new(
                 &mut bytes,
-                BatchOptions::data(self.partition.len() as i64, 0, self.time_ms),
+                BatchOptions::data(self.partition.len() as i64, 0, self.time_ms - self.delay_ms),
             );
             builder.append(None, b"record").unwrap();
             builder.finish();
 
             bytes[43..53].copy_from_slice(&[&PRODUCER.to_be_bytes()[..], &self.epoch.to_be_bytes()].concat());
+            bytes[53..57].copy_from_slice(&self.sequence.to_be_bytes());
+            self.sequence += 1;
             self.partition.push(with_attributes(bytes, TRANSACTIONAL));
         }
     }
@@ -102,7 +117,8 @@ impl Story {
     }
 
     fn marker_in(&self, leader_epoch: i32, commits: bool) -> Vec<u8> {
-        let (offset, timestamp, producer_epoch) = (self.partition.len() as i64, self.time_ms, self.epoch);
+        let (offset, timestamp, producer_epoch) =
+            (self.partition.len() as i64, self.time_ms - self.delay_ms, self.epoch);
         Marker {
             offset,
             leader_epoch,
@@ -119,7 +135,7 @@ impl Story {
     fn cluster(&self, coordinator: i32, compacted: usize) -> Cluster {
         let mut cluster = Cluster::new();
         cluster.topic("__transaction_state", 9, &[&[coordinator]]);
-        cluster.topic("pay", 1, &[&[11]]);
+        cluster.topic("pay", 1, &[&[if self.is_stale { 13 } else { 11 }]]);
         cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
 
         let mut log = Vec::new();
@@ -127,19 +143,23 @@ impl Story {
             // Our builder takes a key only in a control batch.
             let mut bytes = Vec::new();
             let mut builder = BatchBuilder::new(&mut bytes, BatchOptions::control(offset, 0, TIME_MS));
-            builder.append(Some(b"the transactional.id"), value).unwrap();
+            builder.append(Some(b"\0\0\0\x07billing"), value).unwrap();
             builder.finish();
             log.extend(with_attributes(bytes, 0));
         }
 
         for (dir, id, bytes) in [
             (format!("{coordinator}a/__transaction_state-0"), 9, log),
-            (format!("11a/pay-0{DELETE}"), 1, self.partition.concat()),
+            (self.replica(), 1, self.partition.concat()),
         ] {
             cluster.replica(&dir, id, &[run(0, 1)]);
             cluster.place.write(&format!("{dir}/{SEGMENT}"), bytes);
         }
         cluster
+    }
+
+    fn replica(&self) -> String {
+        format!("11a/pay-0{}", if self.is_stale { STRAY } else { DELETE })
     }
 
     fn added(&self, cluster: &Cluster, extension: &str) -> Option<Vec<u8>> {
@@ -158,10 +178,25 @@ fn with_attributes(mut batch: Vec<u8>, attributes: u8) -> Vec<u8> {
 fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
     let mut results = BTreeMap::<&str, usize>::new();
 
-    for seed in 0..60 {
+    for seed in 0..120 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut story = Story::new(random.u8(..3));
-        (0..random.u8(..3)).for_each(|_| story.whole("pay", random.bool(), true));
+        story.pause_ms = [10, 60_000][random.usize(..2)];
+        story.delay_ms = if random.u8(..5) == 0 { 3_600_000 } else { 0 };
+        story.is_stale = random.bool();
+
+        // Earlier transactions can have an earlier epoch, or no record in the partition.
+        let (mut started, mut is_first) = (0, true);
+        story.start();
+        for _ in 0..random.u8(..3) {
+            story.begin("pay", random.u8(..3) > 0);
+            story.end("pay", random.bool(), true);
+            is_first = random.u8(..3) == 0;
+            if is_first {
+                started = story.states.len();
+                story.start();
+            }
+        }
 
         let (first, commits, is_ended) = (story.states.len(), random.bool(), random.u8(..6) > 0);
         story.begin("pay", true);
@@ -169,9 +204,10 @@ fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
         let truth = is_ended.then(|| story.marker(commits));
 
         // Later transactions have other topics, or another one with this name, or the replica has missed them.
+        let has_namesake = random.u8(..4) == 0;
         let mut is_last = true;
         for _ in 0..if is_ended { random.u8(..3) } else { 0 } {
-            let topic = if random.u8(..3) == 0 { "pay" } else { "other" };
+            let topic = if (story.is_stale || has_namesake) && random.u8(..3) > 0 { "pay" } else { "other" };
             is_last &= topic != "pay";
             story.whole(topic, random.bool(), false);
         }
@@ -179,16 +215,30 @@ fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
         let compacted = if random.u8(..4) == 0 { random.usize(..story.states.len()) } else { 0 };
         let coordinator = random.i32(11..13);
         let cluster = story.cluster(coordinator, compacted);
+        if has_namesake {
+            cluster.replica("13a/pay-0", 2, &[]);
+        }
         if random.bool() {
             cluster.place.write("11a/.kafka_cleanshutdown", "");
         }
+        let (segment, batches) = (format!("{}/{SEGMENT}", story.replica()), story.partition.concat());
+        let end = [vec![], vec![0; 500], batches[..40].to_vec()];
+        cluster.place.write(&segment, [&batches[..], &end[random.usize(..3)]].concat());
         cluster.survey_all();
 
         let ran = cluster.run("--from backup --undelete pay --yes");
-        let must_know = compacted <= first && (is_last || (story.version == 2 && coordinator == 11));
+        let must_know = if story.version == 2 {
+            compacted <= first && (is_last || coordinator == 11)
+        } else {
+            let was_in_sync = !story.is_stale && !has_namesake && story.delay_ms == 0;
+            (compacted <= first && was_in_sync)
+                || (compacted <= started && is_first && (is_last || !has_namesake))
+        };
         let result = if ran.code == 5 {
             assert!(
-                !must_know && ran.err.contains("--abort-transaction 7:pay-0"),
+                !must_know
+                    && ran.err.contains("--abort-transaction 7:pay-0")
+                    && ran.err.contains("\"billing\""),
                 "seed {seed}: {}",
                 ran.err
             );
@@ -198,6 +248,10 @@ fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
             succeeded(cluster.join(11, "--from d1 --yes"));
             assert_eq!(story.added(&cluster, "log"), truth, "seed {seed}");
             assert_eq!(story.added(&cluster, "txnindex").is_some(), is_ended && !commits, "seed {seed}");
+            assert!(
+                !is_ended || cluster.place.read(&format!("11a/pay-0/{SEGMENT}")) == batches,
+                "seed {seed}"
+            );
             if is_ended { "ends" } else { "leaves" }
         };
         *results.entry(result).or_default() += 1;
@@ -231,6 +285,8 @@ fn the_operator_chooses_an_outcome_that_no_survey_has() {
         let refusal = cluster.refusal("--undelete pay");
         cluster.refusal("--undelete pay --commit-transaction 7 --abort-transaction 7");
         cluster.refusal(&format!("--undelete pay {option} 7:pay-1 {option} 8"));
+        let unused = cluster.refusal(&format!("--undelete pay {option} 7 {option} 8"));
+        assert!(unused.contains("producer 8 ends no open transaction"), "{unused}");
 
         let report = cluster.rescue(&format!("--undelete pay {}", option_with(&refusal, option)));
         assert_eq!(report["fit"]["transactions"][0]["endedBy"], "choice");
@@ -243,14 +299,18 @@ fn the_operator_chooses_an_outcome_that_no_survey_has() {
 }
 
 #[test]
-fn a_choice_does_not_overrule_a_coordinator_and_a_namesake_makes_it_unknown() {
+fn a_choice_overrules_an_outcome_that_is_not_proven_and_a_namesake_makes_it_unknown() {
     let mut story = Story::new(1);
     story.begin("pay", true);
     story.end("pay", false, false);
 
     let cluster = story.cluster(12, 0);
     cluster.survey_all();
-    assert!(cluster.refusal("--undelete pay --commit-transaction 7").contains("the coordinator has aborted"));
+    let plan = flat(&succeeded(cluster.run("--from backup --undelete pay --commit-transaction 7")));
+    assert!(
+        plan.contains("commits each, as you have chosen") && plan.contains("You commit for producer 7"),
+        "{plan}"
+    );
     cluster.rescue("--undelete pay --abort-transaction 7");
     assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
     assert_eq!(cluster.place.read("11a/pay-0/leader-epoch-checkpoint"), b"0\n2\n0 0\n500000 1\n");
@@ -274,27 +334,51 @@ fn a_coordinator_whose_log_ends_before_the_open_transaction_does_not_decide_it()
 }
 
 #[test]
-fn an_empty_last_segment_gets_the_marker_and_a_torn_end_gets_a_warning() {
+fn a_last_segment_without_a_valid_batch_gets_the_marker_and_later_files_are_taken_away() {
     let mut story = Story::new(2);
     story.begin("pay", true);
     story.end("pay", true, false);
 
-    let cluster = story.cluster(12, 0);
-    let empty = format!("11a/pay-0{DELETE}/00000000000000000001.log");
-    cluster.place.write(&empty, "");
-    cluster.rescue("--undelete pay");
-    assert_eq!(story.added(&cluster, "log"), Some(story.marker(true)));
-    succeeded(cluster.join(11, "--undo --yes"));
-    assert_eq!(cluster.place.read(&empty), b"");
+    for content in [vec![], vec![0; 100], vec![7; 30]] {
+        let cluster = story.cluster(12, 0);
+        let replica = story.replica();
+        cluster.place.write(&format!("{replica}/00000000000000000001.log"), &content);
+        cluster.place.write(&format!("{replica}/00000000000000000001.index"), [0; 80]);
+        cluster.place.write(&format!("{replica}/00000000000000000002.snapshot"), "of lost records");
+        if !content.is_empty() {
+            cluster
+                .place
+                .write(&format!("{replica}/00000000000000000009.log"), batch(9, 0, b"after the torn end"));
+        }
+        let files = || {
+            Vec::from_iter(cluster.place.tree().into_iter().filter(|(path, _)| path.starts_with("11a/pay-0")))
+        };
+        let before = files();
+
+        cluster.rescue("--undelete pay");
+        assert_eq!(story.added(&cluster, "log"), Some(story.marker(true)));
+        assert_eq!(story.added(&cluster, "index"), Some(Vec::new()));
+        assert!(!files().iter().any(|(path, _)| path.ends_with("02.snapshot") || path.ends_with("09.log")));
+
+        succeeded(cluster.join(11, "--undo --yes"));
+        assert!(files() == before);
+    }
+}
+
+/// The topic is in use, but its replica has lost the marker. The producer's next commit would show the aborted record.
+#[test]
+fn a_transaction_that_nobody_will_end_is_a_question_also_in_a_topic_that_was_not_deleted() {
+    let mut story = Story::new(1);
+    story.begin("pay", true);
+    story.end("pay", false, false);
 
     let cluster = story.cluster(12, 0);
-    cluster
-        .place
-        .write(&format!("11a/pay-0{DELETE}/{SEGMENT}"), [story.partition.concat(), vec![7; 30]].concat());
-    let report = cluster.rescue("--undelete pay");
-    let is_named = |warning: &Value| {
-        warning.as_str().unwrap().contains("Nothing ends 1 open transaction (producer 7 in pay-0)")
-    };
-    assert!(report["warnings"].as_array().unwrap().iter().any(is_named), "{report:#}");
-    assert_eq!(story.added(&cluster, "log"), None);
+    succeeded(cluster.place.shell(&format!("rm -r {}", story.replica())));
+    cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
+    cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), story.partition.concat());
+    cluster.survey_all();
+
+    let refusal = cluster.refusal("");
+    cluster.rescue(&option_with(&refusal, "--abort-transaction"));
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
 }

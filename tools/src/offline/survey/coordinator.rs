@@ -1,15 +1,16 @@
 //! Reads the decisions of the transaction coordinators from the replicas of `__transaction_state`.
 //!
-//! A survey does not know which transactions are open on other brokers, and there can be millions in the log. A transaction that a
-//! deletion has left open is the last one of its producer in that partition, so only these are listed.
+//! A survey does not know which transactions are open on other brokers, and there can be millions in the log. So it lists those that a fit
+//! can recognize: for each producer and partition the last one, and the first one of the producer's last epoch there.
 //!
-//! Invariant: a listed transaction without an epoch of its own is the last one of its producer in each of its listed partitions.
-//! Compaction keeps this true, because it removes the older records of a key first. After damage, everything before it is forgotten.
+//! Invariants: no later transaction of the producer has one of the `partitions` of a listed one, unless that has an epoch of its own. No earlier
+//! one of its epoch has one of `first_in`. Compaction keeps this true, because it removes the older records of a key first. After damage,
+//! everything before it is forgotten.
 
 use super::content::{Replica, Survey};
 use super::replica::Unreadable;
 use super::segment::{Files, OpenSegment};
-use super::transactions::{CoordinatedTransaction, TransactionOutcome};
+use super::transactions::{CoordinatedProducer, CoordinatedTransaction, ProducerState};
 use crate::offline::progress::{OnProgress, Progress, Task};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::compress::Compression;
@@ -23,19 +24,38 @@ use std::sync::Arc;
 
 /// The complete transactions of one replica are listed with at most this many partitions, newest first.
 const PARTITIONS_MAX: usize = 20_000;
+/// The same for the last states of its producers.
+const PRODUCERS_MAX: usize = 20_000;
+/// Of a longer `transactional.id`, only the beginning is listed.
+const ID_CHARS_MAX: usize = 250;
+/// A key has a version and a length before the `transactional.id`.
+const ID_POSITION: usize = 4;
 
 /// The producers and their epochs that have an open transaction on this broker.
 type OpenHere = HashSet<(i64, i16)>;
 
+/// By producer and partition: a complete transaction, with the offset of its end, and without its partitions.
+type Complete = HashMap<(i64, String), Arc<(i64, CoordinatedTransaction)>>;
+
 /// One replica while it is read.
 struct Coordinator<'a> {
     open_here: &'a OpenHere,
-    /// By `transactional.id`: the transaction that is not complete, with the outcome that was decided.
-    current: HashMap<Vec<u8>, CoordinatedTransaction>,
-    /// By producer and partition: its last complete transaction, with the offset of its end, and without its partitions.
-    last: HashMap<(i64, String), Arc<(i64, CoordinatedTransaction)>>,
+    /// By the key of its records.
+    ids: HashMap<Vec<u8>, TransactionalId>,
+    first: Complete,
+    last: Complete,
     /// Those that are open on this broker, also if later ones follow.
     wanted: Vec<CoordinatedTransaction>,
+}
+
+#[derive(Default)]
+struct TransactionalId {
+    /// Its last record, without the name.
+    producer: CoordinatedProducer,
+    /// The producer and the epoch with which it has last started. The log has all transactions of that epoch.
+    started: Option<(i64, i16)>,
+    /// The transaction that is not complete.
+    current: Option<CoordinatedTransaction>,
 }
 
 impl Survey {
@@ -57,8 +77,11 @@ impl Survey {
             for replica in dir.replicas.iter_mut().filter(|one| is_coordinator(one)) {
                 let path = Path::new(&dir.path).join(&*replica.name);
                 match read(disk, &path, replica.end, &open_here, progress).await {
-                    Ok(listed) if listed.is_empty() => {}
-                    Ok(listed) => replica.transactions.get_or_insert_default().coordinated = listed,
+                    Ok((listed, producers)) if listed.is_empty() && producers.is_empty() => {}
+                    Ok(listed) => {
+                        let all = replica.transactions.get_or_insert_default();
+                        (all.coordinated, all.producers) = listed;
+                    }
                     Err(error) => failures.push((path, Unreadable::Io(error))),
                 }
             }
@@ -74,9 +97,14 @@ async fn read(
     end: i64,
     open_here: &OpenHere,
     progress: OnProgress<'_>,
-) -> Result<Vec<CoordinatedTransaction>, IoError> {
-    let mut coordinator =
-        Coordinator { open_here, current: HashMap::new(), last: HashMap::new(), wanted: Vec::new() };
+) -> Result<(Vec<CoordinatedTransaction>, Vec<CoordinatedProducer>), IoError> {
+    let mut coordinator = Coordinator {
+        open_here,
+        ids: HashMap::new(),
+        first: HashMap::new(),
+        last: HashMap::new(),
+        wanted: Vec::new(),
+    };
 
     for segment in Files::list(disk, dir.to_path_buf()).await?.segments {
         let mut reached = segment.base;
@@ -93,7 +121,8 @@ async fn read(
         }
         progress(Progress::Bytes(segment.len));
     }
-    Ok(coordinator.finish())
+    let producers = coordinator.producers();
+    Ok((coordinator.transactions(), producers))
 }
 
 impl Coordinator<'_> {
@@ -114,23 +143,48 @@ impl Coordinator<'_> {
     }
 
     /// Without a state, the `transactional.id` has expired.
-    fn add(&mut self, offset: i64, id: &[u8], state: Option<CoordinatorState<'_>>) {
-        let current = self.current.remove(id);
+    fn add(&mut self, offset: i64, key: &[u8], state: Option<CoordinatorState<'_>>) {
+        let TransactionalId { mut started, current, .. } = self.ids.remove(key).unwrap_or_default();
         let Some(state) = state else { return };
 
-        let outcome = match state.status {
-            Status::Ongoing => None,
-            Status::PrepareCommit => Some(TransactionOutcome::Commit),
-            Status::PrepareAbort => Some(TransactionOutcome::Abort),
-            Status::Complete => return current.into_iter().for_each(|one| self.complete(offset, one)),
-            _ => return,
+        let current = match state.status {
+            Status::Ongoing | Status::PrepareCommit | Status::PrepareAbort => {
+                Some(self.unfinished(&state, current, started))
+            }
+            Status::Complete => {
+                current.into_iter().for_each(|one| self.complete(offset, one));
+                None
+            }
+            _ => {
+                started = Some((state.producer_id, state.producer_epoch));
+                None
+            }
         };
 
+        let producer = CoordinatedProducer {
+            producer_id: state.producer_id,
+            transactional_id: String::new(),
+            state: producer_state(&state),
+            update_ms: state.update_ms,
+        };
+        self.ids.insert(key.to_vec(), TransactionalId { producer, started, current });
+    }
+
+    /// `before` is the same transaction in its last record.
+    fn unfinished(
+        &mut self,
+        state: &CoordinatorState<'_>,
+        before: Option<CoordinatedTransaction>,
+        started: Option<(i64, i16)>,
+    ) -> CoordinatedTransaction {
+        let producer_id = state.producer_id;
+        let prepared = producer_state(state).decision();
+
         // The records have the epoch from before the decision.
-        let begun = current.filter(|one| outcome.is_some() && one.producer_id == state.producer_id);
+        let begun = before.filter(|one| prepared.is_some() && one.producer_id == producer_id);
         let (producer_epoch, has_own_epoch) = match begun {
             Some(begun) => (begun.producer_epoch, begun.has_own_epoch),
-            None => (state.producer_epoch, outcome.is_none() && state.transaction_version >= 2),
+            None => (state.producer_epoch, prepared.is_none() && state.transaction_version >= 2),
         };
 
         let names = state
@@ -138,24 +192,35 @@ impl Coordinator<'_> {
             .iter()
             .flat_map(|(topic, ids)| ids.iter().map(move |id| format!("{topic}-{id}")));
         let partitions: Vec<String> = names.collect();
+
+        let has_whole_epoch = !has_own_epoch && started == Some((producer_id, producer_epoch));
+        let mut first_in = Vec::new();
         for partition in &partitions {
-            self.last.remove(&(state.producer_id, partition.clone()));
+            let key = (producer_id, partition.clone());
+            self.last.remove(&key);
+            if has_whole_epoch
+                && self.first.get(&key).is_none_or(|first| first.1.producer_epoch != producer_epoch)
+            {
+                first_in.push(key.1);
+            }
         }
 
-        let transaction = CoordinatedTransaction {
-            producer_id: state.producer_id,
+        CoordinatedTransaction {
+            producer_id,
             producer_epoch,
             has_own_epoch,
             start_ms: state.start_ms,
             update_ms: state.update_ms,
-            outcome,
+            outcome: None,
             marker_epoch: state.producer_epoch,
             partitions,
-        };
-        self.current.insert(id.to_vec(), transaction);
+            first_in,
+            prepared,
+        }
     }
 
     fn complete(&mut self, offset: i64, mut transaction: CoordinatedTransaction) {
+        transaction.outcome = transaction.prepared.take();
         if transaction.outcome.is_none() {
             return;
         }
@@ -163,11 +228,13 @@ impl Coordinator<'_> {
             return self.wanted.push(transaction);
         }
 
-        let partitions = std::mem::take(&mut transaction.partitions);
+        let last_in = std::mem::take(&mut transaction.partitions);
+        let first_in = std::mem::take(&mut transaction.first_in);
         let shared = Arc::new((offset, transaction));
-        for partition in partitions {
-            self.last.insert((shared.1.producer_id, partition), Arc::clone(&shared));
-        }
+
+        let entry = |partition| ((shared.1.producer_id, partition), Arc::clone(&shared));
+        self.last.extend(last_in.into_iter().map(entry));
+        self.first.extend(first_in.into_iter().map(entry));
     }
 
     fn is_open_here(&self, transaction: &CoordinatedTransaction) -> bool {
@@ -175,31 +242,65 @@ impl Coordinator<'_> {
     }
 
     fn forget(&mut self) {
-        self.current.clear();
+        self.ids.clear();
+        self.first.clear();
         self.last.clear();
     }
 
-    fn finish(self) -> Vec<CoordinatedTransaction> {
+    fn producers(&self) -> Vec<CoordinatedProducer> {
+        let open_here: HashSet<i64> = self.open_here.iter().map(|(id, _)| *id).collect();
+        let mut ids: Vec<_> = self.ids.iter().map(|(key, id)| (key, &id.producer)).collect();
+        ids.sort_by_key(|(key, one)| (!open_here.contains(&one.producer_id), Reverse(one.update_ms), *key));
+
+        let named = |(key, producer): (&Vec<u8>, &CoordinatedProducer)| {
+            let name = String::from_utf8_lossy(key.get(ID_POSITION..).unwrap_or_default());
+            CoordinatedProducer {
+                transactional_id: name.chars().take(ID_CHARS_MAX).collect(),
+                ..producer.clone()
+            }
+        };
+        ids.into_iter().take(PRODUCERS_MAX).map(named).collect()
+    }
+
+    fn transactions(self) -> Vec<CoordinatedTransaction> {
         let mut complete = BTreeMap::new();
-        for ((producer_id, partition), shared) in &self.last {
-            let (offset, transaction) = &**shared;
-            let rank = (!self.is_open_here(transaction), Reverse(*offset), *producer_id);
-            complete.entry(rank).or_insert_with(|| transaction.clone()).partitions.push(partition.clone());
+        for (is_first, all) in [(true, &self.first), (false, &self.last)] {
+            for ((producer_id, partition), shared) in all {
+                let (offset, transaction) = &**shared;
+                let rank = (!self.is_open_here(transaction), Reverse(*offset), *producer_id);
+
+                let listed = complete.entry(rank).or_insert_with(|| transaction.clone());
+                let partitions = if is_first { &mut listed.first_in } else { &mut listed.partitions };
+                partitions.push(partition.clone());
+            }
         }
 
         let mut count = 0;
         let complete = complete.into_values().take_while(|one| {
-            count += one.partitions.len();
+            count += one.partitions.len().max(one.first_in.len());
             count <= PARTITIONS_MAX
         });
-        let unfinished =
-            self.current.into_values().map(|one| CoordinatedTransaction { outcome: None, ..one });
+        let unfinished = self.ids.into_values().filter_map(|id| id.current);
 
         let mut all: Vec<_> = unfinished.chain(self.wanted).chain(complete).collect();
-        all.iter_mut().for_each(|one| one.partitions.sort());
+        for one in &mut all {
+            one.partitions.sort();
+            one.first_in.sort();
+        }
         all.sort_by(|a, b| {
             (a.producer_id, a.start_ms, &a.partitions).cmp(&(b.producer_id, b.start_ms, &b.partitions))
         });
         all
+    }
+}
+
+fn producer_state(state: &CoordinatorState<'_>) -> ProducerState {
+    match state.status {
+        Status::Ongoing => ProducerState::Ongoing,
+        Status::PrepareCommit => ProducerState::PrepareCommit,
+        Status::PrepareAbort => ProducerState::PrepareAbort,
+        Status::Complete if state.commits => ProducerState::CompleteCommit,
+        Status::Complete => ProducerState::CompleteAbort,
+        _ => ProducerState::Empty,
     }
 }

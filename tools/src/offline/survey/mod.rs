@@ -22,4 +22,7 @@ pub use pool::SurveyPool;
 pub(crate) use read::replica_sizes;
 pub(crate) use replica::{SMALL_FILE_BYTES_MAX, head, tail};
 pub use settings::{Authorization, BrokerSettings, InternalTopic};
-pub use transactions::{CoordinatedTransaction, OpenTransaction, ReplicaTransactions, TransactionOutcome};
+pub use transactions::{
+    CoordinatedProducer, CoordinatedTransaction, OpenTransaction, ProducerState, ReplicaTransactions,
+    TransactionOutcome,
+};

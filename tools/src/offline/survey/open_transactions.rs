@@ -10,6 +10,8 @@ use std::collections::HashMap;
 #[derive(Default)]
 pub(super) struct OpenTransactions {
     by_producer: HashMap<i64, OpenTransaction>,
+    /// By producer: an epoch that is not below that of its last marker.
+    marked: HashMap<i64, i16>,
     /// The snapshot has the batches before this offset.
     from: i64,
     pub(super) has_torn_end: bool,
@@ -24,10 +26,16 @@ impl OpenTransactions {
                 producer_epoch: one.epoch,
                 first_offset: one.transaction_first_offset,
                 last_batch_ms: one.timestamp,
+                is_first: false,
             });
         let by_producer = open.map(|one| (one.producer_id, one)).collect();
+        let marked = producers
+            .iter()
+            .filter(|one| one.coordinator_epoch >= 0)
+            .map(|one| (one.id, one.epoch))
+            .collect();
 
-        OpenTransactions { by_producer, from: offset, has_torn_end: false }
+        OpenTransactions { by_producer, marked, from: offset, has_torn_end: false }
     }
 
     /// Adds the batches of these segments that come after the snapshot. They end at `end`.
@@ -56,6 +64,7 @@ impl OpenTransactions {
         }
         if header.is_control() {
             self.by_producer.remove(&header.producer_id);
+            self.marked.insert(header.producer_id, header.producer_epoch);
             return;
         }
 
@@ -70,12 +79,28 @@ impl OpenTransactions {
     }
 
     /// `None` if no transaction is open in the replica, which ends at `end`.
-    pub(super) fn finish(self, end: i64) -> Option<Box<ReplicaTransactions>> {
+    pub(super) async fn finish(
+        self,
+        disk: &dyn Disk,
+        files: &Files,
+        end: i64,
+    ) -> Result<Option<Box<ReplicaTransactions>>, IoError> {
         let mut open: Vec<_> = self.by_producer.into_values().filter(|one| one.is_possible(end)).collect();
         open.sort_by_key(|one| (one.first_offset, one.producer_id));
 
-        let has_torn_end = self.has_torn_end;
-        (!open.is_empty())
-            .then(|| Box::new(ReplicaTransactions { open, has_torn_end, coordinated: Vec::new() }))
+        // The sequence numbers of an epoch continue from one transaction to the next. One without records here has left only its marker.
+        for one in &mut open {
+            if self.marked.get(&one.producer_id).is_none_or(|epoch| *epoch < one.producer_epoch) {
+                let first = files.batch_with(disk, one.first_offset).await?;
+                one.is_first = first.is_some_and(|header| {
+                    (header.producer_id, header.producer_epoch, header.base_sequence)
+                        == (one.producer_id, one.producer_epoch, 0)
+                });
+            }
+        }
+
+        let all =
+            ReplicaTransactions { open, has_torn_end: self.has_torn_end, ..ReplicaTransactions::default() };
+        Ok((!all.open.is_empty()).then(|| Box::new(all)))
     }
 }

@@ -20,8 +20,6 @@ use std::path::Path;
 pub(crate) const SMALL_FILE_BYTES_MAX: usize = 256 << 20;
 /// For this many of the newest epochs, the first batch and the one before it are read.
 const MARKED_EPOCHS: usize = 4;
-/// The search for such a batch ends after this many others.
-const MARK_HEADERS_MAX: usize = 512;
 
 /// What the files of the log directory say about a replica.
 #[derive(Clone, Copy, Default)]
@@ -97,7 +95,10 @@ pub(super) async fn read(
         },
         transactions: OpenTransactions::default(),
     };
-    let is_live = PartitionDir::parse(name).is_some_and(|name| name.state == PartitionDirState::Live);
+    let state = PartitionDir::parse(name).map(|name| name.state);
+    let is_live = state == Some(PartitionDirState::Live);
+    let is_set_aside = state.is_some_and(|state| state.is_set_aside());
+    let known = if is_set_aside { before_join(disk, files, known).await? } else { known };
     let unsynced = unsynced(files, known);
     let trusted = &files.segments[..files.segments.len() - unsynced.len()];
     if unsynced.first().is_none_or(|first| first.len == 0) {
@@ -124,6 +125,18 @@ pub(super) async fn read(
         return Err(Unreadable::NoRoomForMarkers(replica.end));
     }
     Ok(replica)
+}
+
+/// A clean stop does not close a replica that is set aside, so its last segment can have preallocated space. The join cuts that segment where
+/// Kafka's recovery would.
+async fn before_join(disk: &dyn Disk, files: &Files, known: Checkpoints) -> Result<Checkpoints, IoError> {
+    let Some(last) = files.segments.last().filter(|_| known.is_clean) else { return Ok(known) };
+    let sought = OpenSegment::open(disk, &files.dir, *last).await?.seek(i64::MAX, usize::MAX).await?;
+
+    if sought.position == last.len {
+        return Ok(known);
+    }
+    Ok(Checkpoints { is_clean: false, recovery_point: Some(last.base), ..known })
 }
 
 /// A replica while it is read.
@@ -270,16 +283,16 @@ impl Log {
             (replica.end, replica.invalid_bytes, replica.last_batch_crc) =
                 (replica.log_start, replica.bytes, None);
         } else {
-            replica.transactions = transactions.finish(replica.end);
+            replica.transactions = transactions.finish(disk, files, replica.end).await?;
         }
         let written = epochs.partition_point(|one| one.offset < replica.end);
         for number in written.saturating_sub(MARKED_EPOCHS)..written {
             let mut one = epochs[number];
             let at =
                 |header: &BatchHeader| header.base_offset == one.offset && header.leader_epoch == one.epoch;
-            one.crc = batch_with(disk, files, one.offset).await?.filter(at).as_ref().and_then(crc_as_written);
+            one.crc = files.batch_with(disk, one.offset).await?.filter(at).as_ref().and_then(crc_as_written);
             if one.offset > replica.log_start {
-                let before = batch_with(disk, files, one.offset - 1).await?;
+                let before = files.batch_with(disk, one.offset - 1).await?;
                 let before = before.filter(|header| header.next_offset() == one.offset);
                 one.crc_before = before.as_ref().and_then(crc_as_written);
                 replica.has_lost_epochs |= before.as_ref().is_some_and(|header| lacks_entry(&epochs, header));
@@ -320,11 +333,6 @@ async fn snapshot_up_to(
 fn lacks_entry(epochs: &[ReplicaEpoch], header: &BatchHeader) -> bool {
     let entry = ReplicaEpoch::counting_for(epochs, header.last_offset());
     entry.map_or(-1, |entry| entry.epoch) < header.leader_epoch
-}
-
-async fn batch_with(disk: &dyn Disk, files: &Files, offset: i64) -> Result<Option<BatchHeader>, IoError> {
-    let Some(segment) = files.segments.get(files.segment_of(offset)) else { return Ok(None) };
-    Ok(OpenSegment::open(disk, &files.dir, *segment).await?.seek(offset, MARK_HEADERS_MAX).await?.header)
 }
 
 /// The CRC that this batch has in every replica. `None` if compaction has changed it.

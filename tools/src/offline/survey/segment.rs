@@ -7,6 +7,7 @@ use kraftlog_codecs::names::{self, Name, SegmentFile};
 use kraftlog_core::internal::{BatchReader, is_zero};
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, File, IoError, IoErrorKind, OpenHow};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,6 +16,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 const MAGIC_POSITION: usize = 16;
 /// The shortest message of the formats 0 and 1.
 const OLD_MESSAGE_BYTES_MIN: u64 = 14;
+/// The search for one batch ends after this many others.
+const SOUGHT_HEADERS_MAX: usize = 512;
 
 /// The files of a replica.
 pub(super) struct Files {
@@ -60,16 +63,26 @@ impl Files {
     pub(super) fn segment_of(&self, offset: i64) -> usize {
         self.segments.partition_point(|segment| segment.base <= offset).saturating_sub(1)
     }
+
+    /// The first batch that has this offset or a later one, if the index leads near enough to it.
+    pub(super) async fn batch_with(
+        &self,
+        disk: &dyn Disk,
+        offset: i64,
+    ) -> Result<Option<BatchHeader>, IoError> {
+        let Some(segment) = self.segments.get(self.segment_of(offset)) else { return Ok(None) };
+        Ok(OpenSegment::open(disk, &self.dir, *segment).await?.seek(offset, SOUGHT_HEADERS_MAX).await?.header)
+    }
 }
 
-pub(super) struct OpenSegment {
+pub(crate) struct OpenSegment {
     pub(super) segment: Segment,
     log: Arc<dyn File>,
     index: Option<Arc<dyn File>>,
 }
 
 impl OpenSegment {
-    pub(super) async fn open(disk: &dyn Disk, dir: &Path, segment: Segment) -> Result<OpenSegment, IoError> {
+    pub(crate) async fn open(disk: &dyn Disk, dir: &Path, segment: Segment) -> Result<OpenSegment, IoError> {
         let log = disk.open(&dir.join(names::segment_name(segment.base)), OpenHow::Read).await?;
         let index = match disk.open(&dir.join(names::offset_index_name(segment.base)), OpenHow::Read).await {
             Err(error) if error.kind() == IoErrorKind::NotFound => None,
@@ -96,8 +109,18 @@ impl OpenSegment {
     }
 
     /// Visits the batches with a correct CRC, and returns the position after the last one.
-    pub(super) async fn check(&self, mut visit: impl FnMut(&Batch<'_>)) -> Result<u64, IoError> {
-        let mut reader = BatchReader::new(self.segment.len, 0, CHUNK_BYTES as u64);
+    pub(super) async fn check(&self, visit: impl FnMut(&Batch<'_>)) -> Result<u64, IoError> {
+        self.check_from(0, visit).await
+    }
+
+    /// The same, but the batches before `offset` may be skipped.
+    pub(crate) async fn check_from(
+        &self,
+        offset: i64,
+        mut visit: impl FnMut(&Batch<'_>),
+    ) -> Result<u64, IoError> {
+        let position = if offset > self.segment.base { self.indexed(offset).await? } else { 0 };
+        let mut reader = BatchReader::new(self.segment.len, position, CHUNK_BYTES as u64);
         while let Some(Ok(header)) = reader.next(&*self.log).await? {
             let Ok(batch) = Batch::check(reader.bytes(&header)) else { break };
             visit(&batch);
@@ -121,18 +144,8 @@ impl OpenSegment {
     }
 
     /// True if only zeros follow, as in a segment that was allocated in advance.
-    pub(super) async fn is_zero_from(&self, mut position: u64) -> Result<bool, IoError> {
-        while let Some(data) =
-            self.log.next_data(position).await?.filter(|data| data.start < self.segment.len)
-        {
-            position = position.max(data.start);
-            let bytes = self.log.read_at(position, CHUNK_BYTES, BytesMut::new()).await?;
-            if !is_zero(&bytes) {
-                return Ok(false);
-            }
-            position += bytes.len().max(1) as u64;
-        }
-        Ok(true)
+    pub(crate) async fn is_zero_from(&self, position: u64) -> Result<bool, IoError> {
+        is_zero_in(&*self.log, position..self.segment.len).await
     }
 
     /// Offsets in a segment are at most 31 bits above its base.
@@ -173,6 +186,20 @@ impl OpenSegment {
         let is_before = self.header_at(position).await?.is_some_and(|header| header.base_offset < offset);
         Ok(if is_before { position } else { 0 })
     }
+}
+
+/// `rest` ends where the file does.
+pub(crate) async fn is_zero_in(file: &dyn File, rest: Range<u64>) -> Result<bool, IoError> {
+    let mut position = rest.start;
+    while let Some(data) = file.next_data(position).await?.filter(|data| data.start < rest.end) {
+        position = position.max(data.start);
+        let bytes = file.read_at(position, CHUNK_BYTES, BytesMut::new()).await?;
+        if !is_zero(&bytes) {
+            return Ok(false);
+        }
+        position += bytes.len().max(1) as u64;
+    }
+    Ok(true)
 }
 
 /// Where [`OpenSegment::seek`] has stopped.

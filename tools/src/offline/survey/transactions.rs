@@ -13,12 +13,15 @@ pub struct ReplicaTransactions {
     /// Those that have records in it and no marker, in the order of their first offsets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<OpenTransaction>,
-    /// True if other bytes follow a valid batch. No marker can be added after them.
+    /// True if other bytes follow a valid batch. A join cuts them before it adds a marker.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_torn_end: bool,
-    /// Only for `__transaction_state`: the last transaction of each producer in each partition, up to a limit.
+    /// Only for `__transaction_state`: the first and the last transaction of each producer in each partition, up to a limit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub coordinated: Vec<CoordinatedTransaction>,
+    /// Only for `__transaction_state`: the last state of each producer, up to a limit. Release 0.1.2 did not list them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub producers: Vec<CoordinatedProducer>,
 }
 
 /// A transaction without a marker.
@@ -34,6 +37,9 @@ pub struct OpenTransaction {
     pub first_offset: i64,
     /// The time of its last batch in milliseconds. The producer has set it.
     pub last_batch_ms: i64,
+    /// True if the replica shows that it is the first one of this producer epoch here.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_first: bool,
 }
 
 /// A transaction as its coordinator has recorded it.
@@ -57,6 +63,46 @@ pub struct CoordinatedTransaction {
     pub marker_epoch: i16,
     /// Those of its partitions that no later transaction of the producer has, such as `orders-3`.
     pub partitions: Vec<String>,
+    /// Those of its partitions that no earlier transaction of its producer epoch has. Empty if the log lacks the begin of that epoch.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub first_in: Vec<String>,
+    /// The outcome that is decided while `outcome` is still `None`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prepared: Option<TransactionOutcome>,
+}
+
+/// The last record of a `transactional.id`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CoordinatedProducer {
+    /// Its producer.
+    pub producer_id: i64,
+    /// The name that the application has given it. A very long one is shortened.
+    pub transactional_id: String,
+    /// How far its last transaction has come.
+    pub state: ProducerState,
+    /// When it got this state, in milliseconds.
+    pub update_ms: i64,
+}
+
+/// The states of Kafka's transaction coordinator, with the names that `kafka-transactions.sh` prints.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ProducerState {
+    /// The producer has started, and has not begun a transaction since.
+    #[default]
+    Empty,
+    /// It has not ended its transaction.
+    Ongoing,
+    /// The commit is decided, and its markers are being written.
+    PrepareCommit,
+    /// The same for an abort.
+    PrepareAbort,
+    /// The coordinator writes no more markers for this commit.
+    CompleteCommit,
+    /// The same for an abort.
+    CompleteAbort,
 }
 
 /// How a transaction ends.
@@ -67,6 +113,24 @@ pub enum TransactionOutcome {
     Commit,
     /// Consumers with `read_committed` skip them.
     Abort,
+}
+
+impl CoordinatedTransaction {
+    /// Its outcome, whether or not the markers are written.
+    pub fn decision(&self) -> Option<TransactionOutcome> {
+        self.outcome.or(self.prepared)
+    }
+}
+
+impl ProducerState {
+    /// `None` if no outcome is decided.
+    pub fn decision(self) -> Option<TransactionOutcome> {
+        match self {
+            ProducerState::Empty | ProducerState::Ongoing => None,
+            ProducerState::PrepareCommit | ProducerState::CompleteCommit => Some(TransactionOutcome::Commit),
+            ProducerState::PrepareAbort | ProducerState::CompleteAbort => Some(TransactionOutcome::Abort),
+        }
+    }
 }
 
 impl ReplicaTransactions {

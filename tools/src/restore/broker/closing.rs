@@ -1,27 +1,20 @@
-//! A broker does not close a log that it has set aside. After a clean stop, Kafka still trusts its files, so a join does that part.
-//!
-//! - The indexes of the last segment end with zeros, which Kafka would take for entries. The segment would be from 1970, and any retention
-//!   would remove it.
-//! - Without a producer snapshot, Kafka would not look for open transactions, and their aborted records would be read. With an empty one,
-//!   it reads the log.
-//!
-//! The files with the markers of `markers.rs` are added in the same way.
+//! One change of a file in a replica, as the journal of a join has it. `unclosed.rs` finds the changes.
 
-use bytes::BytesMut;
-use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES};
+use crate::restore::transfer::copy_into;
 use kraftlog_codecs::names::{self, Name, SegmentFile};
 use kraftlog_codecs::producer_snapshot;
-use kraftlog_core::internal::is_zero;
 use kraftlog_io::access::FILE_MODE;
-use kraftlog_io::disk::{list_through_links, remove_if_exists};
+use kraftlog_io::disk::remove_if_exists;
 use kraftlog_io::{Disk, IoError, OpenHow, atomic};
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
 use std::path::Path;
 
-/// One change of a file in a replica. Both directions can be repeated.
+/// Both directions can be repeated. Only the journals of 0.1.1 and 0.1.2 have `Trim` and `Add`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub(super) enum Closing {
+    Rewrite(Rewrite),
     /// The bytes between the two lengths are zeros.
     Trim {
         base: u64,
@@ -46,6 +39,20 @@ pub(super) enum Closing {
     },
 }
 
+/// A file keeps its first bytes, and gets another end. One that keeps nothing is replaced, so that a saved hard link stays as it was.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Rewrite {
+    pub(super) name: String,
+    /// `None` if it did not exist.
+    pub(super) len_before: Option<u64>,
+    pub(super) kept_bytes: u64,
+    /// True if the join has a copy of the old end. Otherwise that end has only zeros.
+    pub(super) is_saved: bool,
+    /// `None` removes the file.
+    pub(super) end: Option<Vec<u8>>,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum AddedFile {
@@ -56,7 +63,7 @@ pub(super) enum AddedFile {
 }
 
 impl AddedFile {
-    pub(super) fn name(self, base: i64) -> String {
+    fn name(self, base: i64) -> String {
         match self {
             AddedFile::OffsetIndex => names::offset_index_name(base),
             AddedFile::TimeIndex => names::time_index_name(base),
@@ -67,43 +74,9 @@ impl AddedFile {
 }
 
 impl Closing {
-    /// What this replica needs.
-    pub(super) async fn of(disk: &dyn Disk, replica: &Path) -> Result<Vec<Closing>, IoError> {
-        let entries = list_through_links(disk, replica).await?;
-        let names = Vec::from_iter(entries.iter().map(|entry| Name::parse(&entry.name)));
-        let bases = names.iter().filter_map(|name| {
-            if let Name::Segment(base) = name { Some(base.cast_unsigned()) } else { None }
-        });
-        let mut all = Vec::new();
-        if !names.iter().any(|name| matches!(name, Name::ProducerSnapshot(_))) {
-            all.extend(bases.clone().min().map(|offset| Closing::EmptySnapshot { offset }));
-        }
-        let Some(base) = bases.max() else { return Ok(all) };
-        for (is_time_index, entry_bytes) in [(false, OFFSET_ENTRY_BYTES), (true, TIME_ENTRY_BYTES)] {
-            let name = index_name(base, is_time_index);
-            let Some(len_before) = entries.iter().find(|entry| entry.name == name).map(|entry| entry.len)
-            else {
-                continue;
-            };
-            let (file, size) = (disk.open(&replica.join(name), OpenHow::Read).await?, entry_bytes as u64);
-            let (mut low, mut high) = (0, len_before / size);
-            while low < high {
-                let middle = low + (high - low) / 2;
-                let entry = file.read_at(middle * size, entry_bytes, BytesMut::new()).await?;
-                (low, high) = if is_zero(&entry) { (low, middle) } else { (middle + 1, high) };
-            }
-            all.extend((low < len_before / size).then_some(Closing::Trim {
-                base,
-                is_time_index,
-                len_before,
-                len_after: low * size,
-            }));
-        }
-        Ok(all)
-    }
-
     pub(super) fn file_name(&self) -> String {
         match *self {
+            Closing::Rewrite(Rewrite { ref name, .. }) => name.clone(),
             Closing::Trim { base, is_time_index, .. } => index_name(base, is_time_index),
             Closing::EmptySnapshot { offset } => names::producer_snapshot_name(signed(offset)),
             Closing::Add { base, file, .. } => file.name(signed(base)),
@@ -111,10 +84,18 @@ impl Closing {
         }
     }
 
-    /// Makes the change, or takes it back, durably.
-    pub(super) async fn apply(&self, disk: &dyn Disk, replica: &Path, is_undo: bool) -> Result<(), IoError> {
+    /// Makes the change, or takes it back, durably. `saved` is the folder with the copies of old ends.
+    pub(super) async fn apply(
+        &self,
+        disk: &dyn Disk,
+        replica: &Path,
+        saved: &Path,
+        is_undo: bool,
+    ) -> Result<(), IoError> {
         let path = replica.join(self.file_name());
         match *self {
+            Closing::Rewrite(ref rewrite) if is_undo => rewrite.undo(disk, replica, saved).await,
+            Closing::Rewrite(ref rewrite) => rewrite.apply(disk, replica).await,
             Closing::Trim { len_before, len_after, .. } => {
                 let file = disk.open(&path, OpenHow::Write).await?;
                 file.set_len(if is_undo { len_before } else { len_after }).await?;
@@ -127,9 +108,7 @@ impl Closing {
                 atomic::replace(disk, &path, bytes, FILE_MODE).await
             }
             Closing::EmptySnapshot { .. } | Closing::Add { .. } | Closing::Epochs { .. } if is_undo => {
-                remove_if_exists(disk, &atomic::temporary(&path)).await?;
-                remove_if_exists(disk, &path).await?;
-                disk.sync_dir(replica).await
+                remove(disk, replica, &self.file_name()).await
             }
             Closing::EmptySnapshot { .. } => {
                 atomic::replace(disk, &path, &producer_snapshot::EMPTY, FILE_MODE).await
@@ -141,10 +120,97 @@ impl Closing {
         }
     }
 
-    /// True if the undo writes a new file under its name.
-    pub(super) fn is_replaced_by_undo(&self) -> bool {
-        matches!(self, Closing::Add { existed: true, .. } | Closing::Epochs { before: Some(_), .. })
+    /// True if this direction may write a new file under its name.
+    pub(super) fn leaves_file(&self, is_undo: bool) -> bool {
+        match self {
+            Closing::Rewrite(rewrite) if is_undo => rewrite.len_before.is_some(),
+            Closing::Rewrite(rewrite) => rewrite.end.is_some(),
+            Closing::Add { existed: true, .. } | Closing::Epochs { before: Some(_), .. } => true,
+            _ => !is_undo,
+        }
     }
+
+    /// The part of its file that must be copied first.
+    pub(super) fn saved_part(&self) -> Option<Range<u64>> {
+        let Closing::Rewrite(rewrite) = self else { return None };
+        rewrite.is_saved.then(|| rewrite.old_end())
+    }
+
+    /// The bytes that it removes from the segments of its replica.
+    pub(super) fn cut_bytes(&self) -> u64 {
+        match self {
+            Closing::Rewrite(rewrite) if matches!(Name::parse(&rewrite.name), Name::Segment(_)) => {
+                rewrite.old_end().end - rewrite.kept_bytes
+            }
+            _ => 0,
+        }
+    }
+
+    /// The journal may be damaged, and the name becomes a path.
+    pub(super) fn is_valid(&self) -> bool {
+        let Closing::Rewrite(rewrite) = self else { return true };
+        base_of(&rewrite.name).is_some() && rewrite.kept_bytes <= rewrite.old_end().end
+    }
+}
+
+impl Rewrite {
+    fn old_end(&self) -> Range<u64> {
+        self.kept_bytes..self.len_before.unwrap_or(0)
+    }
+
+    async fn apply(&self, disk: &dyn Disk, replica: &Path) -> Result<(), IoError> {
+        let path = replica.join(&self.name);
+        let Some(end) = &self.end else { return remove(disk, replica, &self.name).await };
+        if self.kept_bytes == 0 {
+            return atomic::replace(disk, &path, end, FILE_MODE).await;
+        }
+
+        let file = disk.open(&path, OpenHow::Write).await?;
+        file.set_len(self.kept_bytes).await?;
+        if !end.is_empty() {
+            file.write_at(self.kept_bytes, vec![end.clone().into()]).await?;
+        }
+        file.sync_all().await
+    }
+
+    async fn undo(&self, disk: &dyn Disk, replica: &Path, saved: &Path) -> Result<(), IoError> {
+        let path = replica.join(&self.name);
+        let Some(len_before) = self.len_before else { return remove(disk, replica, &self.name).await };
+
+        // Without the copy, this fails before the file is changed.
+        let copy =
+            if self.is_saved { Some(disk.open(&saved.join(&self.name), OpenHow::Read).await?) } else { None };
+        if self.kept_bytes == 0 {
+            atomic::replace(disk, &path, &[], FILE_MODE).await?;
+        }
+
+        let file = disk.open(&path, OpenHow::Write).await?;
+        file.set_len(self.kept_bytes).await?;
+        if let Some(copy) = copy {
+            copy_into(&*copy, 0..len_before - self.kept_bytes, &*file, self.kept_bytes, &mut |_| {}).await?;
+        }
+        file.set_len(len_before).await?;
+        file.sync_all().await
+    }
+}
+
+/// The offset in the name of a segment, of one of its indexes, or of a producer snapshot.
+pub(super) fn base_of(name: &str) -> Option<i64> {
+    match Name::parse(name) {
+        Name::Segment(base)
+        | Name::OffsetIndex(base)
+        | Name::TimeIndex(base)
+        | Name::TxnIndex(base)
+        | Name::ProducerSnapshot(base) => Some(base),
+        _ => None,
+    }
+}
+
+async fn remove(disk: &dyn Disk, replica: &Path, name: &str) -> Result<(), IoError> {
+    let path = replica.join(name);
+    remove_if_exists(disk, &atomic::temporary(&path)).await?;
+    remove_if_exists(disk, &path).await?;
+    disk.sync_dir(replica).await
 }
 
 fn index_name(base: u64, is_time_index: bool) -> String {

@@ -2,7 +2,7 @@
 //!
 //! `kraftlog.fit-ID` and `kraftlog.join` are JSON objects with version 1.
 //! They have version 2 if they ask for transaction markers, for saved replicas, or
-//! for new directory ids. A program that does not know these tasks must refuse the file. kraftlog refuses other versions, and
+//! for new directory ids, and version 3 if a marker follows a torn end. A program that does not know these tasks must refuse the file. kraftlog refuses other versions, and
 //! ignores unknown keys.
 
 use super::closing::Closing;
@@ -12,7 +12,7 @@ use crate::plan_id::PlanId;
 use crate::restore::dirs::BROKER_FILE_PREFIX;
 use crate::restore::error::RestoreError;
 use crate::restore::fit::{BrokerTask, NewDirectoryId, ReplicaAction};
-use crate::restore::json_file::{self, VERSION, VERSION_WITH_ADDITIONS};
+use crate::restore::json_file::{self, VERSION, VERSION_WITH_ADDITIONS, VERSION_WITH_TORN_ENDS};
 use crate::restore::summary::FitSummary;
 use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::transactions::MARKER_BYTES;
@@ -60,20 +60,35 @@ pub(super) struct Journal {
 impl Instructions {
     pub(crate) fn new(
         summary: &FitSummary,
-        mut survey: Survey,
+        survey: Survey,
         tasks: Vec<BrokerTask>,
         new_directory_ids: Vec<NewDirectoryId>,
     ) -> Instructions {
-        for replica in survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
+        let FitSummary { epoch, is_static, plan, .. } = *summary;
+        let mut new =
+            Instructions { version: VERSION, epoch, is_static, survey, tasks, plan, new_directory_ids };
+        new.version = new.needed_version();
+
+        for replica in new.survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
             replica.transactions = None;
         }
+        new
+    }
 
-        let has_additions = !new_directory_ids.is_empty()
-            || tasks.iter().any(|task| task.is_copied || !task.markers.is_empty());
-        let version = if has_additions { VERSION_WITH_ADDITIONS } else { VERSION };
-        let FitSummary { epoch, is_static, plan, .. } = *summary;
+    fn needed_version(&self) -> u32 {
+        let marked = || self.tasks.iter().filter(|task| !task.markers.is_empty());
+        let mut transactions = marked().filter_map(|task| self.replica(task)?.transactions.as_ref());
 
-        Instructions { version, epoch, is_static, survey, tasks, plan, new_directory_ids }
+        if transactions.any(|all| all.has_torn_end) {
+            VERSION_WITH_TORN_ENDS
+        } else if marked().next().is_some()
+            || !self.new_directory_ids.is_empty()
+            || self.tasks.iter().any(|task| task.is_copied)
+        {
+            VERSION_WITH_ADDITIONS
+        } else {
+            VERSION
+        }
     }
 
     /// `restored` is the file itself, a folder with it, or a directory with the restored log.
@@ -112,26 +127,6 @@ impl Instructions {
         broker: i32,
     ) -> Result<Option<Instructions>, RestoreError> {
         json_file::read(disk, &Instructions::path(part_dir, broker), Instructions::check).await
-    }
-
-    /// The names of the replicas in one log directory with their sizes, before or after the tasks.
-    pub(super) fn sizes(&self, directory: usize, is_done: bool) -> BTreeMap<String, u64> {
-        let replicas = &self.survey.directories[directory].replicas;
-        let mut sizes = BTreeMap::from_iter(replicas.iter().map(|one| (one.name.to_string(), one.bytes)));
-        let mut renamed = Vec::new();
-        for task in self.tasks_in(directory).filter(|_| is_done) {
-            if let Some(size) = sizes.get_mut(&task.name) {
-                *size = size.saturating_add((task.markers.len() * MARKER_BYTES) as u64);
-            }
-            match &task.action {
-                ReplicaAction::MoveAway => drop(sizes.remove(&task.name)),
-                ReplicaAction::Use { new_name, .. } => {
-                    renamed.extend(new_name.clone().and_then(|name| Some((name, sizes.remove(&task.name)?))))
-                }
-            }
-        }
-        sizes.extend(renamed);
-        sizes
     }
 
     pub(super) fn tasks_in(&self, directory: usize) -> impl Iterator<Item = &BrokerTask> {
@@ -183,9 +178,40 @@ impl Journal {
         }
     }
 
+    /// The names of the replicas in one log directory with their sizes, before or after the tasks.
+    pub(super) fn sizes(&self, directory: usize, is_done: bool) -> BTreeMap<String, u64> {
+        let replicas = &self.instructions.survey.directories[directory].replicas;
+        let mut sizes = BTreeMap::from_iter(replicas.iter().map(|one| (one.name.to_string(), one.bytes)));
+        let mut renamed = Vec::new();
+        let tasks = self.instructions.tasks.iter().enumerate();
+        for (number, task) in tasks.filter(|(_, task)| is_done && task.directory == directory) {
+            if let Some(size) = sizes.get_mut(&task.name) {
+                let cuts = self.closings.get(&number).into_iter().flatten().map(Closing::cut_bytes);
+                *size = cuts
+                    .fold(*size, u64::saturating_sub)
+                    .saturating_add((task.markers.len() * MARKER_BYTES) as u64);
+            }
+            match &task.action {
+                ReplicaAction::MoveAway => drop(sizes.remove(&task.name)),
+                ReplicaAction::Use { new_name, .. } => {
+                    renamed.extend(new_name.clone().and_then(|name| Some((name, sizes.remove(&task.name)?))))
+                }
+            }
+        }
+        sizes.extend(renamed);
+        sizes
+    }
+
     pub(super) async fn read(disk: &dyn Disk, home: &Path) -> Result<Option<Journal>, RestoreError> {
-        json_file::read(disk, &home.join(JOIN_JOURNAL), |journal: &Journal| journal.instructions.check())
-            .await
+        json_file::read(disk, &home.join(JOIN_JOURNAL), Journal::check).await
+    }
+
+    fn check(&self) -> Result<(), String> {
+        self.instructions.check()?;
+        match self.closings.values().flatten().find(|closing| !closing.is_valid()) {
+            Some(closing) => Err(format!("the change of {:?} is not valid", closing.file_name())),
+            None => Ok(()),
+        }
     }
 
     pub(super) async fn write(&self, disk: &dyn Disk, home: &Path) -> Result<(), IoError> {

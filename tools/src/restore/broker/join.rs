@@ -389,7 +389,7 @@ impl BrokerJoin {
             return Ok(Some(OTHER_DIRS.to_owned()));
         }
         for (directory, dir) in self.config.log_dirs().iter().enumerate() {
-            let (expected, found) = (instructions.sizes(directory, is_done), replica_sizes(disk, dir).await?);
+            let (expected, found) = (self.journal.sizes(directory, is_done), replica_sizes(disk, dir).await?);
             if let Some(name) =
                 expected.keys().chain(found.keys()).find(|name| expected.get(*name) != found.get(*name))
             {

@@ -20,6 +20,8 @@ pub(super) struct Kept {
     pub(super) expired: PathBuf,
     /// Replicas that the join has brought back, as they were. Only where no guard is possible.
     pub(super) revived: PathBuf,
+    /// For each replica that the join has closed: the ends that it has cut off its files, unless they were zeros.
+    pub(super) closed: PathBuf,
     /// The files with an offset for each partition, as they were.
     pub(super) offsets: PathBuf,
 }
@@ -45,6 +47,7 @@ impl Kept {
             cut: folder.join("cut"),
             expired: folder.join("expired"),
             revived: folder.join("revived"),
+            closed: folder.join("closed"),
             offsets: folder.join("offsets"),
             folder,
         }

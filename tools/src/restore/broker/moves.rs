@@ -7,19 +7,18 @@
 //! 4. Marks the journal as done, and renames `meta.properties` back.
 //!
 //! Each part is durable before the next one begins. Each move of step 3 can be repeated or taken back, because the names show whether it
-//! was done. So after a crash between 2 and 4, the join can be finished or undone. No segment is opened for writing.
+//! was done. So after a crash between 2 and 4, the join can be finished or undone. No valid batch is
+//! overwritten.
 //!
 //! Step 1 saves the files of offsets, which are Kafka's `*-offset-checkpoint` files. It also saves the records that Kafka will
 //! cut at the end of a replica or, without `--drop-expired`, at its start. If no guard is possible, as before metadata.version
-//! 3.7, it saves the revived replicas too, unless the restore had `--skip-copies`.
+//! 3.7, it saves the revived replicas too, unless the restore had `--skip-copies`. And it saves the bytes that step 3 cuts off a file.
 //!
 //! Step 3 has these parts:
 //!
 //! - Move away the replicas that the broker must not use; sync the directory.
-//! - If the broker had stopped cleanly, prepare each revived replica: write an empty producer snapshot if it has none; cut the
-//!   zeros off its last indexes; fsync. After any kind of stop, add the markers that end open transactions: replace
-//!   `leader-epoch-checkpoint`, add the indexes of the markers, and then their segment. Each new file is written under another
-//!   name, synced, and renamed.
+//! - Close each replica that gets markers, and after a clean stop each revived one: see `unclosed.rs`. Each file is synced before the next
+//!   one changes. A new file is written under another name, synced, and renamed.
 //! - Give the revived replicas, including the `*-future` ones, the names of their partitions; sync the directory. Replace the
 //!   files of offsets, without the entries of two kinds of partitions: those with a replica revived from `*-delete` or
 //!   `*-stray`, and those whose current or `*-future` replica was moved out of this log directory.
@@ -32,7 +31,7 @@
 use super::closing::Closing;
 use super::instructions::Journal;
 use super::kept::{Kept, old_log};
-use super::{directory_id, markers};
+use super::{directory_id, unclosed};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
 use kraftlog_core::internal::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
@@ -63,8 +62,16 @@ pub(super) struct Moves<'a, E> {
 /// The renames in one log directory.
 struct Renames {
     away: Vec<(PathBuf, PathBuf)>,
-    /// A replica that only gets markers has the same name twice.
-    back: Vec<(PathBuf, PathBuf, Vec<Closing>)>,
+    back: Vec<Revival>,
+}
+
+/// A replica that only gets markers has the same name twice.
+struct Revival {
+    from: PathBuf,
+    to: PathBuf,
+    closings: Vec<Closing>,
+    /// The folder with what the closings cut off.
+    saved: PathBuf,
 }
 
 impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
@@ -100,11 +107,10 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             }
             disk.sync_dir(&kept.moved).await?;
             disk.sync_dir(dir).await?;
-            for (from, to, closings) in &back {
+            for revival @ Revival { from, to, closings, .. } in &back {
                 if disk.stat(from).await?.is_some() {
                     for closing in closings {
-                        closing.apply(disk, from, false).await?;
-                        (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
+                        self.apply(closing, revival, false).await?;
                     }
                     if from != to {
                         self.rename_to_free_name(from, to).await?;
@@ -132,18 +138,15 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
         self.change_directory_ids(true).await?;
         for (directory, dir, kept) in self.dirs_with_tasks() {
             let Renames { away, back } = self.renames(directory, dir, &kept);
-            for (from, to, _) in &back {
+            for Revival { from, to, .. } in &back {
                 if disk.stat(from).await?.is_none() {
                     disk.rename(to, from).await?;
                 }
             }
             disk.sync_dir(dir).await?;
-            for (from, _, closings) in &back {
-                for closing in closings.iter().rev() {
-                    closing.apply(disk, from, true).await?;
-                    if closing.is_replaced_by_undo() {
-                        (self.on_event)(RestoreEvent::Created(&from.join(closing.file_name())));
-                    }
+            for revival in &back {
+                for closing in revival.closings.iter().rev() {
+                    self.apply(closing, revival, true).await?;
                 }
             }
             for (from, to) in &away {
@@ -178,17 +181,25 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
 
         for (number, task) in instructions.tasks.iter().enumerate() {
             let ReplicaAction::Use { new_name, .. } = &task.action else { continue };
-            let dir = self.config.log_dirs()[task.directory].join(&task.name);
-            let mut needed = Vec::new();
+            let Some(replica) = instructions.replica(task) else { continue };
+            let log_dir = &self.config.log_dirs()[task.directory];
 
-            // After a crash, Kafka rebuilds the indexes and the state of the producers.
-            if instructions.survey.directories[task.directory].clean_stop && new_name.is_some() {
-                needed = Closing::of(self.disk, &dir).await?;
+            // After a crash, Kafka closes a revived replica itself, because that has no recovery point.
+            let is_trusted =
+                new_name.is_some() && self.disk.stat(&log_dir.join(names::CLEAN_SHUTDOWN)).await?.is_some();
+            if is_trusted || !task.markers.is_empty() {
+                let needed =
+                    unclosed::closings(self.disk, &log_dir.join(&task.name), replica, &task.markers).await?;
+                closings.extend((!needed.is_empty()).then_some((number, needed)));
             }
-            if let Some(replica) = instructions.replica(task).filter(|_| !task.markers.is_empty()) {
-                needed.extend(markers::closings(self.disk, &dir, replica, &task.markers).await?);
-            }
-            closings.extend((!needed.is_empty()).then_some((number, needed)));
+        }
+        Ok(())
+    }
+
+    async fn apply(&mut self, closing: &Closing, revival: &Revival, is_undo: bool) -> Result<(), IoError> {
+        closing.apply(self.disk, &revival.from, &revival.saved, is_undo).await?;
+        if closing.leaves_file(is_undo) {
+            (self.on_event)(RestoreEvent::Created(&revival.from.join(closing.file_name())));
         }
         Ok(())
     }
@@ -216,6 +227,11 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 copies.extend(
                     file.map(|file| (dir.join(name), 0..file.len, kept.offsets.clone(), name.to_owned())),
                 );
+            }
+            for Revival { from, closings, saved, .. } in self.renames(directory, dir, &kept).back {
+                let parts =
+                    closings.iter().filter_map(|closing| Some((closing.file_name(), closing.saved_part()?)));
+                copies.extend(parts.map(|(name, part)| (from.join(&name), part, saved.clone(), name)));
             }
             for task in self.journal.instructions.tasks_in(directory) {
                 let ReplicaAction::Use { cut_from, cut_before, .. } = task.action else { continue };
@@ -330,7 +346,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 ReplicaAction::MoveAway => renames.away.push((from, kept.moved.join(&task.name))),
                 ReplicaAction::Use { new_name: None, .. } if closings.is_empty() => {}
                 ReplicaAction::Use { new_name, .. } => {
-                    renames.back.push((from, dir.join(new_name.as_ref().unwrap_or(&task.name)), closings))
+                    let to = dir.join(new_name.as_ref().unwrap_or(&task.name));
+                    renames.back.push(Revival { from, to, closings, saved: kept.closed.join(&task.name) });
                 }
             }
         }

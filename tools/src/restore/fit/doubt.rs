@@ -1,6 +1,9 @@
 //! Why the fit refuses.
 
+use super::input::TransactionChoice;
+use super::report::TransactionFacts;
 use crate::offline::{OpenTransaction, Replica, SurveyError, TransactionOutcome};
+use kraftlog_codecs::names::PartitionDir;
 use kraftlog_codecs::uuid::Uuid;
 
 /// The disks or the surveys leave doubts. There is at least one.
@@ -8,7 +11,8 @@ use kraftlog_codecs::uuid::Uuid;
 #[error("the metadata cannot be made to fit the disks of the brokers: {}", doubts.iter().take(3).map(Doubt::to_string).collect::<Vec<_>>().join("; "))]
 #[non_exhaustive]
 pub struct FitError {
-    /// All that were found. Those about brokers come alone, because they can be the cause of others.
+    /// All that were found. Those about brokers come alone, because they can be the cause of others. If one of
+    /// several topics with a name is set aside, the open transactions of that one are among them.
     pub doubts: Vec<Doubt>,
 }
 
@@ -75,11 +79,13 @@ pub enum Doubt {
     NoNumbersLeft,
     /// Needs [`FitChoices::transactions`](super::FitChoices::transactions).
     #[error(
-        "{partition} has an open transaction of producer {} from offset {} on, and no survey shows how it has ended",
-        transaction.producer_id, transaction.first_offset
+        "{partition} has an open transaction of producer {}{} from offset {} on, and no survey shows how it has ended",
+        transaction.producer_id,
+        facts.producer.as_ref().map_or_else(String::new, |one| format!(" (transactional.id {:?})", one.transactional_id)),
+        transaction.first_offset
     )]
     #[non_exhaustive]
-    OpenTransaction { partition: String, transaction: OpenTransaction },
+    OpenTransaction { partition: String, transaction: OpenTransaction, facts: Box<TransactionFacts> },
     #[error(
         "the coordinator has {} the open transaction of producer {producer_id} in {partition}, and you have chosen the opposite; remove that option, or add the partitions that it is meant for",
         if *decided == TransactionOutcome::Commit { "committed" } else { "aborted" }
@@ -94,6 +100,18 @@ pub enum Doubt {
     #[error("the copy has the topic {topic:?}, so it cannot be left out; delete it when the cluster runs")]
     #[non_exhaustive]
     LeftOutButKnown { topic: String },
+    #[error(
+        "you have chosen a commit for producer {producer_id} in {partition}, but the producer has not ended that transaction, and may still abort it; remove that option, and its coordinator ends it when the cluster runs"
+    )]
+    #[non_exhaustive]
+    NotEnded { partition: String, producer_id: i64 },
+    #[error(
+        "your choice for producer {}{} ends no open transaction; remove that option",
+        choice.producer_id,
+        choice.partition.as_ref().map_or_else(String::new, |name| format!(" in {name:?}"))
+    )]
+    #[non_exhaustive]
+    UnusedChoice { choice: TransactionChoice },
 }
 
 /// One of several topics with one name.
@@ -124,6 +142,20 @@ pub struct ReplicaSide {
     pub name: String,
     /// What the survey says.
     pub replica: Replica,
+}
+
+impl Doubt {
+    /// The topic that has no result while this doubt stays.
+    pub(super) fn topic(&self) -> Option<&str> {
+        match self {
+            Doubt::TwoTopics { name: topic, .. }
+            | Doubt::InternalPartitions { topic, .. }
+            | Doubt::TooManyGaps { topic, .. }
+            | Doubt::LeftOutButKnown { topic } => Some(topic),
+            Doubt::Diverged { partition, .. } => PartitionDir::parse(partition).map(|name| name.topic),
+            _ => None,
+        }
+    }
 }
 
 impl From<Doubt> for FitError {

@@ -10,7 +10,7 @@ use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
-use crate::offline::{CoordinatedTransaction, SurveyedDir};
+use crate::offline::{CoordinatedProducer, CoordinatedTransaction, SurveyedDir};
 use std::collections::{BTreeMap, HashMap};
 
 pub(super) struct Fitter<'a> {
@@ -36,6 +36,7 @@ pub(super) struct Fitter<'a> {
 pub(super) struct Transactions<'a> {
     pub(super) leaders: Vec<OpenLeader<'a>>,
     pub(super) by_producer: HashMap<i64, Vec<&'a CoordinatedTransaction>>,
+    pub(super) producers: HashMap<i64, &'a CoordinatedProducer>,
 }
 
 /// A leader with open transactions.
@@ -43,6 +44,10 @@ pub(super) struct OpenLeader<'a> {
     pub(super) partition: String,
     pub(super) found: Found<'a>,
     pub(super) past: TopicPast,
+    /// True if it is known to have all that was committed before the deletion of its topic.
+    pub(super) was_in_sync: bool,
+    /// True if it may lack markers that a coordinator has written.
+    pub(super) may_lack_markers: bool,
 }
 
 /// What has happened to a topic.

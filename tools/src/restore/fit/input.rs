@@ -5,7 +5,7 @@ use super::guard_ids::GuardRequest;
 use super::report::FittedTopic;
 use crate::offline::{Authorization, Survey, TransactionOutcome};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_image::{ConfigValue, Image};
+use kraftlog_image::{ConfigValue, Image, Partition, Topic};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -59,6 +59,10 @@ pub struct DeletedTopic {
     pub configs: BTreeMap<Arc<str>, ConfigValue>,
     /// The number of its partitions.
     pub partitions: usize,
+    /// By partition: its replicas. Empty if they are not known.
+    pub replicas: BTreeMap<i32, Vec<i32>>,
+    /// By partition: the brokers that were in sync at the moment of the deletion. Empty if the log lacks that moment.
+    pub in_sync: BTreeMap<i32, Vec<i32>>,
 }
 
 /// What only the operator can decide. Each [`Doubt`](super::Doubt) says which of these it needs.
@@ -84,7 +88,7 @@ pub struct FitChoices {
     pub preferred_topics: Option<TopicPreference>,
     /// The names of topics that only the disks have, and that do not return. Their files are kept.
     pub left_out: BTreeSet<String>,
-    /// They count where no coordinator has the outcome, and must not contradict one that has it.
+    /// Each must end a transaction, and none may contradict an outcome that is proven.
     pub transactions: Vec<TransactionChoice>,
     /// True if no join copies the replicas of [`FitReport::unguarded_partitions`](super::FitReport::unguarded_partitions).
     pub skips_copies: bool,
@@ -124,13 +128,31 @@ impl TransactionChoice {
 }
 
 impl DeletedTopic {
-    /// A topic with these fields.
+    /// A topic with these fields, whose replicas are not known.
     pub fn new(
         name: impl Into<String>,
         configs: BTreeMap<Arc<str>, ConfigValue>,
         partitions: usize,
     ) -> DeletedTopic {
-        DeletedTopic { name: name.into(), configs, partitions }
+        DeletedTopic {
+            name: name.into(),
+            configs,
+            partitions,
+            replicas: BTreeMap::new(),
+            in_sync: BTreeMap::new(),
+        }
+    }
+
+    /// From a state some time before the deletion.
+    pub(crate) fn earlier(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
+        let replicas = topic.partitions().map(|one| (one.id, old_replicas(&one))).collect();
+        DeletedTopic { replicas, ..DeletedTopic::new(topic.name(), configs, topic.partition_count()) }
+    }
+
+    /// From the state that the deletion has ended.
+    pub(crate) fn last(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
+        let in_sync = topic.partitions().map(|one| (one.id, one.isr.iter().collect())).collect();
+        DeletedTopic { in_sync, ..DeletedTopic::earlier(topic, configs) }
     }
 }
 
@@ -171,4 +193,10 @@ impl<'a> FitInput<'a> {
             last_fit: LastFit::default(),
         }
     }
+}
+
+/// Its replicas, without those that a reassignment was removing.
+pub(super) fn old_replicas(partition: &Partition<'_>) -> Vec<i32> {
+    let is_removed = |broker: i32| partition.removing_replicas.iter().any(|other| other == broker);
+    partition.replicas.iter().filter(|broker| !is_removed(*broker)).collect()
 }

@@ -25,6 +25,7 @@ mod identity;
 mod input;
 mod later_settings;
 mod leader;
+mod outcomes;
 mod pair;
 mod partition;
 mod placement;
@@ -42,6 +43,9 @@ pub use doubt::{Doubt, FitError, ReplicaSide, TopicSide};
 pub(super) use guard_ids::{GuardRequest, NewDirectoryId};
 pub(super) use input::LastFit;
 pub use input::{DeletedTopic, FitChoices, FitInput, ReplicaChoice, TopicPreference, TransactionChoice};
-pub use report::{EndedBy, FitReport, FittedTopic, FittedTransaction, KeptReplica, OpenTopics};
+pub use report::{
+    EndedBy, FitReport, FittedTopic, FittedTransaction, KeptReplica, LastTransaction, OpenTopics,
+    TransactionFacts,
+};
 pub use run::{Fit, fit};
 pub use tasks::{AddedMarker, BrokerTask, ReplicaAction};

@@ -7,6 +7,7 @@ use super::disks::Found;
 use super::doubt::{Doubt, ReplicaSide};
 use super::fitter::Fitter;
 use super::identity::Candidate;
+use super::input::old_replicas;
 use super::leader::{self, Leader};
 use super::placement::{Member, place};
 use super::records::NewPartition;
@@ -14,13 +15,12 @@ use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Epoch;
-use kraftlog_image::Partition;
 
 /// What the partitions of a topic have in common.
 pub(super) struct Shape<'a> {
     pub(super) name: &'a str,
     pub(super) topic: &'a Candidate<'a>,
-    /// The number of replicas of a partition that the copy does not have.
+    /// The number of replicas of a partition that no log has.
     pub(super) replicas: usize,
     pub(super) min_insync_replicas: usize,
 }
@@ -38,7 +38,7 @@ struct Placed<'a> {
 }
 
 impl Shape<'_> {
-    fn partition_name(&self, id: i32) -> String {
+    pub(super) fn partition_name(&self, id: i32) -> String {
         format!("{}-{id}", self.name)
     }
 }
@@ -52,7 +52,9 @@ impl Fitter<'_> {
         all: &[Found<'f>],
     ) -> Option<Found<'f>> {
         let old = shape.topic.known.and_then(|topic| topic.partition(id)).as_ref().map(old_replicas);
-        let old_order = old.as_deref().unwrap_or_default();
+        let last =
+            self.last_replicas(shape.topic, id).filter(|last| last.len() > old.as_ref().map_or(0, Vec::len));
+        let old_order = last.as_ref().or(old.as_ref()).map_or(&[][..], Vec::as_slice);
 
         let side_name = |one: &Found<'_>| self.side_name(one, all);
         let leader = leader::choose(all, &self.input.choices.replicas, side_name, old_order);
@@ -70,6 +72,18 @@ impl Fitter<'_> {
         let leader = leader?;
         self.add_tasks(|| shape.partition_name(id), all, &leader, &placed.members);
         Some(leader.found)
+    }
+
+    /// Those at the deletion of its topic, or else in the later state of a topic that the copy lacks.
+    fn last_replicas(&self, topic: &Candidate<'_>, id: i32) -> Option<Vec<i32>> {
+        let deleted = self.input.before_deletion.get(&topic.id).and_then(|deleted| deleted.replicas.get(&id));
+        let later = self
+            .input
+            .later
+            .filter(|_| topic.known.is_none())
+            .and_then(|later| later.topics().by_id(topic.id)?.partition(id));
+
+        deleted.cloned().or(later.as_ref().map(old_replicas))
     }
 
     fn add_doubt(&mut self, partition: String, all: &[Found<'_>]) {
@@ -171,10 +185,4 @@ impl Fitter<'_> {
         image.brokers().get(&broker).is_some_and(|broker| !self.guard.replaces(broker))
             || image.features().get(Feature::EligibleLeaderReplicasVersion.name()).is_some()
     }
-}
-
-/// The replicas of the copy, without those that a reassignment was removing.
-pub(super) fn old_replicas(partition: &Partition<'_>) -> Vec<i32> {
-    let is_removed = |broker: i32| partition.removing_replicas.iter().any(|other| other == broker);
-    partition.replicas.iter().filter(|broker| !is_removed(*broker)).collect()
 }

@@ -1,7 +1,7 @@
 //! What a fit brings back, and what it does not.
 
 use super::configs::{EarlierSettings, SUSPENDED_SETTINGS};
-use crate::offline::{OpenTransaction, TransactionOutcome};
+use crate::offline::{CoordinatedProducer, OpenTransaction, TransactionOutcome};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -88,6 +88,33 @@ pub struct FittedTransaction {
     pub outcome: Option<TransactionOutcome>,
     /// What ends it.
     pub ended_by: EndedBy,
+    /// For a choice that differs from what the coordinator has last recorded: those facts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub against: Option<Box<TransactionFacts>>,
+}
+
+/// What the coordinator of an open transaction has last recorded. It may be about a later transaction of the producer.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct TransactionFacts {
+    /// `None` if no survey has the producer.
+    pub producer: Option<CoordinatedProducer>,
+    /// Its last transaction in a partition of this name, if a survey has one.
+    pub last_here: Option<LastTransaction>,
+}
+
+/// See [`TransactionFacts`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct LastTransaction {
+    /// When it began, in milliseconds.
+    pub start_ms: i64,
+    /// When its outcome was decided, or else when it got its last partition.
+    pub update_ms: i64,
+    /// `None` if its producer has not ended it.
+    pub outcome: Option<TransactionOutcome>,
 }
 
 /// See [`FittedTransaction`].
@@ -101,7 +128,7 @@ pub enum EndedBy {
     Choice,
     /// Its coordinator still has it, and ends it when the cluster runs.
     Coordinator,
-    /// It stays open: its outcome is not known, or the replica has a torn end.
+    /// It stays open. No fit has this result: it refuses until the operator has chosen.
     Nobody,
 }
 

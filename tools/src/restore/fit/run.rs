@@ -24,6 +24,7 @@ use super::tasks::BrokerTask;
 use crate::offline::Survey;
 use crate::plan_id::PlanId;
 use crate::restore::distance::{epoch_above, fitted_producer_id};
+use kraftlog_codecs::names::TRANSACTION_STATE_TOPIC;
 use kraftlog_codecs::uuid::Uuid;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -92,7 +93,8 @@ impl Fit {
 /// [`FitError`], if the disks leave a doubt that [`FitInput::choices`] does not decide.
 pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
     // The records of the partitions depend on the guard, and the guard on the tasks.
-    let unguarded = fit_with(input, Guard::default())?;
+    let unguarded =
+        fit_with(input, Guard::default()).map_err(|refusal| with_next_questions(input, refusal))?;
     let guard = Guard::of(input, &unguarded.tasks);
     if !guard.is_needed() {
         return Ok(unguarded);
@@ -100,6 +102,27 @@ pub fn fit(input: &FitInput<'_>) -> Result<Fit, FitError> {
 
     drop(unguarded);
     fit_with(input, guard)
+}
+
+/// Of several topics with one name, an operator mostly wants the one that is set aside. Adds the transactions for which that choice would ask.
+fn with_next_questions(input: &FitInput<'_>, mut refusal: FitError) -> FitError {
+    let mut assumed = input.clone();
+    for doubt in &refusal.doubts {
+        if let Doubt::TwoTopics { sides, .. } = doubt
+            && let [set_aside] = sides.iter().filter(|side| !side.is_in_use).collect::<Vec<_>>()[..]
+        {
+            assumed.choices.topics.insert(set_aside.id);
+        }
+    }
+    if assumed.choices == input.choices {
+        return refusal;
+    }
+
+    let is_transaction = |doubt: &Doubt| matches!(doubt, Doubt::OpenTransaction { .. });
+    let next = fit_with(&assumed, Guard::default()).err().map(|next| next.doubts).unwrap_or_default();
+    refusal.doubts.retain(|doubt| !is_transaction(doubt));
+    refusal.doubts.extend(next.into_iter().filter(is_transaction));
+    refusal
 }
 
 fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
@@ -119,8 +142,7 @@ fn fit_with(input: &FitInput<'_>, guard: Guard) -> Result<Fit, FitError> {
     leave_out_replicas_without_topic_id(&mut fitter, &mut disks);
     require_comparison(&mut fitter, &disks)?;
     add_topics(&mut fitter, disks);
-    // Another doubt may hide the coordinator.
-    if fitter.doubts.is_empty() {
+    if !fitter.doubts.iter().any(|doubt| doubt.topic() == Some(TRANSACTION_STATE_TOPIC)) {
         fitter.end_transactions();
     }
 

@@ -5,7 +5,8 @@ use super::disks::Found;
 use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
-use super::partition::{Shape, old_replicas};
+use super::input::old_replicas;
+use super::partition::Shape;
 use super::report::FittedTopic;
 use kraftlog_image::Image;
 use std::collections::BTreeSet;
@@ -51,7 +52,7 @@ impl<'a> Fitter<'a> {
             let all = on_disks.next_if(|all| all[0].partition == id).unwrap_or_default();
             let leader = self.add_partition(&shape, id, all);
             if let Some(leader) = leader {
-                self.note_transactions(name, past, leader);
+                self.note_transactions(&shape, past, leader, all);
             }
 
             let log = leader.map(|leader| leader.log);
@@ -182,14 +183,17 @@ impl<'a> Fitter<'a> {
         let replicas = match (topic.known.and_then(|known| known.partitions().next()), created) {
             (Some(first), _) => old_replicas(&first).len(),
             (None, Some((_, configured))) => usize::try_from(configured.replicas).unwrap_or(1),
-            (None, None) => self.replicas_on_disks(topic).max(min_insync_replicas),
+            (None, None) => self.replicas_on_disks(name, topic).max(min_insync_replicas),
         };
         Shape { name, topic, replicas, min_insync_replicas }
     }
 
     /// The usual number of brokers for a partition. If a disk is lost, the partitions without a replica on it show that number.
-    fn replicas_on_disks(&self, topic: &Candidate<'_>) -> usize {
-        let is_in_use = topic.disks.is_in_use();
+    fn replicas_on_disks(&self, name: &str, topic: &Candidate<'_>) -> usize {
+        // A broker that has missed the deletion still uses its replica.
+        let was_deleted =
+            self.input.choices.undelete.contains(name) || self.input.deleted_topics.contains(&topic.id);
+        let is_in_use = topic.disks.is_in_use() && !was_deleted;
         let brokers = |all: &[Found<'_>]| {
             all.chunk_by(|a, b| a.broker == b.broker)
                 .filter(|own| own.iter().any(|one| !is_in_use || !one.is_set_aside()))

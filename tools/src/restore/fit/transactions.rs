@@ -1,22 +1,30 @@
-//! How the transactions end that the leaders have open. Their outcome is never guessed.
+//! How the transactions end that the leaders have open. None stays open, because the next marker of its producer would end it, too.
 //!
-//! A coordinator ends a transaction that is not complete. For a complete one, the join of the leader adds the missing marker.
+//! A coordinator ends a transaction that is not complete. For a complete one, the join of the leader adds the missing marker. If `outcomes.rs`
+//! finds no record of a transaction, the operator must choose.
 
 use super::disks::Found;
 use super::doubt::Doubt;
 use super::fitter::{Fitter, OpenLeader, TopicPast, Transactions};
+use super::input::TransactionChoice;
+use super::outcomes::{Recorded, Same};
+use super::partition::Shape;
 use super::report::{EndedBy, FittedTransaction};
 use super::tasks::{AddedMarker, BrokerTask, ReplicaAction};
-use crate::offline::{CoordinatedTransaction, OpenTransaction, TransactionOutcome};
-use kraftlog_codecs::names::{PartitionDir, TRANSACTION_STATE_TOPIC};
-
-/// The time of a record and those of its coordinator may differ by this much. A replica that has missed a whole transaction was out of
-/// sync for longer.
-const CLOCK_DISTANCE_MS_MAX: i64 = 5_000;
+use crate::offline::{OpenTransaction, TransactionOutcome};
+use kraftlog_codecs::names::{PartitionDir, PartitionDirState, TRANSACTION_STATE_TOPIC};
+use std::collections::HashSet;
 
 impl<'a> Fitter<'a> {
-    pub(super) fn note_transactions(&mut self, topic: &str, past: TopicPast, found: Found<'a>) {
-        let partition = || format!("{topic}-{}", found.partition);
+    /// `found` is the leader of `all`. Comes directly after its partition.
+    pub(super) fn note_transactions(
+        &mut self,
+        shape: &Shape<'_>,
+        past: TopicPast,
+        found: Found<'a>,
+        all: &[Found<'_>],
+    ) {
+        let partition = || shape.partition_name(found.partition);
         let is_revived = past.is_undeleted || found.is_set_aside();
         if is_revived
             && found.log.producer_id_max().is_some()
@@ -26,28 +34,58 @@ impl<'a> Fitter<'a> {
         }
 
         let Some(transactions) = found.log.transactions() else { return };
-        for one in transactions.coordinated.iter().filter(|_| topic == TRANSACTION_STATE_TOPIC) {
-            self.transactions.by_producer.entry(one.producer_id).or_default().push(one);
+        if shape.name == TRANSACTION_STATE_TOPIC {
+            for one in &transactions.coordinated {
+                self.transactions.by_producer.entry(one.producer_id).or_default().push(one);
+            }
+            self.transactions
+                .producers
+                .extend(transactions.producers.iter().map(|one| (one.producer_id, one)));
         }
-        if !transactions.open.is_empty() {
-            self.transactions.leaders.push(OpenLeader { partition: partition(), found, past });
+        if transactions.open.is_empty() {
+            return;
         }
+
+        let partition = partition();
+        let has_lost_records = [&self.report.shortened_partitions, &self.report.chosen_partitions]
+            .iter()
+            .any(|list| list.last() == Some(&partition));
+
+        // The leader has the committed records of each other replica, unless it has lost records.
+        let deleted = self.input.before_deletion.get(&shape.topic.id);
+        let in_sync =
+            deleted.and_then(|deleted| deleted.in_sync.get(&found.partition)).map_or(&[][..], Vec::as_slice);
+        let was_in_sync = !has_lost_records
+            && all.iter().any(|one| one.state == PartitionDirState::Delete && in_sync.contains(&one.broker));
+
+        self.transactions.leaders.push(OpenLeader {
+            partition,
+            found,
+            past,
+            was_in_sync,
+            may_lack_markers: is_revived || has_lost_records,
+        });
     }
 
     /// Comes after all topics.
     pub(super) fn end_transactions(&mut self) {
-        let Transactions { leaders, by_producer } = std::mem::take(&mut self.transactions);
-        let has_all_decisions = self.has_all_decisions();
+        let Transactions { leaders, by_producer, producers } = std::mem::take(&mut self.transactions);
+        let is_complete = self.has_all_decisions();
+        let mut used = HashSet::new();
 
         for leader in &leaders {
             let all = leader.found.log.open_transactions();
             let (mut markers, mut first_left_open) = (Vec::new(), None);
 
             for (at, open) in all.iter().enumerate() {
-                let recorded = by_producer.get(&open.producer_id).map_or(&[][..], Vec::as_slice);
+                let recorded = Recorded {
+                    producer: producers.get(&open.producer_id).copied(),
+                    transactions: by_producer.get(&open.producer_id).map_or(&[][..], Vec::as_slice),
+                    is_complete,
+                };
                 let next = first_left_open.or(all.get(at + 1)).map_or(i64::MAX, |next| next.first_offset);
 
-                match self.end(leader, open, recorded, has_all_decisions) {
+                match self.end(leader, open, &recorded, &mut used) {
                     Some((producer_epoch, outcome)) => markers.push(AddedMarker {
                         producer_id: open.producer_id,
                         producer_epoch,
@@ -60,9 +98,15 @@ impl<'a> Fitter<'a> {
             }
             self.add_markers(&leader.found, markers);
         }
+
+        // Another doubt may hide the transaction of a choice.
+        if self.doubts.is_empty() {
+            let unused = self.input.choices.transactions.iter().filter(|choice| !used.contains(choice));
+            self.doubts.extend(unused.map(|choice| Doubt::UnusedChoice { choice: choice.clone() }));
+        }
     }
 
-    /// False if the end of a coordinator's log may be lost. Its last transaction may then be an earlier one.
+    /// See [`Recorded::is_complete`].
     fn has_all_decisions(&self) -> bool {
         let report = &self.report;
         let doubtful = [&report.partitions_at_risk, &report.shortened_partitions, &report.chosen_partitions];
@@ -71,63 +115,45 @@ impl<'a> Fitter<'a> {
         !partitions.any(|partition| partition.topic == TRANSACTION_STATE_TOPIC)
     }
 
-    /// Returns the producer epoch and the outcome of the marker to add. `recorded` are the transactions of this producer.
+    /// Returns the producer epoch and the outcome of the marker to add. `used` gets the choice that counts for this transaction.
     fn end(
         &mut self,
         leader: &OpenLeader<'_>,
         open: &OpenTransaction,
-        recorded: &[&CoordinatedTransaction],
-        has_all_decisions: bool,
+        recorded: &Recorded<'_>,
+        used: &mut HashSet<&'a TransactionChoice>,
     ) -> Option<(i16, TransactionOutcome)> {
-        let in_partition = || recorded.iter().filter(|one| one.partitions.contains(&leader.partition));
-        if !leader.is_revived() && in_partition().any(|one| one.outcome.is_none()) {
-            return None;
-        }
-
-        let same = in_partition().find(|one| leader.is_same(open, one, has_all_decisions));
-        let chosen = self.chosen_outcome(leader, open);
-        if let Some(decided) = same.and_then(|same| same.outcome)
-            && chosen.is_some_and(|chosen| chosen != decided)
+        if !leader.may_lack_markers
+            && recorded.last_in(&leader.partition).is_some_and(|last| last.outcome.is_none())
         {
-            let (partition, producer_id) = (leader.partition.clone(), open.producer_id);
-            self.doubts.push(Doubt::OtherOutcome { partition, producer_id, decided });
             return None;
         }
 
-        let (outcome, ended_by) = match (same, chosen) {
-            _ if leader.is_torn() && same.is_none_or(|same| same.outcome.is_some()) => {
-                (same.and_then(|same| same.outcome), EndedBy::Nobody)
-            }
-            (Some(CoordinatedTransaction { outcome: None, .. }), _) => (None, EndedBy::Coordinator),
-            (Some(same), _) => (same.outcome, EndedBy::Decision),
-            (None, Some(chosen)) => (Some(chosen), EndedBy::Choice),
-            (None, None) if leader.is_revived() => {
-                self.doubts
-                    .push(Doubt::OpenTransaction { partition: leader.partition.clone(), transaction: *open });
-                return None;
-            }
-            (None, None) => (None, EndedBy::Nobody),
-        };
+        let same = recorded.same(leader, open);
+        let choice = self.choice_for(leader, open);
+        used.extend(choice);
 
-        let partition = leader.partition.clone();
-        self.report.transactions.push(FittedTransaction { partition, transaction: *open, outcome, ended_by });
+        let fitted = decide(leader, open, recorded, same, choice.map(|choice| choice.outcome));
+        let fitted = fitted.map_err(|doubt| self.doubts.push(doubt)).ok()?;
+        let outcome = fitted.outcome;
+        self.report.transactions.push(fitted);
 
-        let epoch = same.map_or(0, |same| same.marker_epoch).max(open.producer_epoch);
-        outcome.filter(|_| ended_by != EndedBy::Nobody).map(|outcome| (epoch, outcome))
+        let epoch = same.map_or(0, |same| same.record.marker_epoch).max(open.producer_epoch);
+        Some((epoch, outcome?))
     }
 
     /// A choice with the partition comes before one for all partitions. Two that contradict each other are none.
-    fn chosen_outcome(&self, leader: &OpenLeader<'_>, open: &OpenTransaction) -> Option<TransactionOutcome> {
-        let outcomes = |partition: Option<&str>| -> Vec<TransactionOutcome> {
+    fn choice_for(&self, leader: &OpenLeader<'_>, open: &OpenTransaction) -> Option<&'a TransactionChoice> {
+        let meant = |partition: Option<&str>| -> Vec<&'a TransactionChoice> {
             let choices = self.input.choices.transactions.iter();
-            let meant = choices
-                .filter(|one| one.producer_id == open.producer_id && one.partition.as_deref() == partition);
-            meant.map(|one| one.outcome).collect()
+            choices
+                .filter(|one| one.producer_id == open.producer_id && one.partition.as_deref() == partition)
+                .collect()
         };
 
         let chosen =
-            [Some(leader.partition.as_str()), None].map(outcomes).into_iter().find(|all| !all.is_empty())?;
-        chosen.iter().all(|outcome| *outcome == chosen[0]).then_some(chosen[0])
+            [Some(leader.partition.as_str()), None].map(meant).into_iter().find(|all| !all.is_empty())?;
+        chosen.iter().all(|one| one.outcome == chosen[0].outcome).then_some(chosen[0])
     }
 
     fn add_markers(&mut self, found: &Found<'_>, markers: Vec<AddedMarker>) {
@@ -146,33 +172,39 @@ impl<'a> Fitter<'a> {
     }
 }
 
-impl OpenLeader<'_> {
-    fn is_revived(&self) -> bool {
-        self.past.is_undeleted || self.found.is_set_aside()
-    }
+/// `same` is the record of `open`.
+fn decide(
+    leader: &OpenLeader<'_>,
+    open: &OpenTransaction,
+    recorded: &Recorded<'_>,
+    same: Option<Same<'_>>,
+    chosen: Option<TransactionOutcome>,
+) -> Result<FittedTransaction, Doubt> {
+    let partition = leader.partition.clone();
+    let producer_id = open.producer_id;
+    let facts = Box::new(recorded.facts(&partition));
 
-    fn is_torn(&self) -> bool {
-        self.found.log.transactions().is_some_and(|all| all.has_torn_end)
-    }
+    let (outcome, ended_by) = match (same, chosen) {
+        (None, None) => return Err(Doubt::OpenTransaction { partition, transaction: *open, facts }),
+        (Some(Same { record, .. }), _) if chosen.is_none() || chosen == record.decision() => {
+            (record.outcome, if record.outcome.is_some() { EndedBy::Decision } else { EndedBy::Coordinator })
+        }
+        (Some(Same { record, is_proven: true }), _) => match record.decision() {
+            Some(decided) => return Err(Doubt::OtherOutcome { partition, producer_id, decided }),
+            None if chosen == Some(TransactionOutcome::Commit) => {
+                return Err(Doubt::NotEnded { partition, producer_id });
+            }
+            None => (chosen, EndedBy::Choice),
+        },
+        _ => (chosen, EndedBy::Choice),
+    };
 
-    /// True if `recorded`, which has this partition, is known to be the open transaction.
-    fn is_same(
-        &self,
-        open: &OpenTransaction,
-        recorded: &CoordinatedTransaction,
-        has_all_decisions: bool,
-    ) -> bool {
-        let has_begun = recorded.start_ms <= open.last_batch_ms.saturating_add(CLOCK_DISTANCE_MS_MAX);
-        let has_ended = recorded.outcome.is_some()
-            && recorded.update_ms < open.last_batch_ms.saturating_sub(CLOCK_DISTANCE_MS_MAX);
-
-        // No transaction can add a partition that its coordinator does not know.
-        let is_last = self.found.is_set_aside()
-            && !self.past.has_namesake
-            && has_all_decisions
-            && has_begun
-            && !has_ended;
-
-        recorded.producer_epoch == open.producer_epoch && (recorded.has_own_epoch || is_last)
-    }
+    let is_against = ended_by == EndedBy::Choice && chosen.is_some_and(|chosen| facts.speak_against(chosen));
+    Ok(FittedTransaction {
+        partition,
+        transaction: *open,
+        outcome,
+        ended_by,
+        against: is_against.then_some(facts),
+    })
 }
