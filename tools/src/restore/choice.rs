@@ -1,4 +1,10 @@
 //! Which copy is restored. Unless the caller names one, it is the newest one, and only if nothing shows that records are missing in it.
+//!
+//! The newest copy is the one with the highest last epoch, and among these the highest end offset.
+//!
+//! A copy that the caller names is taken even if it lacks its last records, or if another copy is newer or damaged. If it is damaged itself,
+//! it is refused, with two exceptions: it is the log of the restored node, or an earlier point is restored. Then its newest undamaged
+//! snapshot is used, and the records after it up to the damage.
 
 use super::copy::{LogCopy, read_directory};
 use super::difference::difference;

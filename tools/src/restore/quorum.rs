@@ -1,4 +1,16 @@
 //! Which kind of quorum the nodes of a cluster can read.
+//!
+//! Unless the caller names a kind, the first row that fits decides:
+//!
+//! | the log shows | restored quorum |
+//! | --- | --- |
+//! | the restore of a static quorum at its end | static |
+//! | kraft.version 1, or metadata.version 3.9 or later | dynamic |
+//! | a registered node that does not support kraft.version 1 | static, with the voters of `controller.quorum.voters` |
+//! | other registered nodes | dynamic |
+//! | no registered node | static if the configuration has `controller.quorum.voters`, and otherwise dynamic |
+//!
+//! A copy of a dynamic quorum cannot be restored as static.
 
 use super::copy::LogCopy;
 use super::error::RestoreError;

@@ -1,4 +1,7 @@
 //! A state that no files have as their end: that of an earlier point, of a new cluster, or after a fit. It is written as one snapshot.
+//!
+//! The changes of a fit must be in the newest snapshot, and not only in records after it. A broker may compare its partitions with the first
+//! state that it loads, so that state must already be right.
 
 use super::copy::LogCopy;
 use super::error::RestoreError;

@@ -1,11 +1,23 @@
 //! How all controllers of a static quorum get the same restored log.
 //!
 //! One controller is restored, which appends a record in a new epoch. The others join: they get that log, and nothing is appended.
-//! A voter with this log refuses every candidate without it, so no empty or old controller can lead once a majority has it.
-//! The complete argument is in `docs/restore-reference.md`.
 //!
-//! Two rules keep it true. A restored log is not restored again on another controller: its higher epoch could win an election
-//! later and remove committed records. And a join never replaces a log or a vote from the restored epoch on.
+//! No empty or old controller can lead afterwards, for these reasons:
+//!
+//! - Kafka does not start without `meta.properties`, and a restore writes this file last, when the log is durable. So a controller on a new
+//!   disk either has the restored log or cannot vote, also after a power failure.
+//! - The restored log ends in an epoch that is at least 1,000,000 above every known epoch. A voter refuses a candidate whose log ends in a
+//!   lower epoch than its own. So once a majority has the restored log, no empty or old controller can win an election. Before that, the
+//!   operator must keep these controllers stopped.
+//! - A controller with the log of another restore could still win with its higher epoch, and remove committed records. So if a log was
+//!   restored for several voters, and no controller has led it since, it is restored again only if the caller names it as an older copy.
+//!   Two separate restores from the same old copy cannot be detected.
+//! - A join appends no record, so a controller that joins late is an ordinary follower. A join never replaces a log or a vote from the
+//!   restored epoch on. It also never replaces a damaged log without a readable `quorum-state`, because the epoch of that log is not known.
+//! - `controller.quorum.voters` must have the voters that `quorum-state` of the copy has, so all nodes count the same majority.
+//!
+//! If the old log of a joining node is newer than the copy that was restored, the join refuses until the caller accepts the loss. A damaged
+//! log cannot be compared, and gives only a warning.
 
 use super::copy::{LogCopy, voted_epoch};
 use super::difference::difference;

@@ -1,4 +1,7 @@
 //! The brokers of the cluster: each needs a survey that can be used, or must be declared lost.
+//!
+//! Only the brokers that a copy or a report names are known. If a broker was added after the copy was made and its survey is left out,
+//! nothing refuses. Other brokers take over the replicas of a lost one, if enough are left.
 
 use super::doubt::{Doubt, FitError};
 use super::guard_ids::is_same_directory;

@@ -1,4 +1,12 @@
 //! Whether the replicas must be compared by all their batches, and whether the surveys allow that.
+//!
+//! A restore from an old copy without surveys uses leader epochs twice. For example, the replica on broker 1 ended at offset 100, and that
+//! on broker 2 at offset 90. The old copy made broker 2 the leader, in an epoch that both had used before. Broker 2 then wrote ten other
+//! records from offset 90 on. Both replicas now end at 100 in the same epoch, and Kafka does not notice that they differ.
+//!
+//! The sign of such writes is a partition whose highest producer id was given out after that restore. Producers that kept running through
+//! it, or that have no producer id, leave no sign. The operator may skip the comparison, which is safe if that restore used the newest
+//! metadata log, or if the replicas were compared since.
 
 use super::disks::{Found, OnDisks, all_logs};
 use super::input::FitInput;

@@ -2,6 +2,9 @@
 //!
 //! Invariant: the leader loses no valid record. Whatever Kafka would remove from another directory is moved away or copied first, unless
 //! the operator drops expired records.
+//!
+//! The records of a follower before the log start of its leader are expired. To copy them can need much time and space, which is why the
+//! operator can drop them. A follower that ends before that log start is moved away whole, also then.
 
 use super::disks::Found;
 use super::fitter::Fitter;

@@ -1,4 +1,18 @@
 //! Which topic gets a name. The copy has at most one with that name, but the disks can have several.
+//!
+//! A topic counts as deleted in these cases:
+//!
+//! - The surveys have only `*-delete` directories of it.
+//! - A copy has its deletion among the records after its newest snapshot. A snapshot does not show deletions.
+//! - The copy has the topic, but no survey has a directory of it. For example, a backup that ends at offset 126 has `test` on broker 1, and
+//!   no broker has `test-0`. But `test` comes back empty if broker 1 cannot show a deletion: its disk is lost, or its own metadata log ends
+//!   at 126 or before.
+//!
+//! A deleted topic stays deleted, unless the operator asks for it, or it existed at the earlier point that is restored. Any other topic
+//! that the copy lacks comes back if a broker has a directory of it, unless the operator leaves it out or another topic gets its name.
+//!
+//! If several topics with one name could come back and have records, the operator must choose. A preference for the topics in use, or for
+//! those that are set aside, decides only if exactly one of them is of that kind.
 
 use super::brokers::{Surveyed, UNASSIGNED, is_seen};
 use super::disks::OnDisks;

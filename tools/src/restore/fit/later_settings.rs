@@ -1,4 +1,12 @@
 //! A restore of an earlier state gives no topic a shorter retention than it had later.
+//!
+//! The later state is the end of the log that has the restored point, or of a newer copy. If that log has a record that is damaged or cannot
+//! be replayed, it is the state before that record.
+//!
+//! When the suspension ends, a topic gets the longer of its two retentions: 30 days, if it had 1 day in the restored state and 30 days in
+//! the later one. If it is not known which value keeps more, the setting stays suspended until the operator adds it to the script. That can
+//! happen if one value is a default from the file of a broker. If `cleanup.policy` is `delete` in one state and `compact` in the other, the
+//! retention stays suspended, too.
 
 use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
 use kraftlog_image::effects::{CLEANUP_POLICY, RETENTION_SETTINGS, brokers_with_configs, may_delete_records};
