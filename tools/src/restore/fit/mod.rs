@@ -14,7 +14,8 @@
 //! - **Leaders.** The replica that has all committed records leads, and is at first alone in the ISR. Leader epochs and high watermarks
 //!   decide, not only the length. For example, `orders-0` on broker 1 ends at offset 105 in epoch 3, with the high watermark 100. Broker 2
 //!   took over at offset 100 in epoch 4, and has committed up to 103. Broker 2 leads, and the join of broker 1 saves its five uncommitted
-//!   records. Replicas in set-aside and `*-future` directories count, too. Each leader epoch rises by at least 1,000,000.
+//!   records. Replicas in set-aside and `*-future` directories count, too. Each leader epoch rises by at least 1,000,000. If the operator
+//!   must choose and names only a broker, a damaged replica is never taken.
 //! - **New topics and partitions.** A topic or partition that is on the disks, but not in the copy, is added with its topic id. A new topic
 //!   gets its last configs if a log has them: a newer copy, the records after the restored point, or those before the deletion of a topic
 //!   that returns. A report has no configs. If the disks have only the partitions 0 and 2 of a topic, partition 1 is created empty.
