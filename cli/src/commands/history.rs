@@ -28,11 +28,32 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 const POINTS: &str = "OFFSET|TIME is an offset, a time (2026-11-30T22:00Z; without a zone it is local time), or an age (90m, 12h, 2d).";
+const FILTERS: &str = "\
+A change must match each filter that you give: --topic payments --kind acl shows only the ACLs of that topic. The filters also select \
+the ACLs that apply by a prefix or by *. To select the name * itself, write '\\*'. A record of an unknown type, from a newer Kafka or \
+another distribution, passes all filters but --since and --until.
+
+Of a store, the latest line of backups is read, unless you name the folder of another one.";
+const JSON: &str = "\
+With --output json, each line is one object with kind, offset, timestamp (milliseconds), time (UTC), and text. The other fields depend \
+on kind:
+  acl, ...    One change, with a value of --kind: action (added, changed, removed, elected), the
+              exact values before and after (not for elections and voters), and names such as topic,
+              group, principal, name. The net result of missing records also has firstOffset.
+  leader-sum  A sum of changes of leaders and ISRs: leadersMoved, leadersLost, isrsChanged,
+              lastOffset. The kind broker has these, too, if its text has such a sum.
+  begin       offset is where the reading began, and the time is that of the record before it.
+              Without such a record, timestamp is -1 and time is null. isComplete is true if the
+              files reach back to --since, or to the first record of the cluster.
+  gap         Missing records: lastOffset and lastTimestamp are those of the last one.
+  end         The last record that was read, with the counts changes and damages. It is missing
+              after an error.
+  unknown     One record of an unknown type.";
 const REACHES_SINCE: &str = "the available history reaches back to --since";
 const DOUBTS_MAX: usize = 5;
 
 #[derive(Args)]
-#[command(after_help = POINTS)]
+#[command(after_help = POINTS, after_long_help = format!("{POINTS}\n\n{FILTERS}\n\n{JSON}"))]
 pub(crate) struct HistoryArgs {
     /// A log directory, its __cluster_metadata-0, a backup, or a store.
     source: PathBuf,

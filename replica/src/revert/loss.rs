@@ -1,4 +1,8 @@
 //! Which changes of configs can make brokers delete records.
+//!
+//! If one change of the configs of a topic is held, for whatever reason, the planner also holds each change of that topic that may delete
+//! records. No accepted risk lifts this. A topic with only some of its old configs could lose more records than in either state, for example
+//! with a short `retention.ms` but without the `cleanup.policy=compact` that belonged to it.
 
 use crate::wire::Alteration;
 use kraftlog_core::image::{Change, ConfigValue, effects};

@@ -2,6 +2,10 @@
 //!
 //! A topic has three layers of configs: its own, those of a broker, and the defaults of all brokers. Each layer changes at once, but
 //! any of them can fail alone. So each subset of the layers is judged.
+//!
+//! For example, somebody has lowered the default `log.retention.ms` from unlimited to one hour, and a colleague has then protected `payments`
+//! with `retention.ms=-1`. Both states keep all records of `payments`. But if the revert removed `retention.ms` first, the topic would have
+//! one hour for a moment, and lose records. So that removal is held, even if both changes are selected. The default must return first.
 
 use super::effect::Effect;
 use super::plan::Item;

@@ -1,4 +1,8 @@
 //! The number and the place of the replicas of partitions that are created again.
+//!
+//! A topic gets its old brokers if Kafka can use them: all are registered, none has only cordoned log directories, and each partition has a
+//! broker that is neither fenced nor shutting down. All partitions must also have had the same number of replicas. Otherwise the controller
+//! chooses the brokers. It always does in another cluster, or if the caller wants that, which a `CreateTopicPolicy` may require.
 
 use crate::wire::NewPartitions;
 use kraftlog_core::image::{Broker, Image, Topic};

@@ -1,4 +1,6 @@
 //! The order in which a revert sends its alterations.
+//!
+//! ACLs change in four stages, so that none is removed before its replacement exists. A stage does not wait for items that are held.
 
 use crate::wire::Alteration;
 use kraftlog_core::image::Acl;

@@ -108,6 +108,9 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         // Without a meta.properties beside it, the log is not compared with the other copies.
         RestoreError::OtherMount { .. } => Some(LOG_MAY_BE_NEWER),
         RestoreError::NotEmpty { found, .. } if found == METADATA_PARTITION_DIR => Some(LOG_MAY_BE_NEWER),
+        RestoreError::NotEmpty { .. } => {
+            Some("if this is the right directory, move its content away, also hidden files")
+        }
         RestoreError::UnusableCopy { cause, .. } if cause.is_limit_of_build() => Some(
             "that is no damage, so keep this copy; this build restores no part of it, but `kraftlog verify` checks the rest",
         ),
@@ -126,7 +129,7 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
             Some("name a copy that does not have this record, such as an older one, with --older-copy")
         }
         RestoreError::TwoEnds { .. } => Some(
-            "check with kafka-metadata-quorum.sh describe --status that no controller leads; then copy the log again, and run `kraftlog info` there again",
+            "check with kafka-metadata-quorum.sh describe --status that no controller leads; then copy the log again, and run `kraftlog info` there again. If the copy is an older backup, and you cannot copy the log, name the backup with --older-copy",
         ),
         RestoreError::Interrupted { .. } => Some("run `kraftlog restore` with --yes to finish it"),
         RestoreError::NoStaticVoters { .. } => {
@@ -151,7 +154,6 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
 
         // For these, the message or its cause has the next step, or another function of this file has it.
         RestoreError::Running { .. }
-        | RestoreError::NotEmpty { .. }
         | RestoreError::DiskMissing { .. }
         | RestoreError::Identity(_)
         | RestoreError::LogDir(_)

@@ -1,4 +1,6 @@
 //! Finishes a join or a restore that was interrupted while it moved files.
+//!
+//! The id of `--plan` is not compared here: an interrupted run is finished, whichever plan it had.
 
 use super::broker;
 use super::copies::Copies;

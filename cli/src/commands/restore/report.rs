@@ -1,4 +1,7 @@
 //! The plan of a restore and its result, as text and as JSON. [`RestoreRisks`] says what to warn about.
+//!
+//! The text shortens long lists of names, and so do the sentences in the JSON fields `comesBack` and `lost`. The fields `fit`, `missing`, and
+//! `takenBack` have all names. `surveyStep`, `steps`, and `laterSteps` have the steps.
 
 use super::args::RestoreArgs;
 use super::copies::{BadCopy, Copies, KnownCopy};

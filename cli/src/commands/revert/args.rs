@@ -22,6 +22,7 @@ pub(super) const TIMEOUT_SECONDS: u32 = 120;
 
 #[derive(Args)]
 #[command(after_help = point::HELP, mut_arg("kind", |arg| arg.hide_possible_values(true).help(KINDS)))]
+#[command(after_long_help = super::help::text())]
 pub(crate) struct RevertArgs {
     /// What has the earlier state: a log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
     pub(crate) source: PathBuf,

@@ -9,6 +9,7 @@ mod copy;
 mod effects;
 mod failure;
 mod goal;
+mod help;
 mod items;
 mod remarks;
 mod summary;

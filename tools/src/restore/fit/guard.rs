@@ -7,6 +7,10 @@
 //! A refused broker still loads its partitions, and removes its own `*-delete` directories. Nothing in the metadata prevents that.
 //!
 //! Before metadata.version 3.7-IV2, a registration has no directories. The join then copies each replica that it brings back.
+//!
+//! There is also no guard if any log directory has no id, or one that Kafka reserves. The restored node needs none, because the restore does
+//! its join. A refused broker exits after `initial.broker.registration.timeout.ms`. Until the guard is unregistered, it counts as a fenced
+//! broker in metrics.
 
 use super::guard_ids::{NewDirectoryId, renewed};
 use super::input::FitInput;
