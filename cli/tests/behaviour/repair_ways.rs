@@ -1,6 +1,7 @@
 //! Follows each way that a refused `repair` prints. `tests/interop/repair` does that with a real Kafka for the ways that need one.
 
 use super::check_start_table::prepared;
+use super::members::{self, Quorum};
 use super::repair::printed_command;
 use super::support::{DYNAMIC, Place};
 use super::verify::{node_tree, unchanged_json};
@@ -35,6 +36,17 @@ fn follow_plan(place: &Place, command: &str) -> String {
     let plan = follow(place, command);
     follow(place, &printed_command(&plan, "--yes"));
     plan
+}
+
+/// `kafka-storage.sh` is kraftlog, and the other scripts do nothing.
+fn imitate_kafkas_scripts(place: &Place) {
+    let binary = env!("CARGO_BIN_EXE_kraftlog");
+    for (tool, line) in
+        [("storage", &*format!("exec {binary} \"$@\"")), ("metadata-quorum", ":"), ("server-start", ":")]
+    {
+        place.write(&format!("bin/kafka-{tool}.sh"), format!("#!/bin/sh\n{line}\n"));
+    }
+    assert_eq!(place.shell("chmod +x bin/*").code, 0);
 }
 
 fn assert_sound(place: &Place) {
@@ -79,19 +91,56 @@ fn the_way_replace_keeps_the_old_files_and_formats_a_new_directory() {
     let place = Place::new(&DYNAMIC.replace("node.id=1", "node.id=3"));
     place.unpack("quorum-4.4.0/c3-stopped", "d1");
     place.write("d1/__cluster_metadata-0/quorum-state", "");
-    let binary = env!("CARGO_BIN_EXE_kraftlog");
-    for (tool, line) in
-        [("storage", &*format!("exec {binary} \"$@\"")), ("metadata-quorum", ":"), ("server-start", ":")]
-    {
-        place.write(&format!("bin/kafka-{tool}.sh"), format!("#!/bin/sh\n{line}\n"));
-    }
-    assert_eq!(place.shell("chmod +x bin/*").code, 0);
+    imitate_kafkas_scripts(&place);
     for command in way(&place, &["-c", "F"], "replace") {
         follow(&place, &command);
     }
     assert_eq!(place.meta("d1", "cluster.id"), place.meta("moved", "cluster.id"));
     assert_ne!(place.meta("d1", "directory.id"), place.meta("moved", "directory.id"));
     assert_eq!(place.run(&["verify", "-c", "F"]).code, 0);
+}
+
+/// Node 2 has a damaged vote. Its start and `check-start` both advise `repair`.
+fn quorum_with_a_damaged_vote(voters: i32) -> Quorum {
+    const ADVICE: &str = "`kraftlog repair` prints the ways";
+    let quorum = Quorum::with_a_topic(voters);
+    quorum.place.write("d2/__cluster_metadata-0/quorum-state", r#"{"leaderId":1,"leaderEp"#);
+
+    let refusal = quorum.try_start(2).unwrap_err();
+    assert!(format!("{refusal:#}").contains(ADVICE), "{refusal:#}");
+    quorum.place.run(&["check-start", "-c", "c2"]).expect(1, ADVICE);
+    quorum
+}
+
+#[test]
+fn the_advice_for_a_damaged_vote_brings_one_of_three_voters_back() {
+    let quorum = quorum_with_a_damaged_vote(3);
+    let [one, three] = [1, 3].map(|id| quorum.start(id));
+    let leadership = members::lead(&one, &[&three]);
+
+    imitate_kafkas_scripts(&quorum.place);
+    for command in way(&quorum.place, &["-c", "c2"], "replace") {
+        follow(&quorum.place, &command);
+    }
+    let two = quorum.start(2);
+    members::fetch_until(&one, &[&two, &three], || !two.is_new_voter());
+
+    drop(leadership);
+    members::assert_has_the_topic(&members::lead(&two, &[&three]));
+}
+
+/// An operator saw: "`repair` sent me to `restore`, which refused my intact log, and offered only an older copy."
+#[test]
+fn the_advice_for_a_damaged_vote_restores_the_newer_log_of_that_node() {
+    let quorum = quorum_with_a_damaged_vote(2);
+
+    let mut plan = String::new();
+    for command in way(&quorum.place, &["-c", "c2"], "restore") {
+        plan = follow(&quorum.place, &command);
+    }
+
+    quorum.follow_restore(&plan);
+    members::assert_has_the_topic(&members::lead(&quorum.start(2), &[]));
 }
 
 /// Kafka's log ends at 195, and its newest snapshot at 174.

@@ -66,8 +66,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
             "No election depends on the vote of this node: it is the only voter, or no voter. Move the file away, and start the node.",
             "Set OLD to a new directory outside of the log directories.",
         ];
-        let vote = node.findings.iter().find(|finding| finding.kind == Kind::QuorumStateInvalid);
-        ways.extend(vote.map(|vote| Way {
+        ways.extend(damaged_vote(node).map(|vote| Way {
             name: "forget-vote",
             text,
             commands: vec![move_away(&quote_absolute(&vote.path))],
@@ -95,7 +94,18 @@ fn restore(node: &NodeReport, config: &str, is_rest_usable: bool) -> Way {
     let mut text = vec![
         "If no majority of the voters is left, restore the quorum from the newest copy of the log. The command prints a plan.",
     ];
-    let mut commands = vec![format!("{} restore -c {config} --from /PATH/OF/COPY", program())];
+    let mut commands = Vec::new();
+
+    // Otherwise the restore could not use this log, and would offer a copy that may lack some of its committed records.
+    if let Some(vote) = damaged_vote(node) {
+        text.extend([
+            "The log of this node may be the newest one. So first move its damaged vote away, which a restore does not need.",
+            "Set OLD to a new directory outside of the log directories. Do not start the node before the restore.",
+        ]);
+        commands.push(move_away(&quote_absolute(&vote.path)));
+    }
+
+    commands.push(format!("{} restore -c {config} --from /PATH/OF/COPY", program()));
     if is_rest_usable && node.voters.len() <= 1 && node.history.position().0 > Epoch::ZERO {
         text.push("Only if there is no copy at all, use the second command. It goes back to what is left, and its plan shows the loss.");
         commands.push(format!(
@@ -105,6 +115,13 @@ fn restore(node: &NodeReport, config: &str, is_rest_usable: bool) -> Way {
         ));
     }
     Way { name: "restore", text, commands }
+}
+
+/// Not a file whose form an editor has changed: that one still has the vote.
+fn damaged_vote(node: &NodeReport) -> Option<&Finding> {
+    node.findings
+        .iter()
+        .find(|finding| finding.kind == Kind::QuorumStateInvalid && finding.remedy == Remedy::Replace)
 }
 
 fn is_only_the_vote_of_no_election(node: &NodeReport) -> bool {
