@@ -17,18 +17,21 @@ mod commands;
 mod options;
 mod views;
 
-use base::command_line;
+use base::command_line::{self, exit_codes};
 use base::exit::Exit;
 use base::output::{self, Output, OutputFormat};
 use clap::{CommandFactory, Parser};
 use commands::Command;
 use std::process::ExitCode;
 
+const AFTER_HELP: &str = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring\n\n\
+                          The manual begins with README.md, in the archive or in /usr/share/doc/kraftlog.";
+
 /// Inspects, backs up, and rescues the metadata of an Apache Kafka cluster in KRaft mode. Needs no JVM.
 #[derive(Parser)]
 #[command(name = "kraftlog", version, args_override_self = true)]
-#[command(after_help = "Environment:\n  KRAFTLOG_IO  The back end: auto (default), portable, or uring\n\n\
-                        The manual begins with README.md, in the archive or in /usr/share/doc/kraftlog.")]
+#[command(after_help = AFTER_HELP, after_long_help = format!("{}\n\n{AFTER_HELP}", exit_codes::USUAL))]
+#[command(mut_subcommands = exit_codes::add_to_help)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -11,8 +11,11 @@ use crate::views::state::load::load;
 use clap::Args;
 use std::path::PathBuf;
 
+const OUTPUT: &str = "Each line says what was added (+), removed (-), or changed (~), with the paths and values of `kraftlog shell`. With \
+    --output json, each line is one object with `kind`, `path`, `before`, and `after`.";
+
 #[derive(Args)]
-#[command(after_help = point::HELP)]
+#[command(after_help = point::HELP, after_long_help = format!("{}\n\n{OUTPUT}", point::long_help()))]
 pub(crate) struct DiffArgs {
     /// The state before: a log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
     a: PathBuf,

@@ -74,6 +74,15 @@ impl Point {
     }
 }
 
+/// [`HELP`] with more details, for the commands that show a state.
+pub(crate) fn long_help() -> String {
+    format!(
+        "{HELP} A time can also be written as '2026-11-30 23:00', and can end with a zone such as [Europe/Berlin]. The state at a time ends \
+         before the first batch that is newer. An offset after the end of the log is an error. A time after the end gives the state at the \
+         end, with a warning."
+    )
+}
+
 /// Without a point, a log is read to its end.
 pub(crate) fn or_end(point: Option<Point>) -> offline::Point {
     point.map_or(offline::Point::End, offline::Point::from)

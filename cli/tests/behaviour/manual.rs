@@ -1,6 +1,8 @@
-//! Every command is in `docs/cli.md`, in the completions, and in the man pages.
+//! Every command is in `docs/cli.md`, in the completions, and in the man pages. Its `--help` has what scripts need.
 
-use super::support::Place;
+use super::support::{Place, Ran, binary};
+use kraftlog_tools::verify::Kind;
+use std::process::Command;
 
 pub(crate) fn commands() -> Vec<String> {
     let help = Place::empty().run(&["--help"]).out;
@@ -18,6 +20,27 @@ fn the_manual_has_an_example_of_every_command() {
         let section = manual.split("\n### ").find(|section| section.starts_with(&format!("{command}\n")));
         let section = section.unwrap_or_else(|| panic!("docs/cli.md has no section about {command}"));
         assert!(section.contains(&format!("```sh\nkraftlog {command}")), "{command} has no example");
+    }
+}
+
+fn help(command: &str, option: &str) -> String {
+    Ran::from(Command::new(binary()).args([command, option]).output().unwrap()).expect(0, "Usage:").out
+}
+
+#[test]
+fn only_the_long_help_of_every_command_has_its_exit_codes() {
+    for command in commands() {
+        assert_eq!(help(&command, "--help").matches("Exit codes:\n  0  ").count(), 1, "{command}");
+        assert!(!help(&command, "-h").contains("Exit codes"), "{command}");
+    }
+}
+
+#[test]
+fn the_help_of_verify_names_every_kind_of_finding() {
+    let help = help("verify", "--help");
+
+    for kind in Kind::ALL {
+        assert!(help.split([' ', ',', '\n']).any(|word| word == kind.name()), "{kind:?}");
     }
 }
 

@@ -13,6 +13,8 @@ fn way(place: &Place, target: &[&str], name: &str) -> Vec<String> {
     let way = plan["ways"].as_array().unwrap().iter().find(|way| way["name"] == name);
     let commands =
         way.unwrap_or_else(|| panic!("{code}: no {name} in {plan:#}"))["commands"].as_array().unwrap();
+    assert!(place.run(&["repair", "--help"]).out.contains(&format!("\n  {name} ")), "--help lacks {name}");
+
     let text = place.run(&[&["repair"], target].concat()).out;
     let commands = commands.iter().map(|command| command.as_str().unwrap());
     commands

@@ -6,8 +6,9 @@
 //! Their usage errors have Kafka's text and exit status 1. Those of the other commands have the text of
 //! clap and exit status 2.
 //!
-//! `overview` has the groups of `--help`, and `left_out` what a build without all commands says.
+//! `overview` has the groups of `--help`, `exit_codes` its last section, and `left_out` what a build without all commands says.
 
+pub(crate) mod exit_codes;
 mod files;
 mod kafka_usage;
 pub(crate) mod left_out;

@@ -66,8 +66,7 @@ pub(crate) fn help() -> String {
     let written = measure::WRITTEN_BYTES_MAX >> 20;
     let free = place::FREE_BYTES_MIN >> 30;
     format!(
-        "{}\n\
-         For a directory in memory, the exit status is 1, too.\n\n\
+        "{}\n\n\
          One vote is one change of the file quorum-state. A controller waits for it before it answers a candidate.\n\n\
          The command writes about {written} MiB at most, and refuses a disk with less than {free} GiB of free space. It slows down a \
          node that uses the same disk.\n\n\

@@ -71,10 +71,10 @@ pub(super) fn help() -> String {
     let good = GOOD_MAX.as_millis();
     let slow = SLOW_MAX.as_millis();
     format!(
-        "Verdict and exit status, by the time within which 99 of 100 appends are durable:\n  \
-         good      at most {good} ms   0\n  \
-         slow      at most {slow} ms  1\n  \
-         too slow  more            1"
+        "Verdict, by the time within which 99 of 100 appends are durable:\n  \
+         good      at most {good} ms\n  \
+         slow      at most {slow} ms\n  \
+         too slow  more"
     )
 }
 

@@ -41,6 +41,12 @@ const TEXT_DECODERS: [&str; 2] =
 #[command(version)]
 pub(crate) struct DumpArgs {
     /// Files, directories (a log directory or its __cluster_metadata-0), backups, or stores. `-` is a segment or snapshot on standard input.
+    ///
+    /// A file can be a segment, a snapshot, an index, a producer snapshot, or one of Kafka's text files. Of a log directory, dump prints the
+    /// segments and snapshots of the metadata log, and bootstrap.checkpoint. It reports damage, and continues after it. An incomplete batch at
+    /// the end of the log counts as damage, unless the node is running.
+    ///
+    /// The input from a pipe is first written to a file in TMPDIR, and may have at most 8 GiB.
     #[arg(required_unless_present = "files", value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Show only records at or after this offset.
@@ -64,9 +70,14 @@ pub(crate) struct DumpArgs {
 #[derive(Args)]
 struct KafkaArgs {
     /// Files, separated by commas. The output is that of kafka-dump-log: without other options, only the batches.
+    ///
+    /// Like that tool, dump then ignores files of a kind that the tool does not read. This option takes no backups and no stores.
     #[arg(long, value_name = "FILES", value_delimiter = ',')]
     files: Vec<OsString>,
     /// Show the values as metadata records. This is the default without --files.
+    ///
+    /// It is not the default for the files of a topic's partition. The decoders for Kafka's other internal topics, such as --offsets-decoder,
+    /// are refused, and so is each decoder class other than StringDecoder.
     #[arg(long)]
     cluster_metadata_decoder: bool,
     /// Show keys and values as text.

@@ -24,18 +24,30 @@ use session::Session;
 use std::ffi::OsString;
 use std::path::Path;
 
+const JSON: &str = "With --output json, each line is one object. cat and tree print `path` and `value` for each file. ls and find print \
+    `path` and `directory`, which is true or false.";
+
 #[derive(Args)]
-#[command(after_help = point::HELP)]
+#[command(after_help = point::HELP, after_long_help = format!("{}\n\n{JSON}", point::long_help()))]
 pub(crate) struct ShellArgs {
     /// A log directory, its __cluster_metadata-0, a snapshot, a backup, or a store.
+    ///
+    /// Of a directory, the shell reads the newest snapshot and the log after it. A single file can also be a segment that begins at offset 0.
+    /// If its name is not that of a segment or a snapshot, its first batch decides what it is. A node that has never run has no log yet: name
+    /// its bootstrap.checkpoint or its zero checkpoint.
     #[arg(value_name = "DIR|FILE", required_unless_present = "snapshot")]
     path: Option<OsString>,
     /// One command with its arguments: cat, find, help, ls, man, tree. Without it, commands are read from standard input.
+    ///
+    /// The command `help` lists all commands. A path can contain the wildcards *, ?, and {a,b}. If a name contains a slash, write ? in the
+    /// place of that slash. In a terminal, Tab completes names, Ctrl-C ends the running command, and Ctrl-D ends the shell.
     command: Vec<OsString>,
     /// Instead of DIR|FILE, as for the kafka-metadata-shell of Apache Kafka and of Confluent.
     #[arg(long, short, visible_alias = "directory", value_name = "DIR|FILE")]
     snapshot: Option<OsString>,
     /// Show the state at this point instead of the end of the log.
+    ///
+    /// `cat /image/provenance` shows the offset of the last record in that state.
     #[arg(long, value_name = "OFFSET|TIME")]
     at: Option<Point>,
     #[command(flatten)]

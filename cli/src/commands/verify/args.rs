@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 #[derive(Args)]
+#[command(after_long_help = super::help::text())]
 pub(crate) struct VerifyArgs {
     /// A log directory, its __cluster_metadata-0, a copy, a backup, or a store. The logs of several are compared.
     #[arg(value_name = "DIR", required_unless_present = "config")]
@@ -17,9 +18,14 @@ pub(crate) struct VerifyArgs {
     #[arg(long, short, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
     /// Also replay the log, and compare each snapshot with the result. Of a store, check all backups.
+    ///
+    /// It needs enough memory to hold the metadata of the cluster twice. A log with damaged or missing batches is not replayed.
     #[arg(long)]
     deep: bool,
     /// Read beside a running node. Files that grow or vanish are no findings.
+    ///
+    /// If there is a finding, verify reads again until two passes agree. An incomplete last batch is only a note, because the node may be
+    /// writing it. Some checks for a lost end of the log are left out.
     #[arg(long)]
     pub(super) live: bool,
     /// It is a finding if the newest record is older than this, for example 2h.

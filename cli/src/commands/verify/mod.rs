@@ -3,6 +3,7 @@
 mod args;
 #[cfg_attr(not(feature = "backup"), path = "no_backup_check.rs")]
 mod check;
+mod help;
 mod logs;
 #[cfg(feature = "backup")]
 mod stores;
