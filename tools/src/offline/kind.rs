@@ -1,4 +1,14 @@
 //! The table of findings: what each kind means for the verdict, and what helps.
+//!
+//! The verdict in the table is the usual one. The other files can change it, for example:
+//! - If the log ends with a torn write, an index or `leader-epoch-checkpoint` that disagrees with the log is `Torn`. The same crash explains both.
+//! - A `kraftlog.state` or a `leader-epoch-checkpoint` of an unknown version is `Newer`. A repair rebuilds such a `leader-epoch-checkpoint`, but
+//!   refuses a directory with such a `kraftlog.state`.
+//! - `LogsDiffer` is a note if an election explains the difference: one log ends with records of an old leader that the next leader did not keep.
+//! - `DuplicateDirectoryId` is a note if two directories are named, and one can be a backup of the other.
+//! - `VoteMissing` and `VoteBehindLog` are findings only on one of several voters.
+//! - The index that a killed or stopped Kafka had in use has 10 MiB, and keeps its old entries when a follower truncates its log. Entries after the
+//!   end of the log are only notes there, unless the node is an only voter, or its log has a torn write.
 
 use std::fmt;
 

@@ -1,4 +1,7 @@
 //! Loads a snapshot file into an image, on one thread or several. All tools that need an image begin here.
+//!
+//! The result is the same with any number of threads. There are never more threads than batches, and only one if a batch is compressed. The check
+//! of a start, a repair, and a restore always use one.
 
 use super::chain::Stop;
 use super::progress::{OnProgress, Progress};

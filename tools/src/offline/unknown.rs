@@ -2,6 +2,14 @@
 //!
 //! A newer Kafka or another distribution writes such records. They are no damage. A record of a known type and version that does not
 //! match its schema is damage, and is not described here.
+//!
+//! The frame version is the first number in each metadata record. Kafka writes 1. The value 2 is taken for a newer Kafka, and any other for damage.
+//! `shell`, `diff`, and `history` report an unknown type or field, and continue. They fail at an unknown frame version, unless they can use a
+//! later snapshot.
+//!
+//! The next step of each kind says what still works. A backup stores such a log in every case. With an unknown `kraft.version`, or an unknown
+//! version of a control record or of `quorum-state`, no restore works. A repair then mends nothing, and neither does it with an unknown version of
+//! `meta.properties`. In the other cases, it mends other damage, and leaves the unknown records as they are.
 
 use super::finding::Finding;
 use super::kind::Kind;

@@ -2,6 +2,10 @@
 //!
 //! Raft's rule: if two logs of one quorum have a record with the same offset and epoch, they are equal up to it. So batches are
 //! taken only if the damaged directory proves the epoch of the last of them, or of the batch after them.
+//!
+//! For a lost end, suppose that the log ends at 184, and a producer snapshot shows that it had reached 195. The repair takes the records 184 to 194,
+//! and any later records with the epoch of record 194. If the files of the node name later epochs, it takes their records, too. It also adds the
+//! records that a log lacks before a snapshot with the note `SnapshotAhead`.
 
 use super::error::RepairError;
 use super::view::{Pieces, View};

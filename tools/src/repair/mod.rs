@@ -5,6 +5,9 @@
 //! A plan is made on a view of the disk that shows the files as they would be. That view is verified, with a replay, before anything is
 //! written. If damage remains, the plan has no changes. `apply.rs` has the order of the writes.
 //!
+//! To apply only what a person has read, keep the `id()` of the [`RepairPlan`], [`UndoPlan`], or [`Kept`] that you have shown. Later, make the plan
+//! again, and apply it only if `is_within(id)` is true.
+//!
 //! ```no_run
 //! use kraftlog_core::io::{BackendChoice, PortableDisk, ThreadRt, rt::block_on};
 //! use kraftlog_tools::repair::{Kept, RepairOptions, RepairPlan};

@@ -1,6 +1,10 @@
 //! Replays the log, and compares each snapshot with the state at its end. The rules for records are those of the check of a start.
 //!
-//! The replay pauses at a record that is not understood, and continues at the next snapshot that is.
+//! The replay pauses at a record that is not understood, and continues at the next snapshot that is. Without such a snapshot, it adds the note
+//! `NotChecked`. This holds for an unknown type, field, or metadata.version.
+//!
+//! After an unknown feature, a record that contradicts the state is still reported. After an unknown feature or field, so is a snapshot that
+//! differs from the log. What is unknown may explain such a finding, but a backup that has it is not intact.
 
 use super::same_state::first_difference;
 use super::segments::Log;

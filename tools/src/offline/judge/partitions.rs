@@ -1,4 +1,7 @@
 //! The partitions of topics beside a metadata log. Each one proves that the log had its topic.
+//!
+//! For example, `orders-0` exists, but neither the log nor a snapshot has a topic with its id. On an only voter, that is `LostRecords`. The open of a
+//! log does not look at partitions, so only the judgement finds a loss that no other file shows.
 
 use crate::offline::finding::Finding;
 use crate::offline::kind::Kind;
