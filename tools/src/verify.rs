@@ -3,7 +3,7 @@
 //! The code runs on the caller's thread, and blocks it with reads and checksums: under tokio, use `spawn_blocking`.
 //! It writes nothing and holds no lock; it only asks who has `.lock` of each directory.
 //! The rules for torn writes, lost records, and needed snapshots are those of recovery, for a voter. Recovery stops at the first
-//! damage and trusts hints; this module does neither. `docs/repair.md` lists the findings.
+//! damage and trusts hints; this module does neither. [`Kind`] lists the findings.
 //!
 //! ```no_run
 //! use kraftlog_core::io::{BackendChoice, PortableDisk, ThreadRt, rt::block_on};

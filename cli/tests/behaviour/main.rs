@@ -37,7 +37,9 @@ mod machine_limits;
 mod manual;
 #[cfg(feature = "backup")]
 mod manual_commands;
+mod members;
 mod migrated;
+mod new_voter_advice;
 #[cfg(feature = "backup")]
 mod not_understood;
 #[cfg(feature = "observe")]

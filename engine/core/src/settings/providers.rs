@@ -2,6 +2,14 @@
 //!
 //! As in Kafka, names, classes, parameters, and results are not trimmed, a result is not resolved again, and a placeholder
 //! without a result stays in the value.
+//!
+//! | class | placeholder, with the provider's name in `config.providers` | result | allow list |
+//! | --- | --- | --- | --- |
+//! | `EnvVarConfigProvider` | `${NAME:VARIABLE}` | the environment variable | `allowlist.pattern` |
+//! | `FileConfigProvider` | `${NAME:FILE:KEY}` | a value of a properties file in UTF-8 | `allowed.paths` |
+//! | `DirectoryConfigProvider` | `${NAME:DIR:FILE}` | the whole file, with its line end | `allowed.paths` |
+//!
+//! A provider's file that exists but cannot be read is an error. So is a missing file of a `FileConfigProvider` without an allow list.
 
 use super::file::{BYTES_MAX, FileError, FileFault, io_error, read_text};
 use super::placeholder::{Placeholder, placeholders};
