@@ -44,5 +44,7 @@ pub use read::{
 };
 pub use schedule::Schedule;
 pub use source::Source;
-pub use store::{Listing, Location, Store, StoreOptions, has_archive_ending, unused_settings};
+pub use store::{
+    ClusterBackups, Listing, Location, MixedLine, Store, StoreOptions, has_archive_ending, unused_settings,
+};
 pub use write::{Backup, Retention, RetentionStop, StopCause, Writer, Written};

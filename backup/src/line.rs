@@ -57,6 +57,11 @@ impl Line {
         if self.name.is_empty() { file.to_string() } else { format!("{}/{file}", self.name) }
     }
 
+    /// True if its backups have more than one cluster id. Their order then means nothing.
+    pub(crate) fn is_mixed(&self) -> bool {
+        self.backups.windows(2).any(|pair| pair[0].cluster != pair[1].cluster)
+    }
+
     /// Those whose archive exists, oldest first.
     pub fn present(&self) -> impl DoubleEndedIterator<Item = &BackupName> {
         self.backups.iter().filter(|backup| !self.missing.contains(backup))
@@ -79,7 +84,7 @@ impl Line {
     ///
     /// The newer one is better: an election may have replaced the last records of the older one.
     pub(crate) fn candidates(&self, point: Point) -> Vec<&BackupName> {
-        let Some(newest) = self.backups.last() else { return Vec::new() };
+        let Some(newest) = self.backups.last().filter(|_| !self.is_mixed()) else { return Vec::new() };
         let newest_first = self.backups.iter().rev();
         match point {
             Point::Offset(offset) if offset < newest.end => {

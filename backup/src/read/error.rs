@@ -3,6 +3,7 @@
 use super::event::StoredArchive;
 use super::summary::LineSummary;
 use crate::error::BackupError;
+use crate::store::MixedLine;
 use kraftlog_core::ErrorKind;
 use kraftlog_tools::offline::VerifyError;
 
@@ -32,6 +33,8 @@ pub enum ReadError {
         #[source]
         cause: Box<BackupError>,
     },
+    #[error("{0}")]
+    MixedLine(MixedLine),
 }
 
 impl ReadError {
@@ -41,7 +44,7 @@ impl ReadError {
             ReadError::Backup(cause) => cause.kind(),
             ReadError::OnlyOlderBackup { cause, .. } => cause.kind(),
             ReadError::Verify(cause) => cause.kind(),
-            ReadError::SeveralLines { .. } => ErrorKind::Refused,
+            ReadError::SeveralLines { .. } | ReadError::MixedLine(_) => ErrorKind::Refused,
             ReadError::NoBackup { .. } | ReadError::NoSuchPoint { .. } => ErrorKind::Invalid,
         }
     }

@@ -16,6 +16,11 @@ pub(super) fn readable_lines(
 ) -> Result<Vec<Line>, ReadError> {
     let Listing { lines, unlisted, .. } = store.listing()?;
     let (finished, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| !line.backups.is_empty());
+    // Also a reader that takes the latest line stops here: a foreign backup can make this line look older or newer than it is.
+    if let Some(mixed) = finished.iter().find_map(|line| store.mixed_line(line)) {
+        return Err(ReadError::MixedLine(mixed));
+    }
+
     for (_, error) in unlisted {
         // It may be the latest line.
         if finished.is_empty() || !options.takes_latest_line {
@@ -58,9 +63,10 @@ pub(super) fn stored(store: &Store, line: &Line, backup: &BackupName) -> StoredA
     StoredArchive { name: store.location().name_of(&line.key(backup)), end: backup.end }
 }
 
-/// The newest archive of a line, if it has no manifest.
+/// The newest archive of a line, if it has no manifest. That of another cluster is no later state of this line.
 fn without_manifest(store: &Store, line: &Line) -> Option<StoredArchive> {
-    let newest = line.unfinished.iter().filter_map(|file| BackupName::parse(file)).max()?;
+    let is_own = |name: &BackupName| line.backups.last().is_none_or(|last| last.cluster == name.cluster);
+    let newest = line.unfinished.iter().filter_map(|file| BackupName::parse(file)).filter(is_own).max()?;
     let is_newer = line.backups.last().is_none_or(|last| last.position() < newest.position());
 
     is_newer.then(|| stored(store, line, &newest))

@@ -15,6 +15,8 @@
 //! | no key | as for damage | fails: with the key, there would be no gap | not replayed; the hash is compared |
 //! | newer format | fails | fails | not sound |
 //!
+//! A line with the backups of several clusters is refused before any backup is read; see `store/mixed_line.rs`.
+//!
 //! Any other error, such as a file that this user may not read, ends the call. Only the verdict goes on, if the error is in a line that
 //! has ended, or if a backup is in cold storage.
 //!

@@ -52,7 +52,7 @@ impl StoreCheck<'_> {
             let is_current = current.contains(line.name.as_str());
             let mut report = self.line(line, is_current)?;
 
-            if let Some(newest) = line.backups.last().filter(|_| is_current)
+            if let Some(newest) = line.backups.last().filter(|_| is_current && !line.is_mixed())
                 && let Some(age_max) = age_max
             {
                 // A name has only the second of its time.
@@ -76,6 +76,12 @@ impl StoreCheck<'_> {
 
     fn line(&self, line: &Line, is_current: bool) -> Result<LineReport, BackupError> {
         let store = self.store;
+        if let Some(mixed) = store.mixed_line(line) {
+            let mut report = LineReport::new(line.clone(), None);
+            report.problems.push(Problem::MixedLine(mixed));
+            return Ok(report);
+        }
+
         let mut report = LineReport::new(line.clone(), LineSummary::of(store, line));
 
         let all = if self.options.deep { line.present().count() } else { 1 };

@@ -4,7 +4,7 @@ use super::event::StoredArchive;
 use super::summary::LineSummary;
 use crate::error::{BackupError, Obstacle};
 use crate::line::Line;
-use crate::store::Location;
+use crate::store::{Location, MixedLine};
 use kraftlog_core::Offset;
 use kraftlog_tools::offline::{Age, Finding};
 use std::cmp::Ordering;
@@ -29,7 +29,7 @@ pub struct StoreReport {
 pub struct LineReport {
     /// Its files.
     pub line: Line,
-    /// `None` if it has no finished backup, or cannot be listed.
+    /// `None` if it has no finished backup, cannot be listed, or has the backups of several clusters.
     pub summary: Option<LineSummary>,
     /// The number of backups whose records were replayed.
     pub replayed: usize,
@@ -67,6 +67,8 @@ pub enum Problem {
     InColdStorage(BackupError),
     /// The newest backup of a cluster is in cold storage, or another line cannot be listed or read.
     OutOfReach(BackupError),
+    /// It has the backups of several clusters. None of them was checked.
+    MixedLine(MixedLine),
 }
 
 /// The greater one is worse. `Display` has the words of `kraftlog verify`.
@@ -83,7 +85,7 @@ pub enum StoreVerdict {
     TooOld,
     /// A backup is encrypted for another key.
     WrongKey,
-    /// A backup has findings or a newer format, or is out of reach.
+    /// A backup has findings or a newer format, or is out of reach; or a line has the backups of several clusters.
     NotSound,
     /// A backup or a manifest is damaged or missing.
     Corrupt,
@@ -142,9 +144,10 @@ impl Problem {
             Problem::WrittenNewer(_) => StoreVerdict::Newer,
             Problem::AcceptedGap(_) => StoreVerdict::Sound,
             Problem::InColdStorage(_) => StoreVerdict::NotReplayed,
-            Problem::Findings(_) | Problem::WrittenUnsound(_) | Problem::OutOfReach(_) => {
-                StoreVerdict::NotSound
-            }
+            Problem::Findings(_)
+            | Problem::WrittenUnsound(_)
+            | Problem::OutOfReach(_)
+            | Problem::MixedLine(_) => StoreVerdict::NotSound,
             Problem::TooOld(_) => StoreVerdict::TooOld,
         }
     }

@@ -3,6 +3,7 @@
 mod folder;
 mod listing;
 mod location;
+mod mixed_line;
 mod objects;
 mod options;
 mod remote_form;
@@ -11,6 +12,7 @@ mod s3;
 mod unused_settings;
 
 pub use location::{Location, has_archive_ending};
+pub use mixed_line::{ClusterBackups, MixedLine};
 pub(crate) use objects::Existing;
 pub use objects::Listing;
 pub use options::StoreOptions;
@@ -107,6 +109,8 @@ impl Store {
 
     /// The backups of a line that have the state at a point, the best first, each with its manifest or why that cannot be read. If the
     /// point is after the end of the line, these are the newest ones. Each step of the iterator can send requests.
+    ///
+    /// A [mixed line](Store::mixed_line) gives none.
     pub fn backups_at<'a>(
         &'a self,
         line: &'a Line,

@@ -9,6 +9,10 @@
 //! name, so two writers need no lock and no conditional write.
 //!
 //! If the archive is gone at the end, the backup begins again, at most twice. `removal.rs` says how that can happen.
+//!
+//! The first backup of a line begins at offset 0, or at the oldest snapshot that the log continues. Each later one begins where the previous
+//! one ends, or earlier. If two writers begin a line at the same moment, the store can get two folders for one history. Both writers then
+//! continue in one of them, and the other stays.
 
 use super::inventory::Inventory;
 use super::previous::{Previous, Search};
@@ -16,7 +20,7 @@ use crate::archive::Archive;
 use crate::error::{BackupError, repeated};
 use crate::line::Line;
 use crate::manifest::{FORMAT, Manifest};
-use crate::name::{BackupName, MANIFEST_SUFFIX, line_name};
+use crate::name::{BackupName, MANIFEST_SUFFIX, cluster_word, line_name};
 use crate::options::BackupOptions;
 use crate::origin::Origin;
 use crate::progress::OnProgress;
@@ -232,7 +236,8 @@ fn was_removed(error: &BackupError) -> bool {
 
 /// The first gap of a line of which the directory has records.
 fn gap_to_fill(origin: &Origin, line: &Line) -> Result<Option<Range<Offset>>, BackupError> {
-    let gaps = line.gaps(|_| true);
+    let cluster = cluster_word(&origin.cluster_id);
+    let gaps = line.gaps(|backup| backup.cluster == cluster);
     if gaps.is_empty() {
         return Ok(None);
     }

@@ -22,7 +22,7 @@ pub(super) struct Previous {
     pub(super) name: BackupName,
     pub(super) manifest: Manifest,
     continuation: Continuation,
-    /// Where the newest archive of the line ends.
+    /// Where the newest archive of this cluster in the line ends.
     pub(super) stored_end: Option<Offset>,
 }
 
@@ -44,7 +44,8 @@ impl Previous {
 }
 
 impl Search {
-    /// Of several lines, it takes the one with the best evidence, and then the first.
+    /// Of several lines, it takes the one with the best evidence, and then the first. Mixed lines come last: the backups of
+    /// this cluster may be the foreign ones there.
     pub(super) fn run(store: &Store, origin: &Origin, inventory: &Inventory) -> Result<Search, BackupError> {
         let mut search = Search::default();
         let mut failures = Vec::new();
@@ -63,7 +64,10 @@ impl Search {
             }
         }
 
-        for (place, line) in inventory.lines.iter().enumerate() {
+        let mut lines = Vec::from_iter(inventory.lines.iter().enumerate());
+        lines.sort_by_cached_key(|(_, line)| line.is_mixed());
+
+        for (place, line) in lines {
             let (name, manifest) = match search.newest_manifest(store, origin, line) {
                 Ok(Some(found)) => found,
                 Ok(None) => continue,
@@ -83,7 +87,8 @@ impl Search {
 
             if search.previous.as_ref().is_none_or(|best| continuation.evidence > best.continuation.evidence)
             {
-                let stored_end = line.present().next_back().map(|newest| newest.end);
+                let stored_end =
+                    line.present().rfind(|one| one.cluster == name.cluster).map(|newest| newest.end);
                 search.previous =
                     Some(Previous { line: place, name: name.clone(), manifest, continuation, stored_end });
             }
@@ -107,12 +112,12 @@ impl Search {
         origin: &Origin,
         line: &'a Line,
     ) -> Result<Option<(&'a BackupName, Manifest)>, BackupError> {
-        if line.backups.last().is_none_or(|newest| is_overtaken(origin, newest)) {
+        let cluster = cluster_word(&origin.cluster_id);
+        let mut names = line.backups.iter().rev().filter(|name| name.cluster == cluster).peekable();
+        if names.peek().is_none_or(|newest| is_overtaken(origin, newest)) {
             return Ok(None);
         }
 
-        let cluster = cluster_word(&origin.cluster_id);
-        let names = line.backups.iter().rev().filter(|name| name.cluster == cluster);
         let names = names.take_while(|name| !is_restored(origin, name)).take(UNREADABLE_MAX);
         for (attempt, name) in names.enumerate() {
             let error = match store.manifest(line, name) {

@@ -61,7 +61,7 @@ impl Removal<'_> {
 
         if is_fresh {
             let mut current_backups = current.as_ref().map_or_else(Vec::new, |line| line.backups.clone());
-            current_backups.retain(|one| one < newest);
+            current_backups.retain(|one| one.cluster == newest.cluster && one < newest);
             current_backups.push(newest.clone());
 
             self.state.other_stops.clear();
@@ -81,7 +81,7 @@ impl Removal<'_> {
     /// The time of a line that has ended goes on with the backups of the current one, which are `later`.
     fn other_lines(&mut self, lines: Vec<&mut Line>, later: &[BackupName]) {
         for line in lines {
-            if line.backups.last().is_none_or(|last| last.cluster != self.rule.newest.cluster) {
+            if line.backups.iter().all(|one| one.cluster != self.rule.newest.cluster) {
                 continue;
             }
 
@@ -104,6 +104,10 @@ impl Removal<'_> {
         later: &[BackupName],
         is_fresh: bool,
     ) -> Result<Option<StopCause>, BackupError> {
+        if line.is_mixed() {
+            return Ok(Some(StopCause::MixedLine));
+        }
+
         let last_to_stay = line.present().nth_back(self.rule.retention.at_least.get() - 1);
         let removable = last_to_stay.map_or(0, |first| line.backups.partition_point(|one| one < first));
         let old = self.rule.old(&Vec::from_iter(line.backups.iter().chain(later)), removable);
@@ -183,9 +187,10 @@ impl Removal<'_> {
         result
     }
 
-    /// True for an unfinished file before the first backup. It is old if the backups around it were, or else if the clocks say so.
+    /// True for an unfinished file of this cluster before the first backup. It is old if the backups around it were, or else if the clocks say so.
     fn is_left_over(&self, line: &Line, file: &str, were_others_old: bool) -> bool {
-        let name = owner(file).filter(|name| Some(name) < line.backups.first());
+        let name = owner(file)
+            .filter(|name| name.cluster == self.rule.newest.cluster && Some(name) < line.backups.first());
         name.is_some_and(|name| were_others_old || self.rule.is_old_by_clocks(&name))
     }
 

@@ -7,6 +7,19 @@
 //! - by the line: the believed steps from it to the new backup add up to more than the age.
 //!
 //! Then all before it are old, too, whatever their own times say.
+//!
+//! `clock.rs` says which times can be true, and which steps are believed. With hourly backups and an age of 30 days, this follows:
+//!
+//! | what has happened | result |
+//! | --- | --- |
+//! | 40 days ago, the controller's clock was a year ahead for one day | The backups of that day go together with those around them |
+//! | All clocks jump a year ahead | If the line had two backups before, none goes early. A stop is reported until those from before the jump are gone |
+//! | The cluster was down for 10 days | That looks like a jump, so these days do not count. The oldest backup gets 40 days old |
+//! | The store was down for 10 days, but the cluster ran | The new records prove that the time has passed, so it counts |
+//! | The clock of the writer or of the controller is behind | A backup goes only when it is old by that clock, too |
+//!
+//! A delay is reported as a stop if it is more than a tenth of the age, and more than an hour: here when the oldest backup is 33 days old, or
+//! has a time 3 days in the future. A jump of which at least half counts is not reported.
 
 use crate::clock::{Steps, TimeJump, well_dated};
 use crate::error::BackupError;
@@ -62,6 +75,8 @@ pub enum StopCause {
     NoIntactBackup,
     /// A request for a line other than that of the new backup has failed.
     Failed(Arc<BackupError>),
+    /// The line has the backups of several clusters, so their ages and numbers mean nothing.
+    MixedLine,
 }
 
 /// The result for one line.

@@ -10,7 +10,7 @@ use crate::options::BackupOptions;
 use crate::origin::Origin;
 use crate::progress::OnProgress;
 use crate::source::Source;
-use crate::store::Store;
+use crate::store::{MixedLine, Store};
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -45,6 +45,8 @@ pub struct Written {
     pub passed_over: Vec<Arc<BackupError>>,
     /// The number of files in the store. Above [`Store::OBJECTS_MAX`], it cannot be listed.
     pub objects: usize,
+    /// The lines of the store that have backups of several clusters. Readers refuse the store while there is one.
+    pub mixed_lines: Vec<MixedLine>,
 }
 
 impl Writer {
@@ -122,6 +124,7 @@ impl Writer {
             removal_error,
             passed_over: std::mem::take(&mut inventory.passed_over),
             objects: inventory.objects(),
+            mixed_lines: inventory.lines.iter().filter_map(|line| store.mixed_line(line)).collect(),
         })
     }
 

@@ -4,7 +4,7 @@ use super::findings::{fact_in_backup, first_of_each_kind, first_ones, sentence};
 use crate::base::clock::utc;
 use crate::base::exit::chain;
 use crate::base::quoting::{printable, quote, quote_path};
-use crate::options::source::lines::time_jump;
+use crate::options::source::lines::{mixed_line, time_jump};
 use indicatif::HumanBytes;
 use kraftlog_backup::{
     Backup, BackupError, BackupName, Location, RetentionStop, StopCause, Store, Writer, Written,
@@ -119,6 +119,7 @@ pub(crate) fn store_warnings(written: &Written, is_plain: bool) -> Vec<String> {
 
     let mut all = first_ones(passed_over);
     all.extend(line.into_iter().chain(gap).chain(behind).chain(plain));
+    all.extend(written.mixed_lines.iter().map(mixed_line));
     all.extend(written.stops.iter().map(stop_warning).chain(objects));
     all
 }
@@ -147,6 +148,10 @@ fn stop_warning(stop: &RetentionStop) -> String {
         }
         StopCause::NoIntactBackup => {
             "none of the later backups is intact; `kraftlog verify` with this line says why".to_owned()
+        }
+        StopCause::MixedLine => {
+            "it has backups of several clusters; `kraftlog verify` with this line names their files"
+                .to_owned()
         }
         StopCause::Failed(error) => printable(&chain(error)),
         _ => "`kraftlog verify` with this line may say why".to_owned(),

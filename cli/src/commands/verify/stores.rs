@@ -3,7 +3,7 @@
 use super::logs::why_too_old;
 use crate::base::exit::{Failure, chain};
 use crate::base::output::Output;
-use crate::options::source::lines::summary;
+use crate::options::source::lines::{mixed_line, mixed_line_choices, summary};
 use crate::views::findings::{fact_in_backup, first_of_each_kind, first_ones, line as print_line, sentence};
 use kraftlog_backup::{LineReport, Location, Problem, StoreReport, StoreVerdict, StoredArchive};
 use kraftlog_tools::verify::Finding;
@@ -62,7 +62,8 @@ impl<'a> StoreView<'a> {
 impl<'a> LineView<'a> {
     fn of(location: &Location, report: &'a LineReport) -> LineView<'a> {
         let line = &report.line;
-        let newest = line.backups.last();
+        // A line with several clusters has no summary, and no newest backup.
+        let newest = report.summary.as_ref().map(|summary| &summary.newest);
 
         LineView {
             path: location.name_of(&line.name),
@@ -121,6 +122,7 @@ impl ProblemView {
             Problem::AcceptedGap(gap) => {
                 vec![format!("accepted gap: no backup has offsets {} to {}", gap.start, gap.end - 1)]
             }
+            Problem::MixedLine(line) => [vec![mixed_line(line)], mixed_line_choices(line)].concat(),
             Problem::TooOld(age) => vec![why_too_old(age)],
             other => vec![other.verdict().to_string()],
         };
@@ -168,8 +170,9 @@ pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Resu
     let problems = || lines().flat_map(|line| &line.problems);
 
     // The errors of the others have their next step.
-    let needs_step =
-        |problem: &&Problem| !matches!(problem, Problem::InColdStorage(_) | Problem::OutOfReach(_));
+    let needs_step = |problem: &&Problem| {
+        !matches!(problem, Problem::InColdStorage(_) | Problem::OutOfReach(_) | Problem::MixedLine(_))
+    };
     let mut verdicts: BTreeSet<StoreVerdict> = problems().filter(needs_step).map(Problem::verdict).collect();
     for store in stores {
         let lacks_key = store.lines.iter().any(|line| line.only_hashed > 0);
@@ -196,7 +199,7 @@ pub(super) fn print_next_steps(stores: &[StoreReport], out: &mut Output) -> Resu
     }
 
     let mut partly_read = stores.iter().filter(|store| !store.is_deep).flat_map(|store| &store.lines);
-    if partly_read.any(|report| report.line.backups.len() > 1) {
+    if partly_read.any(|report| report.summary.as_ref().is_some_and(|summary| summary.backups > 1)) {
         out.line("Not checked: the content of the older backups (--deep).")?;
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! The exit status and the next step if a name gives no log.
 
-use super::lines::{choices, without_manifest};
+use super::lines::{choices, mixed_line, mixed_line_choices, without_manifest};
 use crate::base::exit::{Exit, Failure};
 use crate::base::quoting::quote;
 use crate::options::point::{Point, name_or_end};
@@ -29,6 +29,9 @@ pub(crate) fn failure(error: ReadError, at: Option<Point>) -> Failure {
                 lines.len()
             );
             Failure::new(Exit::REFUSED, "SeveralLines", sentence).with(choices(&lines))
+        }
+        ReadError::MixedLine(line) => {
+            Failure::new(Exit::REFUSED, "MixedLine", mixed_line(&line)).with(mixed_line_choices(&line))
         }
         ReadError::NoSuchPoint { store, lines, .. } => {
             let at = name_or_end(at);

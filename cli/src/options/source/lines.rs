@@ -2,7 +2,7 @@
 
 use crate::base::clock::{now_ms, time_and_age, utc};
 use crate::base::quoting::quote;
-use kraftlog_backup::{LineSummary, StoredArchive, TimeJump};
+use kraftlog_backup::{LineSummary, MixedLine, StoredArchive, TimeJump};
 
 /// What a line has, in one sentence.
 pub(crate) fn summary(line: &LineSummary) -> String {
@@ -21,6 +21,36 @@ pub(crate) fn summary(line: &LineSummary) -> String {
 /// Two rows for each line: the word that names it in a command, and its summary.
 pub(super) fn choices(lines: &[LineSummary]) -> Vec<String> {
     lines.iter().flat_map(|line| [quote(&line.name), format!("  {}", summary(line))]).collect()
+}
+
+/// The fault and its remedy. It has nothing that changes with each backup, so that an observer prints it once.
+pub(crate) fn mixed_line(line: &MixedLine) -> String {
+    let patterns = Vec::from_iter(line.clusters.iter().map(|one| format!("{}*", quote(&one.prefix))));
+
+    format!(
+        "{} has backups of {} clusters, as after a copy by hand, so no command reads from this store. The name of each file begins with \
+         its cluster id. Move the files of the wrong cluster out of the store: {}",
+        quote(&line.name),
+        line.clusters.len(),
+        patterns.join(" or ")
+    )
+}
+
+/// What each cluster has in a mixed line, and how to read one of them without a change of the store.
+pub(crate) fn mixed_line_choices(line: &MixedLine) -> Vec<String> {
+    let mut rows = vec![
+        "your cluster.id is in the meta.properties of each node. To read a backup before the move, name it in the place of the store:".to_owned(),
+    ];
+
+    for one in &line.clusters {
+        let time = time_and_age(one.newest.time_s * 1000, now_ms());
+        rows.push(quote(&one.newest_archive));
+        rows.push(format!(
+            "  the newest of {} backup(s) of cluster {}, newest record {time}",
+            one.backups, one.newest.cluster
+        ));
+    }
+    rows
 }
 
 pub(super) fn without_manifest(archive: &StoredArchive) -> String {
