@@ -1,7 +1,16 @@
 //! The signals that concern all commands.
 
-use signal_hook::consts::SIGXFSZ;
+use signal_hook::consts::{
+    SIGABRT, SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU, SIGXFSZ,
+};
 use std::sync::Arc;
+
+/// The signals that ask for a stop: Ctrl-C, a service manager, and a closed terminal.
+pub(crate) const STOPPING: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
+
+/// The other signals that end a process, and that a person or a supervisor sends: Ctrl-\, a watchdog, a timer, the rotation of a log
+/// file, and `ulimit -t`. The signals of a fault, such as SIGSEGV, and those of a profiler keep their handlers.
+pub(crate) const ABORTING: [i32; 6] = [SIGQUIT, SIGABRT, SIGALRM, SIGUSR1, SIGUSR2, SIGXCPU];
 
 /// Lets a write beyond `ulimit -f` fail with "File too large". By default, its signal ends the process, without a message or a cleanup.
 pub(crate) fn survive_file_size_limit() {

@@ -1,11 +1,10 @@
 //! A temporary directory that is also removed after Ctrl-C.
 //!
-//! It is removed when the value is dropped, and when SIGINT, SIGTERM, or SIGHUP ends the process. What a killed process has
+//! It is removed when the value is dropped, and when one of the signals in `signals.rs` ends the process. What SIGKILL or a crash has
 //! left is removed by the next one that creates a directory at the same place. A lock on the directory tells whether its
 //! process still runs.
 
-use crate::base::signals::is_ignored;
-use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use crate::base::signals::{ABORTING, STOPPING, is_ignored};
 use signal_hook::flag::register_conditional_default;
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
@@ -40,7 +39,7 @@ impl TemporaryDir {
     pub(crate) fn create_in(parent: &Path) -> io::Result<TemporaryDir> {
         static HANDLES_SIGNALS: AtomicBool = AtomicBool::new(false);
         if !HANDLES_SIGNALS.swap(true, Ordering::SeqCst) {
-            remove_on_signal()?;
+            remove_on_signal(&[&STOPPING[..], &ABORTING].concat())?;
         }
         TemporaryDir::without_signals(parent)
     }
@@ -89,8 +88,9 @@ fn existing() -> MutexGuard<'static, Vec<PathBuf>> {
     EXISTING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn remove_on_signal() -> io::Result<()> {
-    let wanted = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| !is_ignored(*signal));
+/// From now on, each of these signals removes all temporary directories before it ends the process.
+pub(crate) fn remove_on_signal(signals: &[i32]) -> io::Result<()> {
+    let wanted = signals.iter().copied().filter(|signal| !is_ignored(*signal));
 
     // The disk may hang, so the second signal ends the process at once.
     let is_second = Arc::new(AtomicBool::new(false));

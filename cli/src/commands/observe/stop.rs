@@ -1,9 +1,10 @@
 //! Ends an observer at a signal, also if nobody reads its output.
 
 use crate::base::exit::Exit;
-use crate::base::signals::is_ignored;
+use crate::base::signals::{ABORTING, STOPPING, is_ignored};
+use crate::base::temporary_dir::remove_on_signal;
 use kraftlog_io::{Rt, rt};
-use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::consts::SIGHUP;
 use signal_hook::iterator::Signals;
 use std::io;
 use std::sync::Arc;
@@ -13,8 +14,12 @@ use tokio::sync::watch;
 const LAST_MESSAGE_WAIT: Duration = Duration::from_secs(2);
 
 /// The first signal asks for a clean stop. A second one ends the process, for example if its disk does not answer.
+///
+/// A signal such as SIGQUIT ends the process without a last backup, but removes the files of a backup that is being made.
 pub(crate) fn at_signal() -> io::Result<watch::Sender<bool>> {
-    let wanted = [SIGINT, SIGTERM].into_iter().chain(Some(SIGHUP).filter(|signal| !is_ignored(*signal)));
+    remove_on_signal(&ABORTING)?;
+
+    let wanted = STOPPING.into_iter().filter(|signal| *signal != SIGHUP || !is_ignored(*signal));
     let mut signals = Signals::new(wanted)?;
     let stop = watch::Sender::new(false);
     let asked = stop.clone();

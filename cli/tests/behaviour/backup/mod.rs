@@ -4,11 +4,13 @@ mod commands;
 mod cost;
 mod damage;
 mod keep;
+mod mixed_line;
 mod observer;
 mod proxy;
 mod s3;
 mod s3_answers;
 mod set_up;
+mod signals;
 mod staged_s3;
 mod targets;
 
