@@ -2,6 +2,15 @@
 //!
 //! The order of a line is that of its offsets. Each time comes from the clock of the controller that led then, and that clock may have
 //! been wrong.
+//!
+//! A step of more than two hours from one backup to the next is a *jump*, unless the line has two more steps that are at least a quarter as
+//! long. So with one backup a day, each step of 24 hours counts in full. If the line has only two steps, the shorter one must be at least a
+//! quarter as long, and a single step is no jump. Of a jump, only half a second counts for each new record, because an idle controller writes
+//! two records a second. For example, a step of one year with 7,200 new records counts as one hour.
+//!
+//! After a clock was set back, a line passes the same time twice. For example, five backups end at 10:00, 11:00, 12:00, 10:30, and 11:30.
+//! The place of 10:45 is then the fifth backup: the last one that is not inside a jump. If that backup begins before the clock was set back,
+//! a reader can get the first 10:45, or no state. A series begins at the first place instead, in the second backup (`read/series.rs`).
 
 use crate::name::BackupName;
 use kraftlog_core::Offset;

@@ -1,6 +1,16 @@
 //! The loader of the engine, which writes the snapshots of the copy, and what the observer reports of its images.
 //!
 //! A record that this build cannot apply never stops the copy. A file that cannot be read does, because the copy is then no backup.
+//!
+//! While the observer cannot write snapshots, as with the records of a newer Kafka or without a metadata.version, it takes each new snapshot
+//! of the leader, and removes old records as usual. A backup then begins at such a snapshot, and can be larger.
+//!
+//! After a record that does not fit the state before it, it removes no old record and reports no change until the leader has a
+//! snapshot after that record.
+//!
+//! Its own snapshots keep the state of an unfinished migration from ZooKeeper. A Kafka controller cannot start from a snapshot that ends
+//! directly before a transaction, so the loader avoids that offset. If it has written one there before the transaction arrived, it writes
+//! another one when the transaction has ended.
 
 use crate::error::ObserveError;
 use crate::status::Notice;

@@ -2,6 +2,8 @@
 //!
 //! An archive with several metadata logs is refused, because its paths do not show which one is current. Only the old logs in the
 //! folders that kraftlog makes inside a log directory are passed over.
+//!
+//! A folder with a name such as `metadata-20261228` looks like a partition of the topic `metadata`, so the segments directly in it are skipped.
 
 use crate::error::ArchiveFault;
 use kraftlog_core::codecs::names::{METADATA_PARTITION_DIR, Name, PartitionDir, QUORUM_STATE};

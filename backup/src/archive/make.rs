@@ -2,6 +2,9 @@
 //!
 //! Order: pack; unpack with the reader of all commands; replay the result as `verify --deep` does; encrypt. So the check sees the bytes that
 //! are stored, also if the node has changed its files meanwhile.
+//!
+//! An archive normally has only the snapshot at its beginning, so the replay compares no later snapshot with the log. If the replay finds
+//! damage, the archive also gets the newest snapshot of the directory, because a node may still start from that one.
 
 use super::layout::CHUNK_BYTES;
 use super::pack::pack;

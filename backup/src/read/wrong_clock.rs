@@ -1,4 +1,8 @@
 //! Finds the signs that a time may lead to another state than the one that the cluster had then.
+//!
+//! The signs are times that go back by more than a minute, between two backups or inside the log that is read, and a jump that passes over
+//! the time if less than half of it counts (`clock.rs`). A series of a store compares only the times at which its backups end, and only for
+//! its start. Nothing shows a clock that is always wrong, and one that is wrong by less than the time between two backups may not be seen.
 
 use super::event::{OnRead, ReadEvent, progress_to};
 use crate::clock::{SKEW_MAX_S, TimeJump};

@@ -1,4 +1,22 @@
 //! Whether a log continues a line. Without evidence it does not: a needless line costs a choice, and a mixed one can cost the cluster.
+//!
+//! A log with another cluster id, or that of a restored quorum, never continues a line. Usually the log has the last batch of the newest
+//! backup, which decides. Otherwise the log must not contradict that backup, and the two must share the first batch of an epoch, or topic ids.
+//!
+//! An election can replace the last records of a log. That is no contradiction if the backup did not know them as committed, and the last
+//! shared record is at most five minutes before its end. For example, a backup ends at offset 900, and knows that the records before 890 are
+//! committed. A log in a later epoch with other records from 895 on, two seconds before that end, continues the line. One with other records
+//! from 880 on does not.
+//!
+//! After a long time without backups, only the topic ids are left, of which a manifest has up to 200. The log must have one of them, so a
+//! backup without topics fails this test. So does a log whose epoch is more than 1,000 away. If the log is in a later epoch, and shows no
+//! replaced records, it must have all of them. For a backup with the topics `orders` and `audit`:
+//!
+//! | the log | result |
+//! | --- | --- |
+//! | is in the same epoch, and has only `orders` | It continues the line |
+//! | is in a later epoch, and has both | It continues the line, also if the controllers were set back to old disks that have both |
+//! | is in a later epoch, and `audit` was deleted before its newest snapshot | A new line begins, although the history is the same. No backup is lost |
 
 use crate::error::BackupError;
 use crate::manifest::Manifest;

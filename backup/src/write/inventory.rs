@@ -2,6 +2,9 @@
 //!
 //! A listing of a large store takes many requests. So the writer enters its own changes, and lists again only after a number of backups
 //! that grows with the store. Until then it does not see those of other writers. That is safe: its own backups leave no gap between them.
+//!
+//! For example, a store of 50,000 backups is listed once in 500 backups. A new writer always lists, which in S3 takes one request for each 500
+//! backups.
 
 use crate::error::BackupError;
 use crate::line::Line;

@@ -25,7 +25,33 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 
+const HELP: &str = "\
+Targets:
+  All targets are written at the same time, so one that is down delays no other. A target that is
+  refused at the start, such as a folder in a log directory, keeps all from being written.
+  In `offsets 0 to 195`, the second number is the end offset: the last record is 194.
+
+Exit codes:
+  0  The backup is stored and sound, or the store has it already
+  1  The backup is stored, but its check has findings, such as records of a newer Kafka
+  2  An argument, a key, or a setting for S3 is not valid
+  3  An I/O error, also in only one of several targets, or a closed pipe with `--to -`. Or old
+     backups could not be removed from the line of the new backup, which is then complete
+  5  Refused: for example, the log is empty, has a damaged batch, or has lost its end; or the file
+     of --to exists. A torn write at the end of the log does not prevent a backup
+
+JSON, one object for each target that was written:
+  kind                    `backup`
+  file, bytes, encrypted  The path or URL of the archive, its size, and whether it needs a key
+  isNew                   False if the store had this backup already
+  startOffset, endOffset  Its first offset, and the offset after its last record
+  epoch                   The leader epoch of its last record
+  warnings                The texts of the warnings
+  removed                 Only for a store: the number of old backups that were removed. It is null
+                          without --keep, and if the removal has failed";
+
 #[derive(Args)]
+#[command(after_long_help = HELP)]
 pub(crate) struct BackupArgs {
     /// The metadata directory of a broker or a controller, or the copy of an observer. Its node may run.
     #[arg(value_name = "DIR", required_unless_present = "config", conflicts_with = "config")]

@@ -22,7 +22,7 @@ pub(crate) struct TargetArgs {
     /// Send backups to S3 without encryption, although they contain credentials.
     #[arg(long, conflicts_with_all = ["recipient", "recipients_file"], help_heading = HEADING)]
     pub(crate) no_encryption: bool,
-    /// Remove older backups of this cluster from the store, for example 30d, 12h, or 90min. See also --keep-at-least.
+    /// Remove older backups of this cluster from the store, for example 30d, 12h, or 90min. The units are s, min, h, d, and w: write 180d for six months. See also --keep-at-least.
     #[arg(long, value_name = "AGE", help_heading = HEADING)]
     pub(crate) keep: Option<Keep>,
     /// With --keep, each line keeps this many backups, however old they are.

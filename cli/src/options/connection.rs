@@ -14,7 +14,7 @@ pub(crate) struct ConnectionArgs {
     /// Controllers of the quorum, separated by commas. One is enough to find the others.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required_unless_present_any = ["config", "command_config"])]
     bootstrap_controller: Vec<Address>,
-    /// Settings for TLS and SASL, with the keys of a Kafka client.
+    /// Settings for TLS and SASL, with the keys of a Kafka client. Its bootstrap.controllers can name the controllers.
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     command_config: Option<PathBuf>,
     /// Connect as the node with this server.properties does. Its id and its directories are not used.

@@ -1,6 +1,9 @@
 //! Keeps certificates, passwords, and tokens current: their files are read again before a login.
 //!
 //! If they cannot be read, for example in the middle of a renewal, the last good ones stay in use.
+//!
+//! The config providers are asked again, too. If one file or provider fails, the old values of all stay. A provider without a value is no
+//! failure: its placeholder becomes the new value. A new password that the controller rejects does not bring the old one back.
 
 use crate::security::{ConnectionConfig, Credentials, SettingError, Source};
 use std::sync::Arc;

@@ -3,6 +3,14 @@
 //! Raft compares offsets and epochs only. A quorum that was formatted again with the same cluster id uses both a second time. So the
 //! observer fetches one batch that it already has, and compares it. If the logs have no batch in common, only epochs, voters, and topic
 //! ids can show that the quorum is another one. They cannot prove the opposite, so the copy is then saved before it changes.
+//!
+//! Without a common batch, each of these shows another quorum:
+//!
+//! - The leader's snapshot ends before the last committed record of the copy, or has an older epoch.
+//! - The copy has topics, and that snapshot has none of their ids. This also happens if all these topics were deleted meanwhile.
+//! - The copy needs a snapshot from a restored quorum, which is known by an epoch at least 500,000 above that of the copy's last record. A
+//!   restore with surveys adds a snapshot in a new epoch. If the leader has no older one, even a copy that is up to date is refused.
+//! - The quorum is dynamic, and has none of the voters that the copy knows.
 
 use super::steps::CopyState;
 use crate::error::Evidence;

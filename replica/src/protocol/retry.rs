@@ -2,6 +2,12 @@
 //!
 //! One answer never stops an observer, and one address does not while another one may be of its quorum. After it has followed, wrong
 //! credentials do not stop it either: a controller that has just started does not know its users and ACLs yet.
+//!
+//! One controller may have been formatted by mistake. So without `once`, another history stops the observer only when all its addresses lead
+//! to such a quorum, and never while one controller is down. After it has followed, the same holds for another cluster id.
+//!
+//! A new connection that is closed without an answer never stops it. The controller may be stopping, although a wrong `security.protocol` or
+//! client certificate can look the same.
 
 use crate::error::{ControllerFault, ObserveError};
 use crate::wire::{Address, Quorum};

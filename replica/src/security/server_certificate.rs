@@ -1,4 +1,11 @@
 //! OpenSSL checks the chain of a server. This adjusts its result where Java has other rules.
+//!
+//! - Each certificate in the truststore is trusted, also that of an intermediate CA or of the server itself. The dates of a CA in the
+//!   truststore are not checked. Those of the server's own certificate always are, even if it is in the truststore.
+//! - A certificate that signs others must be marked as a CA, also if it is in the truststore.
+//! - The host name is compared with the DNS names in the certificate. A certificate without DNS names must have exactly one common name,
+//!   which is then compared. An IP address must be among the IP addresses in the certificate.
+//! - Revocation is not checked, with either a CRL or OCSP.
 
 use super::hooks;
 use openssl::error::ErrorStack;

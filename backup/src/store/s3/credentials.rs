@@ -1,4 +1,6 @@
 //! Where the credentials come from. The order is that of object_store. Nothing here sends a request.
+//!
+//! With only one of the two access keys, object_store refuses the settings, and uses no later source.
 
 use super::variables::Variables;
 

@@ -1,4 +1,10 @@
 //! A store in S3. The calls block; each runs its requests on the runtime of the bucket.
+//!
+//! After a failure that may pass, such as a broken connection or the status 503, an upload or a download gets up to three attempts. Within
+//! one attempt, a failed request is repeated up to five times, but not later than 60 seconds after it was first sent. A refusal such as
+//! `AccessDenied` is not repeated.
+//!
+//! The check that a single file does not exist yet can miss one that another writer creates at the same moment.
 
 mod answer;
 mod credentials;

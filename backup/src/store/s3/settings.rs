@@ -1,4 +1,7 @@
 //! From the `AWS_` variables to a client. Nothing here sends a request. No message repeats the value of a variable that may be a secret.
+//!
+//! Each variable that object_store knows is passed on to it. `AWS_SSE_KMS_KEY_ID` gives `AWS_SERVER_SIDE_ENCRYPTION` the default `aws:kms`.
+//! `AWS_SSE_BUCKET_KEY_ENABLED` has an effect only together with one of these two.
 
 use super::credentials::Credentials;
 use super::http::Connector;

@@ -17,7 +17,7 @@ pub(crate) struct ObserveBackupArgs {
     /// Write backups to this store: a folder or s3://BUCKET/PREFIX. Can be repeated, and each store gets the backups.
     #[arg(long, value_name = "STORE", help_heading = HEADING)]
     backup_to: Vec<PathBuf>,
-    /// After a change, the next backup begins within this time. Without a change, one begins each hour.
+    /// After a change, the next backup begins within this time, which is at most 1h. Without a change, one begins each hour.
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = duration, requires = "backup_to", help_heading = HEADING)]
     backup_every: Duration,
     /// Large backups come less often, so that each store gets in a day at most this many GiB. One comes each hour in any case.

@@ -1,4 +1,7 @@
 //! Prints the changes of `--print-changes`, from where the last run has ended. What it cannot print, it names in a warning.
+//!
+//! If a run has stored more than it has printed, the next run prints the rest as one difference. For that it needs the state at the offset
+//! in `printed`, from the log or from a saved state. Without it, these changes are only named in a warning.
 
 use super::args::ObserveArgs;
 use super::event::Event;

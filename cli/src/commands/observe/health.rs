@@ -60,7 +60,11 @@ impl Health {
 
         for (name, help, value) in [
             ("ready", "1 if the copy was complete in the last 10 seconds", self.is_ready(now).into()),
-            ("lag_records", "Committed records that the copy is known to lack", status.lag()),
+            (
+                "lag_records",
+                "Committed records that the copy is known to lack. It does not grow while no leader answers",
+                status.lag(),
+            ),
             ("committed_offset", "The end of the committed records in the copy", status.committed.0),
             (
                 "lacks_own_snapshots",
@@ -114,7 +118,7 @@ impl BackupHealth {
         let age = self.checked_at.map_or(f64::INFINITY, |then| now.saturating_sub(then).as_secs_f64());
         registry.register(
             "last_backup_age_seconds",
-            "Time since the last checked backup began",
+            "Time since the last checked backup began. Infinite until the first backup after a start",
             ConstGauge::new(age),
         );
         for (name, help, value) in [

@@ -1,4 +1,6 @@
 //! What waits to be printed on one stream. It is bounded: above the limit, events are only counted, and changes become one difference.
+//!
+//! An empty difference counts, too. So with an idle cluster, the limit is reached about half an hour after the output has blocked.
 
 use super::event::Event;
 use super::span::Span;

@@ -1,4 +1,7 @@
 //! The changes of one span as lines. Its batches give each change its own offset and time; without them, all have those of its end.
+//!
+//! A span has no batches if its changes came in a snapshot or were merged, if more than 16 MiB of records were committed together, or if more
+//! than 32 MiB wait to be printed. The sentences then tell only the difference between the two states.
 
 use super::span::Span;
 use crate::base::exit::Failure;

@@ -2,6 +2,8 @@
 //!
 //! The content decides the type, because Java also reads PKCS12 where JKS is configured. Only the containers are read here.
 //! Certificates, keys, ciphers, and hashes are those of OpenSSL, whose own reader of PKCS12 gives only one key, and has one password.
+//!
+//! PEM keys with `DEK-Info`, PBMAC1 in PKCS12, secret keys in JCEKS, and PKCS11 are not supported.
 
 mod ber;
 mod entries;
