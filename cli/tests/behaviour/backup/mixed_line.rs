@@ -105,7 +105,7 @@ fn the_writer_of_the_foreign_cluster_removes_nothing_from_the_line_either() {
     let scene = Scene::new();
     scene.place.shell("cp -r other-store/line-* store/").expect(0, "");
 
-    run(&scene.place, &format!("backup late --to store {KEEP_ONE}"), 0, "old backups stay in");
+    run(&scene.place, &format!("backup late --to store {KEEP_ONE}"), 0, "backups of several clusters");
     assert_eq!(scene.count("*/*.tar.gz"), 4);
 }
 
