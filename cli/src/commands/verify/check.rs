@@ -44,7 +44,8 @@ pub(super) fn run(args: &VerifyArgs, nodes: Vec<Target>, out: &mut Output) -> Re
 fn failed(error: ReadError, at: Option<Point>) -> Failure {
     match error {
         ReadError::Verify(cause) => of_verify(cause),
-        // A damaged archive is a verdict.
+        // A mixed line or a damaged archive is a verdict.
+        ReadError::MixedLine(_) => Failure { exit: Exit::FINDINGS, ..failure(error, at) },
         _ if error.is_damaged_or_newer() => Failure { exit: Exit::FINDINGS, ..failure(error, at) },
         _ => failure(error, at),
     }
