@@ -124,11 +124,12 @@ parts_with_random_tests() {
 }
 
 parts_with_kafka() {
-    local part=$1 version trips restores drills undoes observers
+    local part=$1 version trips restores drills twins undoes observers
     trips="$LOADER_CODE $FORMAT_CODE $(commands dump) $(script_with_kafka tests/interop/run) $INTEROP_NODE"
     trips+=" engine/examples/leader.rs tests/src/image tests/fixtures/image-4.4.0"
     restores="$COMMANDS_CODE $(script_with_kafka tests/interop/restore)"
     drills="$COMMANDS_CODE $REVERT_CODE $(script_with_kafka tests/interop/drill) tests/interop/ledger tests/s3-server"
+    twins="$(script_with_kafka tests/interop/twin) tests/interop/ledger"
     undoes="$COMMANDS_CODE $REVERT_CODE $(script_with_kafka tests/interop/undo) tests/interop/ledger $INTEROP_NODE"
     observers="$COMMANDS_CODE $OBSERVER_CODE $(script_with_kafka tests/interop/observe) $INTEROP_NODE"
 
@@ -160,6 +161,14 @@ parts_with_kafka() {
         $part "drill-$version" more 4 "$drills" "Three seeded drills with Kafka $version" \
             with "DRILL_SEEDS=$(seeds 1 3)" interop drill 'seed/*' "$version"
     done
+
+    $part twins evening,more 8 "$COMMANDS_CODE $REVERT_CODE $twins" \
+        "Rescued topics equal their twins: two seeds with Kafka 4.4.0 and with 3.9.1" with "TWIN_SEEDS=$(seeds 1 2)" interop twin '*' 4.4.0 3.9.1
+    for version in 4.4.0 3.9.1; do
+        $part "twins-$version" more 20 "$COMMANDS_CODE $REVERT_CODE $twins" "Ten more seeds of the twins with Kafka $version" \
+            with "TWIN_SEEDS=$(seeds 3 12)" interop twin '*' "$version"
+    done
+    $part twins-old-faults rare 7 "$twins" "One seed of the twins finds the faults of release 0.1.2" old_rescues_are_found
 
     $part undo evening,more 17 "$undoes" "History and revert on clusters of Kafka 4.4.0 and 3.9.1" interop undo '*' 4.4.0 3.9.1
 
@@ -308,15 +317,31 @@ old_faults_with_stores_are_found() {
 
 is_found_in() { # COMMIT FOLDER TEST RULE...: the test shows that the binary of this commit breaks these rules
     local old=$TARGET_DIR/$2 rule
-    need_commits "$1"
-    mkdir -p "$old/source"
-    git archive "$1" | tar -xC "$old/source"
-    cargo build --manifest-path "$old/source/Cargo.toml" --target-dir "$old" -p kraftlog-cli
+    build_old "$1" "$old"
 
     SEEDS=0..200 KRAFTLOG_BIN=$old/debug/kraftlog test_crates kraftlog-cli --test behaviour "$3" >"$old/found" || true
     for rule in "${@:4}"; do
         grep -FxA2 "violated $rule" "$old/found" || failed "not found: $rule"
     done
+}
+
+# That release showed aborted records after a torn or preallocated end, left time indexes incomplete, and lost replicas.
+old_rescues_are_found() {
+    local old=$TARGET_DIR/old-rescues found
+    build_old "$RELEASED" "$old"
+
+    TWIN_SEEDS=1 KRAFTLOG_BIN=$old/debug/kraftlog tests/interop/twin 4.4.0 | tee "$old/found" || true
+    ! grep -q '^skip' "$old/found" || return 0
+    for found in 'aborted records:torn' 'aborted records:preallocated' 'missing records:quiet' 'replicas:replicated' 'search by time:short-segments'; do
+        grep -qE "${found%:*} \[([^]]* )?${found#*:}[] ]" "$old/found" || failed "not found: $found"
+    done
+}
+
+build_old() { # COMMIT FOLDER: the program is then FOLDER/debug/kraftlog
+    need_commits "$1"
+    mkdir -p "$2/source"
+    git archive "$1" | tar -xC "$2/source"
+    cargo build --manifest-path "$2/source/Cargo.toml" --target-dir "$2" -p kraftlog-cli
 }
 
 fuzz() { # [TARGET]...

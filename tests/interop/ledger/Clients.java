@@ -23,6 +23,8 @@ public final class Clients {
     private final Access access = new Access(cluster, ledger);
     private final Mistakes mistakes = new Mistakes(cluster);
     private final Description description = new Description(cluster, mistakes);
+    private final Twins twins = new Twins(cluster, topics, producers);
+    private final TwinJudge judge = new TwinJudge(cluster, twins);
     private final Tools tools = new Tools();
     private Stream stream;
 
@@ -56,6 +58,8 @@ public final class Clients {
             case "same-as": return description.awaitSame(words.get(0), words.size() > 1);
             case "stop-stream": return stream.stop();
             case "append-bad-record": return BadRecord.append(Path.of(words.get(0)));
+            case "twin-outcome": return twins.outcome(words.get(0), Long.parseLong(words.get(1)), words.size() > 2 ? words.get(2) : null);
+            case "twin-compare": return judge.compare(Path.of(words.get(0)), Long.parseLong(words.get(1)), Long.parseLong(words.get(2)));
             default:
                 perform(request, words);
                 return "";
@@ -101,6 +105,15 @@ public final class Clients {
             case "abandon" -> producers.abandon(first);
             case "commit-offsets" -> consumers.commit(first, words.get(1));
             case "start-stream" -> stream = new Stream(ledger, first, producers, consumers);
+
+            case "twin-create" -> twins.create(first, words.get(1), from(2, words));
+            case "twin-write" -> twins.write(first, words.get(1), number(2, words), number(3, words), number(4, words));
+            case "twin-write-lost" -> twins.writeLost(first, words.get(1), number(2, words));
+            case "twin-commit" -> twins.end(first, true);
+            case "twin-abort" -> twins.end(first, false);
+            case "twin-restart" -> twins.restart(first);
+            case "twin-await-markers" -> twins.awaitMarkers();
+            case "twin-await-compaction" -> judge.awaitCompaction();
 
             case "await-full-isrs" -> cluster.awaitFullIsrs();
             case "await-isr-size" -> cluster.awaitIsrSize(first, number(1, words));
