@@ -44,9 +44,11 @@ answer_question() { # QUESTION: fails if it has no answer, or has got it before
 
 choose_outcome() { # QUESTION: sets choice
     local partition writer='' second
-    local name_pattern='transactional\.id "([^"]+)"' time_pattern='last record[^'$'\t'']*([A-Z][a-z]{2} [A-Z][a-z]{2} +[0-9]+ [0-9:]{8} UTC [0-9]{4})'
+    local name_pattern='transactional\.id "([^"]+)"'
+    # The second form is that of release 0.1.2.
+    local time_pattern='last record (has the time|of) ([0-9-]{10}T[0-9:.]+Z|[A-Za-z0-9: ]+ UTC [0-9]{4})'
     read -r partition _ <<<"$1"
-    [[ $1 =~ $time_pattern ]] && second=$(date -d "${BASH_REMATCH[1]}" +%s) || return 0
+    [[ $1 =~ $time_pattern ]] && second=$(date -d "${BASH_REMATCH[2]}" +%s) || return 0
 
     if [[ $1 =~ $name_pattern ]]; then
         writer=${BASH_REMATCH[1]}
