@@ -1,8 +1,13 @@
 //! Whether the running cluster has every record that the surveys had.
 
+use super::copy::read_directory;
+use super::reach::ends_with_restore;
 use super::summary::FitSummary;
+use kraftlog_core::Epoch;
+use kraftlog_io::Disk;
 use serde::Serialize;
 use std::collections::HashMap;
+use std::path::Path;
 
 /// The result of [`FitSummary::compare_ends`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -53,6 +58,13 @@ impl FitSummary {
             }
         }
         Some(compared)
+    }
+
+    /// True if the log in `dir`, which has this summary, shows that no controller has led it. A cluster that runs then comes from another
+    /// restore, which may have had newer surveys.
+    pub async fn is_unused(&self, disk: &dyn Disk, dir: &Path) -> bool {
+        let directory = read_directory(disk, dir).await;
+        directory.is_ok_and(|directory| ends_with_restore(&directory.report, Some(Epoch(self.epoch))))
     }
 }
 

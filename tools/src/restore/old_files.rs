@@ -1,7 +1,12 @@
 //! The old files of a controller that was restored in place. They are kept until the operator removes them.
 
+use super::copy::read_directory;
 use super::dirs::{RestoreDirs, is_interrupted};
 use super::error::RestoreError;
+use super::reach::{ends_with_restore, may_end_after};
+use crate::offline::history::EPOCH_DISTANCE;
+use crate::offline::{NodeReport, relation};
+use kraftlog_core::Epoch;
 use kraftlog_io::atomic::create_dir_durably;
 use kraftlog_io::disk::remove_tree;
 use kraftlog_io::{Disk, IoError};
@@ -9,6 +14,23 @@ use std::path::{Path, PathBuf};
 
 /// Directories with the old files of the node, with a number.
 const OLD_DIR: &str = "kraftlog.old-";
+
+/// Why the old files may be the only good copy of some records.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum OldFilesRisk {
+    #[error("no controller has led the restored log in {} yet", dir.display())]
+    #[non_exhaustive]
+    NotLed { dir: PathBuf },
+    #[error("the restored log in {} is damaged or missing", dir.display())]
+    #[non_exhaustive]
+    Unsound { dir: PathBuf },
+    /// Also if the restored log no longer shows from which copy it has come.
+    #[error("{} may have records that the restored log lacks", old.display())]
+    #[non_exhaustive]
+    OwnRecords { old: PathBuf },
+}
 
 /// The directories with old files in a log directory, oldest first.
 ///
@@ -23,14 +45,56 @@ pub async fn old_files(disk: &dyn Disk, dir: &Path) -> Result<Vec<PathBuf>, Rest
     Ok(numbers.into_iter().map(|number| old_dir(&part, number)).collect())
 }
 
-/// Removes the old files that restores have kept. The node may be running. Returns what was removed.
+/// The id of the plan to remove the old files: it changes with their names and lengths. `None` if there are none.
+///
+/// # Errors
+/// Those of the disk.
+#[cfg(feature = "image")]
+pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<crate::PlanId>, RestoreError> {
+    let mut folders = Vec::new();
+    for old in old_files(disk, dir).await? {
+        let entries = disk.list(&old).await?;
+        let files =
+            std::collections::BTreeMap::from_iter(entries.into_iter().map(|entry| (entry.name, entry.len)));
+        folders.push((old.file_name().map(ToOwned::to_owned), files));
+    }
+    Ok((!folders.is_empty()).then(|| crate::PlanId::of(&folders)))
+}
+
+/// `None` if nothing is lost with the old files: a controller has led the restored log, and that has all their records. The node may be running.
+///
+/// # Errors
+/// Those of the disk; [`RestoreError::Interrupted`]; [`RestoreError::BadFitFile`].
+pub async fn old_files_risk(disk: &dyn Disk, dir: &Path) -> Result<Option<OldFilesRisk>, RestoreError> {
+    refuse_interrupted(disk, dir).await?;
+    let all_old = old_files(disk, dir).await?;
+    if all_old.is_empty() {
+        return Ok(None);
+    }
+
+    let restored = read_directory(disk, dir).await?.report;
+    if restored.log.is_none() || restored.doubts().any(|doubt| doubt.forbids_start()) {
+        return Ok(Some(OldFilesRisk::Unsound { dir: dir.to_path_buf() }));
+    }
+    if ends_with_restore(&restored, fit_epoch(disk, dir).await?) {
+        return Ok(Some(OldFilesRisk::NotLed { dir: dir.to_path_buf() }));
+    }
+
+    for old in all_old {
+        if !has_all_records(disk, &restored, &read_directory(disk, &old).await?.report).await? {
+            return Ok(Some(OldFilesRisk::OwnRecords { old }));
+        }
+    }
+    Ok(None)
+}
+
+/// Removes the old files that restores have kept, whatever they have: ask [`old_files_risk`] first. The node may be running. Returns what
+/// was removed.
 ///
 /// # Errors
 /// [`RestoreError::Interrupted`]: an unfinished restore still needs them.
 pub async fn discard_old_files(disk: &dyn Disk, dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
-    if is_interrupted(disk, dir).await? {
-        return Err(RestoreError::Interrupted { dir: dir.to_path_buf() });
-    }
+    refuse_interrupted(disk, dir).await?;
     let old = old_files(disk, dir).await?;
     for dir in &old {
         remove_tree(disk, dir).await?;
@@ -52,6 +116,39 @@ pub(super) async fn new_old_dir(disk: &dyn Disk, part: &Path) -> Result<PathBuf,
     let dir = old_dir(part, number);
     create_dir_durably(disk, &dir).await?;
     Ok(dir)
+}
+
+async fn refuse_interrupted(disk: &dyn Disk, dir: &Path) -> Result<(), RestoreError> {
+    if is_interrupted(disk, dir).await? {
+        return Err(RestoreError::Interrupted { dir: dir.to_path_buf() });
+    }
+    Ok(())
+}
+
+/// A log that was restored to an earlier point, or rebuilt, has no older epoch that shows its restore.
+#[cfg(feature = "image")]
+async fn fit_epoch(disk: &dyn Disk, dir: &Path) -> Result<Option<Epoch>, RestoreError> {
+    Ok(super::summary::FitSummary::read(disk, dir).await?.map(|fit| Epoch(fit.epoch)))
+}
+
+/// This build takes such a log for one whose copy is not known.
+#[cfg(not(feature = "image"))]
+async fn fit_epoch(_: &dyn Disk, _: &Path) -> Result<Option<Epoch>, RestoreError> {
+    Ok(None)
+}
+
+/// True if the restore that has replaced `old` began with a copy that was at least as new.
+async fn has_all_records(disk: &dyn Disk, restored: &NodeReport, old: &NodeReport) -> Result<bool, IoError> {
+    let old_epoch = old.history.position().0;
+    // With a greater distance, another restore lies between, and the log no longer shows the copy of that one.
+    let restore = restored.history.restores().into_iter().find(|restore| {
+        restore.epoch > old_epoch && restore.copy_epoch.0.saturating_sub(old_epoch.0) < EPOCH_DISTANCE
+    });
+    if restore.is_none_or(|restore| may_end_after(old, (restore.copy_epoch, restore.copy_end))) {
+        return Ok(false);
+    }
+
+    Ok(relation(disk, restored, old, &|_| {}).await?.is_none_or(|both| both.relation.may_be_one_history()))
 }
 
 fn old_dir(part: &Path, number: u32) -> PathBuf {

@@ -3,7 +3,7 @@
 use super::failure::failure;
 use super::node::Node;
 use crate::base::exit::{Exit, Failure};
-use crate::base::output::Output;
+use crate::base::output::{Output, say};
 use crate::views::lists::count;
 use kraftlog_io::rt;
 use kraftlog_tools::restore::{ComparedEnds, FitSummary, ShortPartition};
@@ -31,6 +31,13 @@ pub(super) fn compare(node: &Node, input: &Path, out: &mut Output) -> Result<Exi
         let text = "the input has no line topic:partition:offset, so nothing was compared; run kafka-get-offsets.sh alone to see why";
         return Err(Failure::new(Exit::IO, "IoError", text));
     };
+
+    if rt::block_on(fit.is_unused(&*node.disk, dir)) {
+        say(format_args!(
+            "warning: no controller has led the log in {}, so these may be the surveys of an abandoned restore; run this with the configuration of the controller of the last restore",
+            dir.display()
+        ));
+    }
 
     let exit = if compared.short.is_empty() { Exit::SOUND } else { Exit::FINDINGS };
     exit.after(print(&compared, out))

@@ -375,7 +375,7 @@ impl Situation<'_> {
                 &["They may have records that no other log has, so they are copied first.", ABOUT_SAVE_IN],
                 vec![
                     SET_SAVE_IN.to_owned(),
-                    format!("{keep} && {} restore -c {file} --discard-old", program()),
+                    format!("{keep} && {} restore -c {file} --discard-old --yes", program()),
                 ],
             )
         })

@@ -1,0 +1,18 @@
+//! How far a log reaches, and whether a controller has led it since its restore.
+
+use crate::offline::{Finding, NodeReport};
+use kraftlog_core::{Epoch, Offset};
+
+/// True if this log has records after `position`, or had them. If damage hides its end, that may be so.
+pub(super) fn may_end_after(log: &NodeReport, position: (Epoch, Offset)) -> bool {
+    let hides_end = |doubt: &Finding| doubt.forbids_start() && doubt.offset >= Some(log.history.end);
+    let has_unknown_end = log.reached.is_none() && log.doubts().any(hides_end);
+
+    log.position() > Some(position) || log.reached > Some(position.1) || has_unknown_end
+}
+
+/// True if the last record of this log is from a restore. `fit_epoch` is the epoch in its `kraftlog.fit`.
+pub(super) fn ends_with_restore(log: &NodeReport, fit_epoch: Option<Epoch>) -> bool {
+    let restore_epoch = log.history.restores().pop().map(|restore| restore.epoch).max(fit_epoch);
+    restore_epoch >= Some(log.history.position().0)
+}
