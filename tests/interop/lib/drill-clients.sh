@@ -57,7 +57,7 @@ start_clients() {
     node_pid[clients]=$!
     # With a reader of its own, this shell gets no SIGPIPE if the JVM has ended.
     exec {requests}<>"$cluster/requests" {answers}<"$cluster/answers"
-    write_configs_script
+    write_tool_scripts
 }
 
 ask() { # REQUEST WORD...: see ../ledger/Clients.java; sets answer
@@ -78,15 +78,20 @@ run_tool() { # CLASS ARGUMENT...: as one of Kafka's scripts
     return $code
 }
 
-write_configs_script() { # the script that ends the suspension runs in another shell, which does not have our functions
+write_tool_scripts() { # the script that ends the suspension runs in another shell, which does not have our functions
     local class=kafka.admin.ConfigCommand
     [ "$line" != 4.4 ] || class=org.apache.kafka.tools.ConfigCommand
     mkdir "$cluster/bin"
+    write_tool_script kafka-configs.sh "$class"
+    write_tool_script kafka-metadata-quorum.sh org.apache.kafka.tools.MetadataQuorumCommand
+}
+
+write_tool_script() { # NAME CLASS
     {
         echo '#!/usr/bin/env bash'
         declare -p cluster requests answers step_seconds_max
         declare -f ask run_tool
-        echo "run_tool $class \"\$@\""
-    } >"$cluster/bin/kafka-configs.sh"
-    chmod +x "$cluster/bin/kafka-configs.sh"
+        echo "run_tool $2 \"\$@\""
+    } >"$cluster/bin/$1"
+    chmod +x "$cluster/bin/$1"
 }

@@ -7,7 +7,7 @@ use super::error::RestoreError;
 use super::fit::{Fit, fit};
 use super::fit_input;
 use super::json_file::{self, VERSION};
-use super::later::LaterState;
+use super::later::{LaterState, UnreadLogs};
 use super::quorum::QuorumKind;
 use super::repetition::{fitted_brokers, named_end, options_hash};
 use super::request::RestoreRequest;
@@ -35,6 +35,7 @@ pub(super) struct Fitted {
     pub(super) fit: Fit,
     pub(super) summary: FitSummary,
     pub(super) later: LaterState,
+    pub(super) unread: Option<UnreadLogs>,
     surveys: Arc<[Survey]>,
     /// The text of [`SETTINGS_SCRIPT`].
     script: String,
@@ -50,8 +51,11 @@ pub(super) struct FitRequest<'a> {
     pub(super) chosen: &'a LogCopy,
     pub(super) state: &'a RestoredState,
     pub(super) later: LaterState,
+    pub(super) unread: Option<UnreadLogs>,
     pub(super) cluster_id: &'a str,
     pub(super) epoch: Epoch,
+    /// Far above the producer ids of all copies. The surveys may need a higher one.
+    pub(super) next_producer_id: i64,
     pub(super) quorum: QuorumKind,
     pub(super) random: u64,
 }
@@ -63,7 +67,7 @@ impl Fitted {
         request: &RestoreRequest,
         wanted: FitRequest<'_>,
     ) -> Result<Fitted, RestoreError> {
-        let FitRequest { whole, chosen, state, later, epoch, quorum, .. } = wanted;
+        let FitRequest { whole, chosen, state, later, unread, epoch, quorum, .. } = wanted;
 
         // The fit refuses an image without a metadata.version.
         let image = state.image().cloned().unwrap_or_default();
@@ -91,12 +95,14 @@ impl Fitted {
             image: snapshot_state::with_fit(&image, &fit)?,
             script: summary.settings_script(
                 wanted.cluster_id,
+                wanted.next_producer_id.max(fit.next_producer_id()),
                 request.config_file.as_deref(),
                 request.program.as_deref(),
             ),
             fit,
             summary,
             later,
+            unread,
             surveys: Arc::clone(&request.surveys),
         })
     }

@@ -1,12 +1,15 @@
-//! What the logs show beyond the state that is restored: their last state, and the topics that were deleted.
+//! What the logs show beyond the state that is restored: their last state, the logs that go on after it, and the topics that were deleted.
 //!
 //! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
 
-use super::copy::LogCopy;
+use super::copy::{LogCopy, read_directory};
+use super::error::CopyError;
 use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
+use super::reach::may_end_after;
+use super::request::RestoreRequest;
 use crate::offline::{ChangeOptions, ChangeReader, Passage, Point, StateError, state_at};
 use kraftlog_codecs::uuid::Uuid;
-use kraftlog_core::Offset;
+use kraftlog_core::{Epoch, Offset};
 use kraftlog_image::{Change, ConfigResource, Difference, Event, Image};
 use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeMap;
@@ -30,6 +33,14 @@ pub(super) enum LaterState {
     TakenBack(LastState),
     /// The result of a fit that no controller has run on. That fit may have known later configs that no other log has.
     UnusedFit(LastState),
+}
+
+/// The logs that may have changes which no state has: damaged copies, copies of another history, and those on other machines.
+#[derive(Debug, Clone)]
+pub(super) struct UnreadLogs {
+    /// The end of the last state that was read.
+    pub(super) from: Offset,
+    pub(super) names: Vec<String>,
 }
 
 impl LaterState {
@@ -79,6 +90,42 @@ pub(super) async fn last_state(
         Ok(state) => Ok(LastState { image: Some(state.image), unknown_from }),
         Err(StateError::Io(error)) => Err(error),
         Err(_) => Ok(LastState { image: None, unknown_from: restored_end.or(unknown_from) }),
+    }
+}
+
+/// `read` is the newest copy whose last state the plan has read.
+pub(super) async fn unread_logs(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    read: &LogCopy,
+) -> Result<Option<UnreadLogs>, IoError> {
+    let position = last_change(read);
+    let mut names = Vec::new();
+
+    for found in &request.copies {
+        let goes_on = match &found.copy {
+            Ok(copy) if copy.loss().is_none() => last_change(copy) > position,
+            Ok(copy) => may_end_after(&copy.report, position) || copy.lost_end > Some(position.1),
+            Err(_) => match read_directory(disk, &found.path).await {
+                Ok(directory) => may_end_after(&directory.report, position),
+                Err(error) => !matches!(error, CopyError::NoLog { .. }),
+            },
+        };
+        names.extend(goes_on.then(|| found.path.display().to_string()));
+    }
+
+    for other in &request.elsewhere {
+        let had_more = request.lost_ends.get(&other.name) > Some(&position.1);
+        names.extend(((other.last_epoch, other.end) > position || had_more).then(|| other.name.clone()));
+    }
+    Ok((!names.is_empty()).then_some(UnreadLogs { from: position.1, names }))
+}
+
+/// Where the changes of a cluster end in this copy. A restore that no controller has led has a high epoch, but knows only its own copy.
+fn last_change(copy: &LogCopy) -> (Epoch, Offset) {
+    match copy.last_restore() {
+        Some(restore) if restore.epoch == copy.last_epoch => (restore.copy_epoch, restore.copy_end),
+        _ => (copy.last_epoch, copy.end),
     }
 }
 

@@ -107,10 +107,11 @@ impl RestorePlan {
         self.fitting.fitted()?.later.taken_back()
     }
 
-    /// The record at which [`later_image`](Self::later_image) stops, because it is damaged, lost, or cannot be replayed. The plan knows no
-    /// change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
+    /// The record at which the last known state stops: it is damaged, lost, or cannot be replayed, or only a log that was not read has it. The
+    /// plan knows no change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<kraftlog_core::Offset> {
-        self.fitting.fitted()?.later.unknown_from()
+        let fitted = self.fitting.fitted()?;
+        fitted.later.unknown_from().or(fitted.unread.as_ref().map(|unread| unread.from))
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.

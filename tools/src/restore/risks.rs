@@ -137,7 +137,7 @@ fn warnings(
         None => not_understood(&plan.chosen.report),
     });
     if let Some(offset) = plan.later_changes_unknown_from() {
-        all.push(RestoreWarning::LaterChangesUnknown { offset });
+        all.push(RestoreWarning::LaterChangesUnknown { offset, unread: names_of_unread_logs(plan) });
     }
 
     if !nodes.brokers_not_compared.is_empty() && plan.fit().is_none() {
@@ -157,6 +157,12 @@ fn warnings(
         all.push(RestoreWarning::NewController { id: plan.voter.id, controllers: nodes.other_controllers });
     }
     all
+}
+
+/// Empty if the replay has stopped at a record, because the warning then names that one.
+fn names_of_unread_logs(plan: &RestorePlan) -> Vec<String> {
+    let fitted = plan.fitting.fitted().filter(|fitted| fitted.later.unknown_from().is_none());
+    fitted.and_then(|fitted| fitted.unread.as_ref()).map(|unread| unread.names.clone()).unwrap_or_default()
 }
 
 fn of_fit(report: &FitReport, skips_copies: bool) -> Vec<RestoreWarning> {

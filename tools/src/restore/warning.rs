@@ -48,9 +48,10 @@ pub enum RestoreWarning {
     /// This build does not understand a part of the copy, and keeps its bytes. There is one warning for each kind of finding.
     #[non_exhaustive]
     NotUnderstood { finding: Box<Finding> },
-    /// See [`RestorePlan::later_changes_unknown_from`](super::RestorePlan::later_changes_unknown_from).
+    /// See [`RestorePlan::later_changes_unknown_from`](super::RestorePlan::later_changes_unknown_from). `unread` has the names of the
+    /// logs that may go on after the last state that was read. It is empty if the record at `offset` cannot be replayed.
     #[non_exhaustive]
-    LaterChangesUnknown { offset: Offset },
+    LaterChangesUnknown { offset: Offset, unread: Vec<String> },
     /// The logs of these brokers may be newer. A start after the restore cuts such a log.
     #[non_exhaustive]
     BrokersNotCompared { brokers: BTreeSet<i32> },

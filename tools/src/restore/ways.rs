@@ -8,7 +8,7 @@ use super::error::RestoreError;
 use super::fitted::FitRequest;
 use super::fitting::Fitting;
 #[cfg(feature = "image")]
-use super::later::{LaterState, last_state};
+use super::later::{LaterState, UnreadLogs, last_state, unread_logs};
 #[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
 use super::plan::RestorePlan;
@@ -216,10 +216,13 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
-        if let Some(newer) = same_history(&compared).find(|other| is_newer(other, &whole)) {
+        let newer = same_history(&compared).find(|other| is_newer(other, &whole));
+        if let Some(newer) = newer {
             later = LaterState::TakenBack(last_state(disk, newer, self.state.end()).await?);
         }
-        self.fit(decision, &whole, later).await
+
+        let unread = unread_logs(disk, request, newer.unwrap_or(&whole)).await?;
+        self.fit(decision, &whole, later, unread).await
     }
 
     async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
@@ -254,13 +257,13 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         }
         let chosen = chosen?;
 
-        let newest = same_history(&compared).find(|other| is_newer(other, &whole));
-        let later =
-            LaterState::TakenBack(last_state(disk, newest.unwrap_or(&whole), self.state.end()).await?);
+        let newest = same_history(&compared).find(|other| is_newer(other, &whole)).unwrap_or(&whole);
+        let later = LaterState::TakenBack(last_state(disk, newest, self.state.end()).await?);
+        let unread = unread_logs(disk, request, newest).await?;
 
         let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &whole, later).await
+        self.fit(decision, &whole, later, unread).await
     }
 
     async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
@@ -274,7 +277,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &new, LaterState::Absent).await
+        self.fit(decision, &new, LaterState::Absent, None).await
     }
 
     /// The end of each way with surveys. `whole` is the chosen copy up to its end.
@@ -283,6 +286,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision: Decision,
         whole: &LogCopy,
         later: LaterState,
+        unread: Option<UnreadLogs>,
     ) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, progress, .. } = self;
         let numbers = self.new_numbers(whole)?;
@@ -293,8 +297,10 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
             chosen: &decision.chosen,
             state: &self.state,
             later,
+            unread,
             cluster_id: &decision.cluster_id,
             epoch: numbers.epoch,
+            next_producer_id: numbers.next_producer_id,
             quorum: decision.quorum,
             random: (self.random)(),
         };

@@ -3,7 +3,7 @@
 use super::effects::open_topics;
 use super::transactions::{self, open_transactions};
 use crate::views::findings::fact;
-use crate::views::lists::{counted, nodes};
+use crate::views::lists::{counted, list, nodes};
 use indicatif::HumanBytes;
 use kraftlog_tools::restore::{RestoreWarning, SETTINGS_SCRIPT};
 
@@ -56,8 +56,14 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
         RestoreWarning::NotUnderstood { finding, .. } => {
             format!("This build does not understand all of the copy, and keeps its bytes: {}.", fact(finding))
         }
-        RestoreWarning::LaterChangesUnknown { offset, .. } => format!(
-            "The record at offset {offset} cannot be replayed, so this plan knows no change after it. Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+        RestoreWarning::LaterChangesUnknown { offset, unread, .. } if unread.is_empty() => format!(
+            "The record at offset {offset} cannot be replayed, so this plan knows no change after it. {}",
+            costs_of_unknown_changes()
+        ),
+        RestoreWarning::LaterChangesUnknown { offset, unread, .. } => format!(
+            "This plan knows no change from offset {offset} on, but the log may go on in {}. {}",
+            list(unread),
+            costs_of_unknown_changes()
         ),
         RestoreWarning::BrokersNotCompared { brokers, .. } => format!(
             "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
@@ -80,6 +86,12 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
         // Only a newer library has other warnings. The operator must see them, too.
         _ => format!("This program has no text for a warning of its library: {warning:?}."),
     }
+}
+
+fn costs_of_unknown_changes() -> String {
+    format!(
+        "Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+    )
 }
 
 fn unguarded(partitions: &[String]) -> String {

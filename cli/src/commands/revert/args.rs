@@ -19,6 +19,8 @@ use std::path::PathBuf;
 const RISKS: &str = "Changes that need their own option";
 const KINDS: &str = "Only these kinds, separated by commas: topic, config, topic-config, group-config, client-metrics, acl, quota";
 pub(super) const TIMEOUT_SECONDS: u32 = 120;
+/// The script of a restore gives this timeout to the one call after which it may try the tools of Kafka.
+const TIMEOUT_BEFORE_FALLBACK_SECONDS: u32 = 20;
 
 #[derive(Args)]
 #[command(after_help = point::HELP, mut_arg("kind", |arg| arg.hide_possible_values(true).help(KINDS)))]
@@ -95,6 +97,11 @@ impl RevertArgs {
             return Ok(());
         };
         Err(Failure::usage(sentence))
+    }
+
+    /// True for the command line with which `sh SCRIPT --bootstrap-server` calls this program.
+    pub(super) fn is_call_before_fallback(&self) -> bool {
+        self.yes && self.plan.id.is_none() && self.timeout == TIMEOUT_BEFORE_FALLBACK_SECONDS
     }
 
     /// With `--end-suspension`, this is the selection of the undo.

@@ -3,7 +3,7 @@
 use super::args::RevertArgs;
 use crate::base::clock::local_time;
 use crate::base::exit::{Exit, Failure, chain};
-use crate::base::quoting::printable;
+use crate::base::quoting::{printable, quote_absolute};
 use crate::views::sentences::values::Name;
 use kraftlog_replica::ObserveError;
 use kraftlog_replica::revert::{RevertError, SourceError};
@@ -50,12 +50,45 @@ pub(super) fn of_script(error: &ScriptError, args: &RevertArgs) -> Failure {
             ("NoClusterId", "it does not tell its cluster; name the cluster with --cluster-id".to_owned())
         }
         ScriptError::OtherCluster { .. } => ("OtherCluster", error.to_string()),
-        ScriptError::OtherRestore { .. } => ("OtherRestore", error.to_string()),
+        ScriptError::OtherRestore { .. } | ScriptError::UncertainRestore { .. } => {
+            ("OtherRestore", error.to_string())
+        }
         _ => ("BadScript", error.to_string()),
     };
 
     let sentence = printable(&format!("{} cannot be used: {text}", args.source.display()));
     Failure::new(Exit::REFUSED, name, sentence).with(["nothing was changed".to_owned()])
+}
+
+/// With `header`, the script would count for the cluster.
+pub(super) fn of_ending(error: &ScriptError, header: &str, args: &RevertArgs) -> Failure {
+    let failure = of_script(error, args);
+    if !matches!(error, ScriptError::OtherRestore { .. } | ScriptError::UncertainRestore { .. }) {
+        return failure;
+    }
+
+    let advice = "only if this is that script, or if you have checked each of its lines, replace its line kraftlog_restore with:";
+    failure.with([advice.to_owned(), printable(header)])
+}
+
+/// After the statuses 2 and 3, a script of 0.1.2 would apply all its lines to any cluster. It stops after every other one.
+pub(super) fn without_fallback(result: Result<Exit, Failure>, args: &RevertArgs) -> Result<Exit, Failure> {
+    let starts_fallback = |exit: Exit| exit == Exit::USAGE || exit == Exit::IO;
+    let failure = match result {
+        Ok(exit) if starts_fallback(exit) => {
+            Failure::new(exit, "NoAccess", "this principal may change no topic")
+        }
+        Err(failure) if starts_fallback(failure.exit) => failure,
+        other => return other,
+    };
+
+    let script = printable(&quote_absolute(&args.source));
+    Err(Failure { exit: Exit::REFUSED, ..failure }.with([
+        "this script of kraftlog 0.1.2 would now call kafka-configs.sh without any check, so it is stopped. With Kafka 3.9 or later, name a principal that may change configs:".to_owned(),
+        format!("sh {script} --bootstrap-controller HOST:PORT --command-config FILE"),
+        "otherwise make the checks yourself. `kafka-metadata-quorum.sh describe --status` must show the ClusterId of the script's line kraftlog_restore, and a LeaderEpoch just above its epoch. Delete the line of each topic whose retention or cleanup.policy somebody has set since the restore. Then run:".to_owned(),
+        format!("KRAFTLOG=/nonexistent sh {script} --bootstrap-server HOST:PORT"),
+    ]))
 }
 
 pub(super) fn of_cluster(error: &RevertError, args: &RevertArgs) -> Failure {

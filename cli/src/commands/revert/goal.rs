@@ -57,11 +57,22 @@ impl Goal {
         }
     }
 
+    /// True for a script of 0.1.1.
+    pub(super) fn may_be_of_any_restore(&self) -> bool {
+        matches!(self, Goal::Script(script) if script.epoch.is_none())
+    }
+
+    /// True for a script of 0.1.2.
+    pub(super) fn has_unchecked_fallback(&self) -> bool {
+        matches!(self, Goal::Script(script) if script.has_unchecked_fallback)
+    }
+
     pub(super) fn wanted(&self, live: &Image, args: &RevertArgs) -> Result<Wanted<'_>, Failure> {
         match self {
             Goal::Earlier(state) => Ok(Wanted::Earlier(state)),
             Goal::Script(script) => {
-                script.ending(live).map(Wanted::Ending).map_err(|error| failure::of_script(&error, args))
+                let refusal = |error| failure::of_ending(&error, &script.header_for(live), args);
+                script.ending(live).map(Wanted::Ending).map_err(refusal)
             }
         }
     }

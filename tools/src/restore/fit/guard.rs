@@ -6,6 +6,10 @@
 //!
 //! A refused broker still loads its partitions, and removes its own `*-delete` directories. Nothing in the metadata prevents that.
 //!
+//! The guard also keeps out a broker that has joined an abandoned restore, if it knows the ids of that join: from a new survey, or from
+//! `kraftlog.fit` of the restored node. With old surveys and an empty directory it knows neither. Then only the join of the new restore
+//! finds the mistake, so it must not be left out.
+//!
 //! Before metadata.version 3.7-IV2, a registration has no directories. The join then copies each replica that it brings back.
 //!
 //! There is also no guard if any log directory has no id, or one that Kafka reserves. The restored node needs none, because the restore does

@@ -2,7 +2,6 @@
 
 use super::super::fit::SUSPENDED_SETTINGS;
 use super::script::{ScriptError, SettingsScript};
-use crate::offline::history::EPOCH_DISTANCE;
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
 use kraftlog_image::effects::CLEANUP_POLICY;
@@ -47,14 +46,12 @@ impl SettingsScript {
 
     /// What the script asks of the cluster with the state `live`.
     ///
+    /// Without an [`epoch`](SettingsScript::epoch), the script may be of any restore: let an operator read the plan before it is applied.
+    ///
     /// # Errors
-    /// [`ScriptError::OtherRestore`] and [`ScriptError::TooLarge`].
+    /// [`ScriptError::OtherRestore`], [`ScriptError::UncertainRestore`], and [`ScriptError::TooLarge`].
     pub fn ending(&self, live: &Image) -> Result<Ending, ScriptError> {
-        let cluster_epoch = live.provenance().epoch;
-        let has_epoch = |epoch: i32| (epoch..epoch.saturating_add(EPOCH_DISTANCE)).contains(&cluster_epoch);
-        if let Some(epoch) = self.epoch.filter(|epoch| !has_epoch(*epoch)) {
-            return Err(ScriptError::OtherRestore { epoch, cluster_epoch });
-        }
+        self.refuse_other_restore(live)?;
 
         let (mut records, mut skipped) = (Vec::new(), Vec::new());
         for (topic, settings) in &self.topics {

@@ -1,8 +1,10 @@
 //! The script that ends the suspension of settings. An operator edits its lines, and `kraftlog revert` reads them. No I/O.
 //!
-//! `write` makes its text, `parse` reads that text and the one of 0.1.1, and `ending` finds the state that it asks of a cluster.
+//! `write` makes its text, `parse` reads that text and the one of 0.1.1, `identity` refuses the script of another restore, and `ending`
+//! finds the state that it asks of a cluster.
 
 mod ending;
+mod identity;
 mod parse;
 mod script;
 #[cfg(test)]

@@ -8,6 +8,8 @@ const COMMAND_START: &str = "kafka-configs.sh \"$@\" --alter ";
 const COMMAND_END: &str = "|| failed=1";
 /// Each script of 0.1.1 has this line, also one without a topic.
 const COMMANDS_START: &str = "failed=0";
+/// Only the code of 0.1.2 has these words.
+const UNCHECKED_FALLBACK: &str = "which checks neither the cluster nor newer settings";
 
 const NOT_UNDERSTOOD: &str = "is not understood";
 
@@ -29,6 +31,7 @@ impl SettingsScript {
             if let Some(json) = line.strip_prefix(HEADER_START) {
                 let header: Header = serde_json::from_str(json).map_err(|_| bad("is a damaged header"))?;
                 (script.cluster_id, script.epoch) = (header.cluster_id, Some(header.epoch));
+                script.next_producer_id = header.next_producer_id;
             } else if line.is_empty() || line.starts_with('#') {
                 continue;
             } else if line == LINES_START || line == LINES_END {
@@ -49,6 +52,7 @@ impl SettingsScript {
                 return Err(bad("is not in the list of topics"));
             } else {
                 is_script |= line == COMMANDS_START;
+                script.has_unchecked_fallback |= line.contains(UNCHECKED_FALLBACK);
             }
         }
 

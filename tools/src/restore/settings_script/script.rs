@@ -21,6 +21,11 @@ pub struct SettingsScript {
     pub cluster_id: Option<String>,
     /// The epoch of the restore. A script of 0.1.1 does not tell it.
     pub epoch: Option<i32>,
+    /// The producer id with which the restore has ended. It is random, and so tells one restore from another. A script of 0.1.1 or 0.1.2
+    /// does not tell it.
+    pub next_producer_id: Option<i64>,
+    /// True for the code of 0.1.2. If its call of `kraftlog revert` ends with status 2 or 3, it applies all lines without any check.
+    pub has_unchecked_fallback: bool,
     /// The settings of each topic, by its name.
     pub topics: BTreeMap<String, EarlierSettings>,
 }
@@ -46,12 +51,17 @@ pub enum ScriptError {
     #[non_exhaustive]
     OtherCluster { cluster_id: String },
     #[error(
-        "it is of the restore with epoch {epoch}, but the cluster is in epoch {cluster_epoch}; use the script beside the log of the cluster's last restore"
+        "it is of the restore with epoch {epoch}, but the cluster, which is in epoch {cluster_epoch}, comes from another one; use the script beside the log of the cluster's last restore"
     )]
     #[non_exhaustive]
     OtherRestore { epoch: i32, cluster_epoch: i32 },
     #[error("its settings do not fit into the log; make the names and the values shorter")]
     TooLarge,
+    #[error(
+        "it tells only that its restore had epoch {epoch}, and the cluster is in epoch {cluster_epoch}, so it may be of an abandoned restore; use the script beside the log of the cluster's last restore"
+    )]
+    #[non_exhaustive]
+    UncertainRestore { epoch: i32, cluster_epoch: i32 },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -59,6 +69,14 @@ pub enum ScriptError {
 pub(super) struct Header {
     pub(super) cluster_id: Option<String>,
     pub(super) epoch: i32,
+    pub(super) next_producer_id: Option<i64>,
+}
+
+impl Header {
+    pub(super) fn line(&self) -> String {
+        let json = serde_json::to_string(self).expect("a text and numbers are valid JSON");
+        format!("{HEADER_START}{json}")
+    }
 }
 
 /// True for a word in which no shell, `xargs`, or `kafka-configs.sh` sees a special character.

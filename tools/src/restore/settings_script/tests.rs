@@ -25,7 +25,7 @@ fn text(topics: Vec<FittedTopic>, config: Option<&Path>) -> String {
         "removedTopics": [], "brokers": [], "lostBrokers": [], "topics": topics,
     });
     let summary: FitSummary = serde_json::from_value(summary).unwrap();
-    summary.settings_script("an\nid", config, None)
+    summary.settings_script("an\nid", 5000, config, None)
 }
 
 fn parse(text: &str) -> Result<SettingsScript, ScriptError> {
@@ -39,6 +39,7 @@ fn a_script_is_read_as_it_was_written_also_after_an_editor_of_windows() {
     let script = parse(&text).unwrap();
 
     assert_eq!((script.cluster_id.as_deref(), script.epoch), (Some("an\nid"), Some(7)));
+    assert_eq!((script.next_producer_id, script.has_unchecked_fallback), (Some(5000), false));
     assert_eq!(
         script.topics,
         [audit(), empty_policy].map(|topic| (topic.name, topic.earlier_settings)).into()
@@ -118,14 +119,14 @@ mod in_a_shell {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
-    /// Runs a script with programs that print their arguments. Returns its status and its output.
+    /// Runs a script with programs that print their arguments. The tool of Kafka then fails. Returns its status and its output.
     fn run(arguments: &str, kraftlog_status: i32) -> (i32, String) {
         let dir = tempfile::tempdir().unwrap();
         let config = dir.path().join("it's a config");
         let files = [
             ("it's a config", String::new()),
             ("kraftlog", format!("#!/bin/sh\necho \"kraftlog $*\"; exit {kraftlog_status}\n")),
-            ("kafka-configs.sh", "#!/bin/sh\necho \"kafka $*\"\n".to_owned()),
+            ("kafka-metadata-quorum.sh", "#!/bin/sh\necho \"quorum $*\" >&3; exit 1\n".to_owned()),
             ("all", text(vec![audit(), topic("t", &audit_retention()), topic("u", &[])], Some(&config))),
         ];
         for (name, text) in files {
@@ -135,7 +136,7 @@ mod in_a_shell {
             std::fs::set_permissions(&path, PermissionsExt::from_mode(0o700)).unwrap();
         }
 
-        let line = format!("grep -vw audit all >edited; PATH=$PWD:$PATH sh edited {arguments}");
+        let line = format!("grep -vw audit all >edited; PATH=$PWD:$PATH sh edited {arguments} 3>&1");
         let mut shell = Command::new("sh");
         let output = shell.args(["-c", &line]).current_dir(&dir).env_remove("KRAFTLOG").output().unwrap();
         let printed = String::from_utf8(output.stdout).unwrap();
@@ -155,7 +156,7 @@ mod in_a_shell {
     }
 
     #[test]
-    fn it_calls_kraftlog_and_the_tool_of_kafka_only_if_that_cannot_connect() {
+    fn it_calls_kraftlog_and_the_tools_of_kafka_only_if_that_cannot_connect() {
         let revert = "kraftlog revert edited --end-suspension --yes";
         assert_eq!(run("--keep-in x", 0), (0, format!("{revert} -c CONFIG --keep-in x\n")));
         assert_eq!(run("", 0), (2, String::new()));
@@ -166,8 +167,10 @@ mod in_a_shell {
             assert_eq!(run("--bootstrap-server b", status), (status, first.clone()));
         }
         for status in [2, 3, 127] {
-            let then = "kafka --bootstrap-server b --alter --topic t --add-config retention.ms=1\n";
-            assert_eq!(run("--bootstrap-server b", status), (0, format!("{first}{then}")));
+            assert_eq!(
+                run("--bootstrap-server b", status),
+                (1, format!("{first}quorum --bootstrap-server b describe --status\n"))
+            );
         }
     }
 }

@@ -1,10 +1,12 @@
 //! The text of the script. Names and values from the cluster are only in a quoted here-document, and only if they are plain words.
 //!
 //! An operator removes a topic with `grep -vw NAME`. So the names in the code have underscores, and no topic is likely to have them.
+//! If that removes a line of the code all the same, a check fails: none is passed because its line is missing.
 
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;
-use super::script::{HEADER_START, Header, LINES_END, LINES_START, is_plain};
+use super::identity::ELECTIONS_MAX;
+use super::script::{Header, LINES_END, LINES_START, is_plain};
 use std::path::Path;
 
 const INTRODUCTION: &str = "#!/bin/sh
@@ -17,7 +19,8 @@ const INTRODUCTION: &str = "#!/bin/sh
 # To see the plan:  kraftlog revert FILE --end-suspension -c server.properties
 # To apply it:      sh FILE -c server.properties [OPTIONS OF kraftlog revert]
 # Also possible:    sh FILE --bootstrap-server HOST:PORT [--command-config FILE]
-#                   If kraftlog cannot connect, this calls kafka-configs.sh, which needs seconds for each line.
+#                   If kraftlog cannot connect, this checks the cluster with kafka-metadata-quorum.sh. It then checks and changes
+#                   each topic with kafka-configs.sh, which needs seconds for each line.
 ";
 
 const UNKNOWN_SETTINGS: &str = "
@@ -53,25 +56,61 @@ if [ -r "$own_config" ]; then
     revert_status=$?
     # Only these mean that nothing was changed or refused: no access, no answer, no program.
     case $revert_status in
-    2 | 3 | 126 | 127) echo "trying kafka-configs.sh instead, which checks neither the cluster nor newer settings" >&2 ;;
+    2 | 3 | 126 | 127) echo "trying the tools of Kafka instead" >&2 ;;
     *) exit "$revert_status" ;;
     esac
 fi
-topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' -e '/^$/d' | xargs -r -L 1 kafka-configs.sh "$@" --alter || exit 1
 "#;
 
+/// The way without kraftlog. It must not have the option of a topic as one word, because a reader takes that for a misplaced line.
+const FALLBACK: &str = r##"
+header_field() { sed -n "s/^# kraftlog_restore .*\"$1\":\"*\([^\",}]*\).*/\1/p" "$0"; }
+quorum_field() { printf '%s\n' "$quorum_status" | sed -n "s/^$1:[[:space:]]*//p"; }
+is_own_cluster() { [ -n "$found_id" ] && [ "$found_id" = "$own_id" ]; }
+is_own_restore() { [ "$found_epoch" -ge "$own_epoch" ] && [ "$found_epoch" -lt $((own_epoch + elections_max)) ]; }
+stop_with() { echo "$2; nothing was changed" >&2; exit "$1"; }
+
+quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 "kafka-metadata-quorum.sh cannot check the cluster: see its message above"
+own_id=$(header_field clusterId) own_epoch=$(header_field epoch) found_id=$(quorum_field ClusterId) found_epoch=$(quorum_field LeaderEpoch)
+is_own_cluster || stop_with 5 "this script is of the cluster $own_id, but these brokers belong to $found_id: check the address"
+is_own_restore || stop_with 5 "this script is of the restore with epoch $own_epoch, and the cluster is in epoch $found_epoch, so it may be of another restore: use the script beside the log of the cluster's last restore. If this is that script, or if you have checked each line, write $found_epoch in the place of $own_epoch in its line kraftlog_restore"
+
+# True unless the line names the key of this setting, and the topic has another value for it.
+still_has() { case $one_line in *"${1%=*}"*) printf '%s\n' "$found_configs" | grep -qF " $1 sensitive=" ;; esac; }
+is_suspended() { for one_setting in ${suspended_settings:?}; do still_has "$one_setting" || return 1; done; }
+
+apply_line() {
+    topic_name=$(printf '%s\n' "$one_line" | sed -n 's/^-[-]topic[ =] *\([^ ]*\).*/\1/p')
+    found_configs=$(kafka-configs.sh "$@" --describe --entity-type topics --entity-name "${topic_name:--}" </dev/null) || return 1
+    if is_suspended; then
+        printf '%s\n' "$one_line" | xargs kafka-configs.sh "$@" --alter
+    else
+        echo "skipped, because the topic is missing, or a setting of this line is no longer suspended: $one_line" >&2
+    fi
+}
+
+apply_lines() {
+    lines_status=0
+    while read -r one_line; do [ -z "$one_line" ] || apply_line "$@" || lines_status=1; done
+    return "$lines_status"
+}
+
+is_own_cluster && is_own_restore && topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' | apply_lines "$@"
+"##;
+
 impl FitSummary {
-    /// The text of [`SETTINGS_SCRIPT`](super::SETTINGS_SCRIPT). `config` is the controller's `server.properties`, and `program` is
-    /// kraftlog. Both paths must be absolute.
+    /// The text of [`SETTINGS_SCRIPT`](super::SETTINGS_SCRIPT). `next_producer_id` is that of the last record of the restore.
+    /// `config` is the controller's `server.properties`, and `program` is kraftlog. Both paths must be absolute.
     pub(in super::super) fn settings_script(
         &self,
         cluster_id: &str,
+        next_producer_id: i64,
         config: Option<&Path>,
         program: Option<&Path>,
     ) -> String {
         let cluster_id = (!cluster_id.is_empty()).then(|| cluster_id.to_owned());
-        let header = serde_json::to_string(&Header { cluster_id, epoch: self.epoch });
-        let header = header.expect("a text and a number are valid JSON");
+        let header =
+            Header { cluster_id, epoch: self.epoch, next_producer_id: Some(next_producer_id) }.line();
 
         let (unknown, known): (Vec<_>, Vec<_>) =
             self.topics.iter().partition(|topic| topic.has_unknown_settings());
@@ -82,10 +121,12 @@ impl FitSummary {
         }
 
         let (config, program) = (quoted(config), quoted(program));
+        let suspended = SUSPENDED_SETTINGS.map(|(key, value)| format!("{key}={value}")).join(" ");
         format!(
-            "{INTRODUCTION}{HEADER_START}{header}\n\n\
+            "{INTRODUCTION}{header}\n\n\
              topic_lines() {{\n    {LINES_START}\n{lines}{LINES_END}\n}}\n\n\
-             own_config={config}\nown_program={program}\n{CODE}"
+             suspended_settings='{suspended}'\nelections_max={ELECTIONS_MAX}\n\
+             own_config={config}\nown_program={program}\n{CODE}{FALLBACK}"
         )
     }
 }

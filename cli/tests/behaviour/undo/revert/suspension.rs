@@ -4,6 +4,7 @@ use super::super::records::*;
 use super::super::run;
 use super::{Cluster, refusal};
 use crate::support::{ID, OTHER_ID, Ran};
+use kraftlog_codecs::metadata::ProducerIdsRecord;
 use kraftlog_tests::leader::ALTER_CONFIGS;
 use kraftlog_tools::restore::{EPOCH_DISTANCE, SUSPENDED_SETTINGS};
 
@@ -25,6 +26,10 @@ impl Cluster {
     fn write_script(&self, cluster_id: &str, age: i32, lines: &str) {
         let epoch = self.earlier.provenance().epoch - age;
         let header = format!(r#"# kraftlog_restore {{"clusterId":"{cluster_id}","epoch":{epoch}}}"#);
+        self.write_with_header(&header, lines);
+    }
+
+    fn write_with_header(&self, header: &str, lines: &str) {
         self.place.write("script", format!("{header}\ncat <<'END_OF_TOPICS'\n{lines}END_OF_TOPICS\n"));
     }
 
@@ -115,19 +120,52 @@ fn a_script_of_another_cluster_or_restore_or_with_a_wrong_line_changes_nothing()
     run(&cluster.place, "revert F --end-suspension -c F --yes", 5, "not the script of a restore");
     cluster.end("--topic t1", 2, "cannot be used with");
     cluster.assert_is_back();
+}
 
-    cluster.write_script(ID, EPOCH_DISTANCE - 1, &line);
+/// Two restores of one copy have epochs that are at most 100,000 apart.
+#[test]
+fn a_script_with_only_an_epoch_counts_for_a_few_elections_and_then_needs_the_printed_header() {
+    let cluster = Cluster::suspended(1);
+    let line = format!("--topic t1 {OPTIONS}\n");
+    cluster.write_script(ID, 99, &line);
     cluster.end("", 0, "3 changes planned");
+
+    cluster.write_script(ID, 100, &line);
+    let refused = cluster.end("--yes", 5, "may be of an abandoned restore");
+    cluster.assert_is_back();
+
+    cluster.write_with_header(refused.err.lines().last().unwrap(), &line);
+    cluster.end("--yes", 0, "3 changes done");
 }
 
 #[test]
-fn a_script_of_the_first_release_needs_the_id_of_its_cluster() {
+fn a_script_counts_while_the_cluster_has_only_added_blocks_to_its_producer_id() {
+    const FIRST: i64 = 100_000_123_456_789;
+    let cluster = Cluster::suspended(1);
+    let epoch = cluster.earlier.provenance().epoch - (EPOCH_DISTANCE - 1);
+    let header =
+        format!(r#"# kraftlog_restore {{"clusterId":"{ID}","epoch":{epoch},"nextProducerId":{FIRST}}}"#);
+    cluster.write_with_header(&header, &format!("--topic t1 {OPTIONS}\n"));
+    cluster.end("", 5, "comes from another one");
+
+    for (added, code) in [(-1000, 5), (0, 0), (1, 5), (7000, 0), (999_999_000, 0), (1_000_000_000, 5)] {
+        let ids = ProducerIdsRecord { broker_id: 11, next_producer_id: FIRST + added, ..Default::default() };
+        cluster.leader.append_record(&ids.into()).unwrap();
+        cluster.end("", code, "");
+    }
+}
+
+#[test]
+fn a_script_of_the_first_release_needs_the_id_of_its_cluster_and_of_a_plan() {
     let cluster = Cluster::suspended(1);
     let line = "kafka-configs.sh \"$@\" --alter --topic t1 --add-config 'retention.ms=5' || failed=1\n";
     cluster.place.write("script", line);
 
     cluster.end("--yes", 5, "name the cluster with --cluster-id");
-    let plan = cluster.end(&format!("--cluster-id {ID}"), 0, "1 change planned");
+    let refused = cluster.end(&format!("--cluster-id {ID} --yes"), 5, "does not tell its restore");
+    cluster.assert_is_back();
+
+    let plan = cluster.place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
     cluster.follow(&plan, "To apply", "").expect(0, "1 change done");
 }
 

@@ -1,0 +1,159 @@
+//! `kraftlog.settings.sh` changes only the cluster of its own restore, also where it needs the tools of Kafka.
+
+use super::cluster::*;
+use crate::support::{ID, OTHER_ID, Ran};
+
+const SCRIPT: &str = "d1/__cluster_metadata-0/kraftlog.settings.sh";
+const BY_BROKERS: &str = "sh script --bootstrap-server broker-11.example:9092";
+
+/// It prints the options of each change, also into `changes`. Its descriptions have the form of Kafka 3.7.2 and 4.4.0, and the settings in `settings/TOPIC`.
+const CONFIGS_TOOL: &str = r#"[ "$3" = --describe ] || { shift 3; echo "$*" | tee -a changes; exit; }
+echo "Dynamic configs for topic $7 are:"
+sed 's/.*/  & sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:&, DEFAULT_CONFIG:log.retention.ms=-1}/' "settings/$7""#;
+
+/// Runs a line where kraftlog cannot connect. The tools of Kafka show the restored cluster after its first election.
+pub(super) fn with_kafka_tools(cluster: &Cluster, line: &str) -> Ran {
+    show_restored_settings(cluster);
+    with_quorum(cluster, ID, 1, line)
+}
+
+fn show_restored_settings(cluster: &Cluster) {
+    for (topic, configs) in cluster.image().configs().iter() {
+        let lines = configs.iter().map(|(key, value)| format!("{key}={}\n", value.as_str()));
+        cluster.place.write(&format!("settings/{}", topic.name), String::from_iter(lines));
+    }
+}
+
+fn with_quorum(cluster: &Cluster, cluster_id: &str, elections: i32, line: &str) -> Ran {
+    let epoch = cluster.image().provenance().epoch + elections;
+    let status = format!(
+        "echo 'ClusterId:              {cluster_id}\nLeaderId:               1\nLeaderEpoch:            {epoch}'"
+    );
+
+    with_script(cluster, "kafka-metadata-quorum.sh", &status, "true");
+    with_script(cluster, "kafka-configs.sh", CONFIGS_TOOL, &format!("export KRAFTLOG=/missing; {line}"))
+}
+
+/// `audit` and `orders` had a retention of one day. `script` is a copy of the script.
+fn restored() -> Cluster {
+    let mut cluster = Cluster::new();
+    for (name, id) in [("audit", 1), ("orders", 2)] {
+        cluster.topic(name, id, &[&[11]]);
+        cluster.config(name, "retention.ms", "86400000");
+        cluster.replica(&format!("11a/{name}-0"), id, &[run(0, 10)]);
+    }
+    cluster.survey_all();
+    cluster.restore("");
+
+    cluster.place.write("script", cluster.place.read(SCRIPT));
+    show_restored_settings(&cluster);
+    cluster
+}
+
+/// The script of an abandoned restore gave a topic 1 day in the place of 30, whenever the epoch of the next restore was higher.
+#[cfg(all(feature = "observe", feature = "backup"))]
+#[test]
+fn the_script_of_an_abandoned_restore_is_refused_also_if_the_epochs_are_equal() {
+    let mut cluster = restored();
+    let abandoned = String::from_utf8(cluster.place.read("script")).unwrap();
+    let epoch = |cluster: &Cluster| format!(r#""epoch":{}"#, cluster.image().provenance().epoch);
+    let first_epoch = epoch(&cluster);
+
+    succeeded(cluster.place.shell("rm -r d1"));
+    cluster.config("audit", "retention.ms", "2592000000");
+    cluster.restore("");
+    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch(&cluster)));
+
+    let _leader = crate::observe::quorum::resume(&cluster.place, "d1");
+    let end = |script| cluster.place.run(&["revert", script, "--end-suspension", "-c", "F", "--yes"]);
+    end("script").expect(5, "comes from another one");
+    end(SCRIPT).expect(0, "retention.ms unlimited -> 30 days");
+}
+
+/// A retention that was set to 30 days after the restore became 1 day.
+#[test]
+fn without_kraftlog_a_topic_whose_setting_has_changed_is_skipped() {
+    let cluster = restored();
+    succeeded(cluster.place.shell("sed -i.old 's/^retention.ms=.*/retention.ms=2592000000/' settings/audit"));
+
+    let ran = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(0, "no longer suspended: --topic audit");
+    assert!(ran.out.starts_with("--topic orders ") && ran.out.lines().count() == 1, "{}", ran.out);
+}
+
+#[test]
+fn without_kraftlog_a_topic_that_cannot_be_read_is_not_changed_and_the_others_are() {
+    let cluster = restored();
+    succeeded(cluster.place.shell("rm settings/audit"));
+
+    let ran = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(1, "--topic orders");
+    assert!(!ran.out.contains("audit"), "{}", ran.out);
+}
+
+#[test]
+fn without_kraftlog_another_cluster_or_restore_is_refused_and_the_advice_leads_on() {
+    let cluster = restored();
+    assert_eq!(with_quorum(&cluster, OTHER_ID, 1, BY_BROKERS).expect(5, "check the address").out, "");
+    assert_eq!(with_quorum(&cluster, ID, -1, BY_BROKERS).expect(5, "another restore").out, "");
+
+    let refused = with_quorum(&cluster, ID, 100, BY_BROKERS).expect(5, "another restore");
+    assert_eq!(refused.out, "");
+
+    let advice = Vec::from_iter(refused.err.split_once(", write ").unwrap().1.split(' '));
+    let edited =
+        format!("sed -i.old '/^# kraftlog_restore/s/:{},/:{},/' script; {BY_BROKERS}", advice[5], advice[0]);
+    assert_eq!(succeeded(with_quorum(&cluster, ID, 100, &edited)).lines().count(), 2);
+}
+
+/// An operator removes a topic with `grep -vw NAME`, and a topic may have a name such as `status`.
+#[test]
+fn no_check_is_passed_because_a_line_of_the_code_is_missing() {
+    let cluster = restored();
+    let without_each_line =
+        "for n in $(seq $(wc -l <script)); do sed ${n}d script >edited; sh edited --bootstrap-server b; done";
+
+    for (cluster_id, elections) in [(OTHER_ID, 1), (ID, 100), (ID, -1)] {
+        with_quorum(&cluster, cluster_id, elections, without_each_line);
+        assert!(!cluster.place.path("changes").exists(), "{cluster_id} {elections}");
+    }
+
+    succeeded(cluster.place.shell("sed -i.old 's/^retention.ms=.*/retention.ms=2592000000/' settings/*"));
+    with_quorum(&cluster, ID, 1, without_each_line);
+    assert!(!cluster.place.path("changes").exists());
+}
+
+/// The script of that release called `kafka-configs.sh` for each line, without any check, if kraftlog had no access.
+#[cfg(all(feature = "observe", feature = "backup"))]
+#[test]
+fn a_script_of_0_1_2_does_not_fall_back_after_this_program_and_the_advice_leads_on() {
+    use crate::support::binary;
+    use kraftlog_tests::leader::{ALTER_CONFIGS, Trouble};
+
+    let place = crate::earlier_versions::unpacked("44077b0-markers-restored");
+    let leader = crate::observe::quorum::resume(&place, "d1");
+    let tool = "mkdir bin; echo 'echo unchecked' >bin/kafka-configs.sh; chmod +x bin/*";
+    succeeded(place.shell(&format!("{tool}; sed 's/^own_config=.*/own_config=G/' {SCRIPT} >script")));
+    let shell = |line: &str| {
+        place.shell(&format!("export PATH=$PWD/bin:$PATH KRAFTLOG='{}'; {line}", binary().display()))
+    };
+
+    place.write("G", "this=is not the configuration of a node\n");
+    assert!(!shell(BY_BROKERS).expect(5, "so it is stopped").out.contains("unchecked"));
+    place.run(&["revert", "script", "--end-suspension", "-c", "G", "--yes"]).expect(2, "");
+
+    place.write("G", place.read("F"));
+    leader.set_troubles(|key| Trouble {
+        refusal: (key == ALTER_CONFIGS).then(|| (29, String::new())),
+        ..Trouble::default()
+    });
+    let refused = shell(BY_BROKERS).expect(5, "may change no topic");
+    assert!(!refused.out.contains("unchecked"), "{}", refused.out);
+
+    let advice = |option: &str| refused.err.lines().find(|line| line.contains(option)).unwrap();
+    shell(advice("--bootstrap-server")).expect(0, "unchecked");
+
+    leader.set_troubles(|_| Trouble::default());
+    let port = leader.log().voters().unwrap().voters[0].endpoints[0].port;
+    place.write("FILE", "");
+    shell(&advice("--bootstrap-controller").replace("HOST:PORT", &format!("127.0.0.1:{port}")))
+        .expect(0, "0 not done");
+}
