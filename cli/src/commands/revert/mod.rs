@@ -27,9 +27,11 @@ use goal::{Goal, Wanted};
 use indicatif::{ProgressBar, ProgressFinish};
 use kraftlog_core::ErrorKind;
 use kraftlog_image::Image;
+use kraftlog_io::{PortableDisk, rt};
 use kraftlog_replica::revert::{Outcome, Plan, Revert, Standing, Subject, live_state};
-use kraftlog_replica::{Notice, ObserverConfig};
+use kraftlog_replica::{ConnectionConfig, Notice, ObserverConfig};
 use kraftlog_tools::PlanId;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use summary::{Summary, print_states, print_undo};
 use tokio::runtime::Runtime;
@@ -45,9 +47,25 @@ struct Cluster {
 
 pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> {
     args.check()?;
-    let (connection, _) = args.connection.read()?;
-    let goal = Goal::read(args)?;
+    if !args.end_suspension {
+        let (connection, _) = args.connection.read()?;
+        return revert(args, connection, &Goal::read(args)?, out);
+    }
 
+    let goal = Goal::read(args)?;
+    let result = args.connection.read().and_then(|(connection, _)| revert(args, connection, &goal, out));
+    if goal.has_unchecked_fallback() && args.is_call_before_fallback() {
+        return failure::without_fallback(result, args);
+    }
+    result
+}
+
+fn revert(
+    args: &RevertArgs,
+    connection: ConnectionConfig,
+    goal: &Goal,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
     let mut config = ObserverConfig::new("", connection);
     config.cluster_id = goal.cluster_id(args)?.map(str::to_owned);
     config.log.load_threads = args.threads.limit;
@@ -59,11 +77,15 @@ pub(crate) fn run(args: &RevertArgs, out: &mut Output) -> Result<Exit, Failure> 
     let command = Command::same(args, revert.earlier);
 
     let mut plan = revert.plan(&cluster.image);
-    let present_id = plan.id();
+    if goal.may_be_of_any_restore() {
+        require_read_plan(args, &command)?;
+    }
+
+    let present_id = plan_id(&revert, &plan, &cluster.copy.dir())?;
     let id = args.plan.id.unwrap_or(present_id);
     if id != present_id {
         let next = ["read the new plan:".to_owned(), command.to_plan().to_owned()];
-        let shown = cluster.begun_plan(id, &goal, args).ok_or_else(|| plan::changed(id).with(next))?;
+        let shown = cluster.begun_plan(id, goal, args).ok_or_else(|| plan::changed(id).with(next))?;
         plan = revert.plan_within(&cluster.image, &shown);
     }
 
@@ -125,14 +147,16 @@ impl Cluster {
 
     /// The plan with this id, if an earlier run has begun to apply it. That run has kept the state for which the plan was made.
     fn begun_plan(&self, id: PlanId, goal: &Goal, args: &RevertArgs) -> Option<Plan> {
-        let plan_for = |before: Image| {
+        let plan_for = |(dir, before): (PathBuf, Image)| {
             let wanted = goal.wanted(&before, args).ok()?;
             let selects = |subject: Subject<'_>| wanted.selects(subject, args);
-            Some(wanted.revert(args, &selects).plan(&before))
+            let revert = wanted.revert(args, &selects);
+
+            let plan = revert.plan(&before);
+            (plan_id(&revert, &plan, &dir).ok()? == id).then_some(plan)
         };
 
-        let states = kept_states(&args.keep_in, self.config.cluster_id.as_deref());
-        states.filter_map(plan_for).find(|plan| plan.id() == id)
+        kept_states(&args.keep_in, self.config.cluster_id.as_deref()).find_map(plan_for)
     }
 
     fn apply(
@@ -164,6 +188,35 @@ impl Cluster {
         let undo = outcome.read_back.as_ref().ok().map(|after| undo.plan(after));
         let printed = summary.print_outcome(&outcome, out);
         exit_of(&outcome, args).after(printed.and_then(|()| print_undo(undo.as_ref(), &command, &kept, out)))
+    }
+}
+
+/// `copy` has the state for which the plan was made.
+fn plan_id(revert: &Revert<'_>, plan: &Plan, copy: &Path) -> Result<PlanId, Failure> {
+    let id = rt::block_on(revert.plan_id(plan, &*PortableDisk::new(), copy));
+    id.map_err(|error| Failure::of(Exit::IO, "IoError", &error).with(["nothing was changed".to_owned()]))
+}
+
+/// For a script that does not tell its restore: only the operator can know that its values are the right ones.
+fn require_read_plan(args: &RevertArgs, command: &Command) -> Result<(), Failure> {
+    let doubt = format!(
+        "{} does not tell its restore, so it may be of an abandoned one, whose retentions can be too short",
+        printable(&args.source.to_string_lossy())
+    );
+
+    match (args.yes, args.plan.id) {
+        (true, Some(_)) => Ok(()),
+        (true, None) => {
+            let next = [
+                "nothing was changed; check each value in this plan, and run the command that it prints:",
+                command.to_plan(),
+            ];
+            Err(Failure::new(Exit::REFUSED, "OtherRestore", doubt).with(next.map(str::to_owned)))
+        }
+        (false, _) => {
+            say(format_args!("warning: {doubt}; check each value in this plan"));
+            Ok(())
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! A printed command does what its plan has shown, and nothing else.
 
 use super::super::records::*;
+use super::super::run;
 use super::{Cluster, EVERYTHING, refusal};
 use kraftlog_tests::leader::{CREATE_ACLS, CREATE_TOPICS, Trouble};
 
@@ -40,23 +41,69 @@ fn another_value_a_new_topic_with_the_name_and_a_new_effect_are_another_plan() {
     }
 }
 
+fn secret(value: &str) -> Vec<u8> {
+    config(4, "11", "ssl.key.password", Some(value))
+}
+
 #[test]
-fn an_id_does_not_depend_on_secrets_places_risks_or_what_is_not_selected() {
-    let secret = |value| config(4, "11", "ssl.key.password", Some(value));
-    let earlier = [topic(1, 1, &[]), vec![secret("one")]].concat();
-    let cluster = Cluster::new(earlier, vec![deletion(id(1)), secret("two"), acl(1, "User:a", "t1")]);
-    let plan_id = |more: &str| {
-        let ran = cluster.revert(
-            &format!("--topic t1 --broker-config ssl.key.password --output json{more}"),
-            0,
-            "",
-        );
-        ran.lines("plan")[0]["planId"].as_str().unwrap().to_owned()
+fn an_id_does_not_depend_on_the_values_of_secrets_on_places_risks_or_what_is_not_selected() {
+    let with_secrets = |earlier, later| {
+        let earlier = [topic(1, 1, &[]), vec![secret(earlier)]].concat();
+        Cluster::new(earlier, vec![deletion(id(1)), secret(later), acl(1, "User:a", "t1")])
+    };
+    let plan_id = |cluster: &Cluster, more: &str| {
+        let options = format!("--topic t1 --broker-config ssl.key.password --output json{more}");
+        cluster.revert(&options, 0, "").lines("plan")[0]["planId"].as_str().unwrap().to_owned()
     };
 
-    let first = plan_id("");
-    cluster.append(vec![secret("three"), quota("alice", Some(1.0))]);
-    assert_eq!([plan_id(" --place-anew"), plan_id(" --remove-acls")], [first.clone(), first]);
+    let first = plan_id(&with_secrets("one", "two"), "");
+    let cluster = with_secrets("three", "a longer one");
+    cluster.append(vec![config(4, "11", "ssl.keystore.password", Some("other")), quota("alice", Some(1.0))]);
+    assert_eq!(
+        [plan_id(&cluster, " --place-anew"), plan_id(&cluster, " --remove-acls")],
+        [first.clone(), first]
+    );
+}
+
+/// A password was rotated after the plan, and the command set the old one.
+#[test]
+fn a_secret_that_was_set_after_the_plan_is_not_overwritten() {
+    let cluster = Cluster::new(vec![secret("first")], vec![secret("second")]);
+    let plan = cluster.revert("--broker-config ssl.key.password", 0, "1 change planned");
+
+    cluster.append(vec![secret("rotated")]);
+    let refused = cluster.follow(&plan, "To apply", "").expect(5, "would no longer do");
+    assert!(cluster.facts().contains("4 11 ssl.key.password=rotated"));
+
+    let again = cluster.place.shell(refused.err.lines().last().unwrap()).expect(0, "1 change planned");
+    cluster.follow(&again, "To apply", "").expect(0, "1 change done");
+    cluster.assert_is_back();
+}
+
+#[test]
+fn a_snapshot_does_not_hide_that_a_secret_was_set_after_the_plan() {
+    let cluster = Cluster::new(vec![secret("first")], Vec::new());
+    cluster.place.shell("cp -r leader copy").expect(0, "");
+    cluster.append(vec![secret("second")]);
+    let plan =
+        run(&cluster.place, "revert copy -c F --broker-config ssl.key.password", 0, "1 change planned");
+
+    cluster.append(vec![secret("rotated")]);
+    cluster.leader.clean().unwrap();
+    cluster.follow(&plan, "To apply", "").expect(5, "would no longer do");
+}
+
+#[test]
+fn a_plan_with_a_secret_is_continued() {
+    let cluster = Cluster::new(
+        vec![secret("first"), acl(1, "User:a", "t1")],
+        vec![secret("second"), acl_removal(id(1))],
+    );
+    cluster.trouble(CREATE_ACLS, vec![refusal(42, "")]);
+    let failed = cluster.revert("--kind acl --broker-config ssl.key.password --yes", 1, "");
+
+    cluster.follow(&failed, "When the cause is gone", "").expect(0, "1 change done");
+    cluster.assert_is_back();
 }
 
 #[test]
