@@ -129,10 +129,10 @@ fn a_surviving_controller_is_restored_in_place_and_its_old_files_are_kept_until_
     assert_eq!(place.read(&format!("{kept}/00000000000000000000.log")), old_log);
     assert!(place.run(&["info", "-c", "F"]).out.contains(kept));
 
-    let discarded = restore(&place, &["--discard-old"]).out;
+    let discarded = restore(&place, &["--discard-old", "--yes"]).out;
     assert_eq!(discarded, format!("Deleted {kept}.\n"));
     assert!(!place.path(kept).exists());
-    assert!(restore(&place, &["--discard-old", "--yes"]).out.contains("has no old files"));
+    assert!(restore(&place, &["--discard-old"]).out.contains("has no old files"));
 }
 
 #[test]

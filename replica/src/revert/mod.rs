@@ -8,7 +8,7 @@
 //! Their effects come from `access` (who may do what), `mix` (which records stay), and `validation` (what a broker refuses).
 //! `stage` orders them, and `apply` sends them and tries again. Their bytes are in `wire/admin.rs`.
 //!
-//! [`Revert::apply`] sends only what its plan covers. If another process applies the plan that a person has read, compare [`Plan::id`],
+//! [`Revert::apply`] sends only what its plan covers. If another process applies the plan that a person has read, compare [`Revert::plan_id`],
 //! or use [`Revert::plan_within`]; both are in `binding`.
 //!
 //! ```no_run

@@ -15,7 +15,7 @@
 //! - `risks`, `warning`: what the operator must know about a plan that is not refused;
 //! - `execute`: writes the new log, complete and durable, beside the files of the node;
 //! - `install`: moves it to its final place, and the old files out of the way;
-//! - `old_files`: removes the old files later; `distance`: new epochs and producer ids; `transfer`: copies and moves.
+//! - `old_files`: removes the old files later; `reach`: how far a log goes; `distance`: new epochs and producer ids; `transfer`: copies and moves.
 //!
 //! A copy may be older than the disks of the brokers. With their surveys (feature `image`), the restore brings back what these have:
 //!
@@ -96,6 +96,7 @@ mod old_files;
 mod plan;
 mod planner;
 mod quorum;
+mod reach;
 #[cfg(feature = "image")]
 mod repetition;
 mod request;
@@ -128,7 +129,7 @@ pub use event::RestoreEvent;
 pub use facts::{CopyRole, GUARD_BROKER};
 pub use install::{finish_interrupted, finish_interrupted_send};
 pub use missing::Missing;
-pub use old_files::{discard_old_files, old_files};
+pub use old_files::{OldFilesRisk, discard_old_files, old_files, old_files_risk};
 pub use plan::RestorePlan;
 pub use quorum::QuorumKind;
 pub use request::{CopyPosition, FoundCopy, RestoreRequest};
@@ -146,6 +147,7 @@ pub use {
     info_report::fields::{LogReport, OwnerRole, SnapshotReport, TornReport, VoteReport, VoterReport},
     info_report::read::ReportFile,
     inputs::RestoreInputs,
+    old_files::old_files_id,
     risks::RestoreRisks,
     settings_script::SETTINGS_SCRIPT,
     source::{Rebuild, RestoreSource},

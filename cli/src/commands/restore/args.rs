@@ -48,7 +48,7 @@ pub(crate) struct RestoreArgs {
     /// The kind of the restored quorum. Without this option it is dynamic, unless the log shows a Kafka before 3.9.
     #[arg(long, hide_short_help = true, value_name = "KIND", value_parser = quorum_kind())]
     pub(crate) quorum: Option<QuorumKind>,
-    /// Restore. Without this option, the plan is printed and nothing is changed. Only --discard-old acts without it.
+    /// Restore. Without this option, the plan is printed and nothing is changed. Only --discard-old acts without it, if nothing is lost.
     #[arg(long)]
     pub(crate) yes: bool,
     #[command(flatten)]
@@ -115,7 +115,8 @@ pub(crate) struct RestoreArgs {
     #[arg(long, hide_short_help = true, value_name = "FILE", value_parser = ValueParser::path_buf(), help_heading = AFTERWARDS)]
     #[arg(conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join", "yes", "discard_old"])]
     compare_ends: Option<PathBuf>,
-    /// Delete the old files that a restore has kept, at once: it needs no --yes. The node may be running.
+    /// Delete the old files that a restore has kept. It needs --yes only if they may be the only good copy: no controller has led the
+    /// restored log, or that may lack some of their records. The node may be running.
     #[arg(long, hide_short_help = true, conflicts_with_all = ["from", "older_copy", "cluster_id", "quorum", "join"], help_heading = AFTERWARDS)]
     discard_old: bool,
     #[command(flatten)]

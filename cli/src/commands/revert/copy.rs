@@ -48,8 +48,11 @@ impl ClusterCopy {
     }
 }
 
-/// The states of this cluster that earlier reverts have kept in `keep_in`, the newest first. A copy that cannot be read is left out.
-pub(super) fn kept_states(keep_in: &Path, cluster_id: Option<&str>) -> impl Iterator<Item = Image> {
+/// The states of this cluster that earlier reverts have kept in `keep_in`, each with its folder, the newest first. A copy that cannot be read is left out.
+pub(super) fn kept_states(
+    keep_in: &Path,
+    cluster_id: Option<&str>,
+) -> impl Iterator<Item = (PathBuf, Image)> {
     let entries = keep_in.read_dir().into_iter().flatten().flatten();
     let is_kept = |entry: &std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with(KEPT_PREFIX);
     let mut dirs = Vec::from_iter(entries.filter(is_kept).map(|entry| entry.path()));
@@ -59,6 +62,6 @@ pub(super) fn kept_states(keep_in: &Path, cluster_id: Option<&str>) -> impl Iter
     let disk = PortableDisk::new();
     dirs.into_iter().rev().take(COPIES_READ_MAX).filter_map(move |dir| {
         let state = rt::block_on(state_at(&*disk, &dir, Point::End, &|_| {})).ok()?;
-        (state.cluster_id.as_deref() == cluster_id).then_some(state.image)
+        (state.cluster_id.as_deref() == cluster_id).then_some((dir, state.image))
     })
 }

@@ -123,13 +123,7 @@ fn no_setting_deletes_until_the_printed_command_gives_back_those_of_the_copy() {
         .iter()
         .find(|step| step["title"].as_str().unwrap().starts_with("End the suspension"));
     let (_, by_brokers) = end.unwrap()["text"][0].as_str().unwrap().split_once("if needed: ").unwrap();
-    let calls = succeeded(with_script(
-        &cluster,
-        "kafka-configs.sh",
-        r#"shift 3; echo "$*""#,
-        // As if kraftlog could not connect.
-        &format!("KRAFTLOG=/missing {by_brokers}"),
-    ));
+    let calls = succeeded(super::script::with_kafka_tools(&cluster, by_brokers));
     assert_eq!(
         calls,
         "--topic orders --add-config cleanup.policy=[compact,delete],retention.ms=1000 --delete-config unclean.leader.election.enable,retention.bytes\n\

@@ -76,8 +76,8 @@ fn a_plan_says_that_it_does_not_know_the_changes_after_a_fatal_record() {
     let path = "d1/__cluster_metadata-0/kraftlog.settings.sh";
     let script = String::from_utf8(cluster.place.read(path)).unwrap();
     cluster.place.write(path, script.replace("retention.ms=86400000", "retention.ms=2592000000"));
-    let end = format!("KRAFTLOG=/missing sh {path} --bootstrap-server broker-11.example:9092");
-    let calls = succeeded(with_script(&cluster, "kafka-configs.sh", r#"shift 3; echo "$*""#, &end));
+    let end = format!("sh {path} --bootstrap-server broker-11.example:9092");
+    let calls = succeeded(super::script::with_kafka_tools(&cluster, &end));
     assert!(calls.starts_with("--topic audit --add-config retention.ms=2592000000 "), "{calls}");
 }
 
