@@ -47,7 +47,7 @@ pub fn may_keep_less<'a>(
         CLEANUP_POLICY => is_switched_on(switch("compact")),
         "retention.ms" | "retention.bytes" => {
             let delete = switch("delete");
-            let has_limit = delete.0 != Some(false) && limit(new(name)) != Some(i64::MAX);
+            let has_limit = delete.0 != Some(false) && retention(new(name)) != Some(i64::MAX);
             has_limit && (is_stricter || is_switched_on(delete))
         }
         "delete.retention.ms"
@@ -68,11 +68,10 @@ pub fn may_delete_records(name: &str, before: Option<&str>, after: Option<&str>)
     let (before, after) = (before.map(str::trim), after.map(str::trim));
     let is = |value: Option<&str>, word: &str| value.is_some_and(|value| value.eq_ignore_ascii_case(word));
     match name.strip_prefix("log.cleaner.").or(name.strip_prefix("log.")).unwrap_or(name) {
-        "retention.ms"
-        | "retention.minutes"
-        | "retention.hours"
-        | "retention.bytes"
-        | "local.retention.ms"
+        "retention.ms" | "retention.minutes" | "retention.hours" | "retention.bytes" => {
+            retention(after).unwrap_or(0) < retention(before).unwrap_or(i64::MAX)
+        }
+        "local.retention.ms"
         | "local.retention.bytes"
         | "delete.retention.ms"
         | "min.compaction.lag.ms"
@@ -99,6 +98,12 @@ pub fn may_delete_records(name: &str, before: Option<&str>, after: Option<&str>)
         "unclean.leader.election.enable" => !is(before, "true") && !is(after, "false"),
         _ => false,
     }
+}
+
+/// Each negative value means no limit.
+fn retention(value: Option<&str>) -> Option<i64> {
+    let value: i64 = value?.trim().parse().ok()?;
+    Some(if value < 0 { i64::MAX } else { value })
 }
 
 /// -1 means no limit, and -2 the value of another config.
@@ -176,6 +181,7 @@ mod tests {
             remote.storage.enable true default loss; remote.storage.enable false true safe; remote.log.delete.on.disable false TRUE loss; \
             unclean.leader.election.enable false default loss; unclean.leader.election.enable true default safe; \
             segment.ms 10 9 loss; segment.bytes 9 10 safe; min.cleanable.dirty.ratio 0.5 0.1 loss; segment.jitter.ms 0 9 loss; \
+            log.retention.ms 9 -2 safe; retention.bytes -2 9 loss; local.retention.ms 9 -2 loss; \
             segment.jitter.ms default 0 safe; max.message.bytes 10 9 safe";
         for row in table.split("; ") {
             let words = Vec::from_iter(row.split(' '));

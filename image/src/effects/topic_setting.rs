@@ -37,7 +37,7 @@ const DEFAULTS: [(&str, &str); 30] = [
     ("segment.jitter.ms", "log.roll.jitter.ms"),
     ("segment.ms", "log.roll.ms"),
 ];
-/// It has one name for both, and is not about the files of a log.
+/// It has one name for both. The active controller reads it, and no broker does.
 const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 
 /// A value that applies to a topic.
@@ -55,7 +55,7 @@ pub struct TopicSetting<'a> {
 pub enum Origin {
     /// On the topic.
     Topic,
-    /// On the broker with this id.
+    /// On the node with this id.
     Broker(i32),
     /// As the default of all brokers.
     Cluster,
@@ -79,15 +79,24 @@ impl Image {
     /// The value of the config `name` for the replicas of a topic on `broker`. With `None`, that is a broker without configs of its own.
     ///
     /// Returns `None` if the file of the broker decides, or Kafka's default. No log shows these.
+    ///
+    /// `unclean.leader.election.enable` comes from the topic, the active controller, the cluster, or the file of that controller.
+    /// For it, give the id of the active controller. The value of a node that is no registered controller does not count.
     pub fn topic_setting(&self, topic: &str, broker: Option<i32>, name: &str) -> Option<TopicSetting<'_>> {
+        let node = broker.filter(|id| self.node_can_decide(*id, name));
         let mut origins =
-            [Origin::Topic].into_iter().chain(broker.map(Origin::Broker)).chain([Origin::Cluster]);
+            [Origin::Topic].into_iter().chain(node.map(Origin::Broker)).chain([Origin::Cluster]);
 
         origins.find_map(|origin| {
             let name = if origin == Origin::Topic { name } else { broker_config_of(name)? };
             let value = self.configs().get(&origin.resource(topic))?.get(name)?;
             Some(TopicSetting { value, origin })
         })
+    }
+
+    /// False if a value that is set on this node is never the default of the config `name` of topics.
+    pub fn node_can_decide(&self, node_id: i32, name: &str) -> bool {
+        name != UNCLEAN_ELECTION || self.controllers().get(&node_id).is_some()
     }
 }
 
@@ -114,21 +123,21 @@ pub fn brokers_with_configs(states: &[&Image]) -> BTreeSet<i32> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Origin, broker_config_of, pairs, topic_config_of};
+    use super::{Origin, UNCLEAN_ELECTION, broker_config_of, pairs, topic_config_of};
     use crate::replay::Replayer;
-    use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord};
+    use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RegisterControllerRecord};
 
-    #[test]
-    fn a_topic_overrides_its_broker_and_a_broker_the_cluster() {
-        let configs = [
-            (Origin::Cluster, "log.roll.ms", "1"),
-            (Origin::Broker(7), "log.roll.ms", "2"),
-            (Origin::Topic, "segment.ms", "3"),
-            // A broker does not know the name that a topic uses.
-            (Origin::Cluster, "retention.ms", "4"),
-        ];
+    /// The node 1 is a controller, and the topic is named `own`.
+    fn with_configs(configs: &[(Origin, &str, &str)]) -> Replayer {
         let mut replayer = Replayer::default();
-        for (offset, (origin, name, value)) in (0..).zip(configs) {
+        let mut apply = |offset, record: MetadataRecord<'_>| {
+            let mut bytes = Vec::new();
+            record.encode(0, &mut bytes).unwrap();
+            replayer.apply_record(offset, &bytes).unwrap();
+        };
+
+        apply(0, RegisterControllerRecord { controller_id: 1, ..Default::default() }.into());
+        for (offset, (origin, name, value)) in (1..).zip(configs) {
             let resource = origin.resource("own");
             let record = ConfigRecord {
                 resource_type: resource.resource_type,
@@ -137,10 +146,34 @@ mod tests {
                 value: Some(value),
                 ..ConfigRecord::default()
             };
-            let mut bytes = Vec::new();
-            MetadataRecord::from(record).encode(0, &mut bytes).unwrap();
-            replayer.apply_record(offset, &bytes).unwrap();
+            apply(offset, record.into());
         }
+        replayer
+    }
+
+    #[test]
+    fn the_unclean_election_comes_from_a_controller_and_never_from_a_broker() {
+        let replayer = with_configs(&[
+            (Origin::Cluster, UNCLEAN_ELECTION, "true"),
+            (Origin::Broker(1), UNCLEAN_ELECTION, "false"),
+            (Origin::Broker(7), UNCLEAN_ELECTION, "false"),
+        ]);
+        let origin = |node| replayer.image().topic_setting("own", node, UNCLEAN_ELECTION).unwrap().origin;
+
+        assert_eq!(origin(Some(7)), Origin::Cluster);
+        assert_eq!(origin(Some(1)), Origin::Broker(1));
+        assert_eq!(origin(None), Origin::Cluster);
+    }
+
+    #[test]
+    fn a_topic_overrides_its_broker_and_a_broker_the_cluster() {
+        let replayer = with_configs(&[
+            (Origin::Cluster, "log.roll.ms", "1"),
+            (Origin::Broker(7), "log.roll.ms", "2"),
+            (Origin::Topic, "segment.ms", "3"),
+            // A broker does not know the name that a topic uses.
+            (Origin::Cluster, "retention.ms", "4"),
+        ]);
 
         let setting = |topic, broker, name| {
             let setting = replayer.image().topic_setting(topic, broker, name)?;
