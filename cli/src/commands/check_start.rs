@@ -18,7 +18,25 @@ use serde::Serialize;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
+const RESULTS: &str = "\
+Exit codes:
+  0  The node would start. Read the warnings
+  1  It would not start, also because it is running, or not safely
+  2  kraftlog refuses the configuration
+  3  The configuration cannot be read
+
+Keys in JSON:
+  kafka, kraftlog  The answer for each server, whatever --for says:
+                   starts, warning, unsafe, or stops
+  role             broker: it is no controller
+                   bootstrap controller: a static voter, or its zero checkpoint has voters
+                   observer controller: any other, also if it votes
+  isVoter          Whether the node votes, by its own log or controller.quorum.voters.
+                   False if the log was not read
+  notChecked       What else can stop the node";
+
 #[derive(Args)]
+#[command(after_long_help = RESULTS)]
 pub(crate) struct CheckStartArgs {
     /// The server.properties file of the node.
     #[arg(long, short, value_name = "FILE", value_parser = ValueParser::path_buf())]
@@ -27,6 +45,9 @@ pub(crate) struct CheckStartArgs {
     #[arg(long, short = 't', value_name = "ID")]
     cluster_id: Option<String>,
     /// The program that will start. Without this option, a problem of either one counts.
+    ///
+    /// One problem of Kafka then does not count: a new node that is not formatted. A kraftlog node can start so, unless
+    /// controller.quorum.voters names it.
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<ServerArg>,
 }

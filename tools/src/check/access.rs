@@ -1,4 +1,6 @@
 //! Locks, permissions, owners, and free space.
+//!
+//! Root may use every file. So for root, this looks for files that the owner of the log directory cannot use.
 
 use super::cause::Cause;
 use super::finding::{Effect, Finding};

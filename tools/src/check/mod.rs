@@ -4,7 +4,10 @@
 //!
 //! [`StartCheck::read`] returns [`Finding`]s. Each has a typed [`Cause`], and an [`Effect`] for each [`Server`].
 //! The rules of this crate are those of [`Node::start`](kraftlog_core::node::Node::start) and of recovery; the files of this module
-//! add those of Kafka. What is damaged or lost comes from [`offline`](crate::offline). `docs/check-start.md` lists them.
+//! add those of Kafka. What is damaged or lost comes from [`offline`](crate::offline). `docs/check-start.md` lists the subjects.
+//!
+//! Not found are a few records that only a Kafka controller refuses, such as the removal of a broker that is not registered, and the
+//! rules for settings that Kafka checks only when one of its parts starts.
 //!
 //! ```no_run
 //! use kraftlog_tools::check::{Effect, Server, StartCheck};
@@ -18,15 +21,17 @@
 //! ```
 
 mod access;
+mod addresses;
 mod bootstrap;
 mod cause;
+mod definitions;
 mod finding;
 mod identity;
 mod judgement;
 mod log;
 mod partition_files;
 mod quorum;
-mod setting_types;
+mod relations;
 mod settings;
 mod snapshots;
 mod start;
@@ -38,3 +43,10 @@ pub use finding::{Effect, Finding, NotChecked, Server};
 pub use identity::odd_cluster_id;
 pub use snapshots::damaged_snapshots;
 pub use start::StartCheck;
+
+/// Only for `kraftlog-replica`, which judges dynamic configs by the same rules. It can change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::definitions::{Definition, Scope, split_listener_key};
+    pub use super::relations::{OF_DYNAMIC_KEYS, Relation, Value};
+}

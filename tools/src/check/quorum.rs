@@ -71,7 +71,8 @@ pub(super) fn check(
     true
 }
 
-/// Compares the first controller listener with the address of `own` in a dynamic voter set. No name is looked up.
+/// Compares the first controller listener with the address of `own` in a dynamic voter set. No name is looked up, so
+/// another name for the same host counts as another address.
 fn other_address(config: &NodeConfig, set: &VoterSet, own: &Voter) -> Option<Cause> {
     let listener = config.controller_listeners().first()?;
     let stored = config.controller_endpoint(&own.endpoints)?;

@@ -1,10 +1,12 @@
-//! The rules of Kafka's server between listeners, security protocols, and the quorum. [`NodeConfig`] has checked those that
-//! the storage depends on.
+//! Whether Kafka's server accepts its settings. This file has its rules between listeners, security protocols, and the quorum, and applies
+//! those of `definitions.rs` and `relations.rs`. [`NodeConfig`] has checked those that the storage depends on.
 
+use super::addresses::{WILDCARD, host_of, map_entries};
 use super::cause::Cause;
+use super::definitions::{self, Definition, Scope, split_listener_key};
 use super::finding::{Effect, Finding, NotChecked};
-use super::setting_types;
-use kraftlog_codecs::properties::{split_list, trim};
+use super::relations::{self, Value};
+use kraftlog_codecs::properties::trim;
 use kraftlog_core::internal::parse_listener;
 use kraftlog_core::node::{Listener, NodeConfig, ProcessRole};
 use kraftlog_core::settings::ProviderFault;
@@ -15,6 +17,8 @@ const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 const VOTERS: &str = "controller.quorum.voters";
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+const CONTROLLER_NAMES: &str = "controller.listener.names";
 const BROKER_ID: &str = "broker.id";
 const INTER_NAME: &str = "inter.broker.listener.name";
 const INTER_PROTOCOL: &str = "security.inter.broker.protocol";
@@ -30,7 +34,8 @@ const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 struct Values<'a> {
     config: &'a NodeConfig,
-    controller_names: Vec<String>,
+    /// As they are written. Kafka compares them with the names of listeners, which it changes to upper case.
+    controller_names: &'a [String],
     bound: Vec<Listener>,
     advertised: Vec<Listener>,
 }
@@ -48,16 +53,18 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<
         );
         findings.push(Finding::kafka(if only_kafka_knows { Effect::Warning } else { Effect::Stops }, error));
     }
-    findings.extend(setting_types::check(config));
+    let values = Values {
+        config,
+        controller_names: config.controller_listener_names(),
+        bound: listeners(LISTENERS, value(config, LISTENERS).unwrap_or("PLAINTEXT://:9092")),
+        advertised: listeners(ADVERTISED, value(config, ADVERTISED).unwrap_or_default()),
+    };
+    findings.extend(values.refused_values().map(|cause| Finding::kafka(Effect::Stops, cause)));
+    findings.extend(broken_relations(config).map(|cause| Finding::kafka(Effect::Stops, cause)));
     if config.other_keys().iter().filter(is_read).any(|key| config.settings().get(key).is_err()) {
         return Some(NotChecked::Settings(config.other_keys().to_vec()));
     }
-    let values = Values {
-        config,
-        controller_names: config.controller_listener_names().iter().map(|name| name.to_uppercase()).collect(),
-        bound: listeners(value(config, LISTENERS).or(Some("PLAINTEXT://:9092"))),
-        advertised: listeners(value(config, ADVERTISED)),
-    };
+
     let mut add = |effect, rules: Vec<Rule>| {
         let broken = rules.into_iter().filter(|(holds, ..)| !holds);
         findings
@@ -65,7 +72,8 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<
     };
     add(
         Effect::Stops,
-        [values.addresses(), values.protocols(), values.between_brokers(), values.node()].concat(),
+        [values.addresses(), values.protocols(), values.between_brokers(), values.quorum(), values.node()]
+            .concat(),
     );
     add(Effect::Warning, values.doubts());
     let keys: Vec<String> =
@@ -74,20 +82,46 @@ pub(super) fn check(config: &NodeConfig, findings: &mut Vec<Finding>) -> Option<
 }
 
 impl Values<'_> {
+    fn refused_values(&self) -> impl Iterator<Item = Cause> {
+        let settings = self.config.settings();
+        settings.written().iter().filter_map(move |(written, _)| {
+            let is_read = |listener: &str| self.bound.iter().any(|one| one.name.to_lowercase() == listener);
+            let of_listener = split_listener_key(written).filter(|(listener, _)| is_read(listener));
+            let key = of_listener.map_or(written, |(_, key)| key);
+
+            let definition =
+                Definition::of(key).filter(|definition| definition.scope != Scope::OnlyDynamic)?;
+            let rule = definition.broken_rule(self.get(written)?)?;
+            Some(Cause::Setting { key: definition.key, rule, location: settings.location(written) })
+        })
+    }
+
     fn addresses(&self) -> Vec<Rule> {
         const NAMES: &str = "must not have two listeners with the same name";
         const PORTS: &str = "must have ports from 0 to 65535";
         let is_unique =
             |all: &[Listener]| all.iter().map(|one| &one.name).collect::<BTreeSet<_>>().len() == all.len();
-        let has_ports = |all: &[Listener]| all.iter().all(|one| u16::try_from(one.port).is_ok());
-        let is_wildcard = |one: &Listener| one.host.as_deref() == Some("0.0.0.0");
-        let is_known =
-            |name: &String| self.is_bound(&name.to_uppercase()) || self.controller_names.contains(name);
+        let has_port = |one: &Listener| u16::try_from(one.port).is_ok();
+        let has_no_sign = |key| !self.list(key).iter().any(|entry| entry.contains(":+"));
+        let is_wildcard = |one: &Listener| one.host.as_deref() == Some(WILDCARD);
+        let is_used = |one: &&Listener| {
+            let is_for_controllers = self.controller_names.contains(&one.name);
+            self.config.has_role(if is_for_controllers {
+                ProcessRole::Controller
+            } else {
+                ProcessRole::Broker
+            })
+        };
+
         vec![
             (is_unique(&self.bound), LISTENERS, NAMES),
             (is_unique(&self.advertised), ADVERTISED, NAMES),
-            (has_ports(&self.bound), LISTENERS, PORTS),
-            (has_ports(&self.advertised), ADVERTISED, PORTS),
+            (self.bound.iter().all(has_port) && has_no_sign(LISTENERS), LISTENERS, PORTS),
+            (
+                self.advertised.iter().filter(is_used).all(has_port) && has_no_sign(ADVERTISED),
+                ADVERTISED,
+                PORTS,
+            ),
             (
                 has_own_ports(&self.bound),
                 LISTENERS,
@@ -98,50 +132,67 @@ impl Values<'_> {
                 ADVERTISED,
                 "must give each listener an address that others can reach, which 0.0.0.0 is not",
             ),
-            (self.list(EARLY_START).iter().all(is_known), EARLY_START, "must have only names from listeners"),
+            (
+                self.list(EARLY_START).iter().all(|name| self.is_bound(name)),
+                EARLY_START,
+                "must have only names from listeners, in upper case",
+            ),
         ]
     }
 
     fn protocols(&self) -> Vec<Rule> {
-        let is_protocol = |text: &str| PROTOCOLS.contains(&text.trim().to_uppercase().as_str());
-        let is_entry =
-            |entry: &String| entry.rsplit_once(':').is_some_and(|(_, protocol)| is_protocol(protocol));
+        let map = map_entries(self.get(PROTOCOL_MAP).unwrap_or_default());
+        let is_protocol = |text: &&str| PROTOCOLS.contains(&text.to_uppercase().as_str());
+        let is_unique = |map: &BTreeMap<&str, &str>| {
+            BTreeSet::from_iter(map.keys().map(|name| name.to_uppercase())).len() == map.len()
+        };
+
         vec![
             (
-                self.list(PROTOCOL_MAP).iter().all(is_entry),
+                map.as_ref().is_some_and(|map| map.values().all(is_protocol)),
                 PROTOCOL_MAP,
                 "must have entries NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT, or SASL_SSL",
             ),
+            (map.as_ref().is_none_or(is_unique), PROTOCOL_MAP, "must not have a name in two spellings"),
             (
-                self.controller_names.iter().all(|name| self.protocol(name).is_some()),
+                map.is_none()
+                    || self
+                        .controller_names
+                        .iter()
+                        .all(|name| name.is_empty() || self.protocol(name).is_some()),
                 PROTOCOL_MAP,
                 "must have each name of controller.listener.names, if it is set or if a listener uses SSL or SASL",
             ),
+        ]
+    }
+
+    /// Kafka checks the first three on a controller, too.
+    fn between_brokers(&self) -> Vec<Rule> {
+        let protocol = self.get(INTER_PROTOCOL).unwrap_or("PLAINTEXT");
+        let name = self.get(INTER_NAME).unwrap_or(protocol).to_uppercase();
+        let protocol = self.get(INTER_NAME).map_or(Some(protocol.to_owned()), |name| self.protocol(name));
+
+        let own_mechanisms = self.get(&format!("listener.name.{}.{MECHANISMS}", name.to_lowercase()));
+        let mut mechanisms = own_mechanisms.or(self.get(MECHANISMS)).unwrap_or("GSSAPI").split(',');
+        let is_enabled = mechanisms.any(|one| trim(one) == self.get(INTER_MECHANISM).unwrap_or("GSSAPI"));
+        let uses_sasl = protocol.as_ref().is_some_and(|protocol| protocol.starts_with("SASL"));
+
+        let mut rules = vec![
             (
                 self.get(INTER_NAME).is_none() || self.get(INTER_PROTOCOL).is_none(),
                 INTER_NAME,
                 "must not be set together with security.inter.broker.protocol",
             ),
-            (
-                self.get(INTER_PROTOCOL).is_none_or(|text| PROTOCOLS.contains(&text)),
-                INTER_PROTOCOL,
-                "must be PLAINTEXT, SSL, SASL_PLAINTEXT, or SASL_SSL",
-            ),
-        ]
-    }
-
-    fn between_brokers(&self) -> Vec<Rule> {
-        let name = self.get(INTER_NAME).or(self.get(INTER_PROTOCOL)).unwrap_or("PLAINTEXT").to_uppercase();
+            (protocol.is_some(), INTER_NAME, "must be in listener.security.protocol.map"),
+            (is_enabled || !uses_sasl, INTER_MECHANISM, "must be one of sasl.enabled.mechanisms"),
+        ];
         if !self.config.has_role(ProcessRole::Broker) {
-            let is_valid = self.protocol(&name).is_some() && !self.controller_names.contains(&name);
-            let rule = "must be in listener.security.protocol.map, and not in controller.listener.names";
-            return vec![(is_valid || self.get(INTER_NAME).is_none(), INTER_NAME, rule)];
+            let is_valid = self.get(INTER_NAME).is_none() || !self.controller_names.contains(&name);
+            rules.push((is_valid, INTER_NAME, "must not be in controller.listener.names"));
+            return rules;
         }
-        let own_mechanisms = self.get(&format!("listener.name.{}.{MECHANISMS}", name.to_lowercase()));
-        let mut mechanisms = own_mechanisms.or(self.get(MECHANISMS)).unwrap_or("GSSAPI").split(',');
-        let is_enabled = mechanisms.any(|one| one.trim() == self.get(INTER_MECHANISM).unwrap_or("GSSAPI"));
-        let uses_sasl = self.protocol(&name).is_some_and(|protocol| protocol.starts_with("SASL"));
-        vec![
+
+        rules.extend([
             (
                 self.for_brokers().any(|one| one.name == name),
                 INTER_NAME,
@@ -152,22 +203,38 @@ impl Values<'_> {
                 ADVERTISED,
                 "must have only names from listeners",
             ),
-            (is_enabled || !uses_sasl, INTER_MECHANISM, "must be one of sasl.enabled.mechanisms"),
+        ]);
+        rules
+    }
+
+    fn quorum(&self) -> Vec<Rule> {
+        let is_controller = self.config.has_role(ProcessRole::Controller);
+        let voters = self.list(VOTERS);
+        let hosts = Vec::from_iter(voters.iter().map(|voter| host_of(voter.split_once('@')?.1)));
+        let joins = self.get(AUTO_JOIN).is_some_and(|text| text.eq_ignore_ascii_case("true"));
+
+        vec![
+            (!hosts.contains(&None), VOTERS, "must have entries ID@HOST:PORT"),
+            (!hosts.contains(&Some(WILDCARD)), VOTERS, "must not have the address 0.0.0.0"),
+            (
+                self.list(BOOTSTRAP_SERVERS).iter().all(|server| host_of(server).is_some()),
+                BOOTSTRAP_SERVERS,
+                "must have entries HOST:PORT",
+            ),
+            (
+                !is_controller || self.controller_names.iter().all(|name| self.is_bound(name)),
+                CONTROLLER_NAMES,
+                "must be in upper case on a controller",
+            ),
+            (is_controller || !joins, AUTO_JOIN, "must be false on a node that is no controller"),
         ]
     }
 
     fn node(&self) -> Vec<Rule> {
         let config = self.config;
-        let is_address = |text: &String| {
-            text.rsplit_once(':')
-                .is_some_and(|(host, port)| !host.contains(['@', ' ']) && port.parse::<u16>().is_ok())
-        };
-        let may_join = |text: &str| {
-            text.eq_ignore_ascii_case("false")
-                || (text.eq_ignore_ascii_case("true") && config.has_role(ProcessRole::Controller))
-        };
         let is_log_dir = |text: &String| config.log_dirs().iter().any(|dir| dir.as_os_str() == text.as_str());
         let cordoned = self.list(CORDONED);
+
         vec![
             (
                 self.get(BROKER_ID).is_none_or(|id| id.parse() == Ok(config.node_id().0)),
@@ -175,20 +242,9 @@ impl Values<'_> {
                 "must be equal to node.id, or not be set",
             ),
             (
-                config.bootstrap_servers().iter().all(is_address),
-                "controller.quorum.bootstrap.servers",
-                "must have entries HOST:PORT",
-            ),
-            (self.get(AUTO_JOIN).is_none_or(may_join), AUTO_JOIN, "must be false, or true on a controller"),
-            (
-                cordoned == ["*"] || cordoned.iter().all(is_log_dir),
+                !config.has_role(ProcessRole::Broker) || cordoned == ["*"] || cordoned.iter().all(is_log_dir),
                 CORDONED,
                 "must be * or have only entries of log.dirs",
-            ),
-            (
-                config.static_voters().iter().all(|voter| voter.host != "0.0.0.0"),
-                VOTERS,
-                "must not have the address 0.0.0.0",
             ),
         ]
     }
@@ -213,7 +269,7 @@ impl Values<'_> {
     }
 
     fn list(&self, key: &str) -> Vec<String> {
-        self.get(key).map(split_list).unwrap_or_default()
+        definitions::entries(key, self.get(key).unwrap_or_default())
     }
 
     fn is_bound(&self, name: &str) -> bool {
@@ -228,19 +284,45 @@ impl Values<'_> {
 
     /// Without a map, a controller listener uses PLAINTEXT if all other listeners do.
     fn protocol(&self, name: &str) -> Option<String> {
+        let name = name.to_uppercase();
         if let Some(map) = self.get(PROTOCOL_MAP) {
-            let mut entries = map.split(',').filter_map(|entry| entry.rsplit_once(':'));
-            return entries
-                .rfind(|(key, _)| key.trim().eq_ignore_ascii_case(name))
-                .map(|(_, value)| value.trim().to_uppercase());
+            let (_, protocol) = map_entries(map)?.into_iter().find(|(key, _)| key.to_uppercase() == name)?;
+            return Some(protocol.to_uppercase());
         }
-        if PROTOCOLS.contains(&name) {
-            return Some(name.to_owned());
+        if PROTOCOLS.contains(&name.as_str()) {
+            return Some(name);
         }
+
         let is_controller = |name: &str| self.controller_names.iter().any(|other| other == name);
         let is_plain = !PROTOCOLS[1..].iter().any(|secure| self.is_bound(secure) || is_controller(secure));
-        (is_plain && is_controller(name)).then(|| PROTOCOLS[0].to_owned())
+        (is_plain && is_controller(&name)).then(|| PROTOCOLS[0].to_owned())
     }
+}
+
+/// The cause has the place of the first key that is in the file.
+fn broken_relations(config: &NodeConfig) -> impl Iterator<Item = Cause> {
+    let settings = config.settings();
+    let value_of = |key: &&str| {
+        let definition = Definition::of(key).expect("the table has each key of a relation");
+        match settings.get(key) {
+            Ok(Some(text)) => Value(definition.broken_rule(text).is_none().then(|| trim(text))),
+            Ok(None) => Value(Some(definition.default_number())),
+            Err(_) => Value(None),
+        }
+    };
+
+    relations::all().filter_map(move |relation| {
+        let values = Vec::from_iter(relation.keys.iter().map(value_of));
+        if (relation.holds)(&values)? {
+            return None;
+        }
+        let written = relation.keys.iter().find(|key| settings.written().get(key).is_some())?;
+        Some(Cause::Setting {
+            key: relation.keys[0],
+            rule: relation.rule,
+            location: settings.location(written),
+        })
+    })
 }
 
 /// [`check`] has reported the keys whose provider fails.
@@ -249,13 +331,13 @@ fn value<'a>(config: &'a NodeConfig, key: &str) -> Option<&'a str> {
 }
 
 /// Unlike the listeners of [`NodeConfig`], these keep the host 0.0.0.0.
-fn listeners(text: Option<&str>) -> Vec<Listener> {
+fn listeners(key: &str, text: &str) -> Vec<Listener> {
     let one = |entry: &String| {
         let listener = parse_listener(entry)?;
-        let wildcard = entry.contains("://0.0.0.0:").then(|| "0.0.0.0".to_owned());
+        let wildcard = (host_of(entry) == Some(WILDCARD)).then(|| WILDCARD.to_owned());
         Some(Listener { host: listener.host.or(wildcard), ..listener })
     };
-    text.map(split_list).unwrap_or_default().iter().filter_map(one).collect()
+    definitions::entries(key, text).iter().filter_map(one).collect()
 }
 
 fn has_own_ports(listeners: &[Listener]) -> bool {

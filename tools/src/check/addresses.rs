@@ -1,0 +1,30 @@
+//! How Kafka reads hosts, ports, and maps such as `IN:SSL,OUT:PLAINTEXT`. No name is looked up.
+
+use kraftlog_codecs::properties::trim;
+use std::collections::BTreeMap;
+
+/// The host on which a listener accepts all connections. Nobody can connect to it.
+pub(super) const WILDCARD: &str = "0.0.0.0";
+
+pub(super) fn is_host(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-%._:".contains(&byte))
+}
+
+/// The host of `HOST:PORT` or `NAME://HOST:PORT`, without brackets. `None` if Kafka refuses the address.
+pub(super) fn host_of(address: &str) -> Option<&str> {
+    let (name, address) = address.split_once("://").unwrap_or(("", address));
+    let (host, port) = address.rsplit_once(':')?;
+    let host = host.strip_prefix('[').unwrap_or(host);
+    let host = host.strip_suffix(']').unwrap_or(host);
+
+    let has_name = is_host(name) && !name.contains(':');
+    let has_port = !port.starts_with('+') && port.parse::<u16>().is_ok();
+    (has_name && is_host(host) && has_port).then_some(host)
+}
+
+/// `None` if an entry has no colon. Commas at the end do no harm, and the last value of a key counts.
+pub(super) fn map_entries(text: &str) -> Option<BTreeMap<&str, &str>> {
+    let text = text.trim_end_matches(|letter: char| letter == ',' || letter.is_ascii_whitespace());
+    let pairs = text.split_terminator(',').map(|entry| entry.rsplit_once(':'));
+    pairs.map(|pair| pair.map(|(key, value)| (trim(key), trim(value)))).collect()
+}
