@@ -12,6 +12,7 @@ use super::planner::Revert;
 use super::requests::first_request_len;
 use super::stage::Stage;
 use super::target::{Indexed, Target};
+use super::validation;
 use crate::config::ObserverConfig;
 use crate::error::ControllerFault;
 use crate::net::{Network, Tcp};
@@ -80,7 +81,7 @@ impl Revert<'_> {
         // Nobody needs this copy afterwards, so a failed close loses nothing.
         let (read_back, _) =
             Live::beside(config, patience, |_| {}, async |live| run.rounds(live).await).await;
-        run.mark_unconfirmed();
+        run.mark_unconfirmed(read_back.as_ref().ok());
         Outcome { items: run.items, read_back }
     }
 
@@ -179,13 +180,14 @@ impl<P: FnMut(usize)> Run<'_, P> {
     }
 
     /// A broker that refuses one value ignores all changes that came with it.
-    fn mark_unconfirmed(&mut self) {
+    fn mark_unconfirmed(&mut self, result: Option<&Image>) {
         let is_in_doubt = |(item, standing): &(Item, Standing)| {
             let may_be_stored =
                 matches!(standing, Standing::Done | Standing::Accepted | Standing::Unanswered(_));
-            may_be_stored && item.effects.contains(&Effect::MayBeRefused)
+            may_be_stored && item.effects.iter().any(Effect::may_be_refused)
         };
-        if !self.items.iter().any(is_in_doubt) {
+        let may_refuse = |image| validation::may_refuse(self.revert.earlier, image);
+        if !self.items.iter().any(is_in_doubt) && !result.is_some_and(may_refuse) {
             return;
         }
 

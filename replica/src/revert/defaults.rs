@@ -1,5 +1,6 @@
 //! What `default` means for a config of a topic or of one broker, as far as the log tells it. No I/O.
 
+use super::loss::reaches_topics;
 use super::plan::Item;
 use crate::wire::Alteration;
 use kraftlog_core::image::effects::{Origin, broker_config_of};
@@ -20,10 +21,13 @@ pub(super) fn add(items: &mut [Item], live: &Image) {
             ConfigResource::BROKER if *resource != cluster => (Some(&**name), false),
             _ => continue,
         };
+        let Some(name) = name else { continue };
 
-        let owners = of_brokers.iter().filter(|(owner, _)| is_of_topic || **owner == cluster);
+        let counts =
+            |owner: &ConfigResource| *owner == cluster || (is_of_topic && reaches_topics(owner, name, live));
+        let owners = of_brokers.iter().filter(|(owner, _)| counts(owner));
         let defaults =
-            owners.filter_map(|(owner, configs)| Some(((*owner).clone(), configs.get(name?)?.clone())));
+            owners.filter_map(|(owner, configs)| Some(((*owner).clone(), configs.get(name)?.clone())));
         item.defaults = defaults.collect();
     }
 }

@@ -41,7 +41,8 @@ pub enum Effect {
     },
     /// The retention of later records counts from the timestamps of their producers, so records with old ones are deleted at once.
     TrustsTimestamps,
-    /// A broker would refuse it, because a number of threads can at most halve or double in one step.
+    /// As [`ThreadsMayJump`](Effect::ThreadsMayJump), but the broker would then also ignore an item that makes it keep more records.
+    /// So this one waits for a later revert.
     #[non_exhaustive]
     ThreadJump {
         /// That broker.
@@ -63,10 +64,42 @@ pub enum Effect {
         /// The config of the retention.
         total: &'static str,
     },
-    /// A value in the file of a broker decides whether that broker accepts it. If not, it ignores all changes of its configs.
+    /// A broker may refuse it, and then ignore all changes of its configs. That depends on its release, its files, and the values
+    /// that it runs with.
     MayBeRefused,
     /// It is a config of brokers. The controller stores any value, and only a broker can validate it.
     NotValidated,
+    /// A broker would refuse it, because its configs would break another rule of Kafka.
+    #[non_exhaustive]
+    BreaksRule {
+        /// That broker.
+        broker: Option<i32>,
+        /// The config that the rule is about.
+        name: &'static str,
+        /// The rest of a sentence that begins with that name.
+        rule: &'static str,
+    },
+    /// A number of threads can at most halve or double in one step. So a broker refuses it if it runs with the stored number. If that
+    /// number came by such a jump itself, the broker has refused it, and may need this item.
+    #[non_exhaustive]
+    ThreadsMayJump {
+        /// That broker.
+        broker: Option<i32>,
+        /// The stored number.
+        from: u32,
+        /// The number that it would get.
+        to: u32,
+        /// The nearest number that it accepts after the stored one.
+        next: u32,
+    },
+    /// A broker may refuse other configs, which the plan leaves as they are. It then ignores this one, too.
+    #[non_exhaustive]
+    MayBeIgnored {
+        /// That broker.
+        broker: Option<i32>,
+        /// The configs that may not fit.
+        names: Vec<String>,
+    },
 }
 
 impl Effect {
@@ -77,12 +110,20 @@ impl Effect {
             | Effect::ClosesAccess(_)
             | Effect::KeepsLess { .. }
             | Effect::ThreadJump { .. }
-            | Effect::LocalRetentionAbove { .. } => true,
+            | Effect::LocalRetentionAbove { .. }
+            | Effect::BreaksRule { .. } => true,
             Effect::LeavesNoAcl { .. }
             | Effect::MayCloseAccess(_)
             | Effect::TrustsTimestamps
             | Effect::MayBeRefused
-            | Effect::NotValidated => false,
+            | Effect::NotValidated
+            | Effect::ThreadsMayJump { .. }
+            | Effect::MayBeIgnored { .. } => false,
         }
+    }
+
+    /// True if an item with this effect is sent, but a broker may not apply it.
+    pub fn may_be_refused(&self) -> bool {
+        matches!(self, Effect::MayBeRefused | Effect::ThreadsMayJump { .. } | Effect::MayBeIgnored { .. })
     }
 }

@@ -5,7 +5,15 @@
 //! with a short `retention.ms` but without the `cleanup.policy=compact` that belonged to it.
 
 use crate::wire::Alteration;
-use kraftlog_core::image::{Change, ConfigValue, effects};
+use kraftlog_core::image::{Change, ConfigResource, ConfigValue, Image, effects};
+
+/// False if no topic can get its value from this config.
+pub(super) fn reaches_topics(resource: &ConfigResource, name: &str, live: &Image) -> bool {
+    match (resource.resource_type, resource.name.parse()) {
+        (ConfigResource::BROKER, Ok(node_id)) => live.node_can_decide(node_id, name),
+        (other, _) => matches!(other, ConfigResource::TOPIC | ConfigResource::BROKER),
+    }
+}
 
 pub(super) fn may_delete_records(name: &str, change: &Change<ConfigValue>) -> bool {
     let [before, after] =

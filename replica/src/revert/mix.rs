@@ -8,6 +8,7 @@
 //! one hour for a moment, and lose records. So that removal is held, even if both changes are selected. The default must return first.
 
 use super::effect::Effect;
+use super::loss::reaches_topics;
 use super::plan::Item;
 use crate::wire::Alteration;
 use kraftlog_core::image::effects::{
@@ -116,11 +117,13 @@ impl<'a> Layer<'a> {
         states: [&'a Image; 2],
     ) -> Layer<'a> {
         let resource = origin.resource(topic);
+        let used_place =
+            |name: &str| place_of(origin, name).filter(|_| reaches_topics(&resource, name, states[1]));
         let [earlier, live] = states.map(|state| {
             let mut values = Values::default();
             for (name, value) in state.configs().get(&resource).into_iter().flat_map(|configs| configs.iter())
             {
-                if let Some(place) = place_of(origin, name) {
+                if let Some(place) = used_place(name) {
                     values[place] = Some(value);
                 }
             }
@@ -134,7 +137,7 @@ impl<'a> Layer<'a> {
             let item = &items[*at];
             let Alteration::Config { name, change, .. } = &item.alteration else { continue };
             let is_sent = !(item.is_blocked() || (is_partial && item.risks.deletes_records));
-            let Some(place) = place_of(origin, name).filter(|_| is_sent) else { continue };
+            let Some(place) = used_place(name).filter(|_| is_sent) else { continue };
 
             layer.planned[place] = change.after.as_ref();
             layer.risky.extend(item.risks.deletes_records.then_some((*at, RETENTION_SETTINGS[place])));

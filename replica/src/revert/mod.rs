@@ -5,7 +5,7 @@
 //! `kraftlog-backup` does.
 //!
 //! `source` checks that state and the cluster. `plan` finds the alterations, with `acls`, and with `loss` for those that may delete records.
-//! Their effects come from `access` (who may do what), `mix` (which records stay), and `validation` (what a broker refuses).
+//! Their effects come from `access` (who may do what), `mix` (which records stay), and `validation` (what a broker refuses, by `broker_rules`).
 //! `stage` orders them, and `apply` sends them and tries again. Their bytes are in `wire/admin.rs`.
 //!
 //! [`Revert::apply`] sends only what its plan covers. If another process applies the plan that a person has read, compare [`Revert::plan_id`],
@@ -46,6 +46,7 @@ mod acl_index;
 mod acls;
 mod apply;
 mod binding;
+mod broker_rules;
 mod defaults;
 mod effect;
 mod examples;

@@ -31,8 +31,8 @@ pub enum Standing {
     AwaitsAcls,
     /// The controller has accepted it, but its result was not seen.
     Accepted,
-    /// It is a config of brokers, and the log has its result. But the brokers may ignore it, because this or another config of the
-    /// revert has [`Effect::MayBeRefused`](super::Effect::MayBeRefused).
+    /// It is a config of brokers, and the log has its result. But the brokers may ignore it, because they
+    /// [may refuse](super::Effect::may_be_refused) this or another one of their configs.
     Unconfirmed,
     /// The controller has refused it.
     Refused(Refusal),

@@ -4,7 +4,7 @@
 
 use super::binding::{Judged, Shown};
 use super::effect::Effect;
-use super::loss::{may_delete_records, trusts_timestamps};
+use super::loss::{may_delete_records, reaches_topics, trusts_timestamps};
 use super::plan::{Item, Plan, Remark, Risks};
 use super::stage::Stage;
 use super::{access, acls, defaults, mix, placement, validation};
@@ -121,7 +121,7 @@ impl<'a> Revert<'a> {
         live.differences_after_topics(self.earlier)
             .for_each(|difference| self.setting(difference, live, &mut plan));
         for alteration in acls::alterations(self.earlier, live, |acl| (self.selects)(Subject::Acl(acl))) {
-            plan.add(alteration);
+            plan.add(live, alteration);
         }
         plan.items.sort_by_key(|item| Stage::of(&item.alteration));
         defaults::add(&mut plan.items, live);
@@ -158,7 +158,7 @@ impl<'a> Revert<'a> {
         }
         for new in missing {
             if new.ids.start > 0 || now.is_some() {
-                plan.add(Alteration::AddPartitions(new));
+                plan.add(live, Alteration::AddPartitions(new));
                 continue;
             }
             let (resource, mut configs) = (ConfigResource::topic(name), Vec::new());
@@ -171,7 +171,7 @@ impl<'a> Revert<'a> {
                     plan.remarks.push(Remark::UnusableConfig(resource.clone(), name.to_string()));
                 }
             }
-            plan.add(Alteration::CreateTopic { new, configs });
+            plan.add(live, Alteration::CreateTopic { new, configs });
         }
     }
 
@@ -182,11 +182,14 @@ impl<'a> Revert<'a> {
                     && (self.selects)(Subject::Config(resource, name)) =>
             {
                 if self.is_usable(resource, name, live) {
-                    plan.add(Alteration::Config {
-                        resource: resource.clone(),
-                        name: name.into(),
-                        change: change.map(Clone::clone),
-                    });
+                    plan.add(
+                        live,
+                        Alteration::Config {
+                            resource: resource.clone(),
+                            name: name.into(),
+                            change: change.map(Clone::clone),
+                        },
+                    );
                     let (topic, remark) = (&*resource.name, Remark::ReplacedTopic(resource.name.to_string()));
                     let is_new =
                         !(self.selects)(Subject::Topic(topic)) && plan.remarks.last() != Some(&remark);
@@ -201,7 +204,7 @@ impl<'a> Revert<'a> {
                 }
             }
             Difference::Quota(entity, name, change) if (self.selects)(Subject::Quota(entity)) => {
-                plan.add(Alteration::Quota { entity: entity.clone(), name: name.into(), change });
+                plan.add(live, Alteration::Quota { entity: entity.clone(), name: name.into(), change });
             }
             Difference::ScramCredential(user, change) if (self.selects)(Subject::ScramUser(user)) => {
                 let remark = if change.after.is_some() {
@@ -244,7 +247,7 @@ impl<'a> Revert<'a> {
                 Vec::from_iter(trusts_timestamps(&item.alteration).then_some(Effect::TrustsTimestamps));
             item.needs_acl = None;
         }
-        validation::add_effects(items, live);
+        validation::add_effects(items, self.earlier, live);
         mix::add_effects(items, self.earlier, live);
         access::add_effects(items, self.earlier, live);
 
@@ -260,14 +263,13 @@ impl<'a> Revert<'a> {
 }
 
 impl Plan {
-    fn add(&mut self, alteration: Alteration) {
+    fn add(&mut self, live: &Image, alteration: Alteration) {
         let mut risks = Risks::default();
         match &alteration {
             Alteration::Config { resource, name, change } => {
-                let has_records =
-                    matches!(resource.resource_type, ConfigResource::TOPIC | ConfigResource::BROKER);
-                (risks.removes_config, risks.deletes_records) =
-                    (change.after.is_none(), has_records && may_delete_records(name, change));
+                risks.removes_config = change.after.is_none();
+                risks.deletes_records =
+                    reaches_topics(resource, name, live) && may_delete_records(name, change);
             }
             Alteration::Quota { change, .. } => risks.removes_config = change.after.is_none(),
             Alteration::DeleteAcl(_) => risks.removes_acl = true,

@@ -64,12 +64,19 @@ fn describe(effect: &Effect, secrets: Secrets) -> (&'static str, String) {
             "trustsTimestamps",
             "retention may then count from the timestamps of producers, and delete a later record with an old one at once".to_owned(),
         ),
-        Effect::ThreadJump { broker, from, to, next, .. } => {
+        Effect::ThreadJump { broker, from, to, .. } => {
             let text = format!(
-                "{} would refuse {from} -> {to}, because threads can at most halve or double. First set {next} with kafka-configs.sh",
-                broker_name(*broker)
+                "{}, and would then ignore the change that keeps more records. Run this revert again after that change",
+                jump(*broker, *from, *to)
             );
             ("refusedByBroker", text)
+        }
+        Effect::ThreadsMayJump { broker, from, to, next, .. } => {
+            let text = format!(
+                "{}. If kafka-configs.sh --describe --all still shows {from} afterwards, set {next} with it, and revert again",
+                jump(*broker, *from, *to)
+            );
+            ("mayBeRefused", text)
         }
         Effect::LocalRetentionAbove { broker, local, total, .. } => {
             let text = format!(
@@ -78,16 +85,41 @@ fn describe(effect: &Effect, secrets: Secrets) -> (&'static str, String) {
             );
             ("refusedByBroker", text)
         }
+        Effect::BreaksRule { broker, name, rule, .. } => {
+            let text = format!(
+                "{} would refuse it, because {name} {rule}. Revert these configs together, or set a value that fits with kafka-configs.sh",
+                broker_name(*broker)
+            );
+            ("refusedByBroker", text)
+        }
         Effect::MayBeRefused => (
             "mayBeRefused",
-            "a broker refuses it if the value in its file does not fit, and then ignores the other changes of its configs, too".to_owned(),
+            "a broker refuses it if it does not fit its release, its files, or its running values, and can then ignore the other \
+                changes of its configs, too"
+                .to_owned(),
         ),
+        Effect::MayBeIgnored { broker, names, .. } => {
+            let names = Vec::from_iter(names.iter().map(|name| Name(name).to_string()));
+            let text = format!(
+                "{} ignores it if it has refused the present {}. If its log has \"could not be applied\", revert or correct that, too",
+                broker_name(*broker),
+                names.join(" or ")
+            );
+            ("mayBeRefused", text)
+        }
         Effect::NotValidated => (
             "notValidated",
             "only a broker can validate it; one that refuses it has \"could not be applied\" in its log".to_owned(),
         ),
         other => ("other", format!("{other:?}")),
     }
+}
+
+fn jump(broker: Option<i32>, from: u32, to: u32) -> String {
+    format!(
+        "{} refuses {to} if it runs with {from}, because threads can at most halve or double",
+        broker_name(broker)
+    )
 }
 
 /// As in `User:guest could WRITE on topic payments`.

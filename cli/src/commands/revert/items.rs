@@ -15,7 +15,7 @@ use serde::Serialize;
 use std::collections::BTreeSet;
 
 const NOT_PLANNED: &str = "the cluster has changed during the revert, and the plan has not shown this";
-const UNCONFIRMED: &str = "the log has it, but the brokers may refuse a config of this revert, and then ignore all; \
+const UNCONFIRMED: &str = "the log has it, but the brokers may refuse this or another one of their configs, and then ignore all; \
     check them with kafka-configs.sh --describe --all";
 
 /// An item, and what has become of it.

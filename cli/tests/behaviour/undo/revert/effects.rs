@@ -1,18 +1,18 @@
-//! What a revert does to access and to records, and what a broker would refuse.
+//! What a revert does to access and to records.
 
 use super::super::records::*;
 use super::super::run;
 use super::{Cluster, EVERYTHING};
 use crate::support::Ran;
 
-const HOUR: &str = "3600000";
+pub(super) const HOUR: &str = "3600000";
 
-fn default(name: &str, value: &str) -> Vec<u8> {
+pub(super) fn default(name: &str, value: &str) -> Vec<u8> {
     config(4, "", name, Some(value))
 }
 
 /// The kinds of the effects of each item, after its status.
-fn effects(cluster: &Cluster, options: &str, kind: &str) -> Vec<String> {
+pub(super) fn effects(cluster: &Cluster, options: &str, kind: &str) -> Vec<String> {
     let ran: Ran = cluster.revert(&format!("{options} --output json"), 0, "");
     let describe = |item: serde_json::Value| {
         let kinds = item["effects"].as_array().unwrap().iter().map(|effect| &effect["kind"]);
@@ -163,6 +163,16 @@ fn a_topic_is_told_of_the_changed_defaults_that_it_inherits() {
     assert!(!history.out.contains("num.io.threads"), "{}", history.out);
 }
 
+/// The removal was held as a loss of records, but only the active controller reads this config.
+#[test]
+fn the_unclean_election_of_a_broker_changes_nothing_for_topics() {
+    let key = "unclean.leader.election.enable";
+    let cluster = Cluster::new(topic(1, 1, &[]), vec![config(4, "12", key, Some("false"))]);
+
+    assert!(!cluster.revert("--topic t1", 0, "").out.contains(key));
+    cluster.revert(&format!("--broker-config {key} --remove-configs --yes"), 0, "1 change done");
+}
+
 #[test]
 fn the_timestamps_of_producers_get_a_note() {
     let change = |old, new| {
@@ -172,64 +182,6 @@ fn the_timestamps_of_producers_get_a_note() {
     };
     assert_eq!(change("CreateTime", "LogAppendTime"), ["planned trustsTimestamps"]);
     assert_eq!(change("LogAppendTime", "CreateTime"), ["planned"]);
-}
-
-/// The broker ignored the whole update, and went on deleting.
-#[test]
-fn a_jump_of_threads_is_held_and_the_other_configs_are_sent() {
-    for name in ["num.replica.fetchers", "listener.name.internal.num.network.threads"] {
-        let earlier = vec![default(name, "1"), default("log.retention.ms", DAYS_30)];
-        let cluster = Cluster::new(earlier, vec![default(name, "4"), default("log.retention.ms", HOUR)]);
-        let options = format!("--broker-config {name} --broker-config log.retention.ms --yes");
-
-        let ran = cluster.revert(
-            &options,
-            1,
-            "would refuse 4 -> 1, because threads can at most halve or double. First set 2",
-        );
-        assert!(
-            ran.out.contains(
-                "done     all brokers: log.retention.ms 1 hour -> 30 days\n           only a broker"
-            )
-        );
-        cluster.append(vec![default(name, "2")]);
-        cluster.revert(&options, 0, "1 change done");
-    }
-}
-
-#[test]
-fn the_threads_of_one_broker_are_compared_with_the_default_of_all() {
-    let own = config(4, "12", "num.io.threads", Some("17"));
-    let cluster = Cluster::new(vec![default("num.io.threads", "4")], vec![own]);
-
-    let plan = cluster.revert("--broker-config num.io.threads --remove-configs", 0, "17 -> default (now 4)");
-    assert!(
-        plan.out.contains("broker 12 would refuse 17 -> 4") && plan.out.contains("First set 8"),
-        "{}",
-        plan.out
-    );
-}
-
-#[test]
-fn a_local_retention_above_the_retention_is_held() {
-    let both = |value| vec![default("log.retention.ms", value), default("log.local.retention.ms", value)];
-    let cluster = Cluster::new(both(DAYS_30), both(HOUR));
-
-    let local = "--broker-config log.local.retention.ms --yes";
-    cluster.revert(local, 1, "log.local.retention.ms would be above log.retention.ms");
-    cluster.revert(&format!("{local} --broker-config log.retention.ms"), 0, "2 changes done");
-}
-
-#[test]
-fn no_config_of_brokers_is_done_if_their_files_decide_about_one() {
-    let earlier = vec![default("log.retention.ms", DAYS_30), quota("a", Some(1.0))];
-    let mistakes = vec![default("log.retention.ms", HOUR), default("num.io.threads", "64"), quota("a", None)];
-    let cluster = Cluster::new(earlier, mistakes);
-
-    let options = format!("--broker-config num.io.threads --broker-config log.retention.ms {EVERYTHING}");
-    let ran = cluster.revert(&options, 1, "1 change done and read back, 2 not done");
-    assert_eq!(ran.out.matches("  unknown  all brokers").count(), 2, "{}", ran.out);
-    cluster.assert_is_back();
 }
 
 #[test]
