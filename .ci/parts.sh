@@ -262,6 +262,9 @@ parts_that_run_alone() {
         "Renews Kafka's verdicts on client files" with_checked_programs tests/clients/renew
     $part authorizer-verdicts evening 1 "image/src/effects tests/authorizer $(script_with_kafka tests/authorizer/renew)" \
         "Renews the decisions of Kafka's authorizer" tests/authorizer/renew
+    $part config-verdicts evening 3 \
+        "tools/src/check replica/src/revert tests/config-rules $(script_with_kafka tests/config-rules/renew)" \
+        "Renews Kafka's verdicts on settings and on changes of dynamic configs" config_verdicts
     $part start-verdicts rare 10 "$FIXTURES tests/start tests/interop/pom.xml tools/src/repair" \
         "Renews Kafka's verdicts on starts and repairs" start_verdicts
 }
@@ -399,6 +402,11 @@ raft_simulation() {
     SEEDS=$(seeds 1 30) LOGS_IN=/dev/shm tests/kafka-node/run simulation/portable
     SEEDS=$(seeds 31 60) LOGS_IN=/dev/shm tests/kafka-node/run simulation/uring
     SEEDS=$(seeds 61 63) tests/kafka-node/run 'simulation/*'
+}
+
+config_verdicts() {
+    tests/config-rules/renew
+    test_crates kraftlog-cli --test behaviour -- check_start_settings:: broker_configs::
 }
 
 start_verdicts() {

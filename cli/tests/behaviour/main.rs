@@ -13,6 +13,7 @@ mod agreement;
 mod backup;
 mod bench;
 mod check_start;
+mod check_start_settings;
 mod check_start_table;
 mod config_providers;
 mod damage_table;

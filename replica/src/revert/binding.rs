@@ -114,8 +114,8 @@ impl<'a> Shown<'a> {
     fn covers(&self, item: &Item, judged: Judged) -> bool {
         let Some(shown) = self.items.get(&Target::of(&item.alteration)) else { return false };
         let has_shown = |effect: &Effect| {
-            // The other effects of a config of brokers say more than this one.
-            *effect == Effect::NotValidated
+            // The other effects of a config of brokers say more than these.
+            matches!(effect, Effect::NotValidated | Effect::MayBeIgnored { .. })
                 || shown.effects.iter().any(|other| discriminant(other) == discriminant(effect))
         };
 

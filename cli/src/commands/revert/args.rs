@@ -173,6 +173,9 @@ impl RevertArgs {
     /// True if a selected topic takes its value from this config of brokers, in one of the states.
     fn is_inherited(&self, resource: &ConfigResource, name: &str, states: [&Image; 2]) -> bool {
         let Some(key) = topic_config_of(name) else { return false };
+        if resource.name.parse().is_ok_and(|id| states.iter().all(|state| !state.node_can_decide(id, key))) {
+            return false;
+        }
         let inherits = |topic: &str, state: &Image| {
             let setting = state.topic_setting(topic, resource.name.parse().ok(), key);
             setting.is_none_or(|setting| setting.origin != Origin::Topic)

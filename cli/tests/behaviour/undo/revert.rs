@@ -1,6 +1,7 @@
 //! `revert` against a leader whose answers can be lost or refused.
 
 mod binding;
+mod broker_configs;
 mod effects;
 mod suspension;
 
@@ -300,7 +301,7 @@ fn a_selection_leaves_the_rest_alone_and_configs_of_brokers_need_their_name() {
     );
     assert!(!failed.out.contains("hunter"));
     cluster.revert("--broker-config ssl.key.password --other-cluster", 2, "cannot be used with");
-    cluster.revert("--broker-config ssl.key.password --yes", 0, "[redacted] -> [redacted]");
+    cluster.revert("--broker-config ssl.key.password --yes", 1, "[redacted] -> [redacted]");
     cluster.assert_is_back();
 }
 

@@ -337,7 +337,7 @@ fn check_roles(
         if is_voter {
             return Err(ConfigError::BrokerIsVoter { node_id, voters: voter_ids() });
         }
-        if listeners.has_controller_listener() {
+        if listeners.has_controller_listener {
             return Err(ConfigError::BrokerHasControllerListener);
         }
         return Ok(());
@@ -425,12 +425,10 @@ fn voters(entries: Vec<String>) -> Result<Vec<StaticVoter>, ConfigError> {
         let bad = || ConfigError::VoterEntry { entry: entry.clone() };
         let (id, address) = entry.split_once('@').ok_or_else(bad)?;
         let id = NodeId(id.parse().map_err(|_| ConfigError::VoterId { text: id.to_owned() })?);
+        let address = address.split_once("://").map_or(address, |(_listener, address)| address);
         let (host, port) = address.rsplit_once(':').ok_or_else(bad)?;
         let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
         let port: u16 = port.parse().map_err(|_| bad())?;
-        if host.is_empty() {
-            return Err(bad());
-        }
         // If an id is repeated, the last entry counts, as in Kafka.
         voters.retain(|v| v.id != id);
         voters.push(StaticVoter { id, host: host.to_owned(), port });

@@ -20,6 +20,8 @@ pub(super) struct Listeners {
     controller_names: Vec<String>,
     bound: Vec<Listener>,
     advertised: Option<Vec<Listener>>,
+    /// For this, as in Kafka, a name that is configured in lower case matches no listener.
+    pub(super) has_controller_listener: bool,
 }
 
 impl Listeners {
@@ -33,15 +35,12 @@ impl Listeners {
         let advertised = properties.get("advertised.listeners").filter(|text| !trim(text).is_empty());
         let advertised = advertised.map(|text| parse_all(text, &known)).transpose()?;
         let controller_names = controller_listener_names.iter().map(|name| name.to_uppercase()).collect();
-        Ok(Listeners { controller_names, bound, advertised })
+        let has_controller_listener = bound.iter().any(|one| controller_listener_names.contains(&one.name));
+        Ok(Listeners { controller_names, bound, advertised, has_controller_listener })
     }
 
     fn is_for_controllers(&self, listener: &Listener) -> bool {
         self.controller_names.contains(&listener.name)
-    }
-
-    pub(super) fn has_controller_listener(&self) -> bool {
-        self.bound.iter().any(|listener| self.is_for_controllers(listener))
     }
 
     pub(super) fn has_only_controller_listeners(&self) -> bool {
