@@ -59,7 +59,7 @@ pub(crate) enum Command {
     /// Bring topics, configs, ACLs, and quotas of a running cluster back to an earlier state. Only prints a plan without --yes.
     #[cfg(feature = "observe")]
     Revert(Box<revert::RevertArgs>),
-    /// Bring back a controller quorum that has lost its majority, from any copy of the metadata log.
+    /// Bring back a controller quorum that has lost its majority, or a deleted topic.
     Restore(Box<restore::RestoreArgs>),
     /// Keep a live copy of a cluster's metadata, as an observer of its quorum.
     #[cfg(feature = "observe")]

@@ -81,7 +81,7 @@ impl Image {
     /// Returns `None` if the file of the broker decides, or Kafka's default. No log shows these.
     ///
     /// `unclean.leader.election.enable` comes from the topic, the active controller, the cluster, or the file of that controller.
-    /// For it, give the id of the active controller. The value of a node that is no registered controller does not count.
+    /// For it, give the id of the active controller. The value of a node that is known to be no controller does not count.
     pub fn topic_setting(&self, topic: &str, broker: Option<i32>, name: &str) -> Option<TopicSetting<'_>> {
         let node = broker.filter(|id| self.node_can_decide(*id, name));
         let mut origins =
@@ -96,7 +96,10 @@ impl Image {
 
     /// False if a value that is set on this node is never the default of the config `name` of topics.
     pub fn node_can_decide(&self, node_id: i32, name: &str) -> bool {
-        name != UNCLEAN_ELECTION || self.controllers().get(&node_id).is_some()
+        // Before metadata.version 3.7, controllers do not register.
+        name != UNCLEAN_ELECTION
+            || self.controllers().is_empty()
+            || self.controllers().get(&node_id).is_some()
     }
 }
 

@@ -34,12 +34,24 @@ answer_question() { # QUESTION: fails if it has no answer, or has got it before
         *'has an open transaction'*) choose_outcome "$1" ;;
         # The metadata has the topic that a client has created since the deletion.
         *'topics have the name'*) choice=$(tr '\t' '\n' <<<"$1" | grep -F 'not in the copy' | grep -oE -e '^--choose-topic[ =][^ ]+') ;;
+        *'the replicas of '*) choose_replica "$1" ;;
     esac
     [[ -n $choice && $choice != *$'\n'* && " ${options[*]} " != *" $choice "* ]] || return 1
 
     local words
     read -ra words <<<"$choice"
     options+=("${words[@]}")
+}
+
+choose_replica() { # QUESTION: sets choice to the longest replica that was in sync
+    local sides
+    sides=$(tr '\t' '\n' <<<"$1" | grep -e '^--choose-replica')
+    if grep -qF 'in sync at the deletion' <<<"$sides"; then
+        sides=$(grep -F 'in sync at the deletion' <<<"$sides")
+    else
+        echo "question [$(cut -d' ' -f4 <<<"${1%%-0 differ*}")]: it names no replica that was in sync" >>"$differences"
+    fi
+    choice=$(sed -E 's/^(--choose-replica [^ ]+).* offsets [0-9]+ to ([0-9]+).*/\2 \1/' <<<"$sides" | sort -n | tail -1 | cut -d' ' -f2-)
 }
 
 choose_outcome() { # QUESTION: sets choice

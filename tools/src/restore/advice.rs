@@ -204,6 +204,7 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::OtherBroker { .. }
         | RestoreError::NoOwnTasks { .. }
         | RestoreError::MarkerInTheWay { .. }
+        | RestoreError::TransactionLeftOpen { .. }
         | RestoreError::DirectoryIdNotFound { .. }
         | RestoreError::NotUnderstood { .. } => None,
         #[cfg(feature = "image")]

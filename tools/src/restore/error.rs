@@ -351,6 +351,7 @@ pub enum RestoreError {
     )]
     #[non_exhaustive]
     NoOwnTasks { dir: PathBuf, node_id: NodeId },
+    /// No join returns this, because it saves such a file and replaces it.
     #[error(
         "{} is not empty, so the marker of an open transaction cannot be added there; move this file out of the log directory, survey the broker, and restore again",
         path.display()
@@ -367,6 +368,11 @@ pub enum RestoreError {
     )]
     #[non_exhaustive]
     NotUnderstood { dir: PathBuf, finding: Box<Finding>, known_up_to: Option<Offset> },
+    #[error(
+        "an older kraftlog has planned this restore, and may leave a transaction open in {replica} of broker {node_id}, whose aborted records would then be read; take back the joins that are done with --join --undo --yes, survey all brokers with this release, and restore again"
+    )]
+    #[non_exhaustive]
+    TransactionLeftOpen { node_id: NodeId, replica: String },
 }
 
 fn ids(nodes: &BTreeSet<NodeId>) -> String {

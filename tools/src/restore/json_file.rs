@@ -10,10 +10,8 @@ use std::path::Path;
 
 /// The format that every release reads.
 pub(super) const VERSION: u32 = 1;
-/// That of instructions with markers, copies, or new directory ids. Release 0.1.1 would skip these, so it must refuse the file.
-pub(super) const VERSION_WITH_ADDITIONS: u32 = 2;
-/// That of instructions with a marker after a torn end. Release 0.1.2 would add it without a cut, and Kafka would remove it.
-pub(super) const VERSION_WITH_TORN_ENDS: u32 = 3;
+/// That of instructions with markers or revived replicas. Release 0.1.2, which wrote version 2, would not close them, so it must refuse the file.
+pub(super) const VERSION_WITH_CLOSING: u32 = 3;
 const BYTES_MAX: usize = 1 << 30;
 
 #[derive(Deserialize)]
@@ -33,7 +31,7 @@ pub(super) async fn read<T: DeserializeOwned>(
         fault: fault.escape_debug().take(300).collect(),
     };
     let Versioned { version } = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;
-    if !(VERSION..=VERSION_WITH_TORN_ENDS).contains(&version) {
+    if !(VERSION..=VERSION_WITH_CLOSING).contains(&version) {
         return Err(bad(format!("it has version {version}")));
     }
     let value = serde_json::from_slice(&bytes).map_err(|error| bad(error.to_string()))?;

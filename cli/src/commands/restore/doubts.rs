@@ -37,7 +37,7 @@ pub(super) fn lines(doubts: &[Doubt]) -> Vec<String> {
         if let Doubt::OpenTransaction { partition, .. } = doubt
             && PartitionDir::parse(partition).is_some_and(|name| undecided.contains(name.topic))
         {
-            lines.push("  answer this only if you choose the topic that is set aside".to_owned());
+            lines.push("  answer this only if you choose the topic that is set aside; otherwise delete its CHOICE below".to_owned());
         }
         lines.extend(indented(doubt));
     }
@@ -85,11 +85,25 @@ fn advice(doubts: &[Doubt]) -> Vec<String> {
         );
         lines.push("to keep all that they use now, add: --choose-topic in-use".to_owned());
     }
+    if doubts
+        .iter()
+        .any(|doubt| matches!(doubt, Doubt::OpenTransaction { facts, .. } if facts.producer.is_none()))
+    {
+        lines.push("if an older kraftlog has made the surveys, first make them again with this one: they may then show the outcome".to_owned());
+    }
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::OpenTransaction { .. })) {
         lines.push("the coordinator's facts may be about a later transaction. The log of the application, or the other partitions of the transaction, show how it has ended. If it is still open, stop its producer, and abort. Without `:PARTITION`, an option decides for all partitions of its producer".to_owned());
     }
-    if doubts.iter().any(|doubt| matches!(doubt, Doubt::UnusedChoice { .. })) {
-        lines.push(format!("if a join has already written a wrong marker, and its broker has not started since, take the join back on each broker: {} restore -c server.properties --join --undo --yes. Then survey those brokers again, and repeat this command", program()));
+    if doubts.iter().any(
+        |doubt| matches!(doubt, Doubt::Diverged { sides, .. } if sides.iter().any(|side| side.was_in_sync)),
+    ) {
+        lines.push("a replica that was in sync at the deletion has all records that were committed until then. Choose the longest such one, unless the topic was in use again afterwards".to_owned());
+    }
+    if doubts
+        .iter()
+        .any(|doubt| matches!(doubt, Doubt::UnusedChoice { .. } | Doubt::DeletedWithoutReplicas { .. }))
+    {
+        lines.push(format!("a join may have written a marker already, or moved the topic to kraftlog-kept-*/moved. If no broker has started since, take the join back on each: {} restore -c server.properties --join --undo --yes. Then survey those brokers again, and repeat this command", program()));
     }
 
     if doubts.iter().any(|doubt| matches!(doubt, Doubt::NoSurveys | Doubt::BrokerWithoutSurvey { .. })) {
@@ -165,7 +179,7 @@ fn topic_side(side: &TopicSide) -> String {
     )
 }
 
-fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> String {
+fn replica_side(ReplicaSide { broker, name, replica, was_in_sync, .. }: &ReplicaSide) -> String {
     let committed = if replica.high_watermark < 0 {
         "not known".to_owned()
     } else {
@@ -178,9 +192,10 @@ fn replica_side(ReplicaSide { broker, name, replica, .. }: &ReplicaSide) -> Stri
     let gap = if replica.gap < 0 { String::new() } else { format!(" with a gap at {}", replica.gap) };
     let damage =
         if replica.is_damaged() { "DAMAGED, so that consumers and followers would stop; " } else { "" };
+    let in_sync = if *was_in_sync { "in sync at the deletion, " } else { "" };
 
     format!(
-        "--choose-replica {}   # {damage}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
+        "--choose-replica {}   # {damage}{in_sync}offsets {} to {}{gap}, committed {committed}, epochs [{epochs}]{}",
         quote(&replica_text(*broker, Some(name))),
         replica.log_start,
         replica.end,

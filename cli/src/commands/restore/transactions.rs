@@ -8,6 +8,8 @@ use kraftlog_tools::restore::{EndedBy, FitReport, FittedTransaction, Transaction
 
 /// A warning explains this many choices.
 const EXPLAINED_MAX: usize = 5;
+/// A producer gives a record its time before it begins the transaction at the coordinator.
+const USUAL_DELAY_MS_MAX: i64 = 100;
 
 /// For "Comes back".
 pub(super) fn ended_transactions(report: &FitReport) -> Vec<String> {
@@ -39,7 +41,7 @@ pub(super) fn open_transactions<'a>(all: impl IntoIterator<Item = &'a FittedTran
 /// The facts for a question.
 pub(super) fn fact_lines(open: &OpenTransaction, facts: &TransactionFacts) -> Vec<String> {
     let mut lines = vec![format!("its last record has the time {}", time(open.last_batch_ms))];
-    lines.extend(last_here(facts));
+    lines.extend(last_here(open, facts));
     lines.push(last_state(facts));
     lines
 }
@@ -51,7 +53,7 @@ pub(super) fn against(all: &[FittedTransaction]) -> String {
         let name =
             facts.producer.as_ref().map_or_else(String::new, |one| format!(" ({:?})", one.transactional_id));
         let choice = if one.outcome == Some(Commit) { "commit" } else { "abort" };
-        let fact = last_here(facts).unwrap_or_else(|| last_state(facts));
+        let fact = last_here(&one.transaction, facts).unwrap_or_else(|| last_state(facts));
 
         Some(format!(
             "You {choice} for producer {}{name} in {}, but {fact}.",
@@ -67,23 +69,34 @@ pub(super) fn against(all: &[FittedTransaction]) -> String {
     sentences.join(" ")
 }
 
-fn last_here(facts: &TransactionFacts) -> Option<String> {
+fn last_here(open: &OpenTransaction, facts: &TransactionFacts) -> Option<String> {
     let last = facts.last_here?;
     let end = match last.outcome {
         Some(Commit) => format!("was committed at {}", time(last.update_ms)),
         Some(Abort) => format!("was aborted at {}", time(last.update_ms)),
         None => "is still open".to_owned(),
     };
+
+    let delay_ms = last.start_ms.saturating_sub(open.last_batch_ms);
+    let later = if delay_ms > USUAL_DELAY_MS_MAX {
+        ". It began after the time of the open one's last record, so it may be a later one"
+    } else {
+        ""
+    };
     Some(format!(
-        "the producer's last transaction in this partition began at {}, and {end}",
+        "the producer's last transaction in this partition began at {}, and {end}{later}",
         time(last.start_ms)
     ))
 }
 
 fn last_state(facts: &TransactionFacts) -> String {
     match &facts.producer {
-        Some(producer) => format!("the coordinator's last state is {:?}, since {}", producer.state, time(producer.update_ms)),
-        None => "no survey has its transactional.id: its coordinator has forgotten it, or an older kraftlog has made the survey".to_owned(),
+        Some(producer) => format!(
+            "the coordinator's last state is {:?}, since {}",
+            producer.state,
+            time(producer.update_ms)
+        ),
+        None => "no survey has its transactional.id".to_owned(),
     }
 }
 

@@ -1,8 +1,9 @@
 //! The files of a real cluster in which a topic was deleted inside a transaction. Their `ORIGIN.md` has the story.
 
-use super::cluster::{commands, flat, succeeded};
+use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
 use crate::support::{Place, Ran};
 use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
 use serde_json::{Value, json};
 
@@ -241,4 +242,18 @@ fn the_survey_of_an_older_release_is_said_to_lack_the_transactions() {
     let plan = cluster.plan(&format!("{SURVEYS} --undelete payments --yes"));
     assert!(plan.contains("An older kraftlog has made the survey of 1 partition (payments-0)"), "{plan}");
     succeeded(cluster.run("restore -c 13.properties --join --from 1 --yes"));
+}
+
+#[test]
+fn a_question_about_replicas_marks_the_one_that_was_in_sync_at_the_deletion() {
+    let mut cluster = Cluster::new();
+    cluster.topic("pay", 1, &[&[11, 12]]);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(1), ..Default::default() });
+    cluster.replica(&format!("11a/pay-0{DELETE}"), 1, &[run(0, 9)]);
+    cluster.replica("12a/pay-0", 1, &[again(0, 5)]);
+    cluster.survey_all();
+
+    let refusal = cluster.refusal("--undelete pay");
+    cluster.rescue(&format!("--undelete pay {}", option_with(&refusal, "in sync at the deletion, ")));
+    assert_eq!(cluster.partition("pay", 0), (11, vec![11, 12]));
 }

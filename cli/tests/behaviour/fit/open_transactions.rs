@@ -196,7 +196,7 @@ fn one_refusal_has_all_questions_with_their_facts_and_one_command_answers_them()
     for text in [
         "1. 2 topics have the name named",
         "2. job-0 has an open transaction of producer 1000 (transactional.id \"txjob\") from offset 10 on",
-        "its last record has the time 2026-12-30T21:16:14.351Z the producer's last transaction in this partition began at 2026-12-30T21:16:15.591Z, and was committed",
+        "its last record has the time 2026-12-30T21:16:14.351Z the producer's last transaction in this partition began at 2026-12-30T21:16:15.591Z, and was committed at 2026-12-30T21:16:15.602Z. It began after",
         "3. named-0 has an open transaction of producer 1003 (transactional.id \"txnamed\")",
         "the coordinator's last state is CompleteAbort",
         "4. open-0 has an open transaction of producer 1004 (transactional.id \"txopen\")",
@@ -237,6 +237,24 @@ fn one_refusal_has_all_questions_with_their_facts_and_one_command_answers_them()
         ["job", "torn", "sized", "named", "open"].map(|topic| cluster.marker(topic)),
         [Some(false); 5]
     );
+}
+
+#[test]
+fn a_topic_that_a_join_has_moved_away_comes_back_as_the_refusal_says() {
+    let cluster = Stopped::new();
+    let plan = succeeded(cluster.restore("--undelete quiet"));
+    assert!(
+        !plan.contains("ACKNOWLEDGED"),
+        "the high watermarks of deleted topics count for their namesakes: {plan}"
+    );
+    cluster.rescue("--undelete quiet");
+
+    cluster.survey();
+    assert!(cluster.refusal("--undelete quiet --undelete job").contains("--join --undo --yes"));
+    cluster.join("--undo");
+    cluster.survey();
+    cluster.rescue("--undelete quiet --undelete job");
+    assert_eq!(cluster.marker("job"), Some(false));
 }
 
 #[test]

@@ -157,3 +157,25 @@ fn a_script_of_0_1_2_does_not_fall_back_after_this_program_and_the_advice_leads_
     shell(&advice("--bootstrap-controller").replace("HOST:PORT", &format!("127.0.0.1:{port}")))
         .expect(0, "0 not done");
 }
+
+/// The script has ended the suspension for an operator who asked for help.
+#[test]
+fn an_option_that_the_script_does_not_know_changes_nothing() {
+    let cluster = restored();
+
+    for words in ["--help", "--dry-run", "--command-config"] {
+        with_kafka_tools(&cluster, &format!("{BY_BROKERS} {words}")).expect(2, "nothing was changed");
+    }
+    assert!(!cluster.place.path("changes").exists());
+}
+
+/// A second line with 30 days was skipped, after the first one had set 1 day.
+#[test]
+fn without_kraftlog_two_lines_for_one_topic_are_refused() {
+    let cluster = restored();
+    succeeded(cluster.place.shell("sed -i.old '/^--topic audit /{p;s/86400000/2592000000/;}' script"));
+
+    assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "several lines for audit").out, "");
+    succeeded(cluster.place.shell("sed -i.old '/^--topic audit .*86400000/d' script"));
+    with_kafka_tools(&cluster, BY_BROKERS).expect(0, "2592000000");
+}

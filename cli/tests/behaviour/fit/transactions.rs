@@ -1,7 +1,7 @@
 //! Generated histories of one producer, in which the true outcome of the open transaction is known.
 
 use super::cluster::*;
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions, Batches};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::Marker;
@@ -232,7 +232,7 @@ fn a_marker_is_the_one_that_kafka_would_have_written_or_the_restore_asks() {
         } else {
             let was_in_sync = !story.is_stale && !has_namesake && story.delay_ms == 0;
             (compacted <= first && was_in_sync)
-                || (compacted <= started && is_first && (is_last || !has_namesake))
+                || (compacted <= started && is_first && (is_last || (!has_namesake && story.delay_ms == 0)))
         };
         let result = if ran.code == 5 {
             assert!(
@@ -380,5 +380,105 @@ fn a_transaction_that_nobody_will_end_is_a_question_also_in_a_topic_that_was_not
 
     let refusal = cluster.refusal("");
     cluster.rescue(&option_with(&refusal, "--abort-transaction"));
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+}
+
+/// The commit of the second transaction has shown the aborted record of the first one.
+#[test]
+fn after_a_lost_broker_an_open_transaction_is_not_taken_for_the_next_one() {
+    let mut story = Story::new(1);
+    story.whole("pay", true, true);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+    story.begin("pay", false);
+
+    let mut cluster = story.cluster(12, 0);
+    succeeded(cluster.place.shell(&format!("rm -r {}", story.replica())));
+    cluster.topic("pay", 2, &[&[13, 11]]);
+    cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
+    cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), story.partition.concat());
+    cluster.survey(11);
+    cluster.survey(12);
+
+    assert!(cluster.refusal("--lost-broker 13").contains("--abort-transaction 7:pay-0"));
+}
+
+#[test]
+fn a_gap_in_the_log_of_a_coordinator_proves_no_first_transaction() {
+    let mut story = Story { is_stale: true, pause_ms: 10, ..Story::new(1) };
+    story.start();
+    story.begin("pay", true);
+    story.end("pay", false, false);
+    let second = story.states.len();
+    story.whole("pay", true, false);
+
+    let cluster = story.cluster(12, 0);
+    let log = cluster.place.read(&format!("12a/__transaction_state-0/{SEGMENT}"));
+    let batches = Vec::from_iter(Batches::new(&log).map(|(_, batch)| batch.unwrap().bytes()));
+    cluster.place.write(&format!("12a/__transaction_state-0/{SEGMENT}"), batches[0]);
+    cluster.place.write(&format!("12a/__transaction_state-0/{second:020}.log"), batches[second..].concat());
+    cluster.survey_all();
+
+    assert!(cluster.refusal("--undelete pay").contains("no survey shows how it has ended"));
+}
+
+/// Kafka trusts the segment, and reads on after a wrong CRC. The survey stopped there, and the aborted record got no marker.
+#[test]
+fn a_damaged_earlier_batch_hides_no_open_transaction() {
+    let mut story = Story::new(2);
+    story.whole("pay", true, true);
+    story.whole("pay", true, true);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+    *story.partition[0].last_mut().unwrap() ^= 1;
+
+    let cluster = story.cluster(12, 0);
+    cluster.place.write("11a/.kafka_cleanshutdown", "");
+    cluster.rescue("--undelete pay");
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+    assert_eq!(cluster.place.read(&format!("11a/pay-0/{SEGMENT}")), story.partition.concat());
+
+    // With a damaged length, only the index leads to the end.
+    story.partition[0][8] = 0x7f;
+    let cluster = story.cluster(12, 0);
+    cluster.place.write("11a/.kafka_cleanshutdown", "");
+    let position = story.partition[..2].concat().len() as u64;
+    cluster.place.write(
+        &format!("{}/00000000000000000000.index", story.replica()),
+        (2 << 32 | position).to_be_bytes(),
+    );
+    assert!(cluster.info(11).out.contains("its open transactions are not known"));
+
+    std::fs::rename(cluster.place.path("11a/.kafka_cleanshutdown"), cluster.place.path("renamed")).unwrap();
+    cluster.rescue("--undelete pay");
+    assert_eq!(cluster.kept(&format!("cut/pay-0{DELETE}/{SEGMENT}")), story.partition.concat());
+}
+
+#[test]
+fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
+    let mut story = Story::new(2);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+    let cluster = story.cluster(12, 0);
+    cluster
+        .place
+        .write(&format!("{}/{SEGMENT}", story.replica()), [story.partition.concat(), vec![0; 100]].concat());
+    let edit = |path: &str, from: &str, to: &str| {
+        cluster.place.write(path, String::from_utf8(cluster.place.read(path)).unwrap().replace(from, to));
+    };
+
+    cluster.survey_all();
+    edit("11.json", "ransactions\"", "ransactions of a later release\"");
+    assert!(cluster.refusal("--undelete pay").contains("kraftlog 0.1.1 has made it"));
+
+    cluster.survey_all();
+    cluster.restore("--undelete pay");
+    let instructions = "d1/__cluster_metadata-0/kraftlog.fit-11";
+    edit(instructions, "\"markers\"", "\"unknownKey\"");
+    edit(instructions, "\"version\":3", "\"version\":2");
+    cluster.join(11, "--from d1 --yes").expect(5, "survey all brokers");
+
+    succeeded(cluster.place.shell("mv d1 abandoned"));
+    cluster.rescue("--undelete pay");
     assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
 }

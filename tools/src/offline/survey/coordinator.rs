@@ -4,8 +4,8 @@
 //! can recognize: for each producer and partition the last one, and the first one of the producer's last epoch there.
 //!
 //! Invariants: no later transaction of the producer has one of the `partitions` of a listed one, unless that has an epoch of its own. No earlier
-//! one of its epoch has one of `first_in`. Compaction keeps this true, because it removes the older records of a key first. After damage,
-//! everything before it is forgotten.
+//! one of its epoch has one of `first_in`. Compaction keeps this true, because it removes the older records of a key first. An epoch
+//! that began before a gap has no `first_in`. After damage, everything before it is forgotten.
 
 use super::content::{Replica, Survey};
 use super::replica::Unreadable;
@@ -19,6 +19,7 @@ use kraftlog_codecs::transactions::{CoordinatorState, Status};
 use kraftlog_io::{Disk, IoError};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -42,6 +43,8 @@ struct Coordinator<'a> {
     open_here: &'a OpenHere,
     /// By the key of its records.
     ids: HashMap<Vec<u8>, TransactionalId>,
+    /// The offsets since the last one that is missing.
+    gapless: Range<i64>,
     first: Complete,
     last: Complete,
     /// Those that are open on this broker, also if later ones follow.
@@ -52,10 +55,17 @@ struct Coordinator<'a> {
 struct TransactionalId {
     /// Its last record, without the name.
     producer: CoordinatedProducer,
-    /// The producer and the epoch with which it has last started. The log has all transactions of that epoch.
-    started: Option<(i64, i16)>,
+    started: Option<Start>,
     /// The transaction that is not complete.
     current: Option<CoordinatedTransaction>,
+}
+
+/// The record with which a producer has got its last epoch.
+#[derive(Clone, Copy)]
+struct Start {
+    offset: i64,
+    producer_id: i64,
+    epoch: i16,
 }
 
 impl Survey {
@@ -101,6 +111,7 @@ async fn read(
     let mut coordinator = Coordinator {
         open_here,
         ids: HashMap::new(),
+        gapless: 0..0,
         first: HashMap::new(),
         last: HashMap::new(),
         wanted: Vec::new(),
@@ -134,6 +145,10 @@ impl Coordinator<'_> {
             return None;
         }
 
+        let start =
+            if header.base_offset == self.gapless.end { self.gapless.start } else { header.base_offset };
+        self.gapless = start..header.next_offset();
+
         for record in batch.records_general(batch.records_bytes()) {
             let record = record.ok()?.record;
             let state = record.value.map(CoordinatorState::parse).transpose().ok()?;
@@ -156,7 +171,7 @@ impl Coordinator<'_> {
                 None
             }
             _ => {
-                started = Some((state.producer_id, state.producer_epoch));
+                started = Some(Start { offset, producer_id: state.producer_id, epoch: state.producer_epoch });
                 None
             }
         };
@@ -175,7 +190,7 @@ impl Coordinator<'_> {
         &mut self,
         state: &CoordinatorState<'_>,
         before: Option<CoordinatedTransaction>,
-        started: Option<(i64, i16)>,
+        started: Option<Start>,
     ) -> CoordinatedTransaction {
         let producer_id = state.producer_id;
         let prepared = producer_state(state).decision();
@@ -193,7 +208,9 @@ impl Coordinator<'_> {
             .flat_map(|(topic, ids)| ids.iter().map(move |id| format!("{topic}-{id}")));
         let partitions: Vec<String> = names.collect();
 
-        let has_whole_epoch = !has_own_epoch && started == Some((producer_id, producer_epoch));
+        let started = started.filter(|start| start.offset >= self.gapless.start);
+        let has_whole_epoch = !has_own_epoch
+            && started.is_some_and(|start| (start.producer_id, start.epoch) == (producer_id, producer_epoch));
         let mut first_in = Vec::new();
         for partition in &partitions {
             let key = (producer_id, partition.clone());

@@ -38,24 +38,28 @@ impl OpenTransactions {
         OpenTransactions { by_producer, marked, from: offset, has_torn_end: false }
     }
 
-    /// Adds the batches of these segments that come after the snapshot. They end at `end`.
+    /// Adds the batches of these trusted segments that come after the snapshot. They end at `end`. Returns the first segment in which damage
+    /// hides some of them.
     pub(super) async fn read(
         &mut self,
         disk: &dyn Disk,
         files: &Files,
         segments: &[Segment],
         end: i64,
-    ) -> Result<(), IoError> {
+    ) -> Result<Option<Segment>, IoError> {
         if self.from >= end {
-            return Ok(());
+            return Ok(None);
         }
 
         for segment in segments.iter().skip(files.segment_of(self.from)) {
             let open = OpenSegment::open(disk, &files.dir, *segment).await?;
-            let valid = open.check(|batch| self.add(batch.header())).await?;
+            let valid = open.headers_from(self.from, |header| self.add(header)).await?;
+            if !open.is_zero_from(valid).await? {
+                return Ok(Some(*segment));
+            }
             self.has_torn_end |= valid < segment.len;
         }
-        Ok(())
+        Ok(None)
     }
 
     pub(super) fn add(&mut self, header: &BatchHeader) {

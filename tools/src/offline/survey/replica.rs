@@ -58,6 +58,10 @@ pub(super) enum Unreadable {
         "it ends at offset {0}, which leaves no offsets for the markers of its open transactions; move the directory out of log.dirs"
     )]
     NoRoomForMarkers(i64),
+    #[error(
+        "the segment {0} is damaged, so its open transactions are not known; move the directory out of log.dirs if another broker has the partition. Otherwise rename .kafka_cleanshutdown and recovery-point-offset-checkpoint of the log directory: the records after the damage are then saved, and not used"
+    )]
+    HiddenTransactions(String),
 }
 
 /// The segments that Kafka checks.
@@ -111,7 +115,9 @@ pub(super) async fn read(
     if snapshot.is_some() || !is_live {
         let open = snapshot.as_ref().map(|(offset, producers)| OpenTransactions::at(*offset, producers));
         log.transactions = open.unwrap_or_default();
-        log.transactions.read(disk, files, trusted, trusted_end).await?;
+        if let Some(segment) = log.transactions.read(disk, files, trusted, trusted_end).await? {
+            return Err(Unreadable::HiddenTransactions(names::segment_name(segment.base)));
+        }
     }
 
     log.check(disk, files, unsynced, known, progress).await?;

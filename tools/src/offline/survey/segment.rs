@@ -119,14 +119,32 @@ impl OpenSegment {
         offset: i64,
         mut visit: impl FnMut(&Batch<'_>),
     ) -> Result<u64, IoError> {
-        let position = if offset > self.segment.base { self.indexed(offset).await? } else { 0 };
-        let mut reader = BatchReader::new(self.segment.len, position, CHUNK_BYTES as u64);
+        let mut reader = self.reader_from(offset).await?;
         while let Some(Ok(header)) = reader.next(&*self.log).await? {
             let Ok(batch) = Batch::check(reader.bytes(&header)) else { break };
             visit(&batch);
             reader.advance(&header);
         }
         Ok(reader.position)
+    }
+
+    /// The same without a look at the CRC, as Kafka reads a segment that it trusts.
+    pub(crate) async fn headers_from(
+        &self,
+        offset: i64,
+        mut visit: impl FnMut(&BatchHeader),
+    ) -> Result<u64, IoError> {
+        let mut reader = self.reader_from(offset).await?;
+        while let Some(Ok(header)) = reader.next(&*self.log).await? {
+            visit(&header);
+            reader.advance(&header);
+        }
+        Ok(reader.position)
+    }
+
+    async fn reader_from(&self, offset: i64) -> Result<BatchReader, IoError> {
+        let position = if offset > self.segment.base { self.indexed(offset).await? } else { 0 };
+        Ok(BatchReader::new(self.segment.len, position, CHUNK_BYTES as u64))
     }
 
     /// True if there is a message in a format from before Kafka 0.11, which Kafka 3.x still accepts.

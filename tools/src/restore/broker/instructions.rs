@@ -1,9 +1,8 @@
 //! What a restore tells one broker, and how far the broker has come with it.
 //!
 //! `kraftlog.fit-ID` and `kraftlog.join` are JSON objects with version 1.
-//! They have version 2 if they ask for transaction markers, for saved replicas, or
-//! for new directory ids, and version 3 if a marker follows a torn end. A program that does not know these tasks must refuse the file. kraftlog refuses other versions, and
-//! ignores unknown keys.
+//! They have version 3 if a replica comes back or gets markers, because an older program would not close it. In 0.1.2, they had version 2 if they
+//! asked for markers, saved replicas, or new directory ids. kraftlog refuses other versions, and ignores unknown keys.
 
 use super::closing::Closing;
 use crate::offline::survey::is_topic_name;
@@ -12,7 +11,7 @@ use crate::plan_id::PlanId;
 use crate::restore::dirs::BROKER_FILE_PREFIX;
 use crate::restore::error::RestoreError;
 use crate::restore::fit::{BrokerTask, NewDirectoryId, ReplicaAction};
-use crate::restore::json_file::{self, VERSION, VERSION_WITH_ADDITIONS, VERSION_WITH_TORN_ENDS};
+use crate::restore::json_file::{self, VERSION, VERSION_WITH_CLOSING};
 use crate::restore::summary::FitSummary;
 use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::transactions::MARKER_BYTES;
@@ -60,35 +59,28 @@ pub(super) struct Journal {
 impl Instructions {
     pub(crate) fn new(
         summary: &FitSummary,
-        survey: Survey,
+        mut survey: Survey,
         tasks: Vec<BrokerTask>,
         new_directory_ids: Vec<NewDirectoryId>,
     ) -> Instructions {
-        let FitSummary { epoch, is_static, plan, .. } = *summary;
-        let mut new =
-            Instructions { version: VERSION, epoch, is_static, survey, tasks, plan, new_directory_ids };
-        new.version = new.needed_version();
-
-        for replica in new.survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
+        for replica in survey.directories.iter_mut().flat_map(|dir| &mut dir.replicas) {
             replica.transactions = None;
         }
-        new
+
+        // Only a replica that must be closed is copied, or gives its directory a new id.
+        let version =
+            if tasks.iter().any(BrokerTask::needs_closing) { VERSION_WITH_CLOSING } else { VERSION };
+        let FitSummary { epoch, is_static, plan, .. } = *summary;
+
+        Instructions { version, epoch, is_static, survey, tasks, plan, new_directory_ids }
     }
 
-    fn needed_version(&self) -> u32 {
-        let marked = || self.tasks.iter().filter(|task| !task.markers.is_empty());
-        let mut transactions = marked().filter_map(|task| self.replica(task)?.transactions.as_ref());
-
-        if transactions.any(|all| all.has_torn_end) {
-            VERSION_WITH_TORN_ENDS
-        } else if marked().next().is_some()
-            || !self.new_directory_ids.is_empty()
-            || self.tasks.iter().any(|task| task.is_copied)
-        {
-            VERSION_WITH_ADDITIONS
-        } else {
-            VERSION
-        }
+    /// A replica that comes back with a torn end and an open transaction. A release before version 3 has planned no marker for that.
+    pub(super) fn left_open<'a>(&self, now: &'a Survey) -> Option<&'a Replica> {
+        let tasks =
+            self.tasks.iter().filter(|task| self.version < VERSION_WITH_CLOSING && task.needs_closing());
+        let mut replicas = tasks.filter_map(|task| replica_in(now, task));
+        replicas.find(|replica| replica.transactions.as_ref().is_some_and(|all| all.has_torn_end))
     }
 
     /// `restored` is the file itself, a folder with it, or a directory with the restored log.
@@ -135,8 +127,7 @@ impl Instructions {
 
     /// The replica of a task.
     pub(super) fn replica(&self, task: &BrokerTask) -> Option<&Replica> {
-        let replicas = &self.survey.directories.get(task.directory)?.replicas;
-        replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).ok().map(|at| &replicas[at])
+        replica_in(&self.survey, task)
     }
 
     /// The names become paths, so each must be that of a partition.
@@ -217,4 +208,9 @@ impl Journal {
     pub(super) async fn write(&self, disk: &dyn Disk, home: &Path) -> Result<(), IoError> {
         json_file::write(disk, &home.join(JOIN_JOURNAL), self).await
     }
+}
+
+fn replica_in<'a>(survey: &'a Survey, task: &BrokerTask) -> Option<&'a Replica> {
+    let replicas = &survey.directories.get(task.directory)?.replicas;
+    replicas.binary_search_by(|one| (*one.name).cmp(&task.name)).ok().map(|at| &replicas[at])
 }

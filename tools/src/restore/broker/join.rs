@@ -221,6 +221,12 @@ impl BrokerJoin {
         if let Some(change) = difference(&instructions.survey, &now) {
             return Err(RestoreError::BrokerChanged { node_id: config.node_id(), change });
         }
+        if let Some(replica) = instructions.left_open(&now) {
+            return Err(RestoreError::TransactionLeftOpen {
+                node_id: config.node_id(),
+                replica: replica.name.to_string(),
+            });
+        }
         let folder = old_log(config.metadata_dir(), instructions.epoch);
         if disk.stat(&folder).await?.is_some() {
             return Err(RestoreError::KeptEarlier { folder });

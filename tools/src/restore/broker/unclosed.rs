@@ -86,27 +86,9 @@ impl Unclosed<'_> {
     /// For the last one with records.
     async fn close_segment(&mut self, segment: Segment) -> Result<(), IoError> {
         let base = segment.base;
-        let times = self.kept_entries(SegmentFile::TimeIndex, base).await?;
-        let indexed = times.last.as_deref().and_then(time_entry);
-
-        // The last entry has the highest time up to its offset.
-        let from = base.saturating_add(indexed.map_or(0, |entry| entry.relative_offset.into()));
-        let mut highest = None;
-        let mut reached = base;
         let open = OpenSegment::open(self.disk, self.dir, segment).await?;
-        let checked = open.check_from(from, |batch| {
-            let header = batch.header();
-            reached = header.next_offset();
-            let is_higher =
-                header.max_timestamp > highest.or(indexed).map_or(-1, |entry: TimeEntry| entry.timestamp);
-            if let Some(relative_offset) =
-                header.last_offset().checked_sub(base).and_then(|offset| offset.try_into().ok())
-                && is_higher
-            {
-                highest = Some(TimeEntry { timestamp: header.max_timestamp, relative_offset });
-            }
-        });
-        let valid = checked.await?;
+        let mut reached = base;
+        let valid = open.check_from(self.end - 1, |batch| reached = batch.header().next_offset()).await?;
 
         // Kafka keeps a damaged batch before the end, and those after it.
         if reached == self.end || open.is_zero_from(valid).await? {
@@ -121,8 +103,29 @@ impl Unclosed<'_> {
             let kept = self.kept_entries(file, base).await?;
             self.rewrite(file.name(base), kept.bytes, Some(Vec::new())).await?;
         }
-        let added = highest.map_or_else(Vec::new, |entry| entry.encode().to_vec());
-        self.rewrite(SegmentFile::TimeIndex.name(base), times.bytes, Some(added)).await
+        self.complete_time_index(&open, base).await
+    }
+
+    async fn complete_time_index(&mut self, open: &OpenSegment, base: i64) -> Result<(), IoError> {
+        let kept = self.kept_entries(SegmentFile::TimeIndex, base).await?;
+        let indexed = kept.last.as_deref().and_then(time_entry);
+
+        // The last entry has the highest time up to its offset.
+        let from = base.saturating_add(indexed.map_or(0, |entry| entry.relative_offset.into()));
+        let mut highest = indexed;
+        let read = open.headers_from(from, |header| {
+            if (base..self.end).contains(&header.last_offset())
+                && header.max_timestamp > highest.map_or(-1, |entry| entry.timestamp)
+                && let Ok(relative_offset) = (header.last_offset() - base).try_into()
+            {
+                highest = Some(TimeEntry { timestamp: header.max_timestamp, relative_offset });
+            }
+        });
+        read.await?;
+
+        let added =
+            highest.filter(|_| highest != indexed).map_or_else(Vec::new, |entry| entry.encode().to_vec());
+        self.rewrite(SegmentFile::TimeIndex.name(base), kept.bytes, Some(added)).await
     }
 
     /// An index that is in use ends with zeros. After a power failure, it can have entries of batches that are lost.

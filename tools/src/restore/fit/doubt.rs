@@ -106,7 +106,7 @@ pub enum Doubt {
     #[non_exhaustive]
     NotEnded { partition: String, producer_id: i64 },
     #[error(
-        "your choice for producer {}{} ends no open transaction; remove that option",
+        "your choice for producer {}{} ends no open transaction; remove that option, or correct it: a partition has a name such as orders-0",
         choice.producer_id,
         choice.partition.as_ref().map_or_else(String::new, |name| format!(" in {name:?}"))
     )]
@@ -142,6 +142,8 @@ pub struct ReplicaSide {
     pub name: String,
     /// What the survey says.
     pub replica: Replica,
+    /// True if its broker was in sync when the topic was deleted, and has set it aside then.
+    pub was_in_sync: bool,
 }
 
 impl Doubt {

@@ -11,7 +11,7 @@ use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
 use crate::offline::{CoordinatedProducer, CoordinatedTransaction, SurveyedDir};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub(super) struct Fitter<'a> {
     pub(super) input: &'a FitInput<'a>,
@@ -37,6 +37,8 @@ pub(super) struct Transactions<'a> {
     pub(super) leaders: Vec<OpenLeader<'a>>,
     pub(super) by_producer: HashMap<i64, Vec<&'a CoordinatedTransaction>>,
     pub(super) producers: HashMap<i64, &'a CoordinatedProducer>,
+    /// The brokers whose survey may hide an open transaction of a revived partition.
+    pub(super) old_surveys: BTreeSet<i32>,
 }
 
 /// A leader with open transactions.

@@ -19,7 +19,7 @@
 use super::guard_ids::{NewDirectoryId, renewed};
 use super::input::FitInput;
 use super::records::Records;
-use super::tasks::{BrokerTask, ReplicaAction};
+use super::tasks::BrokerTask;
 use crate::restore::facts::GUARD_BROKER;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_image::{Broker, Image};
@@ -52,7 +52,7 @@ impl Guard {
 
             for (directory, dir) in survey.directories.iter().enumerate() {
                 let old = dir.directory_id;
-                let is_needed = tasks.iter().any(|task| task.directory == directory && needs_guard(task));
+                let is_needed = tasks.iter().any(|task| task.directory == directory && task.needs_closing());
                 let new = if is_needed { renewed(old, tasks) } else { old };
 
                 let earlier = request.earlier_ids.iter().filter(|one| one.old == old).map(|one| one.new);
@@ -89,8 +89,4 @@ impl Guard {
             records.register_guard(image, rack, &self.barred);
         }
     }
-}
-
-fn needs_guard(task: &BrokerTask) -> bool {
-    matches!(task.action, ReplicaAction::Use { new_name: Some(_), .. }) || !task.markers.is_empty()
 }

@@ -116,6 +116,12 @@ pub struct TransactionChoice {
     pub outcome: TransactionOutcome,
 }
 
+impl FitChoices {
+    pub(super) fn has_lost_disks(&self) -> bool {
+        !self.lost_brokers.is_empty() || !self.lost_directories.is_empty()
+    }
+}
+
 impl TransactionChoice {
     /// A choice with these fields.
     pub fn new(

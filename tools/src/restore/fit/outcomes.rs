@@ -6,8 +6,8 @@
 //! Besides the same producer epoch, one of these must hold:
 //!
 //! - No other transaction has this epoch.
-//! - The replica and the coordinator both show that it is the first one of this epoch in the partition. If another topic has had the name, it
-//!   must also be the last one.
+//! - The replica and the coordinator both show that it is the first one of this epoch in the partition. If another topic has had the name, or
+//!   if it began after the last record, it must also be the last one.
 //! - It is the last one in the partition, and the replica was in sync when its topic was deleted. It then has the marker of each earlier one, and
 //!   no later one can add a partition that does not exist. This fails if another topic has had the name. A power failure can also have taken
 //!   the end of the replica, so it is no proof, and the operator may overrule it.
@@ -60,8 +60,8 @@ impl<'a> Recorded<'a> {
         let is_last = is_listed && self.is_complete;
         let has_namesake = leader.past.has_namesake;
 
-        let is_proven =
-            open.is_first && record.first_in.contains(&leader.partition) && (is_last || !has_namesake);
+        let is_first = open.is_first && record.first_in.contains(&leader.partition);
+        let is_proven = is_first && (is_last || !(has_namesake || is_too_late));
         let was_last = is_last && leader.was_in_sync && !has_namesake && !is_too_late;
         ((is_proven || was_last) && !is_too_early).then_some(Same { record, is_proven })
     }

@@ -11,6 +11,7 @@ use super::input::old_replicas;
 use super::leader::{self, Leader};
 use super::placement::{Member, place};
 use super::records::NewPartition;
+use crate::offline::Replica;
 use kraftlog_codecs::features::Feature;
 use kraftlog_codecs::names::PartitionDirState;
 use kraftlog_codecs::uuid::Uuid;
@@ -59,7 +60,7 @@ impl Fitter<'_> {
         let side_name = |one: &Found<'_>| self.side_name(one, all);
         let leader = leader::choose(all, &self.input.choices.replicas, side_name, old_order);
         if leader.is_none() && !all.is_empty() {
-            self.add_doubt(shape.partition_name(id), all);
+            self.add_doubt(shape, id, all);
             return None;
         }
 
@@ -86,16 +87,28 @@ impl Fitter<'_> {
         deleted.cloned().or(later.as_ref().map(old_replicas))
     }
 
-    fn add_doubt(&mut self, partition: String, all: &[Found<'_>]) {
+    /// See [`ReplicaSide::was_in_sync`].
+    pub(super) fn was_in_sync(&self, topic: &Candidate<'_>, found: &Found<'_>) -> bool {
+        let in_sync = self
+            .input
+            .before_deletion
+            .get(&topic.id)
+            .and_then(|deleted| deleted.in_sync.get(&found.partition));
+        found.state == PartitionDirState::Delete
+            && in_sync.is_some_and(|brokers| brokers.contains(&found.broker))
+    }
+
+    fn add_doubt(&mut self, shape: &Shape<'_>, id: i32, all: &[Found<'_>]) {
         let side = |one: &Found<'_>| ReplicaSide {
             broker: one.broker,
             name: self.side_name(one, all),
             replica: one.log.to_replica(),
+            was_in_sync: self.was_in_sync(shape.topic, one),
         };
         let sides = all.iter().map(side).collect();
 
         self.doubts.push(Doubt::Diverged {
-            partition,
+            partition: shape.partition_name(id),
             sides,
             are_overlaps_equal: leader::are_overlaps_equal(all),
         });
@@ -130,7 +143,11 @@ impl Fitter<'_> {
         let Placed { id, all, old, leader, members } = placed;
         let leader = leader.map(|leader| leader.found);
 
-        let committed = all.iter().filter_map(|one| one.log.high_watermark()).max();
+        let committed = all
+            .iter()
+            .filter(|one| !self.has_watermark_of_namesake(one))
+            .filter_map(|one| one.log.high_watermark())
+            .max();
         let lost =
             committed.zip(leader).map_or(0, |(committed, leader)| (committed - leader.log.end()).max(0));
 
@@ -154,6 +171,23 @@ impl Fitter<'_> {
                 list.push(shape.partition_name(*id));
             }
         }
+    }
+
+    /// A broker stores high watermarks by name, and only every few seconds. So a new replica can have that of a deleted topic.
+    fn has_watermark_of_namesake(&self, found: &Found<'_>) -> bool {
+        let is_new = found.log.bytes() == 0 && found.log.newest_epoch().is_none();
+        let Some(watermark) =
+            found.log.high_watermark().filter(|watermark| is_new && *watermark > found.log.end())
+        else {
+            return false;
+        };
+
+        let is_namesake = |other: &&Replica| {
+            other.is_set_aside()
+                && other.topic_id != found.log.topic_id()
+                && other.partition().to_string() == found.log.name()
+        };
+        self.directory(found).replicas.iter().filter(is_namesake).any(|other| other.end >= watermark.0)
     }
 
     /// The members with a survey.

@@ -1,6 +1,7 @@
 //! A replica of a survey, as the fit sees it. The JSON of a survey has -1 for what is not known; here that is `None`.
 
 use crate::offline::{OpenTransaction, Replica, ReplicaEpoch, ReplicaTransactions};
+use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{Epoch, Offset};
 
 /// [`Survey::check`](crate::offline::Survey::check) has accepted it: `0 <= start <= end`, and its epochs and their offsets rise.
@@ -43,6 +44,10 @@ impl<'a> ReplicaLog<'a> {
 
     pub(super) fn name(self) -> &'a str {
         &self.0.name
+    }
+
+    pub(super) fn topic_id(self) -> Uuid {
+        self.0.topic_id
     }
 
     pub(super) fn start(self) -> Offset {

@@ -57,3 +57,10 @@ pub enum ReplicaAction {
         cut_before: Option<i64>,
     },
 }
+
+impl BrokerTask {
+    /// True if it brings a replica back, or adds markers. Kafka must not get that replica without the join.
+    pub(crate) fn needs_closing(&self) -> bool {
+        matches!(self.action, ReplicaAction::Use { new_name: Some(_), .. }) || !self.markers.is_empty()
+    }
+}

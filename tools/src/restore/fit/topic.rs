@@ -201,8 +201,7 @@ impl<'a> Fitter<'a> {
         };
         let mut counts = Vec::from_iter(topic.disks.partitions().map(brokers));
         counts.sort_unstable();
-        let has_lost =
-            !self.input.choices.lost_brokers.is_empty() || !self.input.choices.lost_directories.is_empty();
+        let has_lost = self.input.choices.has_lost_disks();
         if has_lost { counts.last() } else { counts.get(counts.len() / 2) }.copied().unwrap_or(1)
     }
 }

@@ -11,8 +11,8 @@ use super::outcomes::{Recorded, Same};
 use super::partition::Shape;
 use super::report::{EndedBy, FittedTransaction};
 use super::tasks::{AddedMarker, BrokerTask, ReplicaAction};
-use crate::offline::{OpenTransaction, TransactionOutcome};
-use kraftlog_codecs::names::{PartitionDir, PartitionDirState, TRANSACTION_STATE_TOPIC};
+use crate::offline::{CoordinatedTransaction, OpenTransaction, TransactionOutcome};
+use kraftlog_codecs::names::{PartitionDir, TRANSACTION_STATE_TOPIC};
 use std::collections::HashSet;
 
 impl<'a> Fitter<'a> {
@@ -31,6 +31,7 @@ impl<'a> Fitter<'a> {
             && !self.surveyed[&found.broker].lists_transactions
         {
             self.report.partitions_with_unseen_transactions.push(partition());
+            self.transactions.old_surveys.insert(found.broker);
         }
 
         let Some(transactions) = found.log.transactions() else { return };
@@ -52,24 +53,27 @@ impl<'a> Fitter<'a> {
             .any(|list| list.last() == Some(&partition));
 
         // The leader has the committed records of each other replica, unless it has lost records.
-        let deleted = self.input.before_deletion.get(&shape.topic.id);
-        let in_sync =
-            deleted.and_then(|deleted| deleted.in_sync.get(&found.partition)).map_or(&[][..], Vec::as_slice);
-        let was_in_sync = !has_lost_records
-            && all.iter().any(|one| one.state == PartitionDirState::Delete && in_sync.contains(&one.broker));
+        let was_in_sync = !has_lost_records && all.iter().any(|one| self.was_in_sync(shape.topic, one));
 
-        self.transactions.leaders.push(OpenLeader {
-            partition,
-            found,
-            past,
-            was_in_sync,
-            may_lack_markers: is_revived || has_lost_records,
-        });
+        let is_at_risk = self.report.partitions_at_risk.contains(&partition)
+            || (self.input.choices.has_lost_disks() && shape.topic.known.is_none());
+        let may_lack_markers = is_revived || has_lost_records || is_at_risk;
+        self.transactions.leaders.push(OpenLeader { partition, found, past, was_in_sync, may_lack_markers });
     }
 
     /// Comes after all topics.
     pub(super) fn end_transactions(&mut self) {
-        let Transactions { leaders, by_producer, producers } = std::mem::take(&mut self.transactions);
+        let Transactions { leaders, by_producer, producers, old_surveys } =
+            std::mem::take(&mut self.transactions);
+        if self.report.topics.iter().any(|topic| topic.name == TRANSACTION_STATE_TOPIC) {
+            let problem = "kraftlog 0.1.1 has made it, and did not look for the open transactions of the replicas that come back; install this release there";
+            self.doubts.extend(
+                old_surveys
+                    .into_iter()
+                    .map(|broker| Doubt::Incomplete { broker, problem: problem.to_owned() }),
+            );
+        }
+
         let is_complete = self.has_all_decisions();
         let mut used = HashSet::new();
 
@@ -123,13 +127,15 @@ impl<'a> Fitter<'a> {
         recorded: &Recorded<'_>,
         used: &mut HashSet<&'a TransactionChoice>,
     ) -> Option<(i16, TransactionOutcome)> {
-        if !leader.may_lack_markers
-            && recorded.last_in(&leader.partition).is_some_and(|last| last.outcome.is_none())
-        {
+        let same = recorded.same(leader, open);
+        let is_unfinished = |record: &CoordinatedTransaction| record.outcome.is_none();
+
+        // A replica with all markers can only have the last transaction of a producer open.
+        let record = same.map(|same| same.record).or(recorded.last_in(&leader.partition));
+        if !leader.may_lack_markers && record.is_some_and(is_unfinished) {
             return None;
         }
 
-        let same = recorded.same(leader, open);
         let choice = self.choice_for(leader, open);
         used.extend(choice);
 

@@ -50,6 +50,18 @@ if [ -z "$names_brokers" ]; then
     exit
 fi
 
+# The next call does not get these words, so it must not run for one such as --help.
+has_only_connection() {
+    while [ $# -gt 0 ]; do
+        case $1 in
+        --bootstrap-server=* | --command-config=*) shift ;;
+        --bootstrap-server | --command-config) [ $# -gt 1 ] || return 1; shift 2 ;;
+        *) return 1 ;;
+        esac
+    done
+}
+has_only_connection "$@" || { echo "usage: sh $0 --bootstrap-server HOST:PORT [--command-config FILE]; nothing was changed" >&2; exit 2; }
+
 if [ -r "$own_config" ]; then
     echo "connecting to the controllers of $own_config" >&2
     run_revert -c "$own_config" --timeout 20
@@ -74,6 +86,10 @@ quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 
 own_id=$(header_field clusterId) own_epoch=$(header_field epoch) found_id=$(quorum_field ClusterId) found_epoch=$(quorum_field LeaderEpoch)
 is_own_cluster || stop_with 5 "this script is of the cluster $own_id, but these brokers belong to $found_id: check the address"
 is_own_restore || stop_with 5 "this script is of the restore with epoch $own_epoch, and the cluster is in epoch $found_epoch, so it may be of another restore: use the script beside the log of the cluster's last restore. If this is that script, or if you have checked each line, write $found_epoch in the place of $own_epoch in its line kraftlog_restore"
+
+# Of two lines for one topic, the first would end the suspension, and the second would be skipped.
+named_twice=$(topic_lines | sed -n 's/^[[:space:]]*-[-]topic[ =] *\([^ ]*\).*/\1/p' | sort | uniq -d)
+[ -z "$named_twice" ] || stop_with 5 "this script has several lines for $named_twice: make one line of them"
 
 # True unless the line names the key of this setting, and the topic has another value for it.
 still_has() { case $one_line in *"${1%=*}"*) printf '%s\n' "$found_configs" | grep -qF " $1 sensitive=" ;; esac; }
