@@ -147,10 +147,11 @@ fn brokers_join_a_restored_log_with_the_same_result(prefix: &str) {
         run(&place, &format!("restore -c {id}.properties --join --from restored/d1 --yes"), 0, "");
     }
 
-    // A later release may write more into its journal. The time indexes and producer snapshots of these releases were not complete.
+    // A later release may write more into its journal. These releases have not completed the time indexes, and a join now adds an
+    // empty producer snapshot in more cases.
     let joined = unpacked(&format!("{prefix}-joined"));
     for place in [&place, &joined] {
-        place.shell("rm 1?a/kraftlog.join && rm -rf 1??/*/*.timeindex 1??/*/*.snapshot 1??/kraftlog-kept-*/closed").expect(0, "");
+        place.shell("rm 1?a/kraftlog.join && rm -rf 1??/*/*.timeindex 1??/pay-0/*.snapshot 1??/kraftlog-kept-*/closed").expect(0, "");
     }
     assert_same_brokers(&place, &joined);
 }

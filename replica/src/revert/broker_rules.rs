@@ -100,6 +100,8 @@ pub(super) enum Kind {
     Jump { from: u32, to: u32, next: u32 },
     /// Something that the metadata does not show decides.
     Undecided,
+    /// A config of TLS or SASL depends on key stores and plugins. Such configs change all the time, and seldom wrongly.
+    Security,
 }
 
 /// True if a broker never applies this config.
@@ -236,6 +238,11 @@ impl<'a> States<'a> {
         let value = self.planned.get(name);
         if name == CORDONED && matches!(value, None | Some("" | "*")) {
             return None;
+        }
+
+        // A broker leaves out such a config without the name of a listener.
+        if name != general(name) && ["ssl.", "sasl."].iter().any(|prefix| general(name).starts_with(prefix)) {
+            return self.doubt(&[name]).map(|objection| Objection { kind: Kind::Security, ..objection });
         }
 
         let depends = Definition::of(name).is_some_and(|definition| definition.scope == Scope::PerBroker)

@@ -48,7 +48,7 @@ pub(super) fn may_refuse(earlier: &Image, now: &Image) -> bool {
     let cluster = Owner::new(Origin::Cluster, earlier, now, &[]);
     brokers(now, &[]).into_iter().any(|broker| {
         let own = Owner::of_broker(broker, earlier, now, &[]);
-        !own.on(&cluster).objections().is_empty()
+        own.on(&cluster).objections().iter().any(|objection| !matches!(objection.kind, Kind::Security))
     })
 }
 
@@ -73,6 +73,11 @@ fn find(items: &[Item], earlier: &Image, live: &Image) -> BTreeMap<usize, Effect
                 objection.names.contains(&item.name) && (is_own(item) || !own.planned.has(item.name))
             };
             let mut affected = Vec::from_iter(received.iter().filter(|item| is_cause(item)));
+            // It counts only if it is sent together with a change that keeps more records.
+            if matches!(objection.kind, Kind::Security) && (affected.is_empty() || !has_urgent) {
+                continue;
+            }
+
             let mut effect = effect_on_cause(&objection, broker, has_urgent);
             if affected.is_empty() {
                 affected.extend(&received);
@@ -112,7 +117,7 @@ fn effect_on_cause(objection: &Objection<'_>, broker: Option<i32>, has_urgent: b
         },
         Kind::Jump { from, to, next } if has_urgent => Effect::ThreadJump { broker, from, to, next },
         Kind::Jump { from, to, next } => Effect::ThreadsMayJump { broker, from, to, next },
-        Kind::Undecided => Effect::MayBeRefused,
+        Kind::Undecided | Kind::Security => Effect::MayBeRefused,
     }
 }
 

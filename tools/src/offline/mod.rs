@@ -83,6 +83,6 @@ pub use state::{Point, State, StateError, snapshot_image, state_at, state_at_wit
 #[cfg(feature = "image")]
 pub use survey::{
     Authorization, BrokerSettings, CoordinatedProducer, CoordinatedTransaction, InternalTopic,
-    OpenTransaction, ProducerState, Replica, ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey,
-    SurveyError, SurveyPool, SurveyedDir, TransactionOutcome,
+    OpenTransaction, Replica, ReplicaEpoch, ReplicaSum, ReplicaTransactions, Survey, SurveyError, SurveyPool,
+    SurveyedDir, TransactionOutcome, TransactionState,
 };

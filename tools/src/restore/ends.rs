@@ -62,7 +62,7 @@ impl FitSummary {
 
     /// True if the log in `dir`, which has this summary, shows that no controller has led it. A cluster that runs then comes from another
     /// restore, which may have had newer surveys.
-    pub async fn is_unused(&self, disk: &dyn Disk, dir: &Path) -> bool {
+    pub async fn was_never_led(&self, disk: &dyn Disk, dir: &Path) -> bool {
         let directory = read_directory(disk, dir).await;
         directory.is_ok_and(|directory| ends_with_restore(&directory.report, Some(Epoch(self.epoch))))
     }

@@ -191,12 +191,12 @@ impl Deletions {
                 if configs.is_empty() {
                     configs = cleared_of(&ConfigResource::topic(topic.name()));
                 }
-                self.in_records.insert(topic.id(), DeletedTopic::last(topic, configs));
+                self.in_records.insert(topic.id(), DeletedTopic::at_deletion(topic, configs));
             }
             Passage::Gap { before: Some(before), after, .. } => {
                 let gone = before.topics().iter().filter(|topic| after.topics().by_id(topic.id()).is_none());
                 self.in_gaps.extend(gone.map(|topic| {
-                    (topic.id(), DeletedTopic::earlier(topic, configs_in(before, topic.name())))
+                    (topic.id(), DeletedTopic::before_deletion(topic, configs_in(before, topic.name())))
                 }));
             }
             _ => {}

@@ -29,7 +29,7 @@ pub enum OldFilesRisk {
     /// Also if the restored log no longer shows from which copy it has come.
     #[error("{} may have records that the restored log lacks", old.display())]
     #[non_exhaustive]
-    OwnRecords { old: PathBuf },
+    MayHaveMoreRecords { old: PathBuf },
 }
 
 /// The directories with old files in a log directory, oldest first.
@@ -82,7 +82,7 @@ pub async fn old_files_risk(disk: &dyn Disk, dir: &Path) -> Result<Option<OldFil
 
     for old in all_old {
         if !has_all_records(disk, &restored, &read_directory(disk, &old).await?.report).await? {
-            return Ok(Some(OldFilesRisk::OwnRecords { old }));
+            return Ok(Some(OldFilesRisk::MayHaveMoreRecords { old }));
         }
     }
     Ok(None)

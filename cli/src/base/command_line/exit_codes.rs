@@ -33,7 +33,7 @@ fn of(command: &str) -> Option<(&'static [Meaning], &'static str)> {
                 (0, "no problem was found; `kraftlog verify` checks more"),
                 (1, "a problem, such as damaged or lost records, or an error"),
                 (2, "a file of --compare-with is not usable"),
-                (3, "the same, or the output cannot be written"),
+                (3, "a file of --compare-with cannot be read, or the output cannot be written"),
             ],
             "A survey gets 0 if its only problem is that the whole metadata log is lost: the folder __cluster_metadata-0 is missing, or has \
              neither segments nor snapshots. A note says if a survey is complete in spite of exit code 1.",

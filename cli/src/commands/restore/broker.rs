@@ -13,6 +13,7 @@ use kraftlog_tools::restore::{
     BROKER_FILE_PREFIX, BrokerJoin, BrokerTask, JoinState, ReplicaAction, RestoreError, is_join_interrupted,
 };
 use serde::Serialize;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 #[derive(Serialize)]
@@ -172,8 +173,12 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
                 renamed.extend(new_name);
                 cut.extend(cut_from.or(*cut_before).map(|_| new_name.as_ref().unwrap_or(&task.name)));
             }
-            _ => moved.push(&task.name),
+            _ => moved.push(task.name.clone()),
         }
+    }
+    let taken: HashSet<&String> = renamed.iter().copied().collect();
+    for name in moved.iter_mut().filter(|name| taken.contains(&**name)) {
+        *name = format!("the directory that had the name {name}");
     }
 
     let named = |task: &BrokerTask| match &task.action {
@@ -195,7 +200,7 @@ pub(crate) fn lines(join: &BrokerJoin) -> Vec<String> {
 
     let lines = [
         about("In use again", &renamed),
-        about("Moved to a folder that Kafka ignores", &moved),
+        about("Moved to a folder that Kafka ignores", &moved.iter().collect::<Vec<_>>()),
         about("Kafka will truncate these, so their ends are copied", &cut),
         about("Open transactions get their markers in", &marked.iter().collect::<Vec<_>>()),
         about("Copied, in case a broker starts without its join", &copied.iter().collect::<Vec<_>>()),

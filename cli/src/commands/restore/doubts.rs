@@ -10,7 +10,7 @@ use kraftlog_codecs::properties::java_date_utc;
 use kraftlog_tools::restore::{Doubt, ReplicaSide, SURVEY_COMMAND, TopicSide};
 use std::collections::HashSet;
 
-/// Of those that are no questions. More would push the first ones off the screen.
+/// This many doubts are printed besides the questions. More would push the first ones off the screen.
 const DOUBTS_MAX: usize = 20;
 
 /// The first surveys are in the folder `surveys`.
@@ -56,7 +56,7 @@ pub(super) fn command_with_answers(doubts: &[Doubt], command: impl FnOnce(&[&str
     let places: Vec<String> = (1..=count).map(|number| format!(r#""${{CHOICE_{number}:?}}""#)).collect();
     let places: Vec<&str> = places.iter().map(String::as_str).collect();
     vec![
-        "in this command, replace each CHOICE and its quotes by one option of the question with that number:"
+        r#"in this command, write one option of question 1 in the place of "${CHOICE_1:?}", and so on:"#
             .to_owned(),
         command(&places),
     ]
@@ -169,8 +169,9 @@ fn sides(doubt: &Doubt) -> Vec<String> {
 
 fn topic_side(side: &TopicSide) -> String {
     format!(
-        "--choose-topic {}   # {}, {} on {}, {}{}",
+        "--choose-topic {}   # {}{}, {} on {}, {}{}",
         side.id,
+        if side.was_deleted { "deleted, " } else { "" },
         count(side.records, "record"),
         if side.is_in_use { "in use" } else { "set aside" },
         nodes("broker", &side.brokers),

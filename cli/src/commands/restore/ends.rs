@@ -32,7 +32,7 @@ pub(super) fn compare(node: &Node, input: &Path, out: &mut Output) -> Result<Exi
         return Err(Failure::new(Exit::IO, "IoError", text));
     };
 
-    if rt::block_on(fit.is_unused(&*node.disk, dir)) {
+    if rt::block_on(fit.was_never_led(&*node.disk, dir)) {
         say(format_args!(
             "warning: no controller has led the log in {}, so these may be the surveys of an abandoned restore; run this with the configuration of the controller of the last restore",
             dir.display()

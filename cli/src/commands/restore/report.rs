@@ -104,7 +104,7 @@ impl<'a> Report<'a> {
     /// read, it prints only the warnings.
     pub(crate) fn print_choice(&self, is_final: bool, out: &mut Output) -> Result<(), Failure> {
         match self.plan.fit() {
-            _ if is_final && self.was_read() => {}
+            _ if is_final && self.has_plan_id() => {}
             Some(fit) => self.print_fit(fit.report(), out)?,
             None => self.print_copy(out)?,
         }
@@ -121,8 +121,8 @@ impl<'a> Report<'a> {
         Ok(())
     }
 
-    /// True if the command has the id of this plan.
-    fn was_read(&self) -> bool {
+    /// The operator has then read this plan.
+    fn has_plan_id(&self) -> bool {
         self.args.plan.id.is_some()
     }
 
@@ -340,7 +340,7 @@ impl<'a> Report<'a> {
 
     /// Prints the steps: all of them, or those after the restore. The warning about a leader comes last, where it stays on the screen.
     pub(crate) fn print_steps(&self, is_done: bool, out: &mut Output) -> Result<(), Failure> {
-        if is_done && self.was_read() {
+        if is_done && self.has_plan_id() {
             self.print_new_steps(out)?;
         } else {
             print_steps(self.survey_step(false).as_slice(), is_done, out)?;

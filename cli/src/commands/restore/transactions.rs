@@ -52,11 +52,11 @@ pub(super) fn against(all: &[FittedTransaction]) -> String {
         let facts = one.against.as_deref()?;
         let name =
             facts.producer.as_ref().map_or_else(String::new, |one| format!(" ({:?})", one.transactional_id));
-        let choice = if one.outcome == Some(Commit) { "commit" } else { "abort" };
+        let choice = if one.outcome == Some(Commit) { "a commit" } else { "an abort" };
         let fact = last_here(&one.transaction, facts).unwrap_or_else(|| last_state(facts));
 
         Some(format!(
-            "You {choice} for producer {}{name} in {}, but {fact}.",
+            "You have chosen {choice} for producer {}{name} in {}, but {fact}.",
             one.transaction.producer_id, one.partition
         ))
     });
@@ -78,10 +78,12 @@ fn last_here(open: &OpenTransaction, facts: &TransactionFacts) -> Option<String>
     };
 
     let delay_ms = last.start_ms.saturating_sub(open.last_batch_ms);
-    let later = if delay_ms > USUAL_DELAY_MS_MAX {
-        ". It began after the time of the open one's last record, so it may be a later one"
-    } else {
-        ""
+    let later = match delay_ms {
+        ..0 => "",
+        0..=USUAL_DELAY_MS_MAX => {
+            ". A record gets its time just before its transaction begins, so the times fit"
+        }
+        _ => ". It began after the time of the open one's last record, so it may be a later one",
     };
     Some(format!(
         "the producer's last transaction in this partition began at {}, and {end}{later}",

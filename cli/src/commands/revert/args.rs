@@ -19,7 +19,7 @@ use std::path::PathBuf;
 const RISKS: &str = "Changes that need their own option";
 const KINDS: &str = "Only these kinds, separated by commas: topic, config, topic-config, group-config, client-metrics, acl, quota";
 pub(super) const TIMEOUT_SECONDS: u32 = 120;
-/// The script of a restore gives this timeout to the one call after which it may try the tools of Kafka.
+/// A script of 0.1.2 gives this timeout to the one call after which it may try the tools of Kafka. Those files exist, so it never changes.
 const TIMEOUT_BEFORE_FALLBACK_SECONDS: u32 = 20;
 
 #[derive(Args)]

@@ -52,6 +52,10 @@ pub(super) fn print_states(
     };
     out.line(format_args!("{goal}. The cluster is at offset {cluster_offset}."))?;
 
+    if args.end_suspension {
+        out.line("Unless you have edited it, these are the settings from before the restore. Retention and compaction then remove records again.")?;
+    }
+
     let notes = args.unknown_names(earlier);
     notes.iter().try_for_each(|note| out.line(note))?;
     out.object(&SummaryView::States { notes, offset, timestamp: to.timestamp_ms, cluster_offset })

@@ -226,7 +226,7 @@ fn a_rebuild_notices_missing_brokers_and_features_and_its_advice_ends_the_warnin
 }
 
 #[test]
-fn the_survey_of_an_older_release_is_said_to_lack_the_transactions() {
+fn the_survey_of_an_older_release_is_refused_if_it_may_hide_a_transaction() {
     let cluster = Stopped::new("");
     for id in 11..=13 {
         let name = format!("broker-{id}.json");
@@ -239,8 +239,10 @@ fn the_survey_of_an_older_release_is_said_to_lack_the_transactions() {
         cluster.0.write(&name, report.to_string());
     }
 
-    let plan = cluster.plan(&format!("{SURVEYS} --undelete payments --yes"));
-    assert!(plan.contains("An older kraftlog has made the survey of 1 partition (payments-0)"), "{plan}");
+    cluster
+        .run(&format!("restore -c 1.properties {SURVEYS} --undelete payments"))
+        .expect(5, "kraftlog 0.1.1 has made it");
+    cluster.plan(&format!("{SURVEYS} --yes"));
     succeeded(cluster.run("restore -c 13.properties --join --from 1 --yes"));
 }
 

@@ -1,5 +1,6 @@
 //! A restore with the surveys of the brokers, on files that a test writes. `tests/interop/drill` has the same with a live Kafka.
 
+mod closing;
 mod cluster;
 mod compare;
 mod deleted_topic;

@@ -119,3 +119,14 @@ fn a_comparison_of_the_ends_warns_if_no_controller_has_led_this_restore() {
     cluster.elect();
     assert_eq!(compare().expect(0, "No partition is shorter").err, "");
 }
+
+#[test]
+fn an_old_log_of_another_history_stays_although_it_is_not_longer() {
+    let cluster = survivor();
+    succeeded(cluster.run("--yes"));
+    cluster.elect();
+
+    let other = Vec::from_iter((0..3).flat_map(|offset| batch(offset, 1, b"other records")));
+    cluster.place.write(&format!("{OLD}/{SEGMENT}"), other);
+    refusal(&cluster, &[], "may have records that the restored log lacks");
+}

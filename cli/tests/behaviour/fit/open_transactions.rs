@@ -208,7 +208,7 @@ fn one_refusal_has_all_questions_with_their_facts_and_one_command_answers_them()
     let mut command = refusal.lines().last().unwrap().to_owned();
     assert_ne!(cluster.0.shell(&command).code, 0, "it runs without the answers");
     let answers =
-        refusal.lines().filter(|line| line.contains("set aside on") || line.trim().starts_with("--abort"));
+        refusal.lines().filter(|line| line.contains("# deleted, ") || line.trim().starts_with("--abort"));
     for (number, line) in (1..).zip(answers) {
         command = command.replace(&format!("\"${{CHOICE_{number}:?}}\""), line.split('#').next().unwrap());
     }
@@ -216,20 +216,24 @@ fn one_refusal_has_all_questions_with_their_facts_and_one_command_answers_them()
     let plan = succeeded(cluster.0.shell(&command));
     assert!(
         flat(&plan).contains(
-            "You abort for producer 1000 (\"txjob\") in job-0, but the producer's last transaction"
+            "You have chosen an abort for producer 1000 (\"txjob\") in job-0, but the producer's last transaction"
         ),
         "{plan}"
     );
     assert!(
-        flat(&plan).contains("You abort for producer 1004")
-            && !flat(&plan).contains("You abort for producer 1003"),
+        flat(&plan).contains("You have chosen an abort for producer 1004")
+            && !flat(&plan).contains("You have chosen an abort for producer 1003"),
         "{plan}"
     );
 
     let done = succeeded(cluster.0.shell(plan.lines().last().unwrap()));
     assert!(plan.contains("Comes back:") && !done.contains("Comes back:"), "{done}");
     assert!(plan.contains("Save the restored log") && !done.contains("Save the restored log"), "{done}");
-    assert!(done.contains("You abort for producer 1004") && done.contains("--end-suspension"), "{done}");
+    assert!(
+        flat(&done).contains("You have chosen an abort for producer 1004")
+            && done.contains("--end-suspension"),
+        "{done}"
+    );
     assert!(succeeded(cluster.0.shell(plan.lines().last().unwrap())).contains("Save the restored log"));
 
     cluster.join("--from 1");

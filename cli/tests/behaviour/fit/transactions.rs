@@ -308,7 +308,8 @@ fn a_choice_overrules_an_outcome_that_is_not_proven_and_a_namesake_makes_it_unkn
     cluster.survey_all();
     let plan = flat(&succeeded(cluster.run("--from backup --undelete pay --commit-transaction 7")));
     assert!(
-        plan.contains("commits each, as you have chosen") && plan.contains("You commit for producer 7"),
+        plan.contains("commits each, as you have chosen")
+            && plan.contains("You have chosen a commit for producer 7"),
         "{plan}"
     );
     cluster.rescue("--undelete pay --abort-transaction 7");
@@ -468,7 +469,7 @@ fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
     };
 
     cluster.survey_all();
-    edit("11.json", "ransactions\"", "ransactions of a later release\"");
+    edit("11.json", "listsTransactions", "unknownKey");
     assert!(cluster.refusal("--undelete pay").contains("kraftlog 0.1.1 has made it"));
 
     cluster.survey_all();
@@ -481,4 +482,70 @@ fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
     succeeded(cluster.place.shell("mv d1 abandoned"));
     cluster.rescue("--undelete pay");
     assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+}
+
+/// Each story differs in one fact from one whose outcome is known.
+#[test]
+fn the_last_transaction_counts_only_for_a_replica_that_was_in_sync_and_a_complete_log() {
+    type Change = fn(&Story, &mut Cluster);
+    let changes: [(&str, i64, Change); 5] = [
+        ("nothing", 0, |_, _| {}),
+        ("the record is older than the transaction", 60_000, |_, _| {}),
+        ("the coordinator has lost records", 0, |_, cluster| {
+            cluster.offsets("12a", "replication", &["__transaction_state 0 99"])
+        }),
+        ("the broker was not in sync", 0, |story, cluster| {
+            drop(succeeded(cluster.place.shell(&format!("mv {} 13a/", story.replica()))))
+        }),
+        ("the partition has lost records", 0, |_, cluster| {
+            cluster.replica("13a/pay-0", 1, &[]);
+            cluster.offsets("13a", "replication", &["pay 0 99"]);
+        }),
+    ];
+
+    for (name, delay_ms, change) in changes {
+        let mut story = Story { delay_ms, ..Story::new(1) };
+        story.begin("pay", true);
+        story.end("pay", true, false);
+
+        let mut cluster = story.cluster(12, 0);
+        change(&story, &mut cluster);
+        cluster.survey_all();
+        let ran = cluster.run("--from backup --undelete pay --choose-replica 11");
+        assert_eq!(
+            ran.err.contains("no survey shows how it has ended"),
+            name != "nothing",
+            "{name}: {}",
+            ran.err
+        );
+    }
+}
+
+#[test]
+fn the_first_transaction_under_a_name_may_have_been_in_an_earlier_topic() {
+    let mut story = Story { pause_ms: 10, ..Story::new(1) };
+    story.start();
+    story.whole("pay", true, false);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+
+    let cluster = story.cluster(12, 0);
+    cluster.replica(&format!("13a/pay-0{DELETE}"), 2, &[]);
+    cluster.survey_all();
+    assert!(cluster.refusal("--undelete pay").contains("no survey shows how it has ended"));
+}
+
+#[test]
+fn no_choice_contradicts_a_decision_whose_markers_are_being_written() {
+    let mut story = Story::new(2);
+    story.begin("pay", true);
+    story.end("pay", true, false);
+    story.states.pop();
+
+    let cluster = story.cluster(12, 0);
+    cluster.survey_all();
+    assert!(
+        cluster.refusal("--undelete pay --abort-transaction 7").contains("the coordinator has committed")
+    );
+    assert_eq!(cluster.restore("--undelete pay")["fit"]["transactions"][0]["endedBy"], "coordinator");
 }

@@ -26,15 +26,23 @@ fn every_released_option_is_still_there() {
     assert!(lines.is_empty(), "add to options.txt:\n{lines}");
 }
 
-/// The options in the help of a command, as the words of `options.txt`.
+/// The options in both helps of a command, as the words of `options.txt`. Only the long one has all options, and only the short one has all
+/// their values on one line.
 fn options(command: &str) -> Vec<String> {
-    let output = Command::new(binary()).args([command, "-h"]).env_clear().output().unwrap();
+    let mut all = options_in(command, "-h");
+    let more = Vec::from_iter(options_in(command, "--help").into_iter().filter(|word| !all.contains(word)));
+    all.extend(more);
+    all
+}
+
+fn options_in(command: &str, flag: &str) -> Vec<String> {
+    let output = Command::new(binary()).args([command, flag]).env_clear().output().unwrap();
     let help = Ran::from(output).expect(0, "Usage:").out;
 
     // Each option with its description, which may have several lines.
     let mut entries: Vec<String> = Vec::new();
     for line in help.lines() {
-        if line.starts_with("  -") || line.starts_with("      --") {
+        if line.starts_with("      --") || (line.starts_with("  -") && line.get(4..8) == Some(", --")) {
             entries.push(format!("{} ", line.trim()));
         } else if let Some(entry) = entries.last_mut() {
             entry.extend([line.trim(), " "]);

@@ -10,7 +10,7 @@
 use super::content::{Replica, Survey};
 use super::replica::Unreadable;
 use super::segment::{Files, OpenSegment};
-use super::transactions::{CoordinatedProducer, CoordinatedTransaction, ProducerState};
+use super::transactions::{CoordinatedProducer, CoordinatedTransaction, TransactionState};
 use crate::offline::progress::{OnProgress, Progress, Task};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::compress::Compression;
@@ -179,7 +179,7 @@ impl Coordinator<'_> {
         let producer = CoordinatedProducer {
             producer_id: state.producer_id,
             transactional_id: String::new(),
-            state: producer_state(&state),
+            state: transaction_state(&state),
             update_ms: state.update_ms,
         };
         self.ids.insert(key.to_vec(), TransactionalId { producer, started, current });
@@ -193,7 +193,7 @@ impl Coordinator<'_> {
         started: Option<Start>,
     ) -> CoordinatedTransaction {
         let producer_id = state.producer_id;
-        let prepared = producer_state(state).decision();
+        let prepared = transaction_state(state).decision();
 
         // The records have the epoch from before the decision.
         let begun = before.filter(|one| prepared.is_some() && one.producer_id == producer_id);
@@ -311,13 +311,13 @@ impl Coordinator<'_> {
     }
 }
 
-fn producer_state(state: &CoordinatorState<'_>) -> ProducerState {
+fn transaction_state(state: &CoordinatorState<'_>) -> TransactionState {
     match state.status {
-        Status::Ongoing => ProducerState::Ongoing,
-        Status::PrepareCommit => ProducerState::PrepareCommit,
-        Status::PrepareAbort => ProducerState::PrepareAbort,
-        Status::Complete if state.commits => ProducerState::CompleteCommit,
-        Status::Complete => ProducerState::CompleteAbort,
-        _ => ProducerState::Empty,
+        Status::Ongoing => TransactionState::Ongoing,
+        Status::PrepareCommit => TransactionState::PrepareCommit,
+        Status::PrepareAbort => TransactionState::PrepareAbort,
+        Status::Complete if state.commits => TransactionState::CompleteCommit,
+        Status::Complete => TransactionState::CompleteAbort,
+        _ => TransactionState::Empty,
     }
 }

@@ -23,6 +23,6 @@ pub(crate) use read::replica_sizes;
 pub(crate) use replica::{SMALL_FILE_BYTES_MAX, head, tail};
 pub use settings::{Authorization, BrokerSettings, InternalTopic};
 pub use transactions::{
-    CoordinatedProducer, CoordinatedTransaction, OpenTransaction, ProducerState, ReplicaTransactions,
-    TransactionOutcome,
+    CoordinatedProducer, CoordinatedTransaction, OpenTransaction, ReplicaTransactions, TransactionOutcome,
+    TransactionState,
 };

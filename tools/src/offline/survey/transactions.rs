@@ -81,7 +81,7 @@ pub struct CoordinatedProducer {
     /// The name that the application has given it. A very long one is shortened.
     pub transactional_id: String,
     /// How far its last transaction has come.
-    pub state: ProducerState,
+    pub state: TransactionState,
     /// When it got this state, in milliseconds.
     pub update_ms: i64,
 }
@@ -89,7 +89,7 @@ pub struct CoordinatedProducer {
 /// The states of Kafka's transaction coordinator, with the names that `kafka-transactions.sh` prints.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum ProducerState {
+pub enum TransactionState {
     /// The producer has started, and has not begun a transaction since.
     #[default]
     Empty,
@@ -116,19 +116,28 @@ pub enum TransactionOutcome {
 }
 
 impl CoordinatedTransaction {
+    /// True if the coordinator writes no more markers for it.
+    pub fn is_complete(&self) -> bool {
+        self.outcome.is_some()
+    }
+
     /// Its outcome, whether or not the markers are written.
     pub fn decision(&self) -> Option<TransactionOutcome> {
         self.outcome.or(self.prepared)
     }
 }
 
-impl ProducerState {
+impl TransactionState {
     /// `None` if no outcome is decided.
     pub fn decision(self) -> Option<TransactionOutcome> {
         match self {
-            ProducerState::Empty | ProducerState::Ongoing => None,
-            ProducerState::PrepareCommit | ProducerState::CompleteCommit => Some(TransactionOutcome::Commit),
-            ProducerState::PrepareAbort | ProducerState::CompleteAbort => Some(TransactionOutcome::Abort),
+            TransactionState::Empty | TransactionState::Ongoing => None,
+            TransactionState::PrepareCommit | TransactionState::CompleteCommit => {
+                Some(TransactionOutcome::Commit)
+            }
+            TransactionState::PrepareAbort | TransactionState::CompleteAbort => {
+                Some(TransactionOutcome::Abort)
+            }
         }
     }
 }

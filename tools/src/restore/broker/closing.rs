@@ -1,223 +1,236 @@
-//! One change of a file in a replica, as the journal of a join has it. `unclosed.rs` finds the changes.
+//! The changes after which a replica is as Kafka would have closed it.
+//!
+//! A broker does not close a replica that it has set aside. Kafka still trusts its files after a clean stop. And if markers get a new segment,
+//! Kafka may trust the one before it also after a crash. These are the files that it trusts:
+//!
+//! - The last segment must end with its last batch. Kafka removes all segments after preallocated space or a torn write, also that of the markers.
+//! - Its indexes must end with their last entries. With zeros, the segment would be from 1970, and any retention would remove it.
+//! - Its time index must end with the highest time. Otherwise retention and searches by time miss the batches after the last entry.
+//! - Without a producer snapshot, Kafka would not look for open transactions, and their aborted records would be read. With an empty one, it
+//!   reads the log. Before it looks, it removes a snapshot from inside a segment if another segment follows.
+//! - No file may begin after the end of the replica. Markers would get those offsets.
+//!
+//! Kafka writes `partition.metadata` and `leader-epoch-checkpoint` before the batches, and cuts the epochs itself.
 
-use crate::restore::transfer::copy_into;
-use kraftlog_codecs::names::{self, Name, SegmentFile};
-use kraftlog_codecs::producer_snapshot;
-use kraftlog_io::access::FILE_MODE;
-use kraftlog_io::disk::remove_if_exists;
-use kraftlog_io::{Disk, IoError, OpenHow, atomic};
-use serde::{Deserialize, Serialize};
-use std::ops::Range;
+use super::file_change::{FileChange, Rewrite, base_of};
+use super::markers::{self, MarkerFiles};
+use crate::offline::Replica;
+use crate::offline::survey::segment::{OpenSegment, Segment, is_zero_in};
+use crate::restore::fit::AddedMarker;
+use bytes::BytesMut;
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES, TimeEntry};
+use kraftlog_codecs::names::{Name, SegmentFile};
+use kraftlog_codecs::transactions::INDEX_ENTRY_BYTES;
+use kraftlog_core::internal::is_zero;
+use kraftlog_io::disk::list_through_links;
+use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Both directions can be repeated. Only the journals of 0.1.1 and 0.1.2 have `Trim` and `Add`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub(super) enum Closing {
-    Rewrite(Rewrite),
-    /// The bytes between the two lengths are zeros.
-    Trim {
-        base: u64,
-        is_time_index: bool,
-        len_before: u64,
-        len_after: u64,
-    },
-    EmptySnapshot {
-        offset: u64,
-    },
-    /// A file of the segment with the markers. It was empty, or did not exist.
-    Add {
-        base: u64,
-        file: AddedFile,
-        existed: bool,
-        bytes: Vec<u8>,
-    },
-    /// `leader-epoch-checkpoint` gets the epoch of the markers. `before` is `None` if it did not exist.
-    Epochs {
-        before: Option<Vec<u8>>,
-        after: String,
-    },
+/// A replica, and the changes that were found so far.
+struct Unclosed<'a> {
+    disk: &'a dyn Disk,
+    dir: &'a Path,
+    /// The offset after its last record.
+    end: i64,
+    /// The lengths of its files, by their names.
+    files: BTreeMap<String, u64>,
+    changes: Vec<FileChange>,
 }
 
-/// A file keeps its first bytes, and gets another end. One that keeps nothing is replaced, so that a saved hard link stays as it was.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Rewrite {
-    pub(super) name: String,
-    /// `None` if it did not exist.
-    pub(super) len_before: Option<u64>,
-    pub(super) kept_bytes: u64,
-    /// True if the join has a copy of the old end. Otherwise that end has only zeros.
-    pub(super) is_saved: bool,
-    /// `None` removes the file.
-    pub(super) end: Option<Vec<u8>>,
+/// The entries of an index that stay.
+#[derive(Default)]
+struct KeptEntries {
+    bytes: u64,
+    last: Option<BytesMut>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) enum AddedFile {
-    OffsetIndex,
-    TimeIndex,
-    TransactionIndex,
-    Segment,
-}
+/// `dir` has the replica as its survey says. Each file has at most one change, and the segment of the markers comes last.
+pub(super) async fn changes(
+    disk: &dyn Disk,
+    dir: &Path,
+    replica: &Replica,
+    markers: &[AddedMarker],
+) -> Result<Vec<FileChange>, IoError> {
+    let entries = list_through_links(disk, dir).await?.into_iter();
+    let files =
+        entries.filter(|entry| entry.kind == EntryKind::File).map(|entry| (entry.name, entry.len)).collect();
+    let mut unclosed = Unclosed { disk, dir, end: replica.end, files, changes: Vec::new() };
 
-impl AddedFile {
-    fn name(self, base: i64) -> String {
-        match self {
-            AddedFile::OffsetIndex => names::offset_index_name(base),
-            AddedFile::TimeIndex => names::time_index_name(base),
-            AddedFile::TransactionIndex => SegmentFile::TxnIndex.name(base),
-            AddedFile::Segment => names::segment_name(base),
-        }
+    let segments = unclosed.segments();
+    if let Some(last) = segments.iter().rfind(|segment| segment.base < replica.end) {
+        unclosed.close_segment(*last).await?;
     }
+    unclosed.remove_later_files().await?;
+    unclosed.keep_producers(&segments, !markers.is_empty());
+
+    if markers.is_empty() {
+        unclosed.fill_next_segment(MarkerFiles::default()).await?;
+    } else {
+        unclosed.changes.push(markers::begin_epoch(disk, dir, replica).await?);
+        unclosed.fill_next_segment(markers::files(replica, markers)).await?;
+    }
+    Ok(unclosed.changes)
 }
 
-impl Closing {
-    pub(super) fn file_name(&self) -> String {
-        match *self {
-            Closing::Rewrite(Rewrite { ref name, .. }) => name.clone(),
-            Closing::Trim { base, is_time_index, .. } => index_name(base, is_time_index),
-            Closing::EmptySnapshot { offset } => names::producer_snapshot_name(signed(offset)),
-            Closing::Add { base, file, .. } => file.name(signed(base)),
-            Closing::Epochs { .. } => names::LEADER_EPOCH_CHECKPOINT.to_owned(),
-        }
+impl Unclosed<'_> {
+    /// Those that stay, in the order of their offsets.
+    fn segments(&self) -> Vec<Segment> {
+        let segment = |(name, len): (&String, &u64)| match Name::parse(name) {
+            Name::Segment(base) if base <= self.end => Some(Segment { base, len: *len }),
+            _ => None,
+        };
+        self.files.iter().filter_map(segment).collect()
     }
 
-    /// Makes the change, or takes it back, durably. `saved` is the folder with the copies of old ends.
-    pub(super) async fn apply(
-        &self,
-        disk: &dyn Disk,
-        replica: &Path,
-        saved: &Path,
-        is_undo: bool,
-    ) -> Result<(), IoError> {
-        let path = replica.join(self.file_name());
-        match *self {
-            Closing::Rewrite(ref rewrite) if is_undo => rewrite.undo(disk, replica, saved).await,
-            Closing::Rewrite(ref rewrite) => rewrite.apply(disk, replica).await,
-            Closing::Trim { len_before, len_after, .. } => {
-                let file = disk.open(&path, OpenHow::Write).await?;
-                file.set_len(if is_undo { len_before } else { len_after }).await?;
-                file.sync_all().await
+    /// `segment` is the last one that has records.
+    async fn close_segment(&mut self, segment: Segment) -> Result<(), IoError> {
+        let base = segment.base;
+        let open = OpenSegment::open(self.disk, self.dir, segment).await?;
+        let mut reached = base;
+        let valid = open.check_from(self.end - 1, |batch| reached = batch.header().next_offset()).await?;
+
+        // Kafka keeps a damaged batch before the end, and those after it.
+        if reached == self.end || open.is_zero_from(valid).await? {
+            self.rewrite(SegmentFile::Log.name(base), valid, Some(Vec::new())).await?;
+        }
+
+        // Without this file, Kafka makes all indexes again.
+        if !self.files.contains_key(&SegmentFile::OffsetIndex.name(base)) {
+            return Ok(());
+        }
+        for file in [SegmentFile::OffsetIndex, SegmentFile::TxnIndex] {
+            let kept = self.kept_entries(file, base).await?;
+            self.rewrite(file.name(base), kept.bytes, Some(Vec::new())).await?;
+        }
+        self.complete_time_index(&open, base).await
+    }
+
+    async fn complete_time_index(&mut self, open: &OpenSegment, base: i64) -> Result<(), IoError> {
+        let kept = self.kept_entries(SegmentFile::TimeIndex, base).await?;
+        let indexed = kept.last.as_deref().and_then(time_entry);
+
+        // The last entry has the highest time up to its offset.
+        let from = base.saturating_add(indexed.map_or(0, |entry| entry.relative_offset.into()));
+        let mut highest = indexed;
+        let read = open.headers_from(from, |header| {
+            if (base..self.end).contains(&header.last_offset())
+                && header.max_timestamp > highest.map_or(-1, |entry| entry.timestamp)
+                && let Ok(relative_offset) = (header.last_offset() - base).try_into()
+            {
+                highest = Some(TimeEntry { timestamp: header.max_timestamp, relative_offset });
             }
-            Closing::Add { existed: true, .. } if is_undo => {
-                atomic::replace(disk, &path, &[], FILE_MODE).await
+        });
+        read.await?;
+
+        let added =
+            highest.filter(|_| highest != indexed).map_or_else(Vec::new, |entry| entry.encode().to_vec());
+        self.rewrite(SegmentFile::TimeIndex.name(base), kept.bytes, Some(added)).await
+    }
+
+    /// An index that is in use ends with zeros. After a power failure, it can have entries of batches that are lost.
+    async fn kept_entries(&self, file: SegmentFile, base: i64) -> Result<KeptEntries, IoError> {
+        let name = file.name(base);
+        let Some(len) = self.files.get(&name) else { return Ok(KeptEntries::default()) };
+        let index = self.disk.open(&self.dir.join(name), OpenHow::Read).await?;
+
+        // Where an entry has its offset, and what that offset is relative to.
+        let (entry_bytes, offset_at, origin) = match file {
+            SegmentFile::OffsetIndex => (OFFSET_ENTRY_BYTES, 0..4, base),
+            SegmentFile::TimeIndex => (TIME_ENTRY_BYTES, 8..12, base),
+            _ => (INDEX_ENTRY_BYTES, 18..26, 0),
+        };
+        let stays = |entry: &[u8]| {
+            let offset = entry
+                .get(offset_at.clone())
+                .map(|bytes| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)));
+            !is_zero(entry) && offset.is_some_and(|offset| origin.saturating_add_unsigned(offset) < self.end)
+        };
+
+        let size = entry_bytes as u64;
+        let (mut low, mut high, mut last) = (0, len / size, None);
+        while low < high {
+            let middle = low + (high - low) / 2;
+            let entry = index.read_at(middle * size, entry_bytes, BytesMut::new()).await?;
+            if stays(&entry) {
+                (low, last) = (middle + 1, Some(entry));
+            } else {
+                high = middle;
             }
-            Closing::Epochs { before: Some(ref bytes), .. } if is_undo => {
-                atomic::replace(disk, &path, bytes, FILE_MODE).await
-            }
-            Closing::EmptySnapshot { .. } | Closing::Add { .. } | Closing::Epochs { .. } if is_undo => {
-                remove(disk, replica, &self.file_name()).await
-            }
-            Closing::EmptySnapshot { .. } => {
-                atomic::replace(disk, &path, &producer_snapshot::EMPTY, FILE_MODE).await
-            }
-            Closing::Add { ref bytes, .. } => atomic::replace(disk, &path, bytes, FILE_MODE).await,
-            Closing::Epochs { ref after, .. } => {
-                atomic::replace(disk, &path, after.as_bytes(), FILE_MODE).await
-            }
+        }
+        Ok(KeptEntries { bytes: low * size, last })
+    }
+
+    async fn remove_later_files(&mut self) -> Result<(), IoError> {
+        let later = self.files.keys().filter(|name| base_of(name).is_some_and(|base| base > self.end));
+        for name in later.cloned().collect::<Vec<_>>() {
+            self.rewrite(name, 0, None).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds an empty producer snapshot, unless Kafka will keep another one.
+    fn keep_producers(&mut self, segments: &[Segment], has_markers: bool) {
+        let (Some(first), Some(last)) = (segments.first(), segments.last()) else { return };
+        let last_base = if has_markers { self.end } else { last.base };
+
+        let stays = |offset: i64| {
+            (last_base..=self.end).contains(&offset) || segments.iter().any(|segment| segment.base == offset)
+        };
+        if !self
+            .files
+            .keys()
+            .any(|name| matches!(Name::parse(name), Name::ProducerSnapshot(offset) if stays(offset)))
+        {
+            self.changes.push(FileChange::EmptySnapshot { offset: first.base.cast_unsigned() });
         }
     }
 
-    /// True if this direction may write a new file under its name.
-    pub(super) fn leaves_file(&self, is_undo: bool) -> bool {
-        match self {
-            Closing::Rewrite(rewrite) if is_undo => rewrite.len_before.is_some(),
-            Closing::Rewrite(rewrite) => rewrite.end.is_some(),
-            Closing::Add { existed: true, .. } | Closing::Epochs { before: Some(_), .. } => true,
-            _ => !is_undo,
+    /// The segment that begins at the end has no valid batch, if it exists at all.
+    async fn fill_next_segment(&mut self, files: MarkerFiles) -> Result<(), IoError> {
+        let offsets = SegmentFile::OffsetIndex.name(self.end);
+        if !files.segment.is_empty() && !self.files.contains_key(&offsets) {
+            let empty = Rewrite {
+                name: offsets,
+                len_before: None,
+                kept_bytes: 0,
+                is_saved: false,
+                end: Some(Vec::new()),
+            };
+            self.changes.push(FileChange::Rewrite(empty));
+        } else {
+            self.rewrite(offsets, 0, Some(Vec::new())).await?;
         }
-    }
 
-    /// The part of its file that must be copied first.
-    pub(super) fn saved_part(&self) -> Option<Range<u64>> {
-        let Closing::Rewrite(rewrite) = self else { return None };
-        rewrite.is_saved.then(|| rewrite.old_end())
-    }
-
-    /// The bytes that it removes from the segments of its replica.
-    pub(super) fn cut_bytes(&self) -> u64 {
-        match self {
-            Closing::Rewrite(rewrite) if matches!(Name::parse(&rewrite.name), Name::Segment(_)) => {
-                rewrite.old_end().end - rewrite.kept_bytes
-            }
-            _ => 0,
+        for (file, bytes) in [
+            (SegmentFile::TimeIndex, files.times),
+            (SegmentFile::TxnIndex, files.aborted),
+            (SegmentFile::Log, files.segment),
+        ] {
+            self.rewrite(file.name(self.end), 0, Some(bytes)).await?;
         }
+        Ok(())
     }
 
-    /// The journal may be damaged, and the name becomes a path.
-    pub(super) fn is_valid(&self) -> bool {
-        let Closing::Rewrite(rewrite) = self else { return true };
-        base_of(&rewrite.name).is_some() && rewrite.kept_bytes <= rewrite.old_end().end
+    /// Adds the change, unless the file is like that already. A missing file counts as an empty one.
+    async fn rewrite(&mut self, name: String, kept_bytes: u64, end: Option<Vec<u8>>) -> Result<(), IoError> {
+        let len_before = self.files.get(&name).copied();
+        let old_end = kept_bytes..len_before.unwrap_or(0);
+        if old_end.is_empty() && end.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(());
+        }
+
+        let is_saved = !old_end.is_empty()
+            && !is_zero_in(&*self.disk.open(&self.dir.join(&name), OpenHow::Read).await?, old_end).await?;
+        self.changes.push(FileChange::Rewrite(Rewrite { name, len_before, kept_bytes, is_saved, end }));
+        Ok(())
     }
 }
 
-impl Rewrite {
-    fn old_end(&self) -> Range<u64> {
-        self.kept_bytes..self.len_before.unwrap_or(0)
-    }
-
-    async fn apply(&self, disk: &dyn Disk, replica: &Path) -> Result<(), IoError> {
-        let path = replica.join(&self.name);
-        let Some(end) = &self.end else { return remove(disk, replica, &self.name).await };
-        if self.kept_bytes == 0 {
-            return atomic::replace(disk, &path, end, FILE_MODE).await;
-        }
-
-        let file = disk.open(&path, OpenHow::Write).await?;
-        file.set_len(self.kept_bytes).await?;
-        if !end.is_empty() {
-            file.write_at(self.kept_bytes, vec![end.clone().into()]).await?;
-        }
-        file.sync_all().await
-    }
-
-    async fn undo(&self, disk: &dyn Disk, replica: &Path, saved: &Path) -> Result<(), IoError> {
-        let path = replica.join(&self.name);
-        let Some(len_before) = self.len_before else { return remove(disk, replica, &self.name).await };
-
-        // Without the copy, this fails before the file is changed.
-        let copy =
-            if self.is_saved { Some(disk.open(&saved.join(&self.name), OpenHow::Read).await?) } else { None };
-        if self.kept_bytes == 0 {
-            atomic::replace(disk, &path, &[], FILE_MODE).await?;
-        }
-
-        let file = disk.open(&path, OpenHow::Write).await?;
-        file.set_len(self.kept_bytes).await?;
-        if let Some(copy) = copy {
-            copy_into(&*copy, 0..len_before - self.kept_bytes, &*file, self.kept_bytes, &mut |_| {}).await?;
-        }
-        file.set_len(len_before).await?;
-        file.sync_all().await
-    }
-}
-
-/// The offset in the name of a segment, of one of its indexes, or of a producer snapshot.
-pub(super) fn base_of(name: &str) -> Option<i64> {
-    match Name::parse(name) {
-        Name::Segment(base)
-        | Name::OffsetIndex(base)
-        | Name::TimeIndex(base)
-        | Name::TxnIndex(base)
-        | Name::ProducerSnapshot(base) => Some(base),
-        _ => None,
-    }
-}
-
-async fn remove(disk: &dyn Disk, replica: &Path, name: &str) -> Result<(), IoError> {
-    let path = replica.join(name);
-    remove_if_exists(disk, &atomic::temporary(&path)).await?;
-    remove_if_exists(disk, &path).await?;
-    disk.sync_dir(replica).await
-}
-
-fn index_name(base: u64, is_time_index: bool) -> String {
-    if is_time_index { names::time_index_name(signed(base)) } else { names::offset_index_name(signed(base)) }
-}
-
-/// The journal may be damaged, and no name has a negative offset.
-fn signed(offset: u64) -> i64 {
-    i64::try_from(offset).unwrap_or(i64::MAX)
+fn time_entry(bytes: &[u8]) -> Option<TimeEntry> {
+    let (timestamp, offset) = bytes.split_first_chunk()?;
+    Some(TimeEntry {
+        timestamp: i64::from_be_bytes(*timestamp),
+        relative_offset: i32::from_be_bytes(*offset.first_chunk()?),
+    })
 }

@@ -4,7 +4,7 @@
 //! They have version 3 if a replica comes back or gets markers, because an older program would not close it. In 0.1.2, they had version 2 if they
 //! asked for markers, saved replicas, or new directory ids. kraftlog refuses other versions, and ignores unknown keys.
 
-use super::closing::Closing;
+use super::file_change::FileChange;
 use crate::offline::survey::is_topic_name;
 use crate::offline::{Place, Replica, Survey, Target};
 use crate::plan_id::PlanId;
@@ -53,7 +53,7 @@ pub(super) struct Journal {
     /// The content of `kraftlog.fit-ID`.
     pub(super) instructions: Instructions,
     /// For the replicas that get their names back or get markers, by the place of their task.
-    pub(super) closings: BTreeMap<usize, Vec<Closing>>,
+    pub(super) closings: BTreeMap<usize, Vec<FileChange>>,
 }
 
 impl Instructions {
@@ -177,7 +177,7 @@ impl Journal {
         let tasks = self.instructions.tasks.iter().enumerate();
         for (number, task) in tasks.filter(|(_, task)| is_done && task.directory == directory) {
             if let Some(size) = sizes.get_mut(&task.name) {
-                let cuts = self.closings.get(&number).into_iter().flatten().map(Closing::cut_bytes);
+                let cuts = self.closings.get(&number).into_iter().flatten().map(FileChange::cut_bytes);
                 *size = cuts
                     .fold(*size, u64::saturating_sub)
                     .saturating_add((task.markers.len() * MARKER_BYTES) as u64);

@@ -7,7 +7,7 @@
 //! They also get a leader epoch of their own. A follower that has other records at their offsets would keep these under the same epoch.
 //! The epoch of the markers is the newest one of the replica plus 500,000.
 
-use super::closing::Closing;
+use super::file_change::FileChange;
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::survey::SMALL_FILE_BYTES_MAX;
 use crate::offline::{Replica, TransactionOutcome};
@@ -32,14 +32,18 @@ pub(super) struct MarkerFiles {
 }
 
 /// As Kafka does, it drops the entries that have no records before the new one.
-pub(super) async fn begin_epoch(disk: &dyn Disk, dir: &Path, replica: &Replica) -> Result<Closing, IoError> {
+pub(super) async fn begin_epoch(
+    disk: &dyn Disk,
+    dir: &Path,
+    replica: &Replica,
+) -> Result<FileChange, IoError> {
     let new = EpochEntry { epoch: leader_epoch(replica), start_offset: replica.end };
     let before = read_file(disk, &dir.join(LEADER_EPOCH_CHECKPOINT), SMALL_FILE_BYTES_MAX).await?;
 
     let mut entries = before.as_deref().and_then(|bytes| epochs::parse(bytes).ok()).unwrap_or_default();
     entries.retain(|entry| entry.start_offset < new.start_offset && entry.epoch < new.epoch);
     entries.push(new);
-    Ok(Closing::Epochs { before, after: epochs::format(&entries) })
+    Ok(FileChange::Epochs { before, after: epochs::format(&entries) })
 }
 
 /// `markers` is not empty.

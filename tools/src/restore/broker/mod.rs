@@ -1,17 +1,17 @@
 //! The part of a fitted restore that happens on each broker.
 //!
 //! - `instructions`: the file with its survey and its tasks, and the journal of a join; `join`: what can be refused ([`BrokerJoin`]);
-//! - `moves`: the writes, forward and back; `closing`: one change of a file in a replica;
-//! - `unclosed`: the changes that a replica needs; `markers`: the ends of its transactions;
+//! - `moves`: the writes, forward and back; `file_change`: one change of a file in a replica;
+//! - `closing`: the changes that close a replica; `markers`: the ends of its transactions;
 //! - `directory_id`: the new id with which the broker passes the guard; `kept`: where files are kept.
 
 mod closing;
 mod directory_id;
+mod file_change;
 pub(super) mod instructions;
 mod join;
 mod kept;
 mod markers;
 mod moves;
-mod unclosed;
 
 pub use join::{BrokerJoin, JoinState};

@@ -17,7 +17,7 @@
 //! Step 3 has these parts:
 //!
 //! - Move away the replicas that the broker must not use; sync the directory.
-//! - Close each replica that gets markers, and after a clean stop each revived one: see `unclosed.rs`. Each file is synced before the next
+//! - Close each replica that gets markers, and after a clean stop each revived one: see `closing.rs`. Each file is synced before the next
 //!   one changes. A new file is written under another name, synced, and renamed.
 //! - Give the revived replicas, including the `*-future` ones, the names of their partitions; sync the directory. Replace the
 //!   files of offsets, without the entries of two kinds of partitions: those with a replica revived from `*-delete` or
@@ -28,10 +28,10 @@
 //! An undo also renames `meta.properties` to `kraftlog.joining` while it works. At its end, it removes the saved files of step
 //! 1, and then the journal.
 
-use super::closing::Closing;
+use super::file_change::FileChange;
 use super::instructions::Journal;
 use super::kept::{Kept, old_log};
-use super::{directory_id, unclosed};
+use super::{closing, directory_id};
 use crate::offline::judge::kafka_files::read_offsets;
 use crate::offline::survey::{head, tail};
 use kraftlog_core::internal::{JOIN_JOURNAL, META_PROPERTIES_BYTES_MAX};
@@ -69,7 +69,7 @@ struct Renames {
 struct Revival {
     from: PathBuf,
     to: PathBuf,
-    closings: Vec<Closing>,
+    closings: Vec<FileChange>,
     /// The folder with what the closings cut off.
     saved: PathBuf,
 }
@@ -109,8 +109,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             disk.sync_dir(dir).await?;
             for revival @ Revival { from, to, closings, .. } in &back {
                 if disk.stat(from).await?.is_some() {
-                    for closing in closings {
-                        self.apply(closing, revival, false).await?;
+                    for change in closings {
+                        self.apply(change, revival, false).await?;
                     }
                     if from != to {
                         self.rename_to_free_name(from, to).await?;
@@ -145,8 +145,8 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             }
             disk.sync_dir(dir).await?;
             for revival in &back {
-                for closing in revival.closings.iter().rev() {
-                    self.apply(closing, revival, true).await?;
+                for change in revival.closings.iter().rev() {
+                    self.apply(change, revival, true).await?;
                 }
             }
             for (from, to) in &away {
@@ -189,17 +189,17 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
                 new_name.is_some() && self.disk.stat(&log_dir.join(names::CLEAN_SHUTDOWN)).await?.is_some();
             if is_trusted || !task.markers.is_empty() {
                 let needed =
-                    unclosed::closings(self.disk, &log_dir.join(&task.name), replica, &task.markers).await?;
+                    closing::changes(self.disk, &log_dir.join(&task.name), replica, &task.markers).await?;
                 closings.extend((!needed.is_empty()).then_some((number, needed)));
             }
         }
         Ok(())
     }
 
-    async fn apply(&mut self, closing: &Closing, revival: &Revival, is_undo: bool) -> Result<(), IoError> {
-        closing.apply(self.disk, &revival.from, &revival.saved, is_undo).await?;
-        if closing.leaves_file(is_undo) {
-            (self.on_event)(RestoreEvent::Created(&revival.from.join(closing.file_name())));
+    async fn apply(&mut self, change: &FileChange, revival: &Revival, is_undo: bool) -> Result<(), IoError> {
+        change.apply(self.disk, &revival.from, &revival.saved, is_undo).await?;
+        if change.leaves_file(is_undo) {
+            (self.on_event)(RestoreEvent::Created(&revival.from.join(change.file_name())));
         }
         Ok(())
     }
@@ -230,7 +230,7 @@ impl<'a, E: FnMut(RestoreEvent<'_>)> Moves<'a, E> {
             }
             for Revival { from, closings, saved, .. } in self.renames(directory, dir, &kept).back {
                 let parts =
-                    closings.iter().filter_map(|closing| Some((closing.file_name(), closing.saved_part()?)));
+                    closings.iter().filter_map(|change| Some((change.file_name(), change.saved_part()?)));
                 copies.extend(parts.map(|(name, part)| (from.join(&name), part, saved.clone(), name)));
             }
             for task in self.journal.instructions.tasks_in(directory) {

@@ -101,7 +101,7 @@ pub enum Doubt {
     #[non_exhaustive]
     LeftOutButKnown { topic: String },
     #[error(
-        "you have chosen a commit for producer {producer_id} in {partition}, but the producer has not ended that transaction, and may still abort it; remove that option, and its coordinator ends it when the cluster runs"
+        "you have chosen a commit for producer {producer_id} in {partition}, but the producer has not ended that transaction, and may still abort it; remove that option. The coordinator then ends the transaction when the cluster runs"
     )]
     #[non_exhaustive]
     NotEnded { partition: String, producer_id: i64 },
@@ -130,6 +130,8 @@ pub struct TopicSide {
     pub records: i64,
     /// The time of its newest batch in milliseconds, or -1.
     pub last_batch_ms: i64,
+    /// True if a log has its deletion.
+    pub was_deleted: bool,
 }
 
 /// One of several replicas that contradict each other.

@@ -10,7 +10,7 @@ use super::placement::Spare;
 use super::records::Records;
 use super::report::FitReport;
 use super::tasks::BrokerTask;
-use crate::offline::{CoordinatedProducer, CoordinatedTransaction, SurveyedDir};
+use crate::offline::{CoordinatedProducer, CoordinatedTransaction, ReplicaTransactions, SurveyedDir};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub(super) struct Fitter<'a> {
@@ -59,6 +59,16 @@ pub(super) struct TopicPast {
     pub(super) is_undeleted: bool,
     /// True if another topic has had its name. A coordinator knows only names.
     pub(super) has_namesake: bool,
+}
+
+impl<'a> Transactions<'a> {
+    /// `recorded` is of the leader of a partition of `__transaction_state`.
+    pub(super) fn add_coordinator(&mut self, recorded: &'a ReplicaTransactions) {
+        for one in &recorded.coordinated {
+            self.by_producer.entry(one.producer_id).or_default().push(one);
+        }
+        self.producers.extend(recorded.producers.iter().map(|one| (one.producer_id, one)));
+    }
 }
 
 impl Fitter<'_> {

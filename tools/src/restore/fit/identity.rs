@@ -97,7 +97,7 @@ pub(super) fn choose<'c, 'a>(
         sides.sort_by_key(|one| (one.known.is_none(), one.disks.is_in_use()));
         return Err(Doubt::TwoTopics {
             name: name.to_owned(),
-            sides: sides.into_iter().map(Candidate::side).collect(),
+            sides: sides.into_iter().map(|one| one.side(input)).collect(),
         });
     }
     Ok(sides.pop())
@@ -139,7 +139,7 @@ impl Candidate<'_> {
                 }))
     }
 
-    fn side(&self) -> TopicSide {
+    fn side(&self, input: &FitInput<'_>) -> TopicSide {
         let replicas = &self.disks.replicas;
         TopicSide {
             id: self.id,
@@ -149,6 +149,8 @@ impl Candidate<'_> {
             records: self.disks.records(),
             // The public field has -1 for an unknown time, as a survey does.
             last_batch_ms: replicas.iter().filter_map(|one| one.log.last_batch_ms()).max().unwrap_or(-1),
+            was_deleted: input.deleted_topics.contains(&self.id)
+                || input.before_deletion.contains_key(&self.id),
         }
     }
 }

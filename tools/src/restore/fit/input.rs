@@ -150,15 +150,15 @@ impl DeletedTopic {
     }
 
     /// From a state some time before the deletion.
-    pub(crate) fn earlier(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
+    pub(crate) fn before_deletion(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
         let replicas = topic.partitions().map(|one| (one.id, old_replicas(&one))).collect();
         DeletedTopic { replicas, ..DeletedTopic::new(topic.name(), configs, topic.partition_count()) }
     }
 
     /// From the state that the deletion has ended.
-    pub(crate) fn last(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
+    pub(crate) fn at_deletion(topic: &Topic, configs: BTreeMap<Arc<str>, ConfigValue>) -> DeletedTopic {
         let in_sync = topic.partitions().map(|one| (one.id, one.isr.iter().collect())).collect();
-        DeletedTopic { in_sync, ..DeletedTopic::earlier(topic, configs) }
+        DeletedTopic { in_sync, ..DeletedTopic::before_deletion(topic, configs) }
     }
 }
 

@@ -1,17 +1,17 @@
 //! How the transactions end that the leaders have open. None stays open, because the next marker of its producer would end it, too.
 //!
-//! A coordinator ends a transaction that is not complete. For a complete one, the join of the leader adds the missing marker. If `outcomes.rs`
+//! A coordinator ends a transaction that is not complete. For a complete one, the join of the leader adds the missing marker. If `matching.rs`
 //! finds no record of a transaction, the operator must choose.
 
 use super::disks::Found;
 use super::doubt::Doubt;
 use super::fitter::{Fitter, OpenLeader, TopicPast, Transactions};
 use super::input::TransactionChoice;
-use super::outcomes::{Recorded, Same};
+use super::matching::{Matched, Recorded};
 use super::partition::Shape;
 use super::report::{EndedBy, FittedTransaction};
 use super::tasks::{AddedMarker, BrokerTask, ReplicaAction};
-use crate::offline::{CoordinatedTransaction, OpenTransaction, TransactionOutcome};
+use crate::offline::{OpenTransaction, TransactionOutcome};
 use kraftlog_codecs::names::{PartitionDir, TRANSACTION_STATE_TOPIC};
 use std::collections::HashSet;
 
@@ -24,39 +24,30 @@ impl<'a> Fitter<'a> {
         found: Found<'a>,
         all: &[Found<'_>],
     ) {
-        let partition = || shape.partition_name(found.partition);
         let is_revived = past.is_undeleted || found.is_set_aside();
         if is_revived
             && found.log.producer_id_max().is_some()
             && !self.surveyed[&found.broker].lists_transactions
         {
-            self.report.partitions_with_unseen_transactions.push(partition());
+            self.report.partitions_with_unseen_transactions.push(shape.partition_name(found.partition));
             self.transactions.old_surveys.insert(found.broker);
         }
 
-        let Some(transactions) = found.log.transactions() else { return };
-        if shape.name == TRANSACTION_STATE_TOPIC {
-            for one in &transactions.coordinated {
-                self.transactions.by_producer.entry(one.producer_id).or_default().push(one);
-            }
-            self.transactions
-                .producers
-                .extend(transactions.producers.iter().map(|one| (one.producer_id, one)));
+        if let Some(recorded) = found.log.transactions().filter(|_| shape.name == TRANSACTION_STATE_TOPIC) {
+            self.transactions.add_coordinator(recorded);
         }
-        if transactions.open.is_empty() {
+        if found.log.open_transactions().is_empty() {
             return;
         }
 
-        let partition = partition();
-        let has_lost_records = [&self.report.shortened_partitions, &self.report.chosen_partitions]
-            .iter()
-            .any(|list| list.last() == Some(&partition));
+        let partition = shape.partition_name(found.partition);
+        let has_lost_records = self.report.shortened_partitions.contains(&partition)
+            || self.report.chosen_partitions.contains(&partition);
+        let is_at_risk = self.report.partitions_at_risk.contains(&partition)
+            || (self.input.choices.has_lost_disks() && shape.topic.known.is_none());
 
         // The leader has the committed records of each other replica, unless it has lost records.
         let was_in_sync = !has_lost_records && all.iter().any(|one| self.was_in_sync(shape.topic, one));
-
-        let is_at_risk = self.report.partitions_at_risk.contains(&partition)
-            || (self.input.choices.has_lost_disks() && shape.topic.known.is_none());
         let may_lack_markers = is_revived || has_lost_records || is_at_risk;
         self.transactions.leaders.push(OpenLeader { partition, found, past, was_in_sync, may_lack_markers });
     }
@@ -110,7 +101,7 @@ impl<'a> Fitter<'a> {
         }
     }
 
-    /// See [`Recorded::is_complete`].
+    /// False if a partition of `__transaction_state` may have lost records.
     fn has_all_decisions(&self) -> bool {
         let report = &self.report;
         let doubtful = [&report.partitions_at_risk, &report.shortened_partitions, &report.chosen_partitions];
@@ -128,11 +119,10 @@ impl<'a> Fitter<'a> {
         used: &mut HashSet<&'a TransactionChoice>,
     ) -> Option<(i16, TransactionOutcome)> {
         let same = recorded.same(leader, open);
-        let is_unfinished = |record: &CoordinatedTransaction| record.outcome.is_none();
 
         // A replica with all markers can only have the last transaction of a producer open.
         let record = same.map(|same| same.record).or(recorded.last_in(&leader.partition));
-        if !leader.may_lack_markers && record.is_some_and(is_unfinished) {
+        if !leader.may_lack_markers && record.is_some_and(|record| !record.is_complete()) {
             return None;
         }
 
@@ -183,7 +173,7 @@ fn decide(
     leader: &OpenLeader<'_>,
     open: &OpenTransaction,
     recorded: &Recorded<'_>,
-    same: Option<Same<'_>>,
+    same: Option<Matched<'_>>,
     chosen: Option<TransactionOutcome>,
 ) -> Result<FittedTransaction, Doubt> {
     let partition = leader.partition.clone();
@@ -192,10 +182,10 @@ fn decide(
 
     let (outcome, ended_by) = match (same, chosen) {
         (None, None) => return Err(Doubt::OpenTransaction { partition, transaction: *open, facts }),
-        (Some(Same { record, .. }), _) if chosen.is_none() || chosen == record.decision() => {
-            (record.outcome, if record.outcome.is_some() { EndedBy::Decision } else { EndedBy::Coordinator })
+        (Some(Matched { record, .. }), _) if chosen.is_none() || chosen == record.decision() => {
+            (record.outcome, if record.is_complete() { EndedBy::Decision } else { EndedBy::Coordinator })
         }
-        (Some(Same { record, is_proven: true }), _) => match record.decision() {
+        (Some(Matched { record, is_proven: true }), _) => match record.decision() {
             Some(decided) => return Err(Doubt::OtherOutcome { partition, producer_id, decided }),
             None if chosen == Some(TransactionOutcome::Commit) => {
                 return Err(Doubt::NotEnded { partition, producer_id });

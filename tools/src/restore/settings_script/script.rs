@@ -51,7 +51,7 @@ pub enum ScriptError {
     #[non_exhaustive]
     OtherCluster { cluster_id: String },
     #[error(
-        "it is of the restore with epoch {epoch}, but the cluster, which is in epoch {cluster_epoch}, comes from another one; use the script beside the log of the cluster's last restore"
+        "it was written by the restore with epoch {epoch}, but the cluster, which is in epoch {cluster_epoch}, comes from another one; use the script beside the log of the cluster's last restore"
     )]
     #[non_exhaustive]
     OtherRestore { epoch: i32, cluster_epoch: i32 },

@@ -1,7 +1,7 @@
 //! The text of the script. Names and values from the cluster are only in a quoted here-document, and only if they are plain words.
 //!
 //! An operator removes a topic with `grep -vw NAME`. So the names in the code have underscores, and no topic is likely to have them.
-//! If that removes a line of the code all the same, a check fails: none is passed because its line is missing.
+//! If that removes a line of the code all the same, a check fails. A missing line never lets a check pass.
 
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;

@@ -18,6 +18,8 @@ use kraftlog_core::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+const KEPT_ON_BROKERS: &str = "Each broker keeps the folders that its join has named. Its old metadata log has the secrets of the cluster.";
+
 /// The first metadata.version of Kafka 4.2, whose controllers can join a quorum by themselves.
 const JOINS_BY_ITSELF: i16 = 28;
 
@@ -100,7 +102,7 @@ impl Situation<'_> {
             "Make sure that no controller leads. If this command prints a LeaderId, stop here.".to_owned(),
             &[
                 "Then the quorum is not lost, and the next steps would damage a cluster that works.",
-                "Without a leader, it fails after about a minute. It also fails if the listener needs a password or TLS: then add --command-config FILE.",
+                "Without a leader, it fails with a TimeoutException after about a minute. It also fails if the listener needs a password or TLS: then add --command-config FILE.",
             ],
             vec![self.leader_command()],
         )
@@ -372,7 +374,11 @@ impl Situation<'_> {
             let keep = save(&format!("{log}/kraftlog.old-*"), "old-log");
             step(
                 "When everything works, take the old files of this node out of its log directory.".to_owned(),
-                &["They may have records that no other log has, so they are copied first.", ABOUT_SAVE_IN],
+                &[
+                    "They may have records that no other log has, so they are copied first.",
+                    ABOUT_SAVE_IN,
+                    if self.fit.is_some() { KEPT_ON_BROKERS } else { "" },
+                ],
                 vec![
                     SET_SAVE_IN.to_owned(),
                     format!("{keep} && {} restore -c {file} --discard-old --yes", program()),

@@ -42,7 +42,7 @@ fn another_value_a_new_topic_with_the_name_and_a_new_effect_are_another_plan() {
 }
 
 fn secret(value: &str) -> Vec<u8> {
-    config(4, "11", "ssl.key.password", Some(value))
+    config(4, "11", "listener.name.in.ssl.key.password", Some(value))
 }
 
 #[test]
@@ -52,13 +52,17 @@ fn an_id_does_not_depend_on_the_values_of_secrets_on_places_risks_or_what_is_not
         Cluster::new(earlier, vec![deletion(id(1)), secret(later), acl(1, "User:a", "t1")])
     };
     let plan_id = |cluster: &Cluster, more: &str| {
-        let options = format!("--topic t1 --broker-config ssl.key.password --output json{more}");
+        let options =
+            format!("--topic t1 --broker-config listener.name.in.ssl.key.password --output json{more}");
         cluster.revert(&options, 0, "").lines("plan")[0]["planId"].as_str().unwrap().to_owned()
     };
 
     let first = plan_id(&with_secrets("one", "two"), "");
     let cluster = with_secrets("three", "a longer one");
-    cluster.append(vec![config(4, "11", "ssl.keystore.password", Some("other")), quota("alice", Some(1.0))]);
+    cluster.append(vec![
+        config(4, "11", "listener.name.in.ssl.keystore.password", Some("other")),
+        quota("alice", Some(1.0)),
+    ]);
     assert_eq!(
         [plan_id(&cluster, " --place-anew"), plan_id(&cluster, " --remove-acls")],
         [first.clone(), first]
@@ -69,11 +73,11 @@ fn an_id_does_not_depend_on_the_values_of_secrets_on_places_risks_or_what_is_not
 #[test]
 fn a_secret_that_was_set_after_the_plan_is_not_overwritten() {
     let cluster = Cluster::new(vec![secret("first")], vec![secret("second")]);
-    let plan = cluster.revert("--broker-config ssl.key.password", 0, "1 change planned");
+    let plan = cluster.revert("--broker-config listener.name.in.ssl.key.password", 0, "1 change planned");
 
     cluster.append(vec![secret("rotated")]);
     let refused = cluster.follow(&plan, "To apply", "").expect(5, "would no longer do");
-    assert!(cluster.facts().contains("4 11 ssl.key.password=rotated"));
+    assert!(cluster.facts().contains("4 11 listener.name.in.ssl.key.password=rotated"));
 
     let again = cluster.place.shell(refused.err.lines().last().unwrap()).expect(0, "1 change planned");
     cluster.follow(&again, "To apply", "").expect(0, "1 change done");
@@ -85,8 +89,12 @@ fn a_snapshot_does_not_hide_that_a_secret_was_set_after_the_plan() {
     let cluster = Cluster::new(vec![secret("first")], Vec::new());
     cluster.place.shell("cp -r leader copy").expect(0, "");
     cluster.append(vec![secret("second")]);
-    let plan =
-        run(&cluster.place, "revert copy -c F --broker-config ssl.key.password", 0, "1 change planned");
+    let plan = run(
+        &cluster.place,
+        "revert copy -c F --broker-config listener.name.in.ssl.key.password",
+        0,
+        "1 change planned",
+    );
 
     cluster.append(vec![secret("rotated")]);
     cluster.leader.clean().unwrap();
@@ -100,7 +108,7 @@ fn a_plan_with_a_secret_is_continued() {
         vec![secret("second"), acl_removal(id(1))],
     );
     cluster.trouble(CREATE_ACLS, vec![refusal(42, "")]);
-    let failed = cluster.revert("--kind acl --broker-config ssl.key.password --yes", 1, "");
+    let failed = cluster.revert("--kind acl --broker-config listener.name.in.ssl.key.password --yes", 1, "");
 
     cluster.follow(&failed, "When the cause is gone", "").expect(0, "1 change done");
     cluster.assert_is_back();

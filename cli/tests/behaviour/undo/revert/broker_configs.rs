@@ -183,3 +183,22 @@ fn no_config_of_brokers_is_done_while_a_refused_one_stays() {
         cluster.revert(&format!("--broker-config log.roll.ms {EVERYTHING}"), 0, "1 change done");
     }
 }
+
+#[test]
+fn a_config_of_tls_is_in_doubt_only_beside_a_retention_that_must_grow() {
+    let states = |password, retention| {
+        vec![
+            config(4, "11", "listener.name.in.ssl.key.password", Some(password)),
+            config(4, "", "log.retention.ms", Some(retention)),
+        ]
+    };
+    let cluster = || Cluster::new(states("old", DAYS_30), states("new", MINUTES_43));
+
+    cluster().revert("--broker-config listener.name.in.ssl.key.password --yes", 0, "1 change done");
+    cluster().revert("--broker-config log.retention.ms --yes", 0, "1 change done");
+    cluster().revert(
+        "--broker-config listener.name.in.ssl.key.password --broker-config log.retention.ms --yes",
+        1,
+        "unknown",
+    );
+}

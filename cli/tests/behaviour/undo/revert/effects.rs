@@ -4,6 +4,7 @@ use super::super::records::*;
 use super::super::run;
 use super::{Cluster, EVERYTHING};
 use crate::support::Ran;
+use kraftlog_codecs::metadata::{MetadataRecord, RegisterControllerRecord};
 
 pub(super) const HOUR: &str = "3600000";
 
@@ -167,7 +168,13 @@ fn a_topic_is_told_of_the_changed_defaults_that_it_inherits() {
 #[test]
 fn the_unclean_election_of_a_broker_changes_nothing_for_topics() {
     let key = "unclean.leader.election.enable";
-    let cluster = Cluster::new(topic(1, 1, &[]), vec![config(4, "12", key, Some("false"))]);
+    let mut controller = Vec::new();
+    let record = RegisterControllerRecord { controller_id: 1, ..Default::default() };
+    MetadataRecord::from(record).encode(0, &mut controller).unwrap();
+    let cluster = Cluster::new(
+        [vec![controller], topic(1, 1, &[])].concat(),
+        vec![config(4, "12", key, Some("false"))],
+    );
 
     assert!(!cluster.revert("--topic t1", 0, "").out.contains(key));
     cluster.revert(&format!("--broker-config {key} --remove-configs --yes"), 0, "1 change done");

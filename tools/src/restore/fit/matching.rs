@@ -15,7 +15,7 @@
 use super::fitter::OpenLeader;
 use super::report::{LastTransaction, TransactionFacts};
 use crate::offline::{
-    CoordinatedProducer, CoordinatedTransaction, OpenTransaction, ProducerState, TransactionOutcome,
+    CoordinatedProducer, CoordinatedTransaction, OpenTransaction, TransactionOutcome, TransactionState,
 };
 
 /// The time of a record and those of its coordinator may differ by this much.
@@ -31,14 +31,14 @@ pub(super) struct Recorded<'a> {
 
 /// The record of an open transaction.
 #[derive(Clone, Copy)]
-pub(super) struct Same<'a> {
+pub(super) struct Matched<'a> {
     pub(super) record: &'a CoordinatedTransaction,
     pub(super) is_proven: bool,
 }
 
 impl<'a> Recorded<'a> {
     /// `None` if it is not known.
-    pub(super) fn same(&self, leader: &OpenLeader<'_>, open: &OpenTransaction) -> Option<Same<'a>> {
+    pub(super) fn same(&self, leader: &OpenLeader<'_>, open: &OpenTransaction) -> Option<Matched<'a>> {
         let of_epoch = self.transactions.iter().filter(|record| record.producer_epoch == open.producer_epoch);
         of_epoch.filter_map(|record| self.compare(leader, open, record)).max_by_key(|same| same.is_proven)
     }
@@ -48,10 +48,10 @@ impl<'a> Recorded<'a> {
         leader: &OpenLeader<'_>,
         open: &OpenTransaction,
         record: &'a CoordinatedTransaction,
-    ) -> Option<Same<'a>> {
+    ) -> Option<Matched<'a>> {
         let is_listed = record.partitions.contains(&leader.partition);
         if record.has_own_epoch {
-            return is_listed.then_some(Same { record, is_proven: true });
+            return is_listed.then_some(Matched { record, is_proven: true });
         }
 
         let is_too_early = record.decision().is_some()
@@ -63,13 +63,13 @@ impl<'a> Recorded<'a> {
         let is_first = open.is_first && record.first_in.contains(&leader.partition);
         let is_proven = is_first && (is_last || !(has_namesake || is_too_late));
         let was_last = is_last && leader.was_in_sync && !has_namesake && !is_too_late;
-        ((is_proven || was_last) && !is_too_early).then_some(Same { record, is_proven })
+        ((is_proven || was_last) && !is_too_early).then_some(Matched { record, is_proven })
     }
 
     /// The last transaction of the producer in a partition with this name.
     pub(super) fn last_in(&self, partition: &String) -> Option<&'a CoordinatedTransaction> {
         let here = self.transactions.iter().copied().filter(|one| one.partitions.contains(partition));
-        here.max_by_key(|one| (one.outcome.is_none(), one.producer_epoch))
+        here.max_by_key(|one| (!one.is_complete(), one.producer_epoch))
     }
 
     pub(super) fn facts(&self, partition: &String) -> TransactionFacts {
@@ -86,8 +86,8 @@ impl TransactionFacts {
     /// True if the last transaction that is known has another outcome, or none yet.
     pub(super) fn speak_against(&self, chosen: TransactionOutcome) -> bool {
         let state =
-            self.producer.as_ref().map(|one| one.state).filter(|state| *state != ProducerState::Empty);
-        let last = self.last_here.map(|last| last.outcome).or(state.map(ProducerState::decision));
+            self.producer.as_ref().map(|one| one.state).filter(|state| *state != TransactionState::Empty);
+        let last = self.last_here.map(|last| last.outcome).or(state.map(TransactionState::decision));
 
         last.is_some_and(|outcome| outcome != Some(chosen))
     }
