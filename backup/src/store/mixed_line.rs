@@ -4,7 +4,7 @@
 //! and its verdict is `not sound`. The retention removes nothing from the line. A writer warns, and continues with the backups of its own
 //! cluster, because the backups must not stop.
 
-use super::Store;
+use super::location::Location;
 use crate::line::Line;
 use crate::name::BackupName;
 use std::collections::BTreeMap;
@@ -34,9 +34,8 @@ pub struct ClusterBackups {
     pub newest_archive: String,
 }
 
-impl Store {
-    /// Returns `None` if all backups of the line have one cluster id. This sends no request.
-    pub fn mixed_line(&self, line: &Line) -> Option<MixedLine> {
+impl MixedLine {
+    pub(super) fn of(location: &Location, line: &Line) -> Option<MixedLine> {
         if !line.is_mixed() {
             return None;
         }
@@ -49,12 +48,12 @@ impl Store {
         }
 
         let clusters = by_cluster.into_iter().map(|(cluster, (backups, newest))| ClusterBackups {
-            prefix: self.location.name_of(&line.key(format_args!("{cluster}_"))),
+            prefix: location.name_of(&line.key(format_args!("{cluster}_"))),
             backups,
             newest: newest.clone(),
-            newest_archive: self.location.name_of(&line.key(newest)),
+            newest_archive: location.name_of(&line.key(newest)),
         });
-        Some(MixedLine { name: self.location.name_of(&line.name), clusters: clusters.collect() })
+        Some(MixedLine { name: location.name_of(&line.name), clusters: clusters.collect() })
     }
 }
 

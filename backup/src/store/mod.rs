@@ -107,6 +107,11 @@ impl Store {
         Manifest::parse(&bytes, backup, &self.location.name_of(&key))
     }
 
+    /// Returns `None` if all backups of the line have one cluster id. This sends no request.
+    pub fn mixed_line(&self, line: &Line) -> Option<MixedLine> {
+        MixedLine::of(&self.location, line)
+    }
+
     /// The backups of a line that have the state at a point, the best first, each with its manifest or why that cannot be read. If the
     /// point is after the end of the line, these are the newest ones. Each step of the iterator can send requests.
     ///

@@ -1,22 +1,14 @@
-//! Binds a revert to the plan that somebody has read: the id of a plan, and which items of a later plan it covers.
-//!
-//! An id is printed, so it must not depend on the value of a secret: a guessed password could be checked against it. The offset from which
-//! the secret has had its value takes its place.
+//! Binds a revert to the plan that somebody has read: the id of a plan, and which items of a later plan it covers. No I/O.
 
 use super::effect::Effect;
 use super::plan::{Item, Plan, Remark};
-use super::planner::Revert;
 use super::target::Target;
 use crate::wire::Alteration;
-use kraftlog_core::image::{ConfigResource, ConfigValue, Difference, Event, is_secret_config};
-use kraftlog_core::io::Disk;
+use kraftlog_core::image::{ConfigResource, ConfigValue, is_secret_config};
 use kraftlog_tools::PlanId;
-use kraftlog_tools::offline::{ChangeOptions, ChangeReader, Passage, StateError};
 use std::collections::{HashMap, HashSet};
 use std::hash::{Hash, Hasher};
 use std::mem::discriminant;
-use std::ops::ControlFlow;
-use std::path::Path;
 
 /// The items of a plan that was read, by their targets.
 pub(super) struct Shown<'a> {
@@ -40,7 +32,7 @@ impl Plan {
     /// effects, and if the same topics were replaced.
     ///
     /// The id does not depend on the accepted risks, on the places of replicas, or on the value of a secret. So it stays the same if somebody
-    /// sets a secret anew; that of [`Revert::plan_id`] does not.
+    /// sets a secret anew; that of [`Revert::plan_id`](super::Revert::plan_id) does not.
     pub fn id(&self) -> PlanId {
         PlanId::of(&Content(self))
     }
@@ -50,26 +42,6 @@ impl Plan {
             Remark::ReplacedTopic(name) => Some(name.as_str()),
             _ => None,
         })
-    }
-}
-
-impl Revert<'_> {
-    /// The [id](Plan::id) of a plan of this revert. If the plan changes secrets, the id also changes when somebody sets one of them, when the
-    /// earlier state has another offset, and when a new snapshot hides the last change of one.
-    ///
-    /// `copy` is the directory in which [`live_state`](super::live_state) has left the state for which the plan was made. It is read only
-    /// for a plan with secrets.
-    ///
-    /// # Errors
-    /// [`StateError`], if that copy cannot be read.
-    pub async fn plan_id(&self, plan: &Plan, disk: &dyn Disk, copy: &Path) -> Result<PlanId, StateError> {
-        let secrets: HashSet<_> = plan.items.iter().filter_map(|item| secret_of(&item.alteration)).collect();
-        if secrets.is_empty() {
-            return Ok(plan.id());
-        }
-
-        let unchanged_from = unchanged_from(&secrets, disk, copy).await?;
-        Ok(PlanId::of(&(plan.id(), self.earlier.provenance().end_offset, unchanged_from)))
     }
 }
 
@@ -165,48 +137,8 @@ fn hash_alteration(alteration: &Alteration, state: &mut impl Hasher) {
     }
 }
 
-/// The config that this alteration changes, if one of its two values is a secret.
-fn secret_of(alteration: &Alteration) -> Option<(&ConfigResource, &str)> {
-    let Alteration::Config { resource, name, change } = alteration else { return None };
-    let mut values = change.before.iter().chain(&change.after);
-
-    values.any(|value| public_text(resource.resource_type, name, value).is_none()).then_some((resource, name))
-}
-
-/// The first offset from which the copy shows that none of these configs has changed.
-async fn unchanged_from(
-    configs: &HashSet<(&ConfigResource, &str)>,
-    disk: &dyn Disk,
-    copy: &Path,
-) -> Result<i64, StateError> {
-    let mut from = 0;
-    let visit = |passage: Passage<'_>| {
-        from = match passage {
-            Passage::Begin { state, .. } => state.end_offset,
-            Passage::Gap { after, .. } => after.provenance().end_offset,
-            Passage::Change { offset, event, .. } if sets_one_of(configs, &event) => offset.0 + 1,
-            _ => from,
-        };
-        ControlFlow::Continue(())
-    };
-
-    ChangeReader::new(ChangeOptions::default()).read(disk, copy, None, &|_| {}, visit).await?;
-    Ok(from)
-}
-
-fn sets_one_of(configs: &HashSet<(&ConfigResource, &str)>, event: &Event<'_>) -> bool {
-    match event {
-        Event::Difference(Difference::Config(resource, name, _)) => configs.contains(&(*resource, *name)),
-        Event::TopicCreated { topic, configs: Some(first), .. } => {
-            let resource = ConfigResource::topic(topic.name());
-            first.iter().any(|(name, _)| configs.contains(&(&resource, &**name)))
-        }
-        _ => false,
-    }
-}
-
 /// `None` for a secret.
-fn public_text<'v>(resource_type: i8, name: &str, value: &'v ConfigValue) -> Option<&'v str> {
+pub(super) fn public_text<'v>(resource_type: i8, name: &str, value: &'v ConfigValue) -> Option<&'v str> {
     Some(value.as_str()).filter(|text| !is_secret_config(resource_type, name, text))
 }
 

@@ -58,6 +58,7 @@ mod placement;
 mod plan;
 mod planner;
 mod requests;
+mod secret_changes;
 mod source;
 mod stage;
 mod target;

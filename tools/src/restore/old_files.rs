@@ -6,6 +6,8 @@ use super::error::RestoreError;
 use super::reach::{ends_with_restore, may_end_after};
 use crate::offline::history::EPOCH_DISTANCE;
 use crate::offline::{NodeReport, relation};
+#[cfg(feature = "image")]
+use crate::plan_id::PlanId;
 use kraftlog_core::Epoch;
 use kraftlog_io::atomic::create_dir_durably;
 use kraftlog_io::disk::remove_tree;
@@ -50,7 +52,7 @@ pub async fn old_files(disk: &dyn Disk, dir: &Path) -> Result<Vec<PathBuf>, Rest
 /// # Errors
 /// Those of the disk.
 #[cfg(feature = "image")]
-pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<crate::PlanId>, RestoreError> {
+pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<PlanId>, RestoreError> {
     let mut folders = Vec::new();
     for old in old_files(disk, dir).await? {
         let entries = disk.list(&old).await?;
@@ -58,7 +60,7 @@ pub async fn old_files_id(disk: &dyn Disk, dir: &Path) -> Result<Option<crate::P
             std::collections::BTreeMap::from_iter(entries.into_iter().map(|entry| (entry.name, entry.len)));
         folders.push((old.file_name().map(ToOwned::to_owned), files));
     }
-    Ok((!folders.is_empty()).then(|| crate::PlanId::of(&folders)))
+    Ok((!folders.is_empty()).then(|| PlanId::of(&folders)))
 }
 
 /// `None` if nothing is lost with the old files: a controller has led the restored log, and that has all their records. The node may be running.
