@@ -1,12 +1,14 @@
 //! The files of a real cluster in which a topic was deleted inside a transaction. Their `ORIGIN.md` has the story.
 
 use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
+use super::stopped;
 use crate::support::{Place, Ran};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
 use serde_json::{Value, json};
 
+const BROKERS: [i32; 3] = [11, 12, 13];
 const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
 
 struct Stopped(Place);
@@ -14,27 +16,10 @@ struct Stopped(Place);
 impl Stopped {
     /// `more` is added to the configuration of each node.
     fn new(more: &str) -> Stopped {
-        let place = Place::empty();
-        kraftlog_tests::fixtures::capture("deleted-topic-4.4.0/cluster")
-            .unpack_into(place.root.path())
-            .unwrap();
-
-        for id in [1, 11, 12, 13] {
-            let (role, listener) =
-                if id == 1 { ("controller", "CONTROLLER") } else { ("broker", "PLAINTEXT") };
-            let counts = ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
-            let counts = counts.map(|topic| format!("{topic}.num.partitions=2\n")).concat();
-            let text = format!(
-                "process.roles={role}\nnode.id={id}\nlisteners={listener}://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n\
-                 log.dirs={id}\ncontroller.quorum.bootstrap.servers=127.0.0.1:22001\nmin.insync.replicas=2\n{counts}{more}",
-                22000 + id
-            );
-            place.write(&format!("{id}.properties"), text);
-        }
-
-        let stopped = Stopped(place);
-        stopped.survey();
-        stopped
+        let counts = ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
+        let counts = counts.map(|topic| format!("{topic}.num.partitions=2\n")).concat();
+        let more = format!("min.insync.replicas=2\n{counts}{more}");
+        Stopped(stopped::unpack("deleted-topic-4.4.0/cluster", &BROKERS, &more))
     }
 
     fn run(&self, line: &str) -> Ran {
@@ -42,10 +27,7 @@ impl Stopped {
     }
 
     fn survey(&self) {
-        for id in 11..=13 {
-            let report = succeeded(self.run(&format!("info -c {id}.properties --partitions --output json")));
-            self.0.write(&format!("broker-{id}.json"), report);
-        }
+        stopped::survey(&self.0, &BROKERS);
     }
 
     fn lose_metadata(&self) {

@@ -15,6 +15,7 @@ mod plan;
 mod rules;
 mod script;
 mod sources;
+mod stopped;
 mod survey;
 mod transactions;
 mod unread_logs;

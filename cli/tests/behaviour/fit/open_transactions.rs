@@ -2,11 +2,13 @@
 //! has the story.
 
 use super::cluster::{flat, succeeded};
+use super::stopped;
 use crate::support::{Place, Ran};
 use kraftlog_io::{PortableDisk, rt};
 use kraftlog_tools::offline::{Point, state_at};
 use serde_json::Value;
 
+const BROKERS: [i32; 2] = [11, 12];
 const ALL: &str =
     "--undelete job --undelete torn --undelete sized --undelete quiet --undelete named --undelete open";
 const FIRST: &str = "00000000000000000000";
@@ -19,25 +21,8 @@ struct Stopped(Place);
 
 impl Stopped {
     fn new() -> Stopped {
-        let place = Place::empty();
-        kraftlog_tests::fixtures::capture("open-transactions-4.4.0/cluster")
-            .unpack_into(place.root.path())
-            .unwrap();
-
-        for id in [1, 11, 12] {
-            let (role, listener) =
-                if id == 1 { ("controller", "CONTROLLER") } else { ("broker", "PLAINTEXT") };
-            let text = format!(
-                "process.roles={role}\nnode.id={id}\nlisteners={listener}://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n\
-                 log.dirs={id}\ncontroller.quorum.bootstrap.servers=127.0.0.1:22001\ntransaction.state.log.num.partitions=1\n",
-                22000 + id
-            );
-            place.write(&format!("{id}.properties"), text);
-        }
-
-        let stopped = Stopped(place);
-        stopped.survey();
-        stopped
+        let more = "transaction.state.log.num.partitions=1\n";
+        Stopped(stopped::unpack("open-transactions-4.4.0/cluster", &BROKERS, more))
     }
 
     fn run(&self, line: &str) -> Ran {
@@ -45,10 +30,7 @@ impl Stopped {
     }
 
     fn survey(&self) {
-        for id in [11, 12] {
-            let report = succeeded(self.run(&format!("info -c {id}.properties --partitions --output json")));
-            self.0.write(&format!("broker-{id}.json"), report);
-        }
+        stopped::survey(&self.0, &BROKERS);
     }
 
     /// As if compaction had removed the records with which the producers have started.
@@ -72,7 +54,7 @@ impl Stopped {
     }
 
     fn join(&self, words: &str) {
-        for id in [11, 12] {
+        for id in BROKERS {
             succeeded(self.run(&format!("restore -c {id}.properties --join {words} --yes")));
         }
     }
