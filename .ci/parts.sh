@@ -331,7 +331,7 @@ is_found_in() { # COMMIT FOLDER TEST RULE...: the test shows that the binary of 
 # That release showed aborted records after a torn or preallocated end, left time indexes incomplete, and lost replicas.
 old_rescues_are_found() {
     local old=$TARGET_DIR/old-rescues found
-    build_old "$RELEASED" "$old"
+    build_old "$RELEASED_0_1_2" "$old"
 
     TWIN_SEEDS=1 KRAFTLOG_BIN=$old/debug/kraftlog tests/interop/twin 4.4.0 | tee "$old/found" || true
     ! grep -q '^skip' "$old/found" || return 0
