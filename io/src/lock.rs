@@ -14,6 +14,9 @@
 //! release. Kafka deletes it after the release, which can delete the new file of another process within
 //! microseconds. [`DirLock::is_intact`] detects this.
 //!
+//! So each lock needs a free inode. There is no safe way around that: only this file keeps Kafka out, and a file that stays behind, such
+//! as one of root, can keep Kafka from starting.
+//!
 //! A crash can leave the file. The lock itself ends with its process, so the file does no harm. On Linux, a child
 //! that was forked without `exec` keeps it until its own end.
 
@@ -179,7 +182,8 @@ impl DirLock {
     ///
     /// While the value exists, kraftlog does not open the file, and refuses a second lock in this process. Dropping the value
     /// leaves file and lock as they are. At other times, kraftlog opens the file to look for a lock, also in its offline tools. On Linux,
-    /// that keeps the lock of the program. On other systems it releases it.
+    /// that keeps the lock of the program, because kraftlog then leaves its own descriptor open. On other systems, and on a Linux that
+    /// refuses OFD locks, it releases that lock.
     ///
     /// # Errors
     /// [`LockError::Locked`] if this process has another `DirLock` of the directory. [`LockError::Io`] if there is no `.lock`.

@@ -103,6 +103,9 @@ impl MetadataDir {
     ///
     /// If an earlier log of this process is still being closed in the directory, this waits for it.
     ///
+    /// The lock needs a new file, `.lock`. Without a free inode, the open fails with the kind `Retry`. After the removal of any other file, the
+    /// log opens, and can be cleaned.
+    ///
     /// # Errors
     /// [`DirError::Lock`] if a process, or a handle in this one, has the directory. On Linux, that includes an `fcntl` lock of the
     /// program itself, which stays; use [`with_lock`](MetadataDir::with_lock) then. [`DirError::OfTheLog`] for `__cluster_metadata-0`.

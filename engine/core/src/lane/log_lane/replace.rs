@@ -9,6 +9,9 @@
 //! 5. the old segments, the oldest first, and then the new, empty one;
 //! 6. `leader-epoch-checkpoint`; `kraftlog.state` without the intent; then the older snapshots are removed.
 //!
+//! The old segments go oldest first, so that what is left of the old log still ends with its last epoch. Open compares that with the
+//! epoch of the snapshot. No append comes before `kraftlog.state` has lost the intent, so open never removes a new record because of it.
+//!
 //! A crash before the name is durable leaves the old log. After it, open finds the snapshot and the intent, and completes the
 //! replacement. A failure up to the rename changes nothing, and a later one fences the log, except for a small file that is not
 //! written.
