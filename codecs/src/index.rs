@@ -88,6 +88,14 @@ pub enum IndexError {
 }
 
 impl OffsetEntry {
+    /// The entry with these bytes in the file. Its values are not checked.
+    pub fn decode(bytes: &[u8; OFFSET_ENTRY_BYTES]) -> OffsetEntry {
+        let mut reader = Reader::new(bytes);
+        // There are eight bytes, so these reads cannot fail.
+        let (offset, position) = (reader.i32(), reader.i32());
+        OffsetEntry { relative_offset: offset.unwrap_or_default(), position: position.unwrap_or_default() }
+    }
+
     /// The bytes of the entry in the file.
     pub fn encode(self) -> [u8; OFFSET_ENTRY_BYTES] {
         let word =
@@ -97,6 +105,14 @@ impl OffsetEntry {
 }
 
 impl TimeEntry {
+    /// The entry with these bytes in the file. Its values are not checked.
+    pub fn decode(bytes: &[u8; TIME_ENTRY_BYTES]) -> TimeEntry {
+        let mut reader = Reader::new(bytes);
+        // There are twelve bytes, so these reads cannot fail.
+        let (timestamp, offset) = (reader.i64(), reader.i32());
+        TimeEntry { timestamp: timestamp.unwrap_or_default(), relative_offset: offset.unwrap_or_default() }
+    }
+
     /// The bytes of the entry in the file.
     pub fn encode(self) -> [u8; TIME_ENTRY_BYTES] {
         let mut bytes = [0; TIME_ENTRY_BYTES];
@@ -123,7 +139,7 @@ impl<'a> OffsetIndex<'a> {
         let entries = used_entries(file, INDEX_BYTES_MAX)?;
         let mut before = OffsetEntry { relative_offset: -1, position: 0 };
         for (entry, bytes) in entries.iter().enumerate() {
-            let now = decode_offset_entry(bytes);
+            let now = OffsetEntry::decode(bytes);
             if now.relative_offset < 0 || now.position <= 0 {
                 return Err(IndexError::BelowRange { entry });
             }
@@ -144,7 +160,7 @@ impl<'a> OffsetIndex<'a> {
     pub fn check_within(&self, log_bytes: u64, last_relative_offset: i64) -> Result<(), IndexError> {
         // Entries ascend, so a binary search finds the first one that is beyond the end.
         let is_within = |bytes: &[u8; OFFSET_ENTRY_BYTES]| {
-            let entry = decode_offset_entry(bytes);
+            let entry = OffsetEntry::decode(bytes);
             u64::try_from(entry.position).is_ok_and(|position| position < log_bytes)
                 && i64::from(entry.relative_offset) <= last_relative_offset
         };
@@ -154,7 +170,7 @@ impl<'a> OffsetIndex<'a> {
 
     /// The entries in ascending order.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = OffsetEntry> + use<'a> {
-        self.entries.iter().map(decode_offset_entry)
+        self.entries.iter().map(OffsetEntry::decode)
     }
 
     /// Number of entries.
@@ -171,9 +187,9 @@ impl<'a> OffsetIndex<'a> {
     /// at position 0 for `None`.
     pub fn lookup(&self, relative_offset: i64) -> Option<OffsetEntry> {
         let above = self.entries.partition_point(|bytes| {
-            i64::from(decode_offset_entry(bytes).relative_offset) <= relative_offset
+            i64::from(OffsetEntry::decode(bytes).relative_offset) <= relative_offset
         });
-        above.checked_sub(1).and_then(|at| self.entries.get(at)).map(decode_offset_entry)
+        above.checked_sub(1).and_then(|at| self.entries.get(at)).map(OffsetEntry::decode)
     }
 }
 
@@ -192,7 +208,7 @@ impl<'a> TimeIndex<'a> {
         let entries = used_entries(file, TIME_INDEX_BYTES_MAX)?;
         let mut before: Option<TimeEntry> = None;
         for (entry, bytes) in entries.iter().enumerate() {
-            let now = decode_time_entry(bytes);
+            let now = TimeEntry::decode(bytes);
             if now.relative_offset < 0 || now.timestamp < 0 {
                 return Err(IndexError::BelowRange { entry });
             }
@@ -214,7 +230,7 @@ impl<'a> TimeIndex<'a> {
     /// rebuilt.
     pub fn check_within(&self, last_relative_offset: i64) -> Result<(), IndexError> {
         let is_within = |bytes: &[u8; TIME_ENTRY_BYTES]| {
-            i64::from(decode_time_entry(bytes).relative_offset) <= last_relative_offset
+            i64::from(TimeEntry::decode(bytes).relative_offset) <= last_relative_offset
         };
         let entry = self.entries.partition_point(is_within);
         if entry < self.entries.len() { Err(IndexError::BeyondLog { entry }) } else { Ok(()) }
@@ -222,7 +238,7 @@ impl<'a> TimeIndex<'a> {
 
     /// The entries in ascending order.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = TimeEntry> + use<'a> {
-        self.entries.iter().map(decode_time_entry)
+        self.entries.iter().map(TimeEntry::decode)
     }
 
     /// Number of entries.
@@ -237,8 +253,8 @@ impl<'a> TimeIndex<'a> {
 
     /// The largest entry at or below `timestamp`. No batch up to its offset has a later timestamp.
     pub fn lookup(&self, timestamp: i64) -> Option<TimeEntry> {
-        let above = self.entries.partition_point(|bytes| decode_time_entry(bytes).timestamp <= timestamp);
-        above.checked_sub(1).and_then(|at| self.entries.get(at)).map(decode_time_entry)
+        let above = self.entries.partition_point(|bytes| TimeEntry::decode(bytes).timestamp <= timestamp);
+        above.checked_sub(1).and_then(|at| self.entries.get(at)).map(TimeEntry::decode)
     }
 }
 
@@ -256,20 +272,6 @@ fn used_entries<const N: usize>(file: &[u8], bytes_max: usize) -> Result<&[[u8; 
         return Err(IndexError::ZeroEntry { entry: used });
     }
     Ok(entries.get(..used).unwrap_or_default())
-}
-
-fn decode_offset_entry(bytes: &[u8; OFFSET_ENTRY_BYTES]) -> OffsetEntry {
-    let mut reader = Reader::new(bytes);
-    // There are eight bytes, so these reads cannot fail.
-    let (offset, position) = (reader.i32(), reader.i32());
-    OffsetEntry { relative_offset: offset.unwrap_or_default(), position: position.unwrap_or_default() }
-}
-
-fn decode_time_entry(bytes: &[u8; TIME_ENTRY_BYTES]) -> TimeEntry {
-    let mut reader = Reader::new(bytes);
-    // There are twelve bytes, so these reads cannot fail.
-    let (timestamp, offset) = (reader.i64(), reader.i32());
-    TimeEntry { timestamp: timestamp.unwrap_or_default(), relative_offset: offset.unwrap_or_default() }
 }
 
 #[cfg(test)]

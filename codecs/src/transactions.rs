@@ -111,6 +111,12 @@ impl Marker {
         let fields = [self.producer_id, first_offset, self.offset, stable_offset].map(i64::to_be_bytes);
         [&version[..], fields.as_flattened()].concat()
     }
+
+    /// The offset of the marker for which this is the [entry](Marker::index_entry).
+    pub fn offset_in_index_entry(entry: &[u8; INDEX_ENTRY_BYTES]) -> i64 {
+        let [_, _, fields @ ..] = entry;
+        fields.as_chunks().0.get(2).map_or(0, |offset| i64::from_be_bytes(*offset))
+    }
 }
 
 impl<'a> CoordinatorState<'a> {

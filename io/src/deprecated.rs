@@ -1,4 +1,4 @@
-//! Names of earlier releases. `docs/upgrading.md` lists their replacements.
+//! Names of earlier releases. The note of each one says what to use instead.
 
 use std::pin::Pin;
 

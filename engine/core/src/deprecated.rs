@@ -1,4 +1,4 @@
-//! Names of earlier releases, in terms of today's API. `docs/upgrading.md` lists their replacements.
+//! Names of earlier releases, in terms of today's API. The note of each one says what to use instead.
 #![allow(deprecated, reason = "this file defines them")]
 #![allow(non_upper_case_globals, reason = "constants stand for renamed variants")]
 

@@ -92,7 +92,9 @@ pub struct StartOptions {
     /// and need not learn it.
     pub cluster_id: Option<String>,
     /// Has no effect.
-    #[deprecated(note = "every node that may learn its cluster id starts without one")]
+    #[deprecated(
+        note = "every node that may learn its cluster id starts without one; name the expected cluster in `cluster_id`"
+    )]
     pub discover_cluster_id: bool,
 }
 

@@ -167,33 +167,43 @@ pub enum Refusal {
     Code(i16),
 }
 
-/// Each variant but [`Refusal::Code`], with Kafka's error code.
-const CODES: [(Refusal, i16); 11] = [
-    (Refusal::Unconfirmed, 5),
-    (Refusal::NotLeader, 6),
-    (Refusal::InvalidRequest, 42),
-    (Refusal::OldEpoch, 74),
-    (Refusal::UnknownEpoch, 75),
-    (Refusal::OtherVoterSet, 94),
-    (Refusal::SnapshotNotFound, 98),
-    (Refusal::PositionOutOfRange, 99),
-    (Refusal::OtherCluster, 104),
-    (Refusal::OtherVoter, 125),
-    (Refusal::DuplicateVoter, 126),
+/// Each variant but [`Refusal::Code`].
+const NAMED: [Refusal; 11] = [
+    Refusal::Unconfirmed,
+    Refusal::NotLeader,
+    Refusal::InvalidRequest,
+    Refusal::OldEpoch,
+    Refusal::UnknownEpoch,
+    Refusal::OtherVoterSet,
+    Refusal::SnapshotNotFound,
+    Refusal::PositionOutOfRange,
+    Refusal::OtherCluster,
+    Refusal::OtherVoter,
+    Refusal::DuplicateVoter,
 ];
 
 impl Refusal {
     /// Kafka's error code.
     pub fn code(self) -> i16 {
-        if let Refusal::Code(code) = self {
-            return code;
+        match self {
+            Refusal::Unconfirmed => 5,
+            Refusal::NotLeader => 6,
+            Refusal::InvalidRequest => 42,
+            Refusal::OldEpoch => 74,
+            Refusal::UnknownEpoch => 75,
+            Refusal::OtherVoterSet => 94,
+            Refusal::SnapshotNotFound => 98,
+            Refusal::PositionOutOfRange => 99,
+            Refusal::OtherCluster => 104,
+            Refusal::OtherVoter => 125,
+            Refusal::DuplicateVoter => 126,
+            Refusal::Code(code) => code,
         }
-        CODES.iter().find(|(named, _)| *named == self).expect("each named refusal has a code").1
     }
 
     /// The refusal with this error code of Kafka. `None` for 0, which is no error.
     pub fn from_code(code: i16) -> Option<Refusal> {
-        let named = CODES.iter().find(|(_, own)| *own == code);
-        (code != 0).then(|| named.map_or(Refusal::Code(code), |(refusal, _)| *refusal))
+        let named = NAMED.into_iter().find(|refusal| refusal.code() == code);
+        (code != 0).then(|| named.unwrap_or(Refusal::Code(code)))
     }
 }

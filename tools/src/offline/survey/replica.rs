@@ -5,7 +5,7 @@
 
 use super::content::{Replica, ReplicaEpoch};
 use super::open_transactions::OpenTransactions;
-use super::segment::{Files, OpenSegment, Segment};
+use super::segment::{Files, OpenSegment, Segment, Sought};
 use crate::offline::partition_dir::TopicId;
 use crate::offline::progress::{OnProgress, Progress};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
@@ -102,11 +102,15 @@ pub(super) async fn read(
     let state = PartitionDir::parse(name).map(|name| name.state);
     let is_live = state == Some(PartitionDirState::Live);
     let is_set_aside = state.is_some_and(|state| state.is_set_aside());
-    let known = if is_set_aside { before_join(disk, files, known).await? } else { known };
+    let clean_end = match files.segments.last().filter(|_| known.is_clean) {
+        Some(last) => Some(SegmentEnd::seek(disk, files, *last).await?),
+        None => None,
+    };
+    let known = clean_end.as_ref().filter(|_| is_set_aside).map_or(known, |end| before_join(end, known));
     let unsynced = unsynced(files, known);
     let trusted = &files.segments[..files.segments.len() - unsynced.len()];
     if unsynced.first().is_none_or(|first| first.len == 0) {
-        log.read_end(disk, files, trusted, known).await?;
+        log.read_end(disk, files, trusted, clean_end.filter(|_| known.is_clean)).await?;
     }
 
     let trusted_end = unsynced.first().map_or(log.replica.end, |first| first.base);
@@ -135,14 +139,30 @@ pub(super) async fn read(
 
 /// A clean stop does not close a replica that is set aside, so its last segment can have preallocated space. The join cuts that segment where
 /// Kafka's recovery would.
-async fn before_join(disk: &dyn Disk, files: &Files, known: Checkpoints) -> Result<Checkpoints, IoError> {
-    let Some(last) = files.segments.last().filter(|_| known.is_clean) else { return Ok(known) };
-    let sought = OpenSegment::open(disk, &files.dir, *last).await?.seek(i64::MAX, usize::MAX).await?;
-
-    if sought.position == last.len {
-        return Ok(known);
+fn before_join(last: &SegmentEnd, known: Checkpoints) -> Checkpoints {
+    if last.is_exact() {
+        return known;
     }
-    Ok(Checkpoints { is_clean: false, recovery_point: Some(last.base), ..known })
+    Checkpoints { is_clean: false, recovery_point: Some(last.segment.base), ..known }
+}
+
+/// Where the complete batches of a segment end.
+struct SegmentEnd {
+    segment: Segment,
+    open: OpenSegment,
+    sought: Sought,
+}
+
+impl SegmentEnd {
+    async fn seek(disk: &dyn Disk, files: &Files, segment: Segment) -> Result<SegmentEnd, IoError> {
+        let open = OpenSegment::open(disk, &files.dir, segment).await?;
+        let sought = open.seek(i64::MAX, usize::MAX).await?;
+        Ok(SegmentEnd { segment, open, sought })
+    }
+
+    fn is_exact(&self) -> bool {
+        self.sought.position >= self.segment.len
+    }
 }
 
 /// A replica while it is read.
@@ -153,27 +173,24 @@ struct Log {
 }
 
 impl Log {
-    /// Finds the last batch of segments that Kafka trusts.
+    /// Finds the last batch of segments that Kafka trusts. `clean_end` is that of the last segment after a clean stop.
     async fn read_end(
         &mut self,
         disk: &dyn Disk,
         files: &Files,
         trusted: &[Segment],
-        known: Checkpoints,
+        clean_end: Option<SegmentEnd>,
     ) -> Result<(), Unreadable> {
         if let Some(segment) = trusted.iter().rfind(|segment| segment.len > 0) {
-            let open = OpenSegment::open(disk, &files.dir, *segment).await?;
-            let sought = open.seek(i64::MAX, usize::MAX).await?;
-            let is_active = known.is_clean && trusted.last().is_some_and(|last| last.base == segment.base);
-            if is_active && sought.position < segment.len {
-                let is_old = open.has_old_message(sought.position).await?;
-                return Err(if is_old {
-                    Unreadable::OldFormat(names::segment_name(segment.base))
-                } else {
-                    Unreadable::TornAfterCleanStop
-                });
-            }
-            sought.before.inspect(|header| self.add(header));
+            let end = match clean_end.filter(|end| end.segment.base == segment.base) {
+                Some(end) if end.is_exact() => end,
+                Some(end) if end.open.has_old_message(end.sought.position).await? => {
+                    return Err(Unreadable::OldFormat(names::segment_name(segment.base)));
+                }
+                Some(_) => return Err(Unreadable::TornAfterCleanStop),
+                None => SegmentEnd::seek(disk, files, *segment).await?,
+            };
+            end.sought.before.inspect(|header| self.add(header));
         }
         trusted.last().inspect(|last| self.begin_segment(last.base));
         Ok(())

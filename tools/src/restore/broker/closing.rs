@@ -18,9 +18,9 @@ use crate::offline::Replica;
 use crate::offline::survey::segment::{OpenSegment, Segment, is_zero_in};
 use crate::restore::fit::AddedMarker;
 use bytes::BytesMut;
-use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES, TimeEntry};
+use kraftlog_codecs::index::{OFFSET_ENTRY_BYTES, OffsetEntry, TIME_ENTRY_BYTES, TimeEntry};
 use kraftlog_codecs::names::{Name, SegmentFile};
-use kraftlog_codecs::transactions::INDEX_ENTRY_BYTES;
+use kraftlog_codecs::transactions::{INDEX_ENTRY_BYTES, Marker};
 use kraftlog_core::internal::is_zero;
 use kraftlog_io::disk::list_through_links;
 use kraftlog_io::{Disk, EntryKind, IoError, OpenHow};
@@ -108,7 +108,7 @@ impl Unclosed<'_> {
 
     async fn complete_time_index(&mut self, open: &OpenSegment, base: i64) -> Result<(), IoError> {
         let kept = self.kept_entries(SegmentFile::TimeIndex, base).await?;
-        let indexed = kept.last.as_deref().and_then(time_entry);
+        let indexed = kept.last.as_deref().and_then(<[u8]>::first_chunk).map(TimeEntry::decode);
 
         // The last entry has the highest time up to its offset.
         let from = base.saturating_add(indexed.map_or(0, |entry| entry.relative_offset.into()));
@@ -134,17 +134,14 @@ impl Unclosed<'_> {
         let Some(len) = self.files.get(&name) else { return Ok(KeptEntries::default()) };
         let index = self.disk.open(&self.dir.join(name), OpenHow::Read).await?;
 
-        // Where an entry has its offset, and what that offset is relative to.
-        let (entry_bytes, offset_at, origin) = match file {
-            SegmentFile::OffsetIndex => (OFFSET_ENTRY_BYTES, 0..4, base),
-            SegmentFile::TimeIndex => (TIME_ENTRY_BYTES, 8..12, base),
-            _ => (INDEX_ENTRY_BYTES, 18..26, 0),
+        let entry_bytes = match file {
+            SegmentFile::OffsetIndex => OFFSET_ENTRY_BYTES,
+            SegmentFile::TimeIndex => TIME_ENTRY_BYTES,
+            _ => INDEX_ENTRY_BYTES,
         };
         let stays = |entry: &[u8]| {
-            let offset = entry
-                .get(offset_at.clone())
-                .map(|bytes| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)));
-            !is_zero(entry) && offset.is_some_and(|offset| origin.saturating_add_unsigned(offset) < self.end)
+            !is_zero(entry)
+                && offset_of(file, base, entry).is_some_and(|offset| (base..self.end).contains(&offset))
         };
 
         let size = entry_bytes as u64;
@@ -227,10 +224,12 @@ impl Unclosed<'_> {
     }
 }
 
-fn time_entry(bytes: &[u8]) -> Option<TimeEntry> {
-    let (timestamp, offset) = bytes.split_first_chunk()?;
-    Some(TimeEntry {
-        timestamp: i64::from_be_bytes(*timestamp),
-        relative_offset: i32::from_be_bytes(*offset.first_chunk()?),
-    })
+/// The offset that an entry of this index names. `base` is that of its segment.
+fn offset_of(file: SegmentFile, base: i64, entry: &[u8]) -> Option<i64> {
+    let relative_offset = match file {
+        SegmentFile::OffsetIndex => OffsetEntry::decode(entry.first_chunk()?).relative_offset,
+        SegmentFile::TimeIndex => TimeEntry::decode(entry.first_chunk()?).relative_offset,
+        _ => return Some(Marker::offset_in_index_entry(entry.first_chunk()?)),
+    };
+    base.checked_add(relative_offset.into())
 }
