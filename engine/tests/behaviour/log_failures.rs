@@ -1,10 +1,35 @@
 //! A full disk and a failed sync.
 
-use crate::support::{append, batch, lead};
-use kraftlog::{AppendError, Epoch, ErrorKind, Isolation, Offset};
+use crate::support::faulty::StepFilter;
+use crate::support::wrapped::Step;
+use crate::support::{append, batch, big_batch, lead};
+use kraftlog::{AppendError, Epoch, ErrorKind, Isolation, LogConfig, Offset, Preallocation};
+use kraftlog_io::Allocate;
 use std::sync::atomic::Ordering;
 
 on_every_backend! {
+    // The log went on without the zeros, which the kernel could then write over acknowledged records.
+    fn an_unknown_outcome_fences_the_log_also_for_a_write_that_it_could_do_without(place: &Place) {
+        let cases: [(Preallocation, StepFilter); 3] = [
+            (LogConfig::default().preallocation, |step| matches!(step, Step::Allocate(_, Allocate::Zeros, ..))),
+            (Preallocation::Extend(1 << 20), |step| matches!(step, Step::Allocate(_, Allocate::Extend, ..))),
+            (Preallocation::None, |step| matches!(step, Step::Write(..)) && step.subject().1.extension() == Some("index".as_ref())),
+        ];
+
+        for (preallocation, is_lost) in cases {
+            let (place, faults) = place.faulty();
+            let mut config = LogConfig::default();
+            config.preallocation = preallocation;
+            let (log, _) = place.open_with(config);
+            log.initialize_leader_epoch_blocking(Epoch(1)).unwrap();
+
+            *faults.loses_outcome.lock().unwrap() = Some(is_lost);
+            let append = || log.append_as_leader(Epoch(1), big_batch(0, 1, 5000))?.durable_blocking();
+            let failure = (0..600).find_map(|_| append().err());
+            assert!(matches!(failure, Some(AppendError::Fenced(_))), "{preallocation:?}: {failure:?}");
+        }
+    }
+
     fn a_full_disk_fails_what_waits_and_leaves_the_log_usable(place: &Place) {
         let (place, faults) = place.faulty();
         let (log, _) = place.open();

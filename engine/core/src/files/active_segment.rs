@@ -14,6 +14,7 @@ use crate::contents::segment::{Segment, encode_time_index};
 use crate::files::foreign_change::{ForeignChange, LastBytes, Look};
 use crate::files::steps::{FILE_MODE, SECTOR_BYTES, check_len_max};
 use crate::values::config::{LogConfig, Preallocation};
+use crate::values::error::fences;
 use crate::values::ids::Offset;
 use crate::values::target::target;
 use bytes::Bytes;
@@ -224,6 +225,7 @@ impl ActiveSegment {
                     self.len = target;
                 }
             }
+            Err(error) if fences(&error) => return Err(error),
             Err(error) => {
                 // A part of the reserve may have been allocated. It must not make the file longer. This frees an earlier reserve after the end, too.
                 self.file.set_len(self.len).await?;
@@ -285,6 +287,10 @@ impl ActiveSegment {
             return Ok(!self.no_zeros);
         }
         if let Err(error) = self.file.allocate(Allocate::Zeros, from, end - from).await {
+            // Zeros with an unknown outcome may still land, on the records that are written there next.
+            if fences(&error) {
+                return Err(error);
+            }
             tracing::debug!(target: target!(), %error, "no zeros are written in advance");
             self.no_zeros = true;
             // A part of them may have been written. It must not make the file longer.

@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::ThreadId;
 
+pub(crate) type StepFilter = fn(&Step) -> bool;
+
 /// What fails, switched while a test runs.
 #[derive(Default)]
 pub(crate) struct Faults {
@@ -16,6 +18,8 @@ pub(crate) struct Faults {
     pub(crate) full: AtomicBool,
     /// `append_and_sync` writes, then its sync fails.
     pub(crate) sync_fails: AtomicBool,
+    /// The first step for which this is true has an unknown outcome, as in a ring that stops.
+    pub(crate) loses_outcome: Mutex<Option<StepFilter>>,
     /// The files say that they prefer one step for write and sync, as with a ring.
     pub(crate) prefers_one_step: AtomicBool,
     /// The next append waits for this before it writes.
@@ -47,6 +51,10 @@ impl Layer for Faults {
     }
 
     async fn take(&self, disk: &dyn Disk, step: Step) -> Result<()> {
+        if self.loses_outcome.lock().unwrap().take_if(|is_lost| is_lost(&step)).is_some() {
+            return Err(IoError::new(Op::Sync, step.subject().1, std::io::ErrorKind::Other));
+        }
+
         let is_refused = self.full.load(Ordering::SeqCst)
             && match &step {
                 // Bytes that are there can be written again.

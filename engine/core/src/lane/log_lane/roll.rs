@@ -48,9 +48,7 @@ impl LogLane {
             (contents.active().bytes, contents.ends().end)
         });
         tracing::Span::current().record("base", base.0).record("bytes", written);
-        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
-            tracing::warn!(target: target!(), %error, "the index of a full segment is incomplete; the next open rebuilds it");
-        }
+        self.write_index_entries().await;
         self.trim_and_look(written).await?;
         self.fence_if_other_dir().await?;
 

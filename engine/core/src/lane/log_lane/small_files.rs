@@ -58,6 +58,7 @@ impl LogLane {
     /// Writes the index entries of the last appends. If it fails, they stay in memory.
     pub(crate) async fn write_index_entries(&mut self) {
         if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            self.fence_if_unknown(&error);
             tracing::warn!(target: target!(), %error, "index entries are written later; the next open rebuilds the index if they are lost");
         }
     }
@@ -95,6 +96,7 @@ impl LogLane {
     pub(crate) async fn write_state(&mut self, clean: bool) -> Result<(), IoError> {
         // The state describes the index files too.
         if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+            self.fence_if_unknown(&error);
             tracing::debug!(target: target!(), %error, "index entries are written later");
         }
         let group_bytes_max = self.state_file.group_bytes_since;

@@ -110,9 +110,7 @@ impl LogLane {
         }
         self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
         // The times of the records that stay are read from the file.
-        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
-            tracing::warn!(target: target!(), %error, "the time index of a truncated segment is incomplete");
-        }
+        self.write_index_entries().await;
         let to = self.find_end(wanted).await.map_err(|cause| match cause {
             ReadError::Io(cause) => TruncateError::Io(cause),
             damaged => TruncateError::Damaged(damaged),
@@ -211,9 +209,7 @@ impl LogLane {
         self.shared.contents.change_quietly(|contents| {
             contents.active_segment_mut().indexer.take_over(&times[..kept]);
         });
-        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
-            tracing::warn!(target: target!(), %error, "index entries are written later");
-        }
+        self.write_index_entries().await;
         self.epochs_on_disk = None;
         // From now on, a torn write is at most as large as a group again.
         match self.write_epochs_and_state().await {
