@@ -96,6 +96,8 @@ mod system;
 #[cfg(unix)]
 mod thread_rt;
 #[cfg(unix)]
+mod ticks;
+#[cfg(unix)]
 mod timer;
 #[cfg(unix)]
 mod together;

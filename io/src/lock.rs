@@ -72,7 +72,7 @@ pub enum LockError {
 fn holder_text(this_process: bool, pid: Option<u32>) -> String {
     match (this_process, pid) {
         (true, _) => {
-            "this process; close it first, or declare the program's own lock with `DirLock::assume_held`"
+            "this process; close it first, or declare the program's own lock with `DirLock::assume_held`; after an unknown result of io_uring, restart the process"
                 .into()
         }
         (false, Some(pid)) => format!("process {pid}; stop that node first"),
@@ -254,7 +254,16 @@ impl Drop for DirLock {
             }
             sys::release(file);
         });
+        // The file is still here only if the lock is kept.
+        std::mem::forget(self.file.take());
     }
+}
+
+/// The directories above `path` that this process has locked stay locked until it ends. This is for a change of `path` that the kernel may
+/// still make at any time: it would overwrite what the next owner of the directory has written.
+pub(crate) fn keep_locks_above(path: &Path) {
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    absolute.ancestors().filter_map(|dir| dir_id(dir).ok()).for_each(|id| HELD.keep(id));
 }
 
 /// Opens or creates the lock file of a directory, and locks it. Returns no file if the program has the lock.

@@ -5,28 +5,35 @@
 //! lock file of a locked directory is never opened.
 
 use crate::sync::Mutex;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// The locked directories, identified by `K`.
 pub(crate) struct Registry<K> {
-    held: Mutex<BTreeSet<K>>,
+    held: Mutex<BTreeMap<K, Until>>,
+}
+
+/// How long a directory stays locked.
+#[derive(PartialEq, Eq)]
+enum Until {
+    Release,
+    EndOfProcess,
 }
 
 impl<K: Ord + Copy> Registry<K> {
     pub(crate) fn new() -> Registry<K> {
-        Registry { held: Mutex::new(BTreeSet::new()) }
+        Registry { held: Mutex::new(BTreeMap::new()) }
     }
 
     /// Runs `take`, which opens and locks the lock file. If it succeeds, `id` is locked. Returns `None`,
     /// without calling it, if `id` is locked already.
     pub(crate) fn acquire<T, E>(&self, id: K, take: impl FnOnce() -> Result<T, E>) -> Option<Result<T, E>> {
         let mut held = self.held.lock();
-        if held.contains(&id) {
+        if held.contains_key(&id) {
             return None;
         }
         let taken = take();
         if taken.is_ok() {
-            held.insert(id);
+            held.insert(id, Until::Release);
         }
         Some(taken)
     }
@@ -35,14 +42,23 @@ impl<K: Ord + Copy> Registry<K> {
     /// locked.
     pub(crate) fn unless_held<T>(&self, id: K, look: impl FnOnce() -> T) -> Option<T> {
         let held = self.held.lock();
-        (!held.contains(&id)).then(look)
+        (!held.contains_key(&id)).then(look)
     }
 
-    /// Runs `let_go`, which closes the lock file. Then `id` is free.
+    /// If `id` is locked, no [`release`](Registry::release) frees it.
+    pub(crate) fn keep(&self, id: K) {
+        if let Some(until) = self.held.lock().get_mut(&id) {
+            *until = Until::EndOfProcess;
+        }
+    }
+
+    /// Runs `let_go`, which closes the lock file. Then `id` is free. Does nothing if `id` is kept.
     pub(crate) fn release(&self, id: K, let_go: impl FnOnce()) {
         let mut held = self.held.lock();
-        let_go();
-        held.remove(&id);
+        if held.get(&id) != Some(&Until::EndOfProcess) {
+            let_go();
+            held.remove(&id);
+        }
     }
 }
 

@@ -18,6 +18,11 @@ use std::time::{Duration, Instant};
 /// Below this time, the thread of a lane parks with a timeout. That saves two wake-ups of the timer's thread.
 const OWN_SLEEP_MAX: Duration = Duration::from_millis(1);
 
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+/// The longest wait for something that only the caller's runtime can bring about.
+pub(crate) const PATIENCE_SECONDS: u32 = 30;
+const SECONDS_UNTIL_WARNING: u32 = 5;
+
 /// The deadlines of one process.
 #[derive(Default)]
 pub(crate) struct Timer {
@@ -161,12 +166,22 @@ impl Drop for Sleep {
 }
 
 /// Awaits something that only the program can bring about. If that takes seconds, this tells it once what to do.
-pub(crate) async fn warn_if_stuck<T>(timer: &Arc<Timer>, advice: &str, future: impl Future<Output = T>) -> T {
-    match select(pin!(future), Sleep::new(timer, Duration::from_secs(5))).await {
-        Either::Left((output, _)) => output,
-        Either::Right(((), future)) => {
+/// `None` after [`PATIENCE_SECONDS`].
+pub(crate) async fn unless_stuck<T>(
+    timer: &Arc<Timer>,
+    advice: &str,
+    future: impl Future<Output = T>,
+) -> Option<T> {
+    let mut future = pin!(future);
+
+    // Each second counts alone, so that a process that was stopped for a while keeps its patience.
+    for second in 1..=PATIENCE_SECONDS {
+        if let Either::Left((output, _)) = select(future.as_mut(), Sleep::new(timer, SECOND)).await {
+            return Some(output);
+        }
+        if second == SECONDS_UNTIL_WARNING {
             tracing::warn!("{advice}");
-            future.await
         }
     }
+    None
 }

@@ -8,7 +8,9 @@
 use bytes::Bytes;
 use futures_util::FutureExt;
 use kraftlog_io::task::{move_for_write, unblock, yield_task};
-use kraftlog_io::{Allocate, BackendChoice, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt};
+use kraftlog_io::{
+    Allocate, BackendChoice, DirLock, IoError, LaneFn, LocalExecutor, Op, OpenHow, Rt, ThreadRt,
+};
 use std::io::{PipeReader, PipeWriter, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -199,6 +201,49 @@ fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped
     drop(runtime);
     assert!(!is_refused());
     until_the_end(&events);
+}
+
+/// Each case takes half a minute, so they run at the same time.
+#[test]
+fn nothing_waits_for_ever_for_a_runtime_that_rests() {
+    let write = |drops_task: bool| {
+        let Some(runtime) = runtime() else { return };
+        let dir = tempfile::tempdir().unwrap();
+        let (lock, path) = (DirLock::acquire(dir.path()).unwrap(), dir.path().join("file"));
+        let (_reader, _writer, pipe, _) = full_pipe();
+        std::os::unix::fs::symlink(pipe, &path).unwrap();
+
+        let begun = begin_write(&path, 4, || ());
+        let events = if drops_task {
+            runtime.block_on(LocalSet::new().run_until(begun))
+        } else {
+            runtime.block_on(begun)
+        };
+
+        // The buffer stays, also when the task learns what has happened.
+        let seen = until_the_end(&events);
+        let [Event::Answered(Err(error)), Event::Ended] = &seen[..] else { panic!("{seen:?}") };
+        assert!(error.op == Op::Sync && error.cause.to_string().contains("restart the process"), "{error:?}");
+        runtime.block_on(async { open_rt().await.unwrap().sleep(Duration::from_millis(50)).await });
+        events.try_recv().expect_err("the write is still in flight");
+
+        drop(lock);
+        DirLock::acquire(dir.path()).expect_err("the write may still land");
+    };
+    let open = || {
+        let Some(runtime) = runtime() else { return };
+        let executor = runtime.block_on(async { LocalExecutor::tokio_uring() });
+        let opening = std::thread::spawn(move || {
+            kraftlog_io::rt::block_on(open_on(&executor, BackendChoice::Auto)).err()
+        });
+        assert!(opening.join().unwrap().unwrap().contains("did not run"));
+    };
+
+    std::thread::scope(|scope| {
+        scope.spawn(|| write(false));
+        scope.spawn(|| write(true));
+        scope.spawn(open);
+    });
 }
 
 #[test]

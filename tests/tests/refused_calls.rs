@@ -12,8 +12,8 @@ use kraftlog::{AppendError, Epoch, LogConfig, MetadataDir, MetadataLog, Snapshot
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_io::rt::block_on;
 use kraftlog_io::{
-    Allocate, AppendSyncError, BackendChoice, FileSystem, LaneFn, Op, OpenHow, PortableDisk, ThreadRt,
-    together,
+    Allocate, AppendSyncError, BackendChoice, DirLock, FileSystem, LaneFn, Op, OpenHow, PortableDisk,
+    ThreadRt, together,
 };
 use rustix::io::Errno;
 use seccompiler::{
@@ -178,6 +178,7 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
         Ok((rt, _)) => rt,
         Err(error) => return kraftlog_not_run::not_run!("{error}"),
     };
+    let lock = DirLock::acquire(dir.path()).unwrap();
     let (path, (tell, told)) = (dir.path().join("file"), std::sync::mpsc::channel());
     let lane: LaneFn = Box::new(move |disk| {
         Box::pin(async move {
@@ -205,6 +206,57 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
         told.recv_timeout(Duration::from_secs(600)).expect("the lane has panicked, or hangs"),
         b"older"
     );
+
+    drop(lock);
+    assert_stays_locked(dir.path());
+}
+
+/// The kernel may still make a write, which would land in the records of the next owner.
+fn assert_stays_locked(dir: &std::path::Path) {
+    let refusal = DirLock::acquire(dir).unwrap_err();
+    assert!(refusal.to_string().contains("restart the process"), "{refusal}");
+    assert!(dir.join(".lock").exists());
+}
+
+#[cfg(target_env = "gnu")]
+#[test]
+fn a_task_whose_ring_takes_no_more_entries_fences_its_log_and_keeps_the_directory_locked() {
+    // A filter cannot be removed from its thread.
+    std::thread::spawn(append_in_a_refused_ring).join().unwrap();
+}
+
+#[cfg(target_env = "gnu")]
+fn append_in_a_refused_ring() {
+    let dir = tempfile::tempdir().unwrap();
+    let program = async {
+        let executor = kraftlog_io::LocalExecutor::tokio_uring();
+        let opened = MetadataDir::open_on(&executor, dir.path(), BackendChoice::Auto).await.unwrap();
+        let (log, report) = MetadataLog::open(opened, LogConfig::default()).await.unwrap();
+        if report.backend.backend != "uring" {
+            return kraftlog_not_run::not_run!("{}", report.backend);
+        }
+        log.initialize_leader_epoch(Epoch(1)).await.unwrap();
+
+        refuse(IO_URING_ENTER, Vec::new(), Errno::AGAIN);
+
+        // The helper writes the first groups, for which it must prepare space.
+        let mut failed = None;
+        for _ in 0..1000 {
+            failed = log.append_records(Epoch(1), [[1u8, 20, 0, 0]]).unwrap().durable().await.err();
+            if failed.is_some() {
+                break;
+            }
+        }
+        assert!(matches!(failed, Some(AppendError::Fenced(_))), "{failed:?}");
+        log.close().await.unwrap_err();
+        assert_stays_locked(dir.path());
+    };
+
+    match tokio_uring::Runtime::new(&tokio_uring::builder()) {
+        // tokio-uring panics if it cannot end its calls in the drop.
+        Ok(runtime) => std::mem::ManuallyDrop::new(runtime).block_on(program),
+        Err(error) => kraftlog_not_run::not_run!("{error}"),
+    }
 }
 
 /// The plain calls fail here, so only what goes through the ring succeeds.

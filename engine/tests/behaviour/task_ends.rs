@@ -31,6 +31,26 @@ async fn commit_and_close(log: MetadataLog) {
     assert!(log.close().await.unwrap().clean);
 }
 
+/// Makes five appends.
+async fn assert_answered_on_this_thread(log: &MetadataLog) {
+    struct TellThread(mpsc::Sender<ThreadId>);
+
+    impl Wake for TellThread {
+        fn wake(self: Arc<Self>) {
+            self.0.send(thread::current().id()).unwrap();
+        }
+    }
+
+    let (tell, told) = mpsc::channel();
+    let waker = Waker::from(Arc::new(TellThread(tell)));
+    for _ in 0..5 {
+        let ticket = append(log, 1, 1);
+        assert!(pin!(ticket.durable()).poll(&mut Context::from_waker(&waker)).is_pending());
+        ticket.durable().await.unwrap();
+        assert_eq!(told.recv(), Ok(thread::current().id()));
+    }
+}
+
 /// tokio-uring submits nothing while these run.
 fn never_rest() {
     spawn_local(async {
@@ -106,25 +126,8 @@ in_both_tasks! {
     }
 
     fn tickets_are_answered_on_the_thread_of_the_executor(way: Way) {
-        struct TellThread(mpsc::Sender<ThreadId>);
-
-        impl Wake for TellThread {
-            fn wake(self: Arc<Self>) {
-                self.0.send(thread::current().id()).unwrap();
-            }
-        }
-
-        let (place, (tell, told)) = (Place::new(Way::Portable), mpsc::channel());
-        let waker = Waker::from(Arc::new(TellThread(tell)));
-        way.run(async |executor| {
-            let log = leader(way, &executor, &place).await;
-            for _ in 0..5 {
-                let ticket = append(&log, 1, 1);
-                assert!(pin!(ticket.durable()).poll(&mut Context::from_waker(&waker)).is_pending());
-                ticket.durable().await.unwrap();
-                assert_eq!(told.recv(), Ok(thread::current().id()));
-            }
-        });
+        let place = Place::new(Way::Portable);
+        way.run(async |executor| assert_answered_on_this_thread(&leader(way, &executor, &place).await).await);
     }
 
     fn an_executor_that_is_never_idle_commits(way: Way) {
@@ -177,6 +180,36 @@ in_both_tasks! {
             }
         });
     }
+}
+
+/// The appends and the close of another thread waited for ever.
+#[test]
+fn a_log_continues_while_its_runtime_rests_and_returns_to_its_task_afterwards() {
+    let place = Place::new(Way::Portable);
+    let (tokio, tasks) = (tokio::runtime::Builder::new_current_thread().build().unwrap(), LocalSet::new());
+    let log = tasks
+        .block_on(&tokio, async { leader(Way::TaskHelper, &LocalExecutor::new(spawn_local), &place).await });
+
+    let in_other_thread = |work: fn(MetadataLog)| {
+        let (log, (done, ended)) = (log.clone(), mpsc::channel());
+        thread::spawn(move || {
+            work(log);
+            done.send(())
+        });
+        ended.recv_timeout(Duration::from_secs(120)).expect("the log hangs");
+    };
+
+    in_other_thread(|log| {
+        for offset in 0..5 {
+            assert_eq!(append(&log, 1, 1).durable_blocking().unwrap().first, Offset(offset));
+        }
+    });
+    tasks.block_on(&tokio, async {
+        yield_now().await;
+        append(&log, 1, 1).durable().await.unwrap();
+        assert_answered_on_this_thread(&log).await;
+    });
+    in_other_thread(|log| assert_eq!(log.close_blocking().unwrap().durable_end, Offset(11)));
 }
 
 /// Between two runs of its executor, nothing else shows that a thread is async.

@@ -5,10 +5,11 @@
 //! - The lane begins and ends on the helper, also after a panic. So the helper can hold the lock of the directory.
 //! - It leaves the task only when it has nothing in the ring.
 //! - A task that is dropped gives the lane to the helper. The helper first waits until the kernel has ended the calls in the ring.
+//! - If the runtime does not poll the task, the helper takes the lane (`seat.rs`).
 
 use super::linger::Linger;
-use super::mailbox::{Closing, Mailbox};
-use crate::disk::BoxFuture;
+use super::mailbox::Mailbox;
+use super::seat::{Lane, Seat, Visit};
 use crate::executor::CatchPanic;
 use crate::place::{Offer, Place, move_to_helper, poll_at};
 use crate::timer::Timer;
@@ -18,14 +19,12 @@ use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-type Lane = BoxFuture<'static, ()>;
-
 pub(super) fn places(ring: Option<(RingFd, Arc<Timer>)>) -> (Helper, Task) {
-    let (for_helper, for_task) = (Mailbox::new(), Mailbox::new());
+    let (inbox, seat) = (Mailbox::new(), Seat::new());
     let offer = offer_of_task(ring.is_some());
 
-    let helper = Helper { inbox: Arc::clone(&for_helper), for_task: Closing(Arc::clone(&for_task)), offer };
-    (helper, Task { inbox: for_task, for_helper, ring })
+    let helper = Helper { inbox: Arc::clone(&inbox), seat: Arc::clone(&seat), offer };
+    (helper, Task { seat, for_helper: inbox, ring })
 }
 
 fn offer_of_task(has_ring: bool) -> Offer {
@@ -34,14 +33,14 @@ fn offer_of_task(has_ring: bool) -> Offer {
 
 pub(super) struct Helper {
     inbox: Arc<Mailbox<Lane>>,
-    /// The task ends with the helper.
-    for_task: Closing<Lane>,
+    seat: Arc<Seat>,
+    /// That of the task, while its runtime runs.
     offer: Offer,
 }
 
 impl Helper {
-    /// Returns when the lane has ended.
-    pub(super) async fn run(mut self, lane: Lane) {
+    /// Returns when the lane has ended. `is_look_due` is true once in a second, and wakes the helper for that.
+    pub(super) async fn run(self, lane: Lane, mut is_look_due: impl FnMut(&mut Context<'_>) -> bool) {
         let mut lane: Lane = Box::pin(async {
             let ended = CatchPanic::new(lane).await;
             move_to_helper().await;
@@ -50,36 +49,64 @@ impl Helper {
 
         let mut linger = Linger::default();
         while self.run_until_move(&mut lane).await {
-            lane = match self.for_task.0.send(lane) {
+            lane = match self.seat.hand_over(lane) {
                 Ok(()) => {
                     // A model of loom must not depend on the clock.
                     if self.offer == Offer::Task && !cfg!(loom) {
                         linger.until(|| !self.inbox.is_empty());
                     }
-                    self.inbox.receive().await.expect("nobody closes the inbox of the helper")
+                    poll_fn(|context| self.poll_return(context, &mut is_look_due)).await
                 }
-                Err(lane) => {
-                    self.offer = Offer::Nothing;
-                    lane
-                }
+                Err(lane) => lane,
             };
         }
     }
 
     /// False if the lane has ended.
     async fn run_until_move(&self, lane: &mut Lane) -> bool {
-        poll_fn(|context| match poll_at(Place::Helper, self.offer, lane.as_mut(), context) {
-            (Poll::Ready(()), _) => Poll::Ready(false),
-            (Poll::Pending, true) => Poll::Ready(true),
-            (Poll::Pending, false) => Poll::Pending,
+        poll_fn(|context| {
+            let offer = if self.seat.is_served() { self.offer } else { Offer::Nothing };
+            match poll_at(Place::Helper, offer, lane.as_mut(), context) {
+                (Poll::Ready(()), _) => Poll::Ready(false),
+                (Poll::Pending, true) => Poll::Ready(true),
+                (Poll::Pending, false) => Poll::Pending,
+            }
         })
         .await
+    }
+
+    /// The lane, when the task gives it back or leaves it waiting.
+    fn poll_return(
+        &self,
+        context: &mut Context<'_>,
+        is_look_due: &mut impl FnMut(&mut Context<'_>) -> bool,
+    ) -> Poll<Lane> {
+        if let Poll::Ready(lane) = self.inbox.poll_receive(context) {
+            return Poll::Ready(lane.expect("nobody closes the inbox of the helper"));
+        }
+
+        while is_look_due(context) {
+            if let Some(lane) = self.seat.look() {
+                tracing::warn!(
+                    "the runtime of the log's task does not run, so a thread appends; keep that runtime running"
+                );
+                return Poll::Ready(lane);
+            }
+        }
+        Poll::Pending
+    }
+}
+
+/// The task ends with the helper.
+impl Drop for Helper {
+    fn drop(&mut self) {
+        self.seat.close();
     }
 }
 
 /// The task, on its way to the executor.
 pub(super) struct Task {
-    inbox: Arc<Mailbox<Lane>>,
+    seat: Arc<Seat>,
     for_helper: Arc<Mailbox<Lane>>,
     ring: Option<(RingFd, Arc<Timer>)>,
 }
@@ -87,7 +114,7 @@ pub(super) struct Task {
 impl Task {
     pub(super) async fn run(mut self) {
         let ring = self.ring.take().map(|(fd, timer)| CallersRing::new(fd, timer));
-        let mut running = RunningTask { task: self, lane: None, wants_to_move: false, ring };
+        let mut running = RunningTask { task: self, polled: None, ring };
         poll_fn(|context| running.poll(context)).await;
     }
 
@@ -98,14 +125,14 @@ impl Task {
 
 impl Drop for Task {
     fn drop(&mut self) {
-        self.inbox.close().into_iter().for_each(|lane| self.give_back(lane));
+        self.seat.close().into_iter().for_each(|lane| self.give_back(lane));
     }
 }
 
 struct RunningTask {
     task: Task,
-    lane: Option<Lane>,
-    wants_to_move: bool,
+    /// The lane during a poll. It is here so that a panic does not drop it.
+    polled: Option<Visit>,
     ring: Option<CallersRing>,
 }
 
@@ -115,16 +142,14 @@ impl RunningTask {
         if self.ring.as_ref().is_some_and(CallersRing::is_gone) {
             return Poll::Ready(());
         }
-        if self.lane.is_none() {
-            self.lane = ready!(self.task.inbox.poll_receive(context));
-        }
-        let Some(lane) = &mut self.lane else { return Poll::Ready(()) };
+        self.polled = ready!(self.task.seat.poll_take(context));
+        let Some(visit) = &mut self.polled else { return Poll::Ready(()) };
 
         let offer = offer_of_task(self.ring.is_some());
         let mut poll = |context: &mut Context<'_>| {
-            if !self.wants_to_move {
+            if !visit.wants_to_move {
                 let polled;
-                (polled, self.wants_to_move) = poll_at(Place::Task, offer, lane.as_mut(), context);
+                (polled, visit.wants_to_move) = poll_at(Place::Task, offer, visit.lane.as_mut(), context);
                 assert!(polled.is_pending(), "a lane has ended in its task");
             }
         };
@@ -133,13 +158,11 @@ impl RunningTask {
             None => poll(context),
         }
 
-        let may_move = self.wants_to_move && self.ring.as_ref().is_none_or(CallersRing::is_empty);
-        if let Some(lane) = self.lane.take_if(|_| may_move) {
-            self.wants_to_move = false;
-            // The inbox is empty now, so this only asks to be woken when the lane returns.
-            let returned = self.task.inbox.poll_receive(context);
-            self.task.give_back(lane);
-            return returned.map(drop);
+        let waits_for = self.ring.as_ref().and_then(CallersRing::with_calls);
+        match self.polled.take() {
+            Some(visit) if visit.wants_to_move && waits_for.is_none() => self.task.give_back(visit.lane),
+            Some(visit) => self.task.seat.put_back(Visit { waits_for, ..visit }),
+            None => unreachable!("only this function takes the lane"),
         }
         Poll::Pending
     }
@@ -147,7 +170,11 @@ impl RunningTask {
 
 impl Drop for RunningTask {
     fn drop(&mut self) {
-        let Some(lane) = self.lane.take() else { return };
+        let waiting = self.task.seat.close();
+        let Some(lane) = self.polled.take().map(|visit| visit.lane).or(waiting) else {
+            // There are calls only if the helper has taken the lane from a resting runtime.
+            return self.ring.take().into_iter().for_each(CallersRing::give_up);
+        };
         let left = self.ring.take().map(CallersRing::leave);
 
         self.task.give_back(Box::pin(async {

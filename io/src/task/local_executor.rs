@@ -10,7 +10,8 @@ use crate::disk::BoxFuture;
 use crate::place::ExecutorThread;
 use crate::probe::{BackendChoice, BackendReport};
 use crate::rt::LocalFuture;
-use crate::timer::{Timer, warn_if_stuck};
+use crate::ticks::Ticks;
+use crate::timer::{SECOND, Timer, unless_stuck};
 use crate::uring::{self, RingFd};
 use futures_channel::oneshot;
 use std::fmt;
@@ -26,7 +27,9 @@ type TaskFn = Box<dyn FnOnce() -> LocalFuture<'static, ()> + Send>;
 ///
 /// Here, *runtime* is what owns the task, such as a `LocalSet`. Dropping this value does not stop the task of an open log.
 ///
-/// - **Keep the runtime running** while a log is open. Appends and the close wait for it, also those of other threads.
+/// - **Keep the runtime running** while a log is open. Appends and the close wait for it, also those of other threads. After three seconds
+///   without a turn, a thread appends until the runtime runs again. An append that is in the ring waits for 30 seconds. Then it has an
+///   unknown outcome, which fences the log, and the directory stays locked until the process ends.
 /// - **Make no blocking call of kraftlog on its thread** until the runtime is dropped. Such a call panics, because
 ///   it could wait for ever.
 /// - If the runtime is dropped, the log continues on a thread. An append that is in the ring at that moment has an unknown outcome,
@@ -135,12 +138,10 @@ impl Tasks {
         timer: &Arc<Timer>,
     ) -> (Tasks, BackendReport) {
         let ring = executor.ring(choice, Arc::clone(timer));
-        let ring = warn_if_stuck(
-            timer,
-            "the open waits for the task of its `LocalExecutor`; run that runtime, or drop it",
-            ring,
-        )
-        .await;
+        let advice = "the open waits for the task of its `LocalExecutor`; run that runtime, or drop it";
+        let ring = unless_stuck(timer, advice, ring)
+            .await
+            .unwrap_or_else(|| Some(Err("its runtime did not run during the open".to_owned())));
 
         let (backend, reason) = match &ring {
             Some(Ok(_)) => {
@@ -169,6 +170,7 @@ impl Tasks {
     pub(crate) fn run(&self, lane: BoxFuture<'static, ()>, timer: &Arc<Timer>) -> LocalFuture<'static, ()> {
         let (helper, task) = lane::places(self.ring.map(|ring| (ring, Arc::clone(timer))));
         self.executor.spawn(|| task.run());
-        Box::pin(helper.run(lane))
+        let mut seconds = Ticks::new(Arc::clone(timer), SECOND);
+        Box::pin(helper.run(lane, move |context| seconds.take(context)))
     }
 }

@@ -2,14 +2,16 @@
 
 use super::lane::{Task, places};
 use super::mailbox::Mailbox;
+use super::seat::LOOKS_UNTIL_RESTING;
 use crate::place::{self, Place, move_to_helper, move_to_task};
 use futures_util::FutureExt;
 use loom::future::block_on;
 use loom::thread;
 use std::sync::{Arc, mpsc};
+use std::task::Context;
 
-/// Runs a lane that visits its task twice. Returns its place after each move.
-fn visits(executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
+/// Runs a lane that visits its task twice. Returns its place after each move. The helper looks at the task whenever it waits, up to `looks` times.
+fn visits(mut looks: u32, executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
     let (helper, task) = places(None);
     let (note, noted) = mpsc::channel();
     let lane = async move {
@@ -21,7 +23,8 @@ fn visits(executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
         note.send(place::current()).unwrap();
     };
 
-    let helper = thread::spawn(|| block_on(helper.run(Box::pin(lane))));
+    let is_look_due = move |_: &mut Context<'_>| looks.checked_sub(1).map(|left| looks = left).is_some();
+    let helper = thread::spawn(|| block_on(helper.run(Box::pin(lane), is_look_due)));
     executor(task);
     helper.join().unwrap();
     noted.try_iter().collect()
@@ -36,7 +39,10 @@ fn model(run: impl Fn() + Sync + Send + 'static) {
 #[test]
 fn a_lane_runs_where_it_asks_to_and_its_task_ends_with_it() {
     model(|| {
-        assert_eq!(visits(|task| block_on(task.run())), [Place::Task, Place::Helper, Place::Task].map(Some))
+        assert_eq!(
+            visits(0, |task| block_on(task.run())),
+            [Place::Task, Place::Helper, Place::Task].map(Some)
+        )
     });
 }
 
@@ -44,7 +50,7 @@ fn a_lane_runs_where_it_asks_to_and_its_task_ends_with_it() {
 fn a_lane_reaches_its_end_whenever_its_task_is_dropped() {
     for polls in 0..4 {
         model(move || {
-            let visits = visits(|task| {
+            let visits = visits(0, |task| {
                 let mut task = Box::pin(task.run().fuse());
                 for _ in 0..polls {
                     task.as_mut().now_or_never();
@@ -53,6 +59,14 @@ fn a_lane_reaches_its_end_whenever_its_task_is_dropped() {
             assert!(matches!(visits[..], [Some(_), Some(Place::Helper), Some(_)]), "{visits:?}");
         });
     }
+}
+
+#[test]
+fn a_lane_reaches_its_end_whenever_the_helper_takes_it_from_its_task() {
+    model(|| {
+        let visits = visits(LOOKS_UNTIL_RESTING, |task| block_on(task.run()));
+        assert!(matches!(visits[..], [Some(_), Some(Place::Helper), Some(_)]), "{visits:?}");
+    });
 }
 
 #[test]

@@ -5,7 +5,6 @@
 use crate::executor::wake_guarded;
 use crate::sync::Mutex;
 use std::collections::VecDeque;
-use std::future::poll_fn;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -49,10 +48,6 @@ impl<T> Mailbox<T> {
             return Poll::Pending;
         }
         Poll::Ready(state.values.pop_front())
-    }
-
-    pub(super) async fn receive(&self) -> Option<T> {
-        poll_fn(|context| self.poll_receive(context)).await
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -11,7 +11,7 @@
 //! The disks of this crate move the lane to the helper before each plain call. It stays there until it awaits [`move_to_task`] or
 //! [`move_for_write`], so many calls share one move. In any other lane, these functions do nothing.
 //!
-//! If the executor drops the task, the lane continues on the helper.
+//! If the executor drops the task or does not run it, the lane continues on the helper.
 
 mod lane;
 mod linger;
@@ -19,6 +19,7 @@ mod local_executor;
 #[cfg(all(test, loom))]
 mod loom_models;
 mod mailbox;
+mod seat;
 mod unblock;
 
 pub use crate::place::{move_for_write, move_to_helper, move_to_task, yield_task};

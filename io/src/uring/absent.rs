@@ -21,6 +21,10 @@ impl Ring {
         match *self {}
     }
 
+    pub(crate) fn give_up(&self) {
+        match *self {}
+    }
+
     pub(crate) fn is_driven_here(&self) -> bool {
         match *self {}
     }
@@ -36,7 +40,11 @@ impl CallersRing {
         CallersRing(fd)
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(crate) fn with_calls(&self) -> Option<Arc<Ring>> {
+        match self.0 {}
+    }
+
+    pub(crate) fn give_up(self) {
         match self.0 {}
     }
 

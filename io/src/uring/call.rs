@@ -104,4 +104,18 @@ pub(crate) enum OutcomeUnknown {
         "the runtime has dropped the task of the log during this call, so the result is unknown; open the log again; in future, close a log before its runtime ends"
     )]
     TaskDropped,
+    #[error(
+        "the ring of the log's task has given no result for a long time, so the result is unknown; keep the runtime of tokio-uring running, and check free memory and seccomp filters; restart the process before you open the log again"
+    )]
+    NoResult,
+}
+
+impl OutcomeUnknown {
+    /// True if the kernel may still make the change.
+    pub(crate) fn may_come_later(&self) -> bool {
+        match self {
+            OutcomeUnknown::RingStopped | OutcomeUnknown::NoResult => true,
+            OutcomeUnknown::TaskDropped => false,
+        }
+    }
 }

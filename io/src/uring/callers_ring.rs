@@ -3,18 +3,19 @@
 //! The task submits them at once, because a runtime that is never idle would not. The runtime delivers the completions. While a call is
 //! in flight, the task submits again at each [`TICK`]: the kernel may have refused, or the program may have filled the ring.
 //!
-//! Unlike our own rings, this one never stops. Its owner can submit a refused entry at any later time, so the lane must wait for it.
+//! The owner of the ring can submit a refused entry at any later time, so the lane waits for it. After [`PATIENCE_SECONDS`] in which the kernel
+//! refuses or the runtime rests, the lane gives the ring up. Its calls then have an unknown outcome, and their buffers are never freed.
 
 use super::call::OutcomeUnknown;
 use super::entry::{Abandoned, AtDrop, InRing, begin_on_worker};
-use super::queue::{Reply, Ring};
+use super::queue::{Reply, Ring, TICK};
 use super::ring_fd::{OpenRings, RingFd};
-use super::ticks::{TICK, Ticks};
 use super::trial;
 use crate::disk::BoxFuture;
 use crate::error::with_causes;
 use crate::place::ExecutorThread;
-use crate::timer::{Sleep, Timer, warn_if_stuck};
+use crate::ticks::Ticks;
+use crate::timer::{PATIENCE_SECONDS, SECOND, Sleep, Timer, unless_stuck};
 use futures_util::FutureExt;
 use rustix::io::Errno;
 use std::cell::RefCell;
@@ -65,13 +66,15 @@ impl CallersRing {
         CallersRing { queue: Ring::new(), calls: Vec::new(), submitter: Submitter::new(fd, timer) }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.calls.is_empty()
+    /// `None` if no call is in flight.
+    pub(crate) fn with_calls(&self) -> Option<Arc<Ring>> {
+        (!self.calls.is_empty()).then(|| Arc::clone(&self.queue))
     }
 
-    /// True if the task has outlived the runtime of the ring, in another one.
+    /// True if the kernel refuses the ring for good, or if the task has outlived the runtime of the ring, in another one.
     pub(crate) fn is_gone(&self) -> bool {
-        !self.submitter.fd.is_current() && self.submitter.fd.is_closed()
+        self.submitter.is_refused_for_good()
+            || (!self.submitter.fd.is_current() && self.submitter.fd.is_closed())
     }
 
     /// Answers the calls that have ended, polls the lane, and submits its new calls.
@@ -95,14 +98,27 @@ impl CallersRing {
         if self.calls.len() > before {
             self.submitter.submit();
         }
-        if !self.is_empty() {
+        if !self.calls.is_empty() {
             self.submitter.poll_ticks(context);
         }
     }
 
-    /// For a task that is dropped. The future works on any thread. It waits until the kernel has ended each call, and only then
+    /// Answers the calls without waiting for them.
+    pub(crate) fn give_up(self) {
+        self.queue.give_up();
+        for (call, _reply) in self.calls {
+            call.abandon(self.submitter.fd.is_closed());
+        }
+    }
+
+    /// For a task that ends. The future works on any thread. It waits until the kernel has ended each call, and only then
     /// frees the buffers and answers.
     pub(crate) fn leave(self) -> BoxFuture<'static, ()> {
+        if self.submitter.is_refused_for_good() {
+            self.give_up();
+            return Box::pin(async {});
+        }
+
         let CallersRing { queue, calls, submitter: Submitter { fd, ticks: Ticks { timer, .. }, .. } } = self;
         queue.close();
 
@@ -119,9 +135,11 @@ impl CallersRing {
         }
 
         Box::pin(async move {
-            for (abandoned, _reply) in left {
+            for (abandoned, mut reply) in left {
                 let advice = "the task of a log was dropped during a write; the log waits until that runtime of tokio-uring runs or is dropped";
-                warn_if_stuck(&timer, advice, wait_for(abandoned, fd, &timer)).await;
+                if unless_stuck(&timer, advice, wait_for(abandoned, fd, &timer)).await.is_none() {
+                    reply.set(Some(Err(io::Error::other(OutcomeUnknown::NoResult))));
+                }
             }
         })
     }
@@ -145,20 +163,25 @@ async fn wait_for(call: Abandoned, fd: RingFd, timer: &Arc<Timer>) {
 struct Submitter {
     fd: RingFd,
     ticks: Ticks,
-    is_refused: bool,
+    /// The submissions that have failed in a row.
+    refusals: u32,
 }
 
 impl Submitter {
     fn new(fd: RingFd, timer: Arc<Timer>) -> Submitter {
-        Submitter { fd, ticks: Ticks::new(timer), is_refused: false }
+        Submitter { fd, ticks: Ticks::new(timer, TICK), refusals: 0 }
+    }
+
+    fn is_refused_for_good(&self) -> bool {
+        TICK * self.refusals >= SECOND * PATIENCE_SECONDS
     }
 
     fn submit(&mut self) {
         let submitted = self.fd.submit();
-        if let (Err(error), false) = (&submitted, self.is_refused) {
+        if let (Err(error), 0) = (&submitted, self.refusals) {
             tracing::warn!(%error, "the kernel takes no work from the ring of this runtime; appends wait until it does");
         }
-        self.is_refused = submitted.is_err();
+        self.refusals = if submitted.is_err() { self.refusals.saturating_add(1) } else { 0 };
     }
 
     fn poll_ticks(&mut self, context: &mut Context<'_>) {

@@ -9,11 +9,12 @@
 
 use super::call::Call;
 use super::entry::{InRing, begin};
+use super::queue::TICK;
 use super::queue::{Reply, Ring};
 use super::signal::Signal;
-use super::ticks::Ticks;
 use crate::executor::{self, Inside, panic_text};
 use crate::rt::LocalFuture;
+use crate::ticks::Ticks;
 use crate::timer;
 use futures_util::FutureExt;
 use std::future::poll_fn;
@@ -51,7 +52,7 @@ impl Driver {
             in_flight: InFlight {
                 ring: Ring::new(),
                 calls: Vec::new(),
-                ticks: Ticks::new(timer),
+                ticks: Ticks::new(timer, TICK),
                 empty: None,
             },
         })

@@ -17,7 +17,7 @@
 //!   `EAGAIN` or `EINTR`, but not for a sync: each other error of `fsync` or `fdatasync` is final.
 //! - A panic in a waker is only reported. The ring stops after any other panic on its thread, or after five seconds in which
 //!   the kernel takes no entry. The changes that were in the ring then count as failed syncs. Its reads and its later calls
-//!   become plain calls. The kernel may still complete such a change later, so restart the process.
+//!   become plain calls. The kernel may still complete such a change later, so its directory stays locked until the process ends.
 
 #![expect(unsafe_code, reason = "the kernel uses buffers without the knowledge of the compiler")]
 
@@ -28,7 +28,6 @@ mod entry;
 mod queue;
 mod ring_fd;
 mod signal;
-mod ticks;
 mod trial;
 
 pub(crate) use callers_ring::{CallersRing, of_task, ring_of_runtime};

@@ -10,9 +10,13 @@ use std::collections::VecDeque;
 use std::io;
 use std::panic::RefUnwindSafe;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::thread::{self, ThreadId};
+use std::time::Duration;
+
+/// While calls are in flight, the driver of a ring submits again after this time.
+pub(super) const TICK: Duration = Duration::from_millis(10);
 
 /// A ring, as its callers see it.
 pub(crate) struct Ring {
@@ -27,6 +31,8 @@ impl RefUnwindSafe for Ring {}
 #[derive(Default)]
 struct Queue {
     waiting: VecDeque<(Call, Reply)>,
+    /// The changes that the driver has taken. One that has ended stays here until the next one begins.
+    begun: Vec<Weak<Slot>>,
     driver: Option<Waker>,
     is_closed: bool,
 }
@@ -60,14 +66,29 @@ impl Ring {
             queue.driver.get_or_insert_with(|| driver.clone());
             return None;
         };
+
         reply.may_have_changed = call.is_change();
+        if reply.may_have_changed {
+            queue.begun.retain(|slot| slot.strong_count() > 0);
+            queue.begun.push(Arc::downgrade(&reply.slot));
+        }
         Some((call, reply))
     }
 
     /// The calls that wait, and all later ones, are not made.
     pub(super) fn close(&self) {
-        let left = std::mem::replace(&mut *self.queue.lock(), Queue { is_closed: true, ..Queue::default() });
-        drop(left);
+        drop(self.take_queue());
+    }
+
+    /// Closes the ring, and answers the changes that are in it with an unknown outcome. The driver keeps their buffers. Any thread may call this.
+    pub(crate) fn give_up(&self) {
+        for slot in self.take_queue().begun.iter().filter_map(Weak::upgrade) {
+            slot.end(Some(Err(io::Error::other(OutcomeUnknown::NoResult))));
+        }
+    }
+
+    fn take_queue(&self) -> Queue {
+        std::mem::replace(&mut *self.queue.lock(), Queue { is_closed: true, ..Queue::default() })
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -90,6 +111,21 @@ struct State {
     has_ended: bool,
     answer: Answer,
     caller: Option<Waker>,
+}
+
+impl Slot {
+    /// The first answer counts.
+    fn end(&self, answer: Answer) {
+        let mut state = self.state.lock();
+        if state.has_ended {
+            return;
+        }
+        let before = std::mem::replace(&mut *state, State { has_ended: true, answer, caller: None });
+        drop(state);
+
+        self.ended.notify_one();
+        before.caller.into_iter().for_each(wake_guarded);
+    }
 }
 
 /// Answers a call when it is dropped.
@@ -118,10 +154,7 @@ impl Drop for Reply {
         } else {
             self.answer.take()
         };
-        let before =
-            std::mem::replace(&mut *self.slot.state.lock(), State { has_ended: true, answer, caller: None });
-        self.slot.ended.notify_one();
-        before.caller.into_iter().for_each(wake_guarded);
+        self.slot.end(answer);
     }
 }
 

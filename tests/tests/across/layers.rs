@@ -19,7 +19,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
     (
         "io",
         &[
-            "error access buf heap sync place executor timer together refusal deprecated",
+            "error access buf heap sync place executor timer ticks together refusal deprecated",
             "registry lock file_system",
             "disk rt atomic conformance",
             "uring",

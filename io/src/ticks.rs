@@ -1,4 +1,4 @@
-//! The timer at which the driver of a ring submits again while calls are in flight.
+//! A timer that repeats while somebody asks it.
 
 use crate::timer::{Sleep, Timer};
 use futures_util::FutureExt;
@@ -6,22 +6,21 @@ use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
-pub(super) const TICK: Duration = Duration::from_millis(10);
-
 /// One tick serves many calls, so a call does not pay for a timer.
-pub(super) struct Ticks {
-    pub(super) timer: Arc<Timer>,
+pub(crate) struct Ticks {
+    pub(crate) timer: Arc<Timer>,
+    period: Duration,
     next: Option<Sleep>,
 }
 
 impl Ticks {
-    pub(super) fn new(timer: Arc<Timer>) -> Ticks {
-        Ticks { timer, next: None }
+    pub(crate) fn new(timer: Arc<Timer>, period: Duration) -> Ticks {
+        Ticks { timer, period, next: None }
     }
 
     /// True once for each tick. After false, the next tick wakes the task.
-    pub(super) fn take(&mut self, context: &mut Context<'_>) -> bool {
-        let next = self.next.get_or_insert_with(|| Sleep::new(&self.timer, TICK));
+    pub(crate) fn take(&mut self, context: &mut Context<'_>) -> bool {
+        let next = self.next.get_or_insert_with(|| Sleep::new(&self.timer, self.period));
         let is_due = next.poll_unpin(context).is_ready();
 
         if is_due {

@@ -1,0 +1,109 @@
+//! Where a lane waits between two polls of its task. The helper can take it from there, so a runtime that does not run holds nothing up.
+//!
+//! The helper looks once in a second, and wakes the task. A runtime that runs then polls it. Looks are counted, and not the time, so that a
+//! process which was stopped for a while loses nothing.
+
+use crate::disk::BoxFuture;
+use crate::executor::wake_guarded;
+use crate::sync::Mutex;
+use crate::timer::PATIENCE_SECONDS;
+use crate::uring::Ring;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+
+pub(super) type Lane = BoxFuture<'static, ()>;
+
+/// After this many looks without a poll, the runtime counts as resting.
+pub(super) const LOOKS_UNTIL_RESTING: u32 = 3;
+
+/// A lane that belongs to its task.
+pub(super) struct Visit {
+    pub(super) lane: Lane,
+    pub(super) wants_to_move: bool,
+    /// The ring, while it has calls of the lane. Only the runtime can deliver their results.
+    pub(super) waits_for: Option<Arc<Ring>>,
+}
+
+pub(super) struct Seat(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// `None` while the lane is on the helper, or is being polled.
+    visit: Option<Visit>,
+    task: Option<Waker>,
+    looks_since_poll: u32,
+    is_closed: bool,
+}
+
+impl Seat {
+    pub(super) fn new() -> Arc<Seat> {
+        Arc::new(Seat(Mutex::new(State::default())))
+    }
+
+    /// False if the task is gone, or if its runtime rests.
+    pub(super) fn is_served(&self) -> bool {
+        let state = self.0.lock();
+        !state.is_closed && state.looks_since_poll < LOOKS_UNTIL_RESTING
+    }
+
+    /// For the helper. Gives the lane back if the task is gone.
+    pub(super) fn hand_over(&self, lane: Lane) -> Result<(), Lane> {
+        let mut state = self.0.lock();
+        if state.is_closed {
+            return Err(lane);
+        }
+        state.visit = Some(Visit { lane, wants_to_move: false, waits_for: None });
+
+        let task = state.task.take();
+        drop(state);
+        task.into_iter().for_each(wake_guarded);
+        Ok(())
+    }
+
+    /// For the helper. Returns the lane if the runtime rests. Its calls in the ring then have an unknown outcome, so with such calls this
+    /// waits much longer, and the lane never returns to its task.
+    pub(super) fn look(&self) -> Option<Lane> {
+        let mut state = self.0.lock();
+        state.looks_since_poll = state.looks_since_poll.saturating_add(1);
+
+        let looks = state.looks_since_poll;
+        let taken = state.visit.take_if(|visit| {
+            looks >= if visit.waits_for.is_some() { PATIENCE_SECONDS } else { LOOKS_UNTIL_RESTING }
+        });
+        state.is_closed |= taken.as_ref().is_some_and(|visit| visit.waits_for.is_some());
+
+        let task = state.task.take();
+        drop(state);
+        task.into_iter().for_each(wake_guarded);
+
+        let Visit { lane, waits_for, .. } = taken?;
+        waits_for.inspect(|ring| ring.give_up());
+        Some(lane)
+    }
+
+    /// For the task, at each poll. `None` if the seat is closed.
+    pub(super) fn poll_take(&self, context: &mut Context<'_>) -> Poll<Option<Visit>> {
+        let mut state = self.0.lock();
+        if state.is_closed {
+            return Poll::Ready(None);
+        }
+
+        state.looks_since_poll = 0;
+        if !state.task.as_ref().is_some_and(|task| task.will_wake(context.waker())) {
+            state.task = Some(context.waker().clone());
+        }
+        state.visit.take().map_or(Poll::Pending, |visit| Poll::Ready(Some(visit)))
+    }
+
+    /// For the task, after it has polled the lane.
+    pub(super) fn put_back(&self, visit: Visit) {
+        self.0.lock().visit = Some(visit);
+    }
+
+    /// Returns the lane if it waits here.
+    pub(super) fn close(&self) -> Option<Lane> {
+        let before = std::mem::replace(&mut *self.0.lock(), State { is_closed: true, ..State::default() });
+        before.task.into_iter().for_each(wake_guarded);
+        before.visit.map(|visit| visit.lane)
+    }
+}
