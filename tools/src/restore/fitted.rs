@@ -11,13 +11,14 @@ use super::later::{LaterState, UnreadLogs};
 use super::quorum::QuorumKind;
 use super::repetition::{fitted_brokers, named_end, options_hash};
 use super::request::RestoreRequest;
-use super::settings_script::SETTINGS_SCRIPT;
+use super::settings_script::{SETTINGS_SCRIPT, ScriptPaths};
 use super::snapshot_state;
 use super::state::RestoredState;
 use super::summary::FitSummary;
 use super::transfer::copy_file;
 use crate::offline::Survey;
 use crate::plan_id::PlanId;
+use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::snapshot::Head;
 use kraftlog_core::{Epoch, NodeId, SnapshotId, VoterSet};
@@ -91,13 +92,18 @@ impl Fitted {
             open_topics: fit.report().open_topics.clone(),
             new_directory_ids: fit_input::given_ids(&input, &fit),
         };
+
+        let log = std::path::absolute(request.config.metadata_dir().join(METADATA_PARTITION_DIR)).ok();
         Ok(Fitted {
             image: snapshot_state::with_fit(&image, &fit)?,
             script: summary.settings_script(
                 wanted.cluster_id,
                 wanted.next_producer_id.max(fit.next_producer_id()),
-                request.config_file.as_deref(),
-                request.program.as_deref(),
+                ScriptPaths {
+                    config: request.config_file.as_deref(),
+                    program: request.program.as_deref(),
+                    log: log.as_deref(),
+                },
             ),
             fit,
             summary,

@@ -50,9 +50,7 @@ pub(super) fn of_script(error: &ScriptError, args: &RevertArgs) -> Failure {
             ("NoClusterId", "it does not tell its cluster; name the cluster with --cluster-id".to_owned())
         }
         ScriptError::OtherCluster { .. } => ("OtherCluster", error.to_string()),
-        ScriptError::OtherRestore { .. } | ScriptError::UncertainRestore { .. } => {
-            ("OtherRestore", error.to_string())
-        }
+        ScriptError::OtherRestore { .. } => ("OtherRestore", error.to_string()),
         _ => ("BadScript", error.to_string()),
     };
 
@@ -63,7 +61,7 @@ pub(super) fn of_script(error: &ScriptError, args: &RevertArgs) -> Failure {
 /// With `header`, the script would count for the cluster.
 pub(super) fn of_ending(error: &ScriptError, header: &str, args: &RevertArgs) -> Failure {
     let failure = of_script(error, args);
-    if !matches!(error, ScriptError::OtherRestore { .. } | ScriptError::UncertainRestore { .. }) {
+    if !matches!(error, ScriptError::OtherRestore { .. }) {
         return failure;
     }
 

@@ -6,6 +6,8 @@ use crate::base::exit::{Failure, io_failure};
 use crate::options::source::Purpose;
 use crate::views::state::load::load;
 use kraftlog_image::Image;
+use kraftlog_io::PortableDisk;
+use kraftlog_io::rt::block_on;
 use kraftlog_replica::revert::{Revert, Subject};
 use kraftlog_tools::offline::State;
 use kraftlog_tools::restore::settings_script::{Ending, ScriptError, SettingsScript};
@@ -57,9 +59,9 @@ impl Goal {
         }
     }
 
-    /// True for a script of 0.1.1.
-    pub(super) fn may_be_of_any_restore(&self) -> bool {
-        matches!(self, Goal::Script(script) if script.epoch.is_none())
+    pub(super) fn may_be_of_other_restore(&self, live: &Image, args: &RevertArgs) -> bool {
+        let Goal::Script(script) = self else { return false };
+        !block_on(script.is_of_last_restore(&*PortableDisk::new(), &args.source, live))
     }
 
     /// True for a script of 0.1.2.

@@ -77,7 +77,7 @@ fn revert(
     let command = Command::same(args, revert.earlier);
 
     let mut plan = revert.plan(&cluster.image);
-    if goal.may_be_of_any_restore() {
+    if goal.may_be_of_other_restore(&cluster.image, args) {
         require_read_plan(args, &command)?;
     }
 
@@ -197,10 +197,10 @@ fn plan_id(revert: &Revert<'_>, plan: &Plan, copy: &Path) -> Result<PlanId, Fail
     id.map_err(|error| Failure::of(Exit::IO, "IoError", &error).with(["nothing was changed".to_owned()]))
 }
 
-/// For a script that does not tell its restore: only the operator can know that its values are the right ones.
+/// For a script that may be of another restore: only the operator can know that its values are the right ones.
 fn require_read_plan(args: &RevertArgs, command: &Command) -> Result<(), Failure> {
     let doubt = format!(
-        "{} does not tell its restore, so it may be of an abandoned one, whose retentions can be too short",
+        "nothing proves that {} is of the last restore, so it may be of an abandoned one, whose retentions can be too short",
         printable(&args.source.to_string_lossy())
     );
 

@@ -118,7 +118,10 @@ impl ConfigChange<'_> {
             Ok(ms) if self.name.ends_with(".ms") => {
                 // 90 minutes are not 1 hour.
                 let unit = DURATIONS.iter().find(|(unit, _)| ms >= 10 * unit || (ms > 0 && ms % unit == 0));
-                unit.map(|unit| Value::Duration(ms / unit.0, *unit))
+                // Somebody may have meant days.
+                let of_retention =
+                    (ms > 0 && self.name.contains("retention.")).then_some(&(1, "millisecond"));
+                unit.or(of_retention).map(|unit| Value::Duration(ms / unit.0, *unit))
             }
             Ok(bytes) if self.name.ends_with(".bytes") => {
                 let unit = SIZES.iter().find(|(unit, _)| bytes > 0 && bytes % unit == 0);

@@ -1,6 +1,7 @@
 //! A slip loses nothing: a broker without its join, the files of another restore, and a plan that has changed.
 
 use super::cluster::*;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_tools::restore::GUARD_BROKER;
 use serde_json::Value;
@@ -183,4 +184,45 @@ fn the_restore_after_a_slip_keeps_the_steps_of_the_first_and_names_what_the_brok
             "{plan}"
         );
     }
+}
+
+/// The guard cannot know the ids of the abandoned restore. The join of that one has kept the records.
+#[test]
+fn a_broker_that_has_only_the_join_of_an_abandoned_restore_keeps_its_records_and_the_advice_brings_them_back()
+{
+    let mut cluster = with_strays(Cluster::new());
+    cluster.topic("gone", 3, &[&[11, 12]]);
+    cluster.record(0, RemoveTopicRecord { topic_id: topic_id(3), ..Default::default() });
+    cluster.replica(&format!("11a/gone-0{DELETE}"), 3, &[run(0, 7)]);
+    cluster.replica(&format!("12a/gone-0{DELETE}"), 3, &[run(0, 5)]);
+    let records = cluster.place.read(&format!("11a/gone-0{DELETE}/00000000000000000000.log"));
+
+    cluster.survey_all();
+    cluster.restore("");
+    succeeded(cluster.join(11, "--from d1 --yes"));
+
+    succeeded(cluster.place.shell("rm -r d1"));
+    cluster.restore("--undelete gone");
+    cluster.join(11, "--from d1 --yes").expect(5, "is not as its survey says");
+    for id in [12, 13] {
+        succeeded(cluster.join(id, "--from d1 --yes"));
+    }
+
+    // Broker 11 starts all the same, and leads an empty partition.
+    cluster.elect();
+    succeeded(cluster.place.shell("rm -rf 11a/gone-0*; : > 12a/gone-0/00000000000000000000.log"));
+    cluster.replica("11a/gone-0", 3, &[]);
+    cluster.place.write("ends", "gone:0:0\npay:0:5\norders:0:5\n");
+    cluster.place.run(&["restore", "-c", "F", "--compare-ends", "ends"]).expect(1, "gone-0");
+
+    cluster.survey_all();
+    let plan = flat(&succeeded(cluster.run("")));
+    assert!(plan.contains("kraftlog-kept-*/moved on broker 11"), "{plan}");
+
+    let name = plan.split_once(" as NAME").unwrap().1.split(',').next().unwrap();
+    succeeded(cluster.place.shell(&format!("mv 11a/kraftlog-kept-*/moved/gone-0* 11a/gone-0{name}")));
+    cluster.survey_all();
+    succeeded(cluster.run("--yes"));
+    succeeded(cluster.join(11, "--from d1 --yes"));
+    assert!(cluster.place.read("11a/gone-0/00000000000000000000.log") == records);
 }

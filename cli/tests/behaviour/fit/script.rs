@@ -11,10 +11,10 @@ const CONFIGS_TOOL: &str = r#"[ "$3" = --describe ] || { shift 3; echo "$*" | te
 echo "Dynamic configs for topic $7 are:"
 sed 's/.*/  & sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:&, DEFAULT_CONFIG:log.retention.ms=-1}/' "settings/$7""#;
 
-/// Runs a line where kraftlog cannot connect. The tools of Kafka show the restored cluster after its first election.
+/// Runs a line where kraftlog cannot connect. The tools of Kafka show the restored cluster.
 pub(super) fn with_kafka_tools(cluster: &Cluster, line: &str) -> Ran {
     show_restored_settings(cluster);
-    with_quorum(cluster, ID, 1, line)
+    with_quorum(cluster, ID, 0, line)
 }
 
 fn show_restored_settings(cluster: &Cluster) {
@@ -24,6 +24,7 @@ fn show_restored_settings(cluster: &Cluster) {
     }
 }
 
+/// The cluster has had `elections` that the restored node does not know.
 fn with_quorum(cluster: &Cluster, cluster_id: &str, elections: i32, line: &str) -> Ran {
     let epoch = cluster.image().provenance().epoch + elections;
     let status = format!(
@@ -76,7 +77,7 @@ fn without_kraftlog_a_topic_whose_setting_has_changed_is_skipped() {
     let cluster = restored();
     succeeded(cluster.place.shell("sed -i.old 's/^retention.ms=.*/retention.ms=2592000000/' settings/audit"));
 
-    let ran = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(0, "no longer suspended: --topic audit");
+    let ran = with_quorum(&cluster, ID, 0, BY_BROKERS).expect(0, "no longer suspended: --topic audit");
     assert!(ran.out.starts_with("--topic orders ") && ran.out.lines().count() == 1, "{}", ran.out);
 }
 
@@ -85,23 +86,53 @@ fn without_kraftlog_a_topic_that_cannot_be_read_is_not_changed_and_the_others_ar
     let cluster = restored();
     succeeded(cluster.place.shell("rm settings/audit"));
 
-    let ran = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(1, "--topic orders");
+    let ran = with_quorum(&cluster, ID, 0, BY_BROKERS).expect(1, "--topic orders");
     assert!(!ran.out.contains("audit"), "{}", ran.out);
 }
 
 #[test]
 fn without_kraftlog_another_cluster_or_restore_is_refused_and_the_advice_leads_on() {
     let cluster = restored();
-    assert_eq!(with_quorum(&cluster, OTHER_ID, 1, BY_BROKERS).expect(5, "check the address").out, "");
+    assert_eq!(with_quorum(&cluster, OTHER_ID, 0, BY_BROKERS).expect(5, "check the address").out, "");
     assert_eq!(with_quorum(&cluster, ID, -1, BY_BROKERS).expect(5, "another restore").out, "");
 
-    let refused = with_quorum(&cluster, ID, 100, BY_BROKERS).expect(5, "another restore");
+    // An abandoned restore had an epoch just below that of the cluster, and its node never ran.
+    let refused = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(5, "another restore");
     assert_eq!(refused.out, "");
 
-    let advice = Vec::from_iter(refused.err.split_once(", write ").unwrap().1.split(' '));
-    let edited =
-        format!("sed -i.old '/^# kraftlog_restore/s/:{},/:{},/' script; {BY_BROKERS}", advice[5], advice[0]);
-    assert_eq!(succeeded(with_quorum(&cluster, ID, 100, &edited)).lines().count(), 2);
+    let advice = refused.err.split_once(", put ").unwrap().1.split(' ').next().unwrap();
+    let confirmed = format!("{advice} {BY_BROKERS}");
+    with_quorum(&cluster, ID, 2, &confirmed).expect(5, "another restore");
+    assert_eq!(succeeded(with_quorum(&cluster, ID, 1, &confirmed)).lines().count(), 2);
+}
+
+#[test]
+fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory() {
+    let cluster = restored();
+    succeeded(cluster.place.shell("rm -r d1"));
+    cluster.restore("");
+
+    assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "another restore").out, "");
+
+    // In a container, the directory may have another path than during the restore.
+    let moved = "mv d1 moved; sh moved/__cluster_metadata-0/kraftlog.settings.sh --bootstrap-server b";
+    assert_eq!(succeeded(with_kafka_tools(&cluster, moved)).lines().count(), 2);
+}
+
+/// Such a script has only its epoch, which an abandoned restore may share.
+#[cfg(all(feature = "observe", feature = "backup"))]
+#[test]
+fn a_script_of_0_1_2_needs_a_plan_unless_it_is_beside_the_log_of_a_node_in_the_present_epoch() {
+    let place = crate::earlier_versions::unpacked("44077b0-markers-restored");
+    succeeded(place.shell(&format!("cp -a d1 abandoned; cp {SCRIPT} script")));
+    let _leader = crate::observe::quorum::resume(&place, "d1");
+    let end = |script| place.run(&["revert", script, "--end-suspension", "-c", "F", "--yes"]);
+
+    end("abandoned/__cluster_metadata-0/kraftlog.settings.sh").expect(5, "nothing proves that");
+    let refused = end("script").expect(5, "nothing proves that");
+
+    let plan = place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
+    place.shell(plan.out.lines().last().unwrap()).expect(0, "0 not done");
 }
 
 /// An operator removes a topic with `grep -vw NAME`, and a topic may have a name such as `status`.
@@ -111,13 +142,13 @@ fn no_check_is_passed_because_a_line_of_the_code_is_missing() {
     let without_each_line =
         "for n in $(seq $(wc -l <script)); do sed ${n}d script >edited; sh edited --bootstrap-server b; done";
 
-    for (cluster_id, elections) in [(OTHER_ID, 1), (ID, 100), (ID, -1)] {
+    for (cluster_id, elections) in [(OTHER_ID, 0), (ID, 1), (ID, -1)] {
         with_quorum(&cluster, cluster_id, elections, without_each_line);
         assert!(!cluster.place.path("changes").exists(), "{cluster_id} {elections}");
     }
 
     succeeded(cluster.place.shell("sed -i.old 's/^retention.ms=.*/retention.ms=2592000000/' settings/*"));
-    with_quorum(&cluster, ID, 1, without_each_line);
+    with_quorum(&cluster, ID, 0, without_each_line);
     assert!(!cluster.place.path("changes").exists());
 }
 
@@ -131,21 +162,22 @@ fn a_script_of_0_1_2_does_not_fall_back_after_this_program_and_the_advice_leads_
     let place = crate::earlier_versions::unpacked("44077b0-markers-restored");
     let leader = crate::observe::quorum::resume(&place, "d1");
     let tool = "mkdir bin; echo 'echo unchecked' >bin/kafka-configs.sh; chmod +x bin/*";
-    succeeded(place.shell(&format!("{tool}; sed 's/^own_config=.*/own_config=G/' {SCRIPT} >script")));
+    succeeded(place.shell(&format!("{tool}; sed -i.old 's/^own_config=.*/own_config=G/' {SCRIPT}")));
+    let by_brokers = &BY_BROKERS.replace("script", SCRIPT);
     let shell = |line: &str| {
         place.shell(&format!("export PATH=$PWD/bin:$PATH KRAFTLOG='{}'; {line}", binary().display()))
     };
 
     place.write("G", "this=is not the configuration of a node\n");
-    assert!(!shell(BY_BROKERS).expect(5, "so it is stopped").out.contains("unchecked"));
-    place.run(&["revert", "script", "--end-suspension", "-c", "G", "--yes"]).expect(2, "");
+    assert!(!shell(by_brokers).expect(5, "so it is stopped").out.contains("unchecked"));
+    place.run(&["revert", SCRIPT, "--end-suspension", "-c", "G", "--yes"]).expect(2, "");
 
     place.write("G", place.read("F"));
     leader.set_troubles(|key| Trouble {
         refusal: (key == ALTER_CONFIGS).then(|| (29, String::new())),
         ..Trouble::default()
     });
-    let refused = shell(BY_BROKERS).expect(5, "may change no topic");
+    let refused = shell(by_brokers).expect(5, "may change no topic");
     assert!(!refused.out.contains("unchecked"), "{}", refused.out);
 
     let advice = |option: &str| refused.err.lines().find(|line| line.contains(option)).unwrap();

@@ -431,6 +431,7 @@ fn a_damaged_earlier_batch_hides_no_open_transaction() {
     story.whole("pay", true, true);
     story.begin("pay", true);
     story.end("pay", false, false);
+    let sound = story.partition.concat();
     *story.partition[0].last_mut().unwrap() ^= 1;
 
     let cluster = story.cluster(12, 0);
@@ -453,6 +454,23 @@ fn a_damaged_earlier_batch_hides_no_open_transaction() {
     std::fs::rename(cluster.place.path("11a/.kafka_cleanshutdown"), cluster.place.path("renamed")).unwrap();
     cluster.rescue("--undelete pay");
     assert_eq!(cluster.kept(&format!("cut/pay-0{DELETE}/{SEGMENT}")), story.partition.concat());
+
+    // The other advice is for a partition of which another broker has a sound replica.
+    let cluster = story.cluster(12, 0);
+    cluster.place.write("11a/.kafka_cleanshutdown", "");
+    let index = (2 << 32 | position).to_be_bytes();
+    cluster.place.write(&format!("{}/00000000000000000000.index", story.replica()), index);
+    cluster.replica(&format!("13a/pay-0{DELETE}"), 1, &[run(0, 1)]);
+    cluster.place.write(&format!("13a/pay-0{DELETE}/{SEGMENT}"), &sound);
+    assert!(cluster.info(11).out.contains("move the directory out of log.dirs if another broker"));
+
+    succeeded(cluster.place.shell(&format!("mv {} saved", story.replica())));
+    cluster.rescue("--undelete pay");
+    assert_eq!(cluster.place.read(&format!("13a/pay-0/{SEGMENT}")), sound);
+    assert_eq!(
+        cluster.place.read(&format!("13a/pay-0/{:020}.log", story.partition.len())),
+        story.marker(false)
+    );
 }
 
 #[test]
@@ -477,10 +495,38 @@ fn no_survey_or_plan_of_an_earlier_release_leaves_a_transaction_open() {
     let instructions = "d1/__cluster_metadata-0/kraftlog.fit-11";
     edit(instructions, "\"markers\"", "\"unknownKey\"");
     edit(instructions, "\"version\":3", "\"version\":2");
+    edit(instructions, "endsTornReplicas", "unknownKey");
     cluster.join(11, "--from d1 --yes").expect(5, "survey all brokers");
 
     succeeded(cluster.place.shell("mv d1 abandoned"));
     cluster.rescue("--undelete pay");
+    assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
+}
+
+#[test]
+fn a_plan_of_an_earlier_release_leaves_no_transaction_open_in_a_replica_under_its_own_name() {
+    let mut story = Story::new(2);
+    story.begin("pay", true);
+    story.end("pay", false, false);
+
+    let cluster = story.cluster(12, 0);
+    succeeded(cluster.place.shell(&format!("rm -r {}", story.replica())));
+    cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
+    cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), [story.partition.concat(), vec![0; 100]].concat());
+    cluster.survey_all();
+    cluster.restore("");
+
+    // That release had no task for this replica.
+    let path = "d1/__cluster_metadata-0/kraftlog.fit-11";
+    let mut plan: serde_json::Value = serde_json::from_slice(&cluster.place.read(path)).unwrap();
+    (plan["version"], plan["tasks"], plan["newDirectoryIds"]) =
+        (1.into(), serde_json::json!([]), serde_json::json!([]));
+    plan.as_object_mut().unwrap().remove("endsTornReplicas").unwrap();
+    cluster.place.write(path, plan.to_string());
+    cluster.join(11, "--from d1 --yes").expect(5, "may leave a transaction open in pay-0");
+
+    succeeded(cluster.place.shell("mv d1 abandoned"));
+    cluster.rescue("");
     assert_eq!(story.added(&cluster, "log"), Some(story.marker(false)));
 }
 

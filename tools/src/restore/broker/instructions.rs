@@ -39,6 +39,9 @@ pub(crate) struct Instructions {
     pub(crate) plan: Option<PlanId>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) new_directory_ids: Vec<NewDirectoryId>,
+    /// False for the plans of 0.1.1 and 0.1.2, which have no marker for a replica with a torn end.
+    #[serde(default)]
+    pub(crate) ends_torn_replicas: bool,
 }
 
 /// The file `kraftlog.join` in the metadata directory of a broker.
@@ -72,15 +75,34 @@ impl Instructions {
             if tasks.iter().any(BrokerTask::needs_closing) { VERSION_WITH_CLOSING } else { VERSION };
         let FitSummary { epoch, is_static, plan, .. } = *summary;
 
-        Instructions { version, epoch, is_static, survey, tasks, plan, new_directory_ids }
+        Instructions {
+            version,
+            epoch,
+            is_static,
+            survey,
+            tasks,
+            plan,
+            new_directory_ids,
+            ends_torn_replicas: true,
+        }
     }
 
-    /// A replica that comes back with a torn end and an open transaction. A release before version 3 has planned no marker for that.
+    /// A replica that the broker will use with a torn end and an open transaction, if this plan may lack a marker for that.
     pub(super) fn left_open<'a>(&self, now: &'a Survey) -> Option<&'a Replica> {
-        let tasks =
-            self.tasks.iter().filter(|task| self.version < VERSION_WITH_CLOSING && task.needs_closing());
-        let mut replicas = tasks.filter_map(|task| replica_in(now, task));
-        replicas.find(|replica| replica.transactions.as_ref().is_some_and(|all| all.has_torn_end))
+        if self.ends_torn_replicas {
+            return None;
+        }
+
+        now.directories.iter().enumerate().find_map(|(directory, dir)| {
+            let is_used =
+                |replica: &Replica| match self.tasks_in(directory).find(|task| task.name == *replica.name) {
+                    Some(task) => task.action != ReplicaAction::MoveAway,
+                    None => !replica.is_set_aside(),
+                };
+            let is_torn =
+                |replica: &Replica| replica.transactions.as_ref().is_some_and(|all| all.has_torn_end);
+            dir.replicas.iter().find(|replica| is_torn(replica) && is_used(replica))
+        })
     }
 
     /// `restored` is the file itself, a folder with it, or a directory with the restored log.

@@ -8,7 +8,7 @@
 //!
 //! The guard also keeps out a broker that has joined an abandoned restore, if it knows the ids of that join: from a new survey, or from
 //! `kraftlog.fit` of the restored node. With old surveys and an empty directory it knows neither. Then only the join of the new restore
-//! finds the mistake, so it must not be left out.
+//! finds the mistake. If the broker starts without it, the earlier join has still kept its replicas, and the next plan says how they come back.
 //!
 //! Before metadata.version 3.7-IV2, a registration has no directories. The join then copies each replica that it brings back.
 //!

@@ -46,10 +46,10 @@ impl SettingsScript {
 
     /// What the script asks of the cluster with the state `live`.
     ///
-    /// Without an [`epoch`](SettingsScript::epoch), the script may be of any restore: let an operator read the plan before it is applied.
+    /// This refuses only a script that is sure to be of another restore. Ask [`is_of_last_restore`](SettingsScript::is_of_last_restore), too.
     ///
     /// # Errors
-    /// [`ScriptError::OtherRestore`], [`ScriptError::UncertainRestore`], and [`ScriptError::TooLarge`].
+    /// [`ScriptError::OtherRestore`] and [`ScriptError::TooLarge`].
     pub fn ending(&self, live: &Image) -> Result<Ending, ScriptError> {
         self.refuse_other_restore(live)?;
 

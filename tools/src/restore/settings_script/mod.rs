@@ -13,3 +13,4 @@ mod write;
 
 pub use ending::{Ending, Skipped};
 pub use script::{SETTINGS_SCRIPT, ScriptError, SettingsScript};
+pub(super) use write::ScriptPaths;

@@ -57,11 +57,6 @@ pub enum ScriptError {
     OtherRestore { epoch: i32, cluster_epoch: i32 },
     #[error("its settings do not fit into the log; make the names and the values shorter")]
     TooLarge,
-    #[error(
-        "it tells only that its restore had epoch {epoch}, and the cluster is in epoch {cluster_epoch}, so it may be of an abandoned restore; use the script beside the log of the cluster's last restore"
-    )]
-    #[non_exhaustive]
-    UncertainRestore { epoch: i32, cluster_epoch: i32 },
 }
 
 #[derive(Serialize, Deserialize)]

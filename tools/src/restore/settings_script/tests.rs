@@ -1,6 +1,7 @@
 use super::super::fit::FittedTopic;
 use super::super::summary::FitSummary;
 use super::script::{ScriptError, SettingsScript};
+use super::write::ScriptPaths;
 use std::path::Path;
 
 fn topic(name: &str, settings: &[(&str, Option<&str>)]) -> FittedTopic {
@@ -25,7 +26,7 @@ fn text(topics: Vec<FittedTopic>, config: Option<&Path>) -> String {
         "removedTopics": [], "brokers": [], "lostBrokers": [], "topics": topics,
     });
     let summary: FitSummary = serde_json::from_value(summary).unwrap();
-    summary.settings_script("an\nid", 5000, config, None)
+    summary.settings_script("an\nid", 5000, ScriptPaths { config, ..ScriptPaths::default() })
 }
 
 fn parse(text: &str) -> Result<SettingsScript, ScriptError> {

@@ -5,7 +5,6 @@
 
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;
-use super::identity::ELECTIONS_MAX;
 use super::script::{Header, LINES_END, LINES_START, is_plain};
 use std::path::Path;
 
@@ -79,13 +78,18 @@ const FALLBACK: &str = r##"
 header_field() { sed -n "s/^# kraftlog_restore .*\"$1\":\"*\([^\",}]*\).*/\1/p" "$0"; }
 quorum_field() { printf '%s\n' "$quorum_status" | sed -n "s/^$1:[[:space:]]*//p"; }
 is_own_cluster() { [ -n "$found_id" ] && [ "$found_id" = "$own_id" ]; }
-is_own_restore() { [ "$found_epoch" -ge "$own_epoch" ] && [ "$found_epoch" -lt $((own_epoch + elections_max)) ]; }
+is_beside_own_log() { [ -n "$own_header" ] && grep -qsxF -e "$own_header" "$log_folder/kraftlog.settings.sh"; }
+has_found_epoch() { [ -n "$found_epoch" ] && grep -qs "\"leaderEpoch\": *${found_epoch}[^0-9]" "$log_folder/quorum-state"; }
+is_confirmed() { [ -n "$found_epoch" ] && [ "${CHECKED_IN_EPOCH:-}" = "$found_epoch" ]; }
+is_own_restore() { is_confirmed || { is_beside_own_log && has_found_epoch; }; }
 stop_with() { echo "$2; nothing was changed" >&2; exit "$1"; }
 
 quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 "kafka-metadata-quorum.sh cannot check the cluster: see its message above"
+own_header=$(grep '^# kraftlog_restore ' "$0") log_folder=$(dirname "$0")
+[ -r "$log_folder/quorum-state" ] || log_folder=$own_log
 own_id=$(header_field clusterId) own_epoch=$(header_field epoch) found_id=$(quorum_field ClusterId) found_epoch=$(quorum_field LeaderEpoch)
 is_own_cluster || stop_with 5 "this script is of the cluster $own_id, but these brokers belong to $found_id: check the address"
-is_own_restore || stop_with 5 "this script is of the restore with epoch $own_epoch, and the cluster is in epoch $found_epoch, so it may be of another restore: use the script beside the log of the cluster's last restore. If this is that script, or if you have checked each line, write $found_epoch in the place of $own_epoch in its line kraftlog_restore"
+is_own_restore || stop_with 5 "this script is of the restore with epoch $own_epoch, and the cluster is in epoch $found_epoch. No log here shows that both belong together, so it may be of another restore: run the script beside the log of the cluster's last restore, on that node and as its user. If this is that script, or if you have checked each line, put CHECKED_IN_EPOCH=$found_epoch before this command"
 
 # Of two lines for one topic, the first would end the suspension, and the second would be skipped.
 named_twice=$(topic_lines | sed -n 's/^[[:space:]]*-[-]topic[ =] *\([^ ]*\).*/\1/p' | sort | uniq -d)
@@ -114,15 +118,24 @@ apply_lines() {
 is_own_cluster && is_own_restore && topic_lines | sed -e 's/#.*//' -e 's/[[:space:]]*$//' | apply_lines "$@"
 "##;
 
+/// What a script needs on the restored node. Each path is absolute, if it is known.
+#[derive(Default)]
+pub(in super::super) struct ScriptPaths<'a> {
+    /// The controller's `server.properties`.
+    pub(in super::super) config: Option<&'a Path>,
+    /// kraftlog.
+    pub(in super::super) program: Option<&'a Path>,
+    /// The folder with the restored log.
+    pub(in super::super) log: Option<&'a Path>,
+}
+
 impl FitSummary {
     /// The text of [`SETTINGS_SCRIPT`](super::SETTINGS_SCRIPT). `next_producer_id` is that of the last record of the restore.
-    /// `config` is the controller's `server.properties`, and `program` is kraftlog. Both paths must be absolute.
     pub(in super::super) fn settings_script(
         &self,
         cluster_id: &str,
         next_producer_id: i64,
-        config: Option<&Path>,
-        program: Option<&Path>,
+        paths: ScriptPaths<'_>,
     ) -> String {
         let cluster_id = (!cluster_id.is_empty()).then(|| cluster_id.to_owned());
         let header =
@@ -136,12 +149,12 @@ impl FitSummary {
             lines.extend(unknown.into_iter().map(line));
         }
 
-        let (config, program) = (quoted(config), quoted(program));
+        let [config, program, log] = [paths.config, paths.program, paths.log].map(quoted);
         let suspended = SUSPENDED_SETTINGS.map(|(key, value)| format!("{key}={value}")).join(" ");
         format!(
             "{INTRODUCTION}{header}\n\n\
              topic_lines() {{\n    {LINES_START}\n{lines}{LINES_END}\n}}\n\n\
-             suspended_settings='{suspended}'\nelections_max={ELECTIONS_MAX}\n\
+             suspended_settings='{suspended}'\nown_log={log}\n\
              own_config={config}\nown_program={program}\n{CODE}{FALLBACK}"
         )
     }

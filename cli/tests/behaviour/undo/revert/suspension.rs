@@ -16,6 +16,7 @@ impl Cluster {
     fn suspended(topics: u64) -> Cluster {
         let records = (1..=topics).flat_map(|number| topic(number, 1, &SUSPENDED_SETTINGS));
         let cluster = Cluster::new(records.collect(), Vec::new());
+        cluster.set_next_producer_id(5000);
 
         let lines = String::from_iter((1..=topics).map(|number| format!("--topic t{number} {OPTIONS}\n")));
         cluster.write_script(ID, 0, &lines);
@@ -25,8 +26,15 @@ impl Cluster {
     /// The restore was `age` epochs ago.
     fn write_script(&self, cluster_id: &str, age: i32, lines: &str) {
         let epoch = self.earlier.provenance().epoch - age;
-        let header = format!(r#"# kraftlog_restore {{"clusterId":"{cluster_id}","epoch":{epoch}}}"#);
+        let header = format!(
+            r#"# kraftlog_restore {{"clusterId":"{cluster_id}","epoch":{epoch},"nextProducerId":5000}}"#
+        );
         self.write_with_header(&header, lines);
+    }
+
+    fn set_next_producer_id(&self, next_producer_id: i64) {
+        let ids = ProducerIdsRecord { broker_id: 11, next_producer_id, ..Default::default() };
+        self.leader.append_record(&ids.into()).unwrap();
     }
 
     fn write_with_header(&self, header: &str, lines: &str) {
@@ -122,16 +130,13 @@ fn a_script_of_another_cluster_or_restore_or_with_a_wrong_line_changes_nothing()
     cluster.assert_is_back();
 }
 
-/// Two restores of one copy have epochs that are at most 100,000 apart.
 #[test]
-fn a_script_with_only_an_epoch_counts_for_a_few_elections_and_then_needs_the_printed_header() {
+fn a_refused_script_counts_with_the_printed_header() {
     let cluster = Cluster::suspended(1);
     let line = format!("--topic t1 {OPTIONS}\n");
-    cluster.write_script(ID, 99, &line);
-    cluster.end("", 0, "3 changes planned");
 
-    cluster.write_script(ID, 100, &line);
-    let refused = cluster.end("--yes", 5, "may be of an abandoned restore");
+    cluster.write_script(ID, -1, &line);
+    let refused = cluster.end("--yes", 5, "if you have checked each of its lines");
     cluster.assert_is_back();
 
     cluster.write_with_header(refused.err.lines().last().unwrap(), &line);
@@ -148,11 +153,30 @@ fn a_script_counts_while_the_cluster_has_only_added_blocks_to_its_producer_id() 
     cluster.write_with_header(&header, &format!("--topic t1 {OPTIONS}\n"));
     cluster.end("", 5, "comes from another one");
 
-    for (added, code) in [(-1000, 5), (0, 0), (1, 5), (7000, 0), (999_999_000, 0), (1_000_000_000, 5)] {
-        let ids = ProducerIdsRecord { broker_id: 11, next_producer_id: FIRST + added, ..Default::default() };
-        cluster.leader.append_record(&ids.into()).unwrap();
-        cluster.end("", code, "");
+    // The number of new producers, the status, and whether that number proves the restore.
+    let cases = [
+        (-1000, 5, false),
+        (0, 0, true),
+        (1, 5, false),
+        (9_999_000, 0, true),
+        (10_000_000, 0, false),
+        (999_999_000, 0, false),
+        (1_000_000_000, 5, false),
+    ];
+    for (added, code, is_proof) in cases {
+        cluster.set_next_producer_id(FIRST + added);
+        let ran = cluster.end("", code, "");
+        assert_eq!(code == 0 && !ran.err.contains("nothing proves"), is_proof, "{added}");
     }
+}
+
+/// An operator has meant days.
+#[test]
+fn a_very_short_retention_has_its_unit_in_the_plan() {
+    let cluster = Cluster::suspended(1);
+    cluster.write_script(ID, 0, "--topic t1 --add-config retention.ms=30\n");
+
+    cluster.end("", 0, "retention.ms unlimited -> 30 milliseconds");
 }
 
 #[test]
@@ -162,7 +186,7 @@ fn a_script_of_the_first_release_needs_the_id_of_its_cluster_and_of_a_plan() {
     cluster.place.write("script", line);
 
     cluster.end("--yes", 5, "name the cluster with --cluster-id");
-    let refused = cluster.end(&format!("--cluster-id {ID} --yes"), 5, "does not tell its restore");
+    let refused = cluster.end(&format!("--cluster-id {ID} --yes"), 5, "nothing proves that");
     cluster.assert_is_back();
 
     let plan = cluster.place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");
