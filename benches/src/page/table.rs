@@ -9,12 +9,9 @@ const HEADING: &str = "| work | peer | ratio | kraftlog | the peer | p99 | p99 o
 pub(super) fn markdown(runs: &Value) -> String {
     let mut table = HEADING.to_owned();
     let mut notes = String::new();
-    let mut machines = String::new();
 
     for run in list(runs) {
-        let title = text(run, "title");
-        table += &format!("| **{title}** |\n");
-        machines += &format!("- {title}: {}.\n", text(run, "machine"));
+        table += &format!("| **{}** |\n", text(run, "title"));
 
         for row in shown_rows(run) {
             table += &line(row);
@@ -27,7 +24,21 @@ pub(super) fn markdown(runs: &Value) -> String {
     if !notes.is_empty() {
         table += &format!("\n{notes}");
     }
-    format!("{table}\nMeasured on:\n\n{machines}")
+    format!("{table}\n{}", machines(list(runs)))
+}
+
+/// One sentence if all runs had the same machine.
+fn machines(runs: &[Value]) -> String {
+    match runs {
+        [first, others @ ..] if others.iter().all(|run| run["machine"] == first["machine"]) => {
+            format!("Measured on {}.\n", text(first, "machine"))
+        }
+        _ => {
+            let lines =
+                runs.iter().map(|run| format!("- {}: {}.\n", text(run, "title"), text(run, "machine")));
+            format!("Measured on:\n\n{}", String::from_iter(lines))
+        }
+    }
 }
 
 fn line(row: &Value) -> String {
