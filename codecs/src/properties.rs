@@ -117,7 +117,7 @@ pub fn split_list(value: &str) -> Vec<String> {
 /// The parts of an address such as `NAME://HOST:PORT`, in which the name is optional. Nothing in them is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Address<'a> {
+pub struct AddressParts<'a> {
     /// The name of the listener, or an empty text.
     pub name: &'a str,
     /// Without the brackets around an IPv6 address.
@@ -126,14 +126,14 @@ pub struct Address<'a> {
     pub port: &'a str,
 }
 
-impl Address<'_> {
+impl AddressParts<'_> {
     /// Splits like Kafka, which also takes one bracket without the other. `None` if there is no colon before a port.
-    pub fn split(text: &str) -> Option<Address<'_>> {
+    pub fn split(text: &str) -> Option<AddressParts<'_>> {
         let (name, rest) = text.split_once("://").unwrap_or(("", text));
         let (host, port) = rest.rsplit_once(':')?;
 
         let host = host.strip_prefix('[').unwrap_or(host);
-        Some(Address { name, host: host.strip_suffix(']').unwrap_or(host), port })
+        Some(AddressParts { name, host: host.strip_suffix(']').unwrap_or(host), port })
     }
 }
 

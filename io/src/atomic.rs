@@ -46,9 +46,10 @@ pub async fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8], mode: u32) -> R
         disk.rename(&temporary, path).await
     };
     if let Err(error) = renamed.await {
-        // If this fails too, the temporary file stays, which does no harm. The first error is the cause.
-        let _ = disk.remove(&temporary).await;
-        return Err(error);
+        // If this fails too, the temporary file stays, which does no harm. The first error is the cause, unless the removal may
+        // still come: it would then hit the temporary file of the next replacement.
+        let late_removal = disk.remove(&temporary).await.err().filter(|cause| cause.op == Op::Sync);
+        return Err(late_removal.unwrap_or(error));
     }
     disk.sync_dir(&parent(path)).await
 }

@@ -175,7 +175,8 @@ impl DirLock {
     }
 
     /// Stands for a lock on `DIR/.lock` that this program has taken itself, as a Kafka controller does. The program must keep
-    /// its lock until this value is dropped. **Nothing checks that it has one.**
+    /// its lock until this value is dropped. **Nothing checks that it has one.** After an error that says to restart the process, it must keep
+    /// the lock until the process ends.
     ///
     /// It must be a write lock by `fcntl` on the whole file, as Java's `FileChannel.tryLock` takes. `flock` and Rust's `File::lock`
     /// keep out neither Kafka nor kraftlog.
@@ -261,7 +262,7 @@ impl Drop for DirLock {
 
 /// The directories above `path` that this process has locked stay locked until it ends. This is for a change of `path` that the kernel may
 /// still make at any time: it would overwrite what the next owner of the directory has written.
-pub(crate) fn keep_locks_above(path: &Path) {
+pub(crate) fn keep_locks_of_ancestors(path: &Path) {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     absolute.ancestors().filter_map(|dir| dir_id(dir).ok()).for_each(|id| HELD.keep(id));
 }

@@ -20,7 +20,7 @@ const OWN_SLEEP_MAX: Duration = Duration::from_millis(1);
 
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 /// The longest wait for something that only the caller's runtime can bring about.
-pub(crate) const PATIENCE_SECONDS: u32 = 30;
+pub(crate) const STUCK_AFTER_SECONDS: u32 = 30;
 const SECONDS_UNTIL_WARNING: u32 = 5;
 
 /// The deadlines of one process.
@@ -166,7 +166,7 @@ impl Drop for Sleep {
 }
 
 /// Awaits something that only the program can bring about. If that takes seconds, this tells it once what to do.
-/// `None` after [`PATIENCE_SECONDS`].
+/// `None` after [`STUCK_AFTER_SECONDS`].
 pub(crate) async fn unless_stuck<T>(
     timer: &Arc<Timer>,
     advice: &str,
@@ -174,8 +174,8 @@ pub(crate) async fn unless_stuck<T>(
 ) -> Option<T> {
     let mut future = pin!(future);
 
-    // Each second counts alone, so that a process that was stopped for a while keeps its patience.
-    for second in 1..=PATIENCE_SECONDS {
+    // Single seconds are counted, so that the time in which the process is stopped does not count.
+    for second in 1..=STUCK_AFTER_SECONDS {
         if let Either::Left((output, _)) = select(future.as_mut(), Sleep::new(timer, SECOND)).await {
             return Some(output);
         }

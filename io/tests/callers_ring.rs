@@ -205,7 +205,7 @@ fn a_blocking_call_is_refused_while_a_resting_runtime_has_the_write_of_a_dropped
 
 /// Each case takes half a minute, so they run at the same time.
 #[test]
-fn nothing_waits_for_ever_for_a_runtime_that_rests() {
+fn nothing_waits_for_ever_for_a_runtime_that_does_not_run() {
     let write = |drops_task: bool| {
         let Some(runtime) = runtime() else { return };
         let dir = tempfile::tempdir().unwrap();
@@ -239,7 +239,32 @@ fn nothing_waits_for_ever_for_a_runtime_that_rests() {
         assert!(opening.join().unwrap().unwrap().contains("did not run"));
     };
 
+    let in_other_runtime = || {
+        let Some(first) = runtime() else { return };
+        let ((_reader, _writer, pipe, _), tasks) = (full_pipe(), LocalSet::new());
+        let events = first.block_on(tasks.run_until(begin_write(pipe.as_ref(), 4, || ())));
+
+        let second = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let seen = second.block_on(tasks.run_until(unblock(move || until_the_end(&events))));
+        assert!(matches!(seen[..], [Event::Answered(Err(_)), Event::Ended]), "{seen:?}");
+    };
+    let short_pause = || {
+        let Some(runtime) = runtime() else { return };
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let events = runtime.block_on(begin_write(file.path(), 32 << 20, || ()));
+
+        let first = events.recv_timeout(Duration::from_secs(6));
+        let mut seen = Vec::from_iter(first);
+        seen.extend(runtime.block_on(unblock(move || until_the_end(&events))));
+        assert!(
+            matches!(seen[..], [Event::BufferFreed(_), Event::Answered(Ok(())), Event::Ended]),
+            "{seen:?}"
+        );
+    };
+
     std::thread::scope(|scope| {
+        scope.spawn(in_other_runtime);
+        scope.spawn(short_pause);
         scope.spawn(|| write(false));
         scope.spawn(|| write(true));
         scope.spawn(open);

@@ -215,7 +215,11 @@ fn a_ring_that_takes_no_entries_reports_its_changes_as_unknown_and_never_makes_t
 fn assert_stays_locked(dir: &std::path::Path) {
     let refusal = DirLock::acquire(dir).unwrap_err();
     assert!(refusal.to_string().contains("restart the process"), "{refusal}");
-    assert!(dir.join(".lock").exists());
+
+    // Only the lock in the kernel keeps other processes out.
+    let inode = std::os::unix::fs::MetadataExt::ino(&dir.join(".lock").metadata().unwrap());
+    let locks = std::fs::read_to_string("/proc/locks").unwrap();
+    assert!(locks.contains(&format!(":{inode} ")), "{inode}: {locks}");
 }
 
 #[cfg(target_env = "gnu")]

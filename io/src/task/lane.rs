@@ -39,7 +39,7 @@ pub(super) struct Helper {
 }
 
 impl Helper {
-    /// Returns when the lane has ended. `is_look_due` is true once in a second, and wakes the helper for that.
+    /// Returns when the lane has ended. `is_look_due` is true once in each [`LOOK_PERIOD`](super::seat::LOOK_PERIOD), and wakes the helper for that.
     pub(super) async fn run(self, lane: Lane, mut is_look_due: impl FnMut(&mut Context<'_>) -> bool) {
         let mut lane: Lane = Box::pin(async {
             let ended = CatchPanic::new(lane).await;
@@ -86,7 +86,7 @@ impl Helper {
         }
 
         while is_look_due(context) {
-            if let Some(lane) = self.seat.look() {
+            if let Some(lane) = self.seat.take_if_not_polled() {
                 tracing::warn!(
                     "the runtime of the log's task does not run, so a thread appends; keep that runtime running"
                 );
@@ -158,7 +158,7 @@ impl RunningTask {
             None => poll(context),
         }
 
-        let waits_for = self.ring.as_ref().and_then(CallersRing::with_calls);
+        let waits_for = self.ring.as_ref().and_then(CallersRing::queue_if_busy);
         match self.polled.take() {
             Some(visit) if visit.wants_to_move && waits_for.is_none() => self.task.give_back(visit.lane),
             Some(visit) => self.task.seat.put_back(Visit { waits_for, ..visit }),
@@ -172,8 +172,8 @@ impl Drop for RunningTask {
     fn drop(&mut self) {
         let waiting = self.task.seat.close();
         let Some(lane) = self.polled.take().map(|visit| visit.lane).or(waiting) else {
-            // There are calls only if the helper has taken the lane from a resting runtime.
-            return self.ring.take().into_iter().for_each(CallersRing::give_up);
+            // There are calls only if the helper has taken the lane from a runtime that did not run.
+            return self.ring.take().into_iter().for_each(CallersRing::abandon_calls);
         };
         let left = self.ring.take().map(CallersRing::leave);
 

@@ -5,13 +5,14 @@
 
 use super::lane;
 use super::mailbox::{Closing, Mailbox};
+use super::seat::LOOK_PERIOD;
 use super::unblock::unblock;
 use crate::disk::BoxFuture;
 use crate::place::ExecutorThread;
 use crate::probe::{BackendChoice, BackendReport};
 use crate::rt::LocalFuture;
 use crate::ticks::Ticks;
-use crate::timer::{SECOND, Timer, unless_stuck};
+use crate::timer::{Timer, unless_stuck};
 use crate::uring::{self, RingFd};
 use futures_channel::oneshot;
 use std::fmt;
@@ -170,7 +171,7 @@ impl Tasks {
     pub(crate) fn run(&self, lane: BoxFuture<'static, ()>, timer: &Arc<Timer>) -> LocalFuture<'static, ()> {
         let (helper, task) = lane::places(self.ring.map(|ring| (ring, Arc::clone(timer))));
         self.executor.spawn(|| task.run());
-        let mut seconds = Ticks::new(Arc::clone(timer), SECOND);
-        Box::pin(helper.run(lane, move |context| seconds.take(context)))
+        let mut looks = Ticks::new(Arc::clone(timer), LOOK_PERIOD);
+        Box::pin(helper.run(lane, move |context| looks.take(context)))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::lane::{Task, places};
 use super::mailbox::Mailbox;
-use super::seat::LOOKS_UNTIL_RESTING;
+use super::seat::LOOKS_UNTIL_TAKEOVER;
 use crate::place::{self, Place, move_to_helper, move_to_task};
 use futures_util::FutureExt;
 use loom::future::block_on;
@@ -64,7 +64,7 @@ fn a_lane_reaches_its_end_whenever_its_task_is_dropped() {
 #[test]
 fn a_lane_reaches_its_end_whenever_the_helper_takes_it_from_its_task() {
     model(|| {
-        let visits = visits(LOOKS_UNTIL_RESTING, |task| block_on(task.run()));
+        let visits = visits(LOOKS_UNTIL_TAKEOVER, |task| block_on(task.run()));
         assert!(matches!(visits[..], [Some(_), Some(Place::Helper), Some(_)]), "{visits:?}");
     });
 }

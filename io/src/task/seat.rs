@@ -6,15 +6,19 @@
 use crate::disk::BoxFuture;
 use crate::executor::wake_guarded;
 use crate::sync::Mutex;
-use crate::timer::PATIENCE_SECONDS;
+use crate::timer::{SECOND, STUCK_AFTER_SECONDS};
 use crate::uring::Ring;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 pub(super) type Lane = BoxFuture<'static, ()>;
 
-/// After this many looks without a poll, the runtime counts as resting.
-pub(super) const LOOKS_UNTIL_RESTING: u32 = 3;
+pub(super) const LOOK_PERIOD: Duration = SECOND;
+/// After this many looks without a poll, the runtime counts as not running.
+pub(super) const LOOKS_UNTIL_TAKEOVER: u32 = 3;
+/// The same for a lane with calls in the ring.
+const LOOKS_UNTIL_GIVE_UP: u32 = STUCK_AFTER_SECONDS;
 
 /// A lane that belongs to its task.
 pub(super) struct Visit {
@@ -40,10 +44,10 @@ impl Seat {
         Arc::new(Seat(Mutex::new(State::default())))
     }
 
-    /// False if the task is gone, or if its runtime rests.
+    /// False if the task is gone, or if its runtime does not run.
     pub(super) fn is_served(&self) -> bool {
         let state = self.0.lock();
-        !state.is_closed && state.looks_since_poll < LOOKS_UNTIL_RESTING
+        !state.is_closed && state.looks_since_poll < LOOKS_UNTIL_TAKEOVER
     }
 
     /// For the helper. Gives the lane back if the task is gone.
@@ -60,15 +64,15 @@ impl Seat {
         Ok(())
     }
 
-    /// For the helper. Returns the lane if the runtime rests. Its calls in the ring then have an unknown outcome, so with such calls this
+    /// One look of the helper. Returns the lane if the runtime does not run. Its calls in the ring then have an unknown outcome, so with such calls this
     /// waits much longer, and the lane never returns to its task.
-    pub(super) fn look(&self) -> Option<Lane> {
+    pub(super) fn take_if_not_polled(&self) -> Option<Lane> {
         let mut state = self.0.lock();
         state.looks_since_poll = state.looks_since_poll.saturating_add(1);
 
         let looks = state.looks_since_poll;
         let taken = state.visit.take_if(|visit| {
-            looks >= if visit.waits_for.is_some() { PATIENCE_SECONDS } else { LOOKS_UNTIL_RESTING }
+            looks >= if visit.waits_for.is_some() { LOOKS_UNTIL_GIVE_UP } else { LOOKS_UNTIL_TAKEOVER }
         });
         state.is_closed |= taken.as_ref().is_some_and(|visit| visit.waits_for.is_some());
 
@@ -105,5 +109,39 @@ impl Seat {
         let before = std::mem::replace(&mut *self.0.lock(), State { is_closed: true, ..State::default() });
         before.task.into_iter().for_each(wake_guarded);
         before.visit.map(|visit| visit.lane)
+    }
+}
+
+#[cfg(all(test, not(loom)))]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::task::Wake;
+
+    struct Woken(AtomicBool);
+
+    impl Wake for Woken {
+        fn wake(self: Arc<Self>) {
+            self.0.store(true, Ordering::SeqCst);
+        }
+    }
+
+    #[test]
+    fn an_idle_lane_stays_with_a_task_that_is_polled_whenever_it_is_woken() {
+        let (seat, woken) = (Seat::new(), Arc::new(Woken(AtomicBool::new(true))));
+        let waker = Waker::from(Arc::clone(&woken));
+        assert!(seat.hand_over(Box::pin(std::future::pending())).is_ok());
+
+        for _ in 0..2 * LOOKS_UNTIL_TAKEOVER {
+            assert!(woken.0.swap(false, Ordering::SeqCst));
+            let Poll::Ready(Some(visit)) = seat.poll_take(&mut Context::from_waker(&waker)) else {
+                panic!("no lane")
+            };
+            seat.put_back(visit);
+            assert!(seat.take_if_not_polled().is_none() && seat.is_served());
+        }
+
+        assert!(seat.take_if_not_polled().is_none());
+        assert!(seat.take_if_not_polled().is_some() && !seat.is_served());
     }
 }

@@ -40,11 +40,11 @@ impl CallersRing {
         CallersRing(fd)
     }
 
-    pub(crate) fn with_calls(&self) -> Option<Arc<Ring>> {
+    pub(crate) fn queue_if_busy(&self) -> Option<Arc<Ring>> {
         match self.0 {}
     }
 
-    pub(crate) fn give_up(self) {
+    pub(crate) fn abandon_calls(self) {
         match self.0 {}
     }
 

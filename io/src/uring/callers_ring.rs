@@ -3,8 +3,8 @@
 //! The task submits them at once, because a runtime that is never idle would not. The runtime delivers the completions. While a call is
 //! in flight, the task submits again at each [`TICK`]: the kernel may have refused, or the program may have filled the ring.
 //!
-//! The owner of the ring can submit a refused entry at any later time, so the lane waits for it. After [`PATIENCE_SECONDS`] in which the kernel
-//! refuses or the runtime rests, the lane gives the ring up. Its calls then have an unknown outcome, and their buffers are never freed.
+//! The owner of the ring can submit a refused entry at any later time, so the lane waits for it. After [`STUCK_AFTER_SECONDS`] in which the kernel
+//! refuses or the runtime does not run, the lane gives the ring up. Its calls then have an unknown outcome, and their buffers are never freed.
 
 use super::call::OutcomeUnknown;
 use super::entry::{Abandoned, AtDrop, InRing, begin_on_worker};
@@ -15,8 +15,9 @@ use crate::disk::BoxFuture;
 use crate::error::with_causes;
 use crate::place::ExecutorThread;
 use crate::ticks::Ticks;
-use crate::timer::{PATIENCE_SECONDS, SECOND, Sleep, Timer, unless_stuck};
+use crate::timer::{SECOND, STUCK_AFTER_SECONDS, Sleep, Timer, unless_stuck};
 use futures_util::FutureExt;
+use futures_util::future::join_all;
 use rustix::io::Errno;
 use std::cell::RefCell;
 use std::future::poll_fn;
@@ -67,14 +68,13 @@ impl CallersRing {
     }
 
     /// `None` if no call is in flight.
-    pub(crate) fn with_calls(&self) -> Option<Arc<Ring>> {
+    pub(crate) fn queue_if_busy(&self) -> Option<Arc<Ring>> {
         (!self.calls.is_empty()).then(|| Arc::clone(&self.queue))
     }
 
-    /// True if the kernel refuses the ring for good, or if the task has outlived the runtime of the ring, in another one.
+    /// True if the ring has given no result for too long, or if the task has outlived the runtime of the ring, in another one.
     pub(crate) fn is_gone(&self) -> bool {
-        self.submitter.is_refused_for_good()
-            || (!self.submitter.fd.is_current() && self.submitter.fd.is_closed())
+        self.submitter.is_stuck() || (!self.submitter.fd.is_current() && self.submitter.fd.is_closed())
     }
 
     /// Answers the calls that have ended, polls the lane, and submits its new calls.
@@ -103,8 +103,8 @@ impl CallersRing {
         }
     }
 
-    /// Answers the calls without waiting for them.
-    pub(crate) fn give_up(self) {
+    /// Answers the calls without waiting for them, and leaks their buffers.
+    pub(crate) fn abandon_calls(self) {
         self.queue.give_up();
         for (call, _reply) in self.calls {
             call.abandon(self.submitter.fd.is_closed());
@@ -114,8 +114,8 @@ impl CallersRing {
     /// For a task that ends. The future works on any thread. It waits until the kernel has ended each call, and only then
     /// frees the buffers and answers.
     pub(crate) fn leave(self) -> BoxFuture<'static, ()> {
-        if self.submitter.is_refused_for_good() {
-            self.give_up();
+        if self.submitter.is_stuck() {
+            self.abandon_calls();
             return Box::pin(async {});
         }
 
@@ -135,9 +135,12 @@ impl CallersRing {
         }
 
         Box::pin(async move {
-            for (abandoned, mut reply) in left {
-                let advice = "the task of a log was dropped during a write; the log waits until that runtime of tokio-uring runs or is dropped";
-                if unless_stuck(&timer, advice, wait_for(abandoned, fd, &timer)).await.is_none() {
+            let (calls, replies): (Vec<_>, Vec<_>) = left.into_iter().unzip();
+            let ended = join_all(calls.into_iter().map(|call| wait_for(call, fd, &timer)));
+
+            let advice = "the task of a log was dropped during a write; the log waits until that runtime of tokio-uring runs or is dropped";
+            if unless_stuck(&timer, advice, ended).await.is_none() {
+                for mut reply in replies {
                     reply.set(Some(Err(io::Error::other(OutcomeUnknown::NoResult))));
                 }
             }
@@ -163,25 +166,26 @@ async fn wait_for(call: Abandoned, fd: RingFd, timer: &Arc<Timer>) {
 struct Submitter {
     fd: RingFd,
     ticks: Ticks,
-    /// The submissions that have failed in a row.
-    refusals: u32,
+    /// The submissions in a row that can bring no result: the kernel has refused them, or the task ran in another runtime.
+    in_vain: u32,
 }
 
 impl Submitter {
     fn new(fd: RingFd, timer: Arc<Timer>) -> Submitter {
-        Submitter { fd, ticks: Ticks::new(timer, TICK), refusals: 0 }
+        Submitter { fd, ticks: Ticks::new(timer, TICK), in_vain: 0 }
     }
 
-    fn is_refused_for_good(&self) -> bool {
-        TICK * self.refusals >= SECOND * PATIENCE_SECONDS
+    fn is_stuck(&self) -> bool {
+        TICK * self.in_vain >= SECOND * STUCK_AFTER_SECONDS
     }
 
     fn submit(&mut self) {
         let submitted = self.fd.submit();
-        if let (Err(error), 0) = (&submitted, self.refusals) {
+        if let (Err(error), 0) = (&submitted, self.in_vain) {
             tracing::warn!(%error, "the kernel takes no work from the ring of this runtime; appends wait until it does");
         }
-        self.refusals = if submitted.is_err() { self.refusals.saturating_add(1) } else { 0 };
+        self.in_vain =
+            if submitted.is_ok() && self.fd.is_current() { 0 } else { self.in_vain.saturating_add(1) };
     }
 
     fn poll_ticks(&mut self, context: &mut Context<'_>) {

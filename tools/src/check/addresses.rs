@@ -1,6 +1,6 @@
 //! How Kafka reads hosts, ports, and maps such as `IN:SSL,OUT:PLAINTEXT`. No name is looked up.
 
-use kraftlog_codecs::properties::{Address, trim};
+use kraftlog_codecs::properties::{AddressParts, trim};
 use std::collections::BTreeMap;
 
 /// The host on which a listener accepts all connections. Nobody can connect to it.
@@ -12,7 +12,7 @@ pub(super) fn is_host(text: &str) -> bool {
 
 /// The host of `HOST:PORT` or `NAME://HOST:PORT`, without brackets. `None` if Kafka refuses the address.
 pub(super) fn host_of(address: &str) -> Option<&str> {
-    let Address { name, host, port, .. } = Address::split(address)?;
+    let AddressParts { name, host, port, .. } = AddressParts::split(address)?;
 
     let has_name = is_host(name) && !name.contains(':');
     let has_port = !port.starts_with('+') && port.parse::<u16>().is_ok();

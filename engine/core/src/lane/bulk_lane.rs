@@ -135,7 +135,7 @@ impl BulkLane {
         let name = names::checkpoint_part_name(id.end_offset.0, id.epoch.0, random);
         let path = self.shared.part_dir.join(name);
         let how = OpenHow::CreateNew { mode: PRIVATE_MODE };
-        let file = self.disk.open(&path, how).await.map_err(SnapshotWriteError::Io)?;
+        let file = self.disk.open(&path, how).await.map_err(|cause| self.failed(cause))?;
         let part = Part { id, path, file, len: 0, dirty: 0, failed: None, removed: false, span };
         self.parts.insert(writer, part);
         Ok(())
@@ -304,6 +304,9 @@ impl BulkLane {
         {
             let path = part.path.display();
             tracing::warn!(target: target!(), %cause, %path, "cannot remove the file of an unfinished snapshot; the next open removes it");
+            if fences(&cause) {
+                self.shared.fence(cause);
+            }
         }
     }
 

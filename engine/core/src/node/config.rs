@@ -10,7 +10,7 @@ use super::log_properties::{NOT_AN_INT, number};
 use crate::settings::{Mistake, Remark, Settings};
 use crate::values::config::{LogConfig, Role};
 use crate::values::ids::{Endpoint, NodeId, Voter, VoterSet};
-use kraftlog_codecs::properties::{Address, Properties, split_list, trim};
+use kraftlog_codecs::properties::{AddressParts, Properties, split_list, trim};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -425,7 +425,7 @@ fn voters(entries: Vec<String>) -> Result<Vec<StaticVoter>, ConfigError> {
         let bad = || ConfigError::VoterEntry { entry: entry.clone() };
         let (id, address) = entry.split_once('@').ok_or_else(bad)?;
         let id = NodeId(id.parse().map_err(|_| ConfigError::VoterId { text: id.to_owned() })?);
-        let Address { host, port, .. } = Address::split(address).ok_or_else(bad)?;
+        let AddressParts { host, port, .. } = AddressParts::split(address).ok_or_else(bad)?;
         let port: u16 = port.parse().map_err(|_| bad())?;
         // If an id is repeated, the last entry counts, as in Kafka.
         voters.retain(|v| v.id != id);

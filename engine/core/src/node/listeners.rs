@@ -1,6 +1,7 @@
 //! The listeners of a node: `listeners`, `advertised.listeners`, and which of them are for controllers.
 
 use super::config_error::ConfigError;
+use kraftlog_codecs::properties::AddressParts;
 use kraftlog_codecs::properties::{Properties, split_list, trim};
 
 /// One entry of `listeners` or `advertised.listeners`.
@@ -94,11 +95,9 @@ fn parse_all(text: &str, known: &[String]) -> Result<Vec<Listener>, ConfigError>
 
 /// Parses `NAME://host:port`. The host may be empty or in brackets.
 pub fn parse(entry: &str) -> Option<Listener> {
-    let (name, address) = entry.split_once("://")?;
-    let (host, port) = address.rsplit_once(':')?;
+    let AddressParts { name, host, port, .. } =
+        AddressParts::split(entry).filter(|_| entry.contains("://"))?;
     let port: i32 = port.parse().ok()?;
-    let host = host.strip_prefix('[').unwrap_or(host);
-    let host = host.strip_suffix(']').unwrap_or(host);
     let is_legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'%' | b'.' | b'_' | b':');
     if !host.bytes().all(is_legal) {
         return None;

@@ -9,13 +9,13 @@ use kraftlog_io::{IoError, IoErrorKind};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// The same call may work later (queue or disk full; no file handles, threads, or memory). Nothing was changed, except for the vote of a campaign.
+    /// The same call may work later (queue or disk full; no file handles, threads, or memory; other nodes must answer first). Nothing was changed, except for the vote of a campaign.
     Retry,
     /// The call is wrong and will stay wrong.
     Invalid,
     /// The call is understood and refused, because it could lose or mix data.
     Refused,
-    /// Bytes on disk are damaged.
+    /// Bytes on disk or from the leader are damaged, or the disk has reported an error.
     Corrupt,
     /// The log is fenced or closed, and writes nothing more. Open it again.
     Fenced,

@@ -140,7 +140,7 @@ pub(super) async fn read(
 /// A clean stop does not close a replica that is set aside, so its last segment can have preallocated space. The join cuts that segment where
 /// Kafka's recovery would.
 fn before_join(last: &SegmentEnd, known: Checkpoints) -> Checkpoints {
-    if last.is_exact() {
+    if last.reaches_file_end() {
         return known;
     }
     Checkpoints { is_clean: false, recovery_point: Some(last.segment.base), ..known }
@@ -160,7 +160,7 @@ impl SegmentEnd {
         Ok(SegmentEnd { segment, open, sought })
     }
 
-    fn is_exact(&self) -> bool {
+    fn reaches_file_end(&self) -> bool {
         self.sought.position >= self.segment.len
     }
 }
@@ -183,7 +183,7 @@ impl Log {
     ) -> Result<(), Unreadable> {
         if let Some(segment) = trusted.iter().rfind(|segment| segment.len > 0) {
             let end = match clean_end.filter(|end| end.segment.base == segment.base) {
-                Some(end) if end.is_exact() => end,
+                Some(end) if end.reaches_file_end() => end,
                 Some(end) if end.open.has_old_message(end.sought.position).await? => {
                     return Err(Unreadable::OldFormat(names::segment_name(segment.base)));
                 }

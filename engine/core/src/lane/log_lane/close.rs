@@ -41,7 +41,10 @@ impl LogLane {
     }
 
     async fn write_small_files(&mut self) -> Result<(), IoError> {
-        self.active.write_indexes(&self.shared.contents).await?;
+        self.active
+            .write_indexes(&self.shared.contents)
+            .await
+            .inspect_err(|cause| self.fence_if_unknown(cause))?;
         if self.shared.contents.with(|contents| self.epochs_are_missing(contents)) {
             self.write_epochs().await?;
         }

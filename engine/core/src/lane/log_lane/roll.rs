@@ -48,7 +48,7 @@ impl LogLane {
             (contents.active().bytes, contents.ends().end)
         });
         tracing::Span::current().record("base", base.0).record("bytes", written);
-        self.write_index_entries().await;
+        self.write_index_entries().await?;
         self.trim_and_look(written).await?;
         self.fence_if_other_dir().await?;
 
@@ -57,6 +57,7 @@ impl LogLane {
         let next = match ActiveSegment::create(disk, part_dir, base).await {
             Ok(next) => next,
             Err(cause) => {
+                self.fence_if_unknown(&cause);
                 // The log continues in the old segment. Kafka refuses a log with an empty segment in the middle; our
                 // own open removes it.
                 remove_segment(disk, part_dir, base)

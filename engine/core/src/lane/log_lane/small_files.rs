@@ -48,19 +48,22 @@ impl LogLane {
         if !self.shared.contents.with(|contents| self.has_due_files(contents, now)) {
             return;
         }
-        self.write_index_entries().await;
-        if self.state_file.is_old(now) {
+        if self.write_index_entries().await.is_ok() && self.state_file.is_old(now) {
             move_to_helper().await;
             self.renew_state().await;
         }
     }
 
-    /// Writes the index entries of the last appends. If it fails, they stay in memory.
-    pub(crate) async fn write_index_entries(&mut self) {
-        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
+    /// Writes the index entries of the last appends. If it fails, they stay in memory. Only an unknown outcome is an error, and fences the log.
+    pub(crate) async fn write_index_entries(&mut self) -> Result<(), IoError> {
+        let Err(error) = self.active.write_indexes(&self.shared.contents).await else { return Ok(()) };
+        if fences(&error) {
             self.fence_if_unknown(&error);
-            tracing::warn!(target: target!(), %error, "index entries are written later; the next open rebuilds the index if they are lost");
+            return Err(error);
         }
+
+        tracing::warn!(target: target!(), %error, "index entries are written later; the next open rebuilds the index if they are lost");
+        Ok(())
     }
 
     /// Replaces `kraftlog.state` between two groups.
@@ -95,10 +98,7 @@ impl LogLane {
     /// Replaces `kraftlog.state`. To be called when everything written is durable.
     pub(crate) async fn write_state(&mut self, clean: bool) -> Result<(), IoError> {
         // The state describes the index files too.
-        if let Err(error) = self.active.write_indexes(&self.shared.contents).await {
-            self.fence_if_unknown(&error);
-            tracing::debug!(target: target!(), %error, "index entries are written later");
-        }
+        self.write_index_entries().await?;
         let group_bytes_max = self.state_file.group_bytes_since;
         self.replace(STATE_FILE, &self.state(clean, |_, _| {})).await?;
         self.state_file =

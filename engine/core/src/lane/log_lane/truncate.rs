@@ -110,7 +110,7 @@ impl LogLane {
         }
         self.fence_if_segment_changed().await.map_err(|cause| self.not_truncated(cause))?;
         // The times of the records that stay are read from the file.
-        self.write_index_entries().await;
+        self.write_index_entries().await.map_err(|cause| self.not_truncated(cause))?;
         let to = self.find_end(wanted).await.map_err(|cause| match cause {
             ReadError::Io(cause) => TruncateError::Io(cause),
             damaged => TruncateError::Damaged(damaged),
@@ -209,7 +209,7 @@ impl LogLane {
         self.shared.contents.change_quietly(|contents| {
             contents.active_segment_mut().indexer.take_over(&times[..kept]);
         });
-        self.write_index_entries().await;
+        self.write_index_entries().await?;
         self.epochs_on_disk = None;
         // From now on, a torn write is at most as large as a group again.
         match self.write_epochs_and_state().await {
