@@ -61,7 +61,7 @@ impl Goal {
 
     pub(super) fn may_be_of_other_restore(&self, live: &Image, args: &RevertArgs) -> bool {
         let Goal::Script(script) = self else { return false };
-        !block_on(script.is_of_last_restore(&*PortableDisk::new(), &args.source, live))
+        !block_on(script.is_proven_of_last_restore(&*PortableDisk::new(), &args.source, live))
     }
 
     /// True for a script of 0.1.2.

@@ -118,7 +118,7 @@ impl ConfigChange<'_> {
             Ok(ms) if self.name.ends_with(".ms") => {
                 // 90 minutes are not 1 hour.
                 let unit = DURATIONS.iter().find(|(unit, _)| ms >= 10 * unit || (ms > 0 && ms % unit == 0));
-                // Somebody may have meant days.
+                // A short retention gets its unit, too: an operator who writes 30 may mean days.
                 let of_retention =
                     (ms > 0 && self.name.contains("retention.")).then_some(&(1, "millisecond"));
                 unit.or(of_retention).map(|unit| Value::Duration(ms / unit.0, *unit))

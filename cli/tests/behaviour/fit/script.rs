@@ -114,6 +114,11 @@ fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory
 
     assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "another restore").out, "");
 
+    // The old script has the edits of the operator, who copies it over the new one.
+    let slip = format!("cp {SCRIPT} right; cp script {SCRIPT}; sh {SCRIPT} --bootstrap-server b");
+    assert_eq!(with_kafka_tools(&cluster, &slip).expect(5, "another restore").out, "");
+    succeeded(cluster.place.shell(&format!("cp right {SCRIPT}")));
+
     // In a container, the directory may have another path than during the restore.
     let moved = "mv d1 moved; sh moved/__cluster_metadata-0/kraftlog.settings.sh --bootstrap-server b";
     assert_eq!(succeeded(with_kafka_tools(&cluster, moved)).lines().count(), 2);
@@ -129,6 +134,15 @@ fn a_script_of_0_1_2_needs_a_plan_unless_it_is_beside_the_log_of_a_node_in_the_p
     let end = |script| place.run(&["revert", script, "--end-suspension", "-c", "F", "--yes"]);
 
     end("abandoned/__cluster_metadata-0/kraftlog.settings.sh").expect(5, "nothing proves that");
+    let epoch = kraftlog_tools::restore::settings_script::SettingsScript::parse(&place.read("script"))
+        .unwrap()
+        .epoch
+        .unwrap();
+    let earlier = String::from_utf8(place.read("script"))
+        .unwrap()
+        .replace(&format!(":{epoch}}}"), &format!(":{}}}", epoch - 1));
+    place.write("d1/__cluster_metadata-0/earlier", earlier);
+    end("d1/__cluster_metadata-0/earlier").expect(5, "nothing proves that");
     let refused = end("script").expect(5, "nothing proves that");
 
     let plan = place.shell(refused.err.lines().last().unwrap()).expect(0, "check each value");

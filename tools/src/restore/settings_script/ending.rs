@@ -46,7 +46,7 @@ impl SettingsScript {
 
     /// What the script asks of the cluster with the state `live`.
     ///
-    /// This refuses only a script that is sure to be of another restore. Ask [`is_of_last_restore`](SettingsScript::is_of_last_restore), too.
+    /// This refuses only a script that is sure to be of another restore. Ask [`is_proven_of_last_restore`](SettingsScript::is_proven_of_last_restore), too.
     ///
     /// # Errors
     /// [`ScriptError::OtherRestore`] and [`ScriptError::TooLarge`].

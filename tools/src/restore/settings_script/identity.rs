@@ -1,5 +1,5 @@
 //! Whether a script is of the last restore of a cluster. Two restores of one cluster can have epochs that are close, so the epoch of a script
-//! can only prove that it is not. There are two proofs that it is:
+//! can only prove that it is of another restore. There are two proofs that it is of the last one:
 //!
 //! - Each restore ends with a random next producer id, which every snapshot keeps. Kafka adds only whole blocks to it. So the next producer
 //!   id of the cluster is that of the script, plus a limited number of blocks. Another restore has such an id in one of 50 million cases.
@@ -37,7 +37,7 @@ impl SettingsScript {
 
     /// True if this script is proven to be of the last restore of the cluster with the state `live`. It was read from `path`.
     /// Otherwise its retentions may be too short, so let an operator read the plan before it is applied.
-    pub async fn is_of_last_restore(&self, disk: &dyn Disk, path: &Path, live: &Image) -> bool {
+    pub async fn is_proven_of_last_restore(&self, disk: &dyn Disk, path: &Path, live: &Image) -> bool {
         let Some(epoch) = self.epoch.filter(|_| self.refuse_other_restore(live).is_ok()) else {
             return false;
         };

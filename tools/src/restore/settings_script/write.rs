@@ -6,6 +6,7 @@
 use super::super::fit::{FittedTopic, SUSPENDED_SETTINGS};
 use super::super::summary::FitSummary;
 use super::script::{Header, LINES_END, LINES_START, is_plain};
+use crate::offline::history::EPOCH_DISTANCE;
 use std::path::Path;
 
 const INTRODUCTION: &str = "#!/bin/sh
@@ -62,7 +63,8 @@ has_only_connection() {
 has_only_connection "$@" || { echo "usage: sh $0 --bootstrap-server HOST:PORT [--command-config FILE]; nothing was changed" >&2; exit 2; }
 
 if [ -r "$own_config" ]; then
-    echo "connecting to the controllers of $own_config" >&2
+    [ -w . ] || { echo "kraftlog keeps a copy for an undo in the present directory; run this in one that you can write; nothing was changed" >&2; exit 2; }
+    echo "connecting to the controllers of $own_config; the address and the login in this command count only if that fails" >&2
     run_revert -c "$own_config" --timeout 20
     revert_status=$?
     # Only these mean that nothing was changed or refused: no access, no answer, no program.
@@ -75,21 +77,25 @@ fi
 
 /// The way without kraftlog. It must not have the option of a topic as one word, because a reader takes that for a misplaced line.
 const FALLBACK: &str = r##"
-header_field() { sed -n "s/^# kraftlog_restore .*\"$1\":\"*\([^\",}]*\).*/\1/p" "$0"; }
+header_field() { sed -n "s/^[[:space:]]*# kraftlog_restore .*\"$1\":\"*\([^\",}]*\).*/\1/p" "$0"; }
 quorum_field() { printf '%s\n' "$quorum_status" | sed -n "s/^$1:[[:space:]]*//p"; }
 is_own_cluster() { [ -n "$found_id" ] && [ "$found_id" = "$own_id" ]; }
-is_beside_own_log() { [ -n "$own_header" ] && grep -qsxF -e "$own_header" "$log_folder/kraftlog.settings.sh"; }
+is_epoch_possible() { [ "$found_epoch" -ge "$own_epoch" ] && [ "$found_epoch" -lt $((own_epoch + epoch_distance)) ]; }
+has_own_fit() { is_epoch_possible && grep -qs "^{\"version\":[0-9]*,\"epoch\":$own_epoch," "$log_folder/kraftlog.fit"; }
 has_found_epoch() { [ -n "$found_epoch" ] && grep -qs "\"leaderEpoch\": *${found_epoch}[^0-9]" "$log_folder/quorum-state"; }
 is_confirmed() { [ -n "$found_epoch" ] && [ "${CHECKED_IN_EPOCH:-}" = "$found_epoch" ]; }
-is_own_restore() { is_confirmed || { is_beside_own_log && has_found_epoch; }; }
+is_own_restore() { is_confirmed || { has_own_fit && has_found_epoch; }; }
 stop_with() { echo "$2; nothing was changed" >&2; exit "$1"; }
 
 quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 "kafka-metadata-quorum.sh cannot check the cluster: see its message above"
-own_header=$(grep '^# kraftlog_restore ' "$0") log_folder=$(dirname "$0")
+log_folder=$(dirname "$0")
 [ -r "$log_folder/quorum-state" ] || log_folder=$own_log
 own_id=$(header_field clusterId) own_epoch=$(header_field epoch) found_id=$(quorum_field ClusterId) found_epoch=$(quorum_field LeaderEpoch)
 is_own_cluster || stop_with 5 "this script is of the cluster $own_id, but these brokers belong to $found_id: check the address"
-is_own_restore || stop_with 5 "this script is of the restore with epoch $own_epoch, and the cluster is in epoch $found_epoch. No log here shows that both belong together, so it may be of another restore: run the script beside the log of the cluster's last restore, on that node and as its user. If this is that script, or if you have checked each line, put CHECKED_IN_EPOCH=$found_epoch before this command"
+is_epoch_possible || stop_with 5 "this script is of the restore with epoch $own_epoch, but the cluster, which is in epoch $found_epoch, comes from another restore: use the script that the last restore has written beside its log"
+is_own_restore || stop_with 5 "nothing in $log_folder proves that this script is of the cluster's last restore, so it may be of another restore.
+Go to the node of the last restore, and run the script that it has written beside its log, as the user of that node.
+Only if this is that script, or if you have checked each line, put CHECKED_IN_EPOCH=$found_epoch before this command"
 
 # Of two lines for one topic, the first would end the suspension, and the second would be skipped.
 named_twice=$(topic_lines | sed -n 's/^[[:space:]]*-[-]topic[ =] *\([^ ]*\).*/\1/p' | sort | uniq -d)
@@ -154,7 +160,7 @@ impl FitSummary {
         format!(
             "{INTRODUCTION}{header}\n\n\
              topic_lines() {{\n    {LINES_START}\n{lines}{LINES_END}\n}}\n\n\
-             suspended_settings='{suspended}'\nown_log={log}\n\
+             suspended_settings='{suspended}'\nepoch_distance={EPOCH_DISTANCE}\nown_log={log}\n\
              own_config={config}\nown_program={program}\n{CODE}{FALLBACK}"
         )
     }
