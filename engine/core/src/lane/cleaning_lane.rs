@@ -2,8 +2,8 @@
 //!
 //! Order: read the complete snapshot and check it, unless this process has done so before; the log lane moves the log
 //! start and records it; remove the segments before it, the oldest first, each durably before the next one; remove older
-//! snapshots. A crash leaves a log that starts earlier, and the next cleaning continues. Files that could not be removed
-//! are tried again first.
+//! snapshots. A crash leaves a log that starts earlier, and the next cleaning continues if the new start was stored.
+//! Files that could not be removed are tried again first.
 //!
 //! The lane starts when it is first needed: for a call, as soon as the log has two snapshots, because without a second
 //! one nothing is removed, or to continue a removal that was interrupted before a restart. From then on it cleans every

@@ -22,7 +22,8 @@ impl Member {
     /// True from the format of a controller until it has voted in the first election of its cluster, or has fetched all that a leader has committed.
     ///
     /// It may replace a lost disk. So it votes for no candidate that has records, not even for itself, unless it is one of two static voters. A voter
-    /// also becomes new if it starts with a missing or [outdated](crate::OpenReport::outdated_vote) `quorum-state`. An only static voter is never new.
+    /// with records also becomes new if it starts with a missing or [outdated](crate::OpenReport::outdated_vote) `quorum-state`, unless it is the only
+    /// voter. An only static voter is never new.
     pub fn is_new_voter(&self) -> bool {
         // In this order, because the mark is stored before the first epoch.
         self.is_new_in_epoch_zero() || self.is_marked_new()
