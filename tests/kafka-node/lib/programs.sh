@@ -50,7 +50,11 @@ panic_is_exception() {
     grep -q "$thrown" "$where" && grep -q "$panicked" "$where"
 }
 
-unit_tests() { program tests Suite "$adapter/expected-failures.txt" && has_no "$panicked" "$where"; }
+unit_tests() {
+    # Suite sets the random seed of each test.
+    local jvm=("${jvm[@]}" --add-opens java.base/java.lang=ALL-UNNAMED)
+    program tests Suite "$adapter/expected-failures.txt" && has_no "$panicked" "$where"
+}
 
 lost_election() { program tests Simulation lost-election && engine_was_quiet "$where"; }
 

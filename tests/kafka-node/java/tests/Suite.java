@@ -9,6 +9,7 @@ import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -17,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * `Suite LIST` runs Kafka's unit tests, and compares their failures with the list of expected ones. Prints each surprise, and then
@@ -34,11 +36,15 @@ public final class Suite implements TestExecutionListener {
     /** For the name of a test, a part of the text with which it fails. */
     private final Map<String, String> expected = new TreeMap<>();
     private final Set<String> seen = new HashSet<>();
+    private final Field randomSeed;
     private int passed;
     private int finished;
     private int surprises;
 
-    private Suite(Path list) throws IOException {
+    private Suite(Path list) throws IOException, NoSuchFieldException {
+        randomSeed = Thread.class.getDeclaredField("threadLocalRandomSeed");
+        randomSeed.setAccessible(true);
+
         for (String line : Files.readAllLines(list)) {
             if (!line.isBlank() && !line.startsWith("#")) {
                 String[] nameAndText = line.split(" +", 2);
@@ -47,7 +53,7 @@ public final class Suite implements TestExecutionListener {
         }
     }
 
-    public static void main(String[] args) throws IOException {
+    public static void main(String[] args) throws IOException, NoSuchFieldException {
         var request = LauncherDiscoveryRequestBuilder.request()
             .configurationParameter("junit.jupiter.extensions.autodetection.enabled", "true")
             .selectors(CLASSES.stream().map(name -> DiscoverySelectors.selectClass("org.apache.kafka." + name)).toList());
@@ -55,6 +61,20 @@ public final class Suite implements TestExecutionListener {
         var suite = new Suite(Path.of(args[0]));
         LauncherFactory.create().execute(request.build(), suite);
         System.exit(suite.report() ? 0 : 1);
+    }
+
+    /**
+     * Some of Kafka's tests draw two node ids, and fail if these happen to be equal. So each test gets the same numbers in each run.
+     * A test runs on the thread of this listener. ThreadLocalRandom has no public way to set its seed.
+     */
+    @Override
+    public void executionStarted(TestIdentifier test) {
+        ThreadLocalRandom.current();
+        try {
+            randomSeed.setLong(Thread.currentThread(), test.getUniqueId().hashCode());
+        } catch (IllegalAccessException error) {
+            surprise("cannot set the seed of " + nameOf(test) + ": " + error);
+        }
     }
 
     @Override
