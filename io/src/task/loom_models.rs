@@ -24,7 +24,7 @@ fn visits(mut looks: u32, executor: impl FnOnce(Task)) -> Vec<Option<Place>> {
     };
 
     let is_look_due = move |_: &mut Context<'_>| looks.checked_sub(1).map(|left| looks = left).is_some();
-    let helper = thread::spawn(|| block_on(helper.run(Box::pin(lane), is_look_due)));
+    let helper = thread::spawn(move || block_on(helper.run(Box::pin(lane), is_look_due)));
     executor(task);
     helper.join().unwrap();
     noted.try_iter().collect()
