@@ -14,14 +14,14 @@ use rustix::fd::{AsFd, BorrowedFd};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 /// An open file or directory.
 #[derive(Clone)]
 pub(super) struct Handle {
     file: Arc<File>,
-    pub(super) path: PathBuf,
+    pub(super) path: Arc<Path>,
     pub(super) route: Route,
     overwrites_blocks: OnceLock<bool>,
 }
@@ -30,7 +30,7 @@ impl Handle {
     pub(super) fn new(file: File, path: &Path, route: &Route) -> Handle {
         Handle {
             file: Arc::new(file),
-            path: path.to_path_buf(),
+            path: path.into(),
             route: route.clone(),
             overwrites_blocks: OnceLock::new(),
         }
@@ -79,7 +79,7 @@ impl Handle {
         }
         // The ring gets only the spare capacity, so the earlier bytes are not lost if the ring stops.
         let call = Call::Read { file: Arc::clone(&self.file), position, len, buf: buf.split_off(buf.len()) };
-        if let Some(Value::Read(new)) = ring.call(call).await.transpose()? {
+        if let Some(Value::Read(new)) = ring.call(call, &self.path).await.transpose()? {
             let count = new.len();
             buf.unsplit(new);
             return Ok(count);
@@ -92,7 +92,7 @@ impl Handle {
     pub(super) async fn write(&self, position: u64, bufs: &[Bytes], is_synced: bool) -> io::Result<usize> {
         let call = |file| Call::Write { file, position, bufs: bufs.to_vec(), is_synced };
         if let Some(ring) = self.route.ring(if is_synced { Kind::Sync } else { Kind::Buffered })
-            && let Some(value) = ring.call(call(Arc::clone(&self.file))).await.transpose()?
+            && let Some(value) = ring.call(call(Arc::clone(&self.file)), &self.path).await.transpose()?
         {
             let Value::Count(count) = value else { unreachable!("a write returns a count") };
             return Ok(count);
@@ -147,6 +147,6 @@ impl Handle {
     }
 
     async fn through_ring(&self, kind: Kind, call: impl FnOnce(Arc<File>) -> Call) -> Answer {
-        self.route.ring(kind)?.call(call(Arc::clone(&self.file))).await
+        self.route.ring(kind)?.call(call(Arc::clone(&self.file)), &self.path).await
     }
 }

@@ -28,7 +28,7 @@ impl KeptDirs {
             let handle = names::open_dir(route, dir).await?;
             let mut open = self.open.lock();
             // Another operation may have opened it meanwhile.
-            if !open.iter().any(|kept| kept.path == dir) {
+            if !open.iter().any(|kept| *kept.path == *dir) {
                 open.push(handle);
             }
             return Ok(());
@@ -57,12 +57,12 @@ impl KeptDirs {
     /// Removes an empty directory. A new one may get its path.
     pub(super) async fn remove(&self, route: &Route, dir: &Path) -> Result<()> {
         names::remove_dir(route, dir).await?;
-        self.open.lock().retain(|kept| kept.path != dir);
+        self.open.lock().retain(|kept| *kept.path != *dir);
         Ok(())
     }
 
     fn get(&self, dir: &Path) -> Option<Handle> {
-        self.open.lock().iter().find(|kept| kept.path == dir).cloned()
+        self.open.lock().iter().find(|kept| *kept.path == *dir).cloned()
     }
 }
 

@@ -3,7 +3,6 @@
 //! A lane with a [task](crate::task) ignores the route of its disk. Only its writes and syncs in the task use a ring, that of the caller.
 
 use crate::error::{IoError, Op};
-use crate::lock::keep_locks_of_ancestors;
 use crate::place::{self, Place};
 use crate::together::is_together;
 use crate::uring::call::{Answer, OutcomeUnknown};
@@ -95,13 +94,8 @@ pub(super) async fn or_plain(answer: Answer, plain: impl FnOnce() -> io::Result<
 }
 
 /// The error of a call. A change with an unknown outcome counts as a failed sync, so that nobody builds on it.
-/// If that change may still come, this also keeps its directory locked. Each error of a ring passes here.
 pub(super) fn failed(op: Op, path: &Path, cause: io::Error) -> IoError {
-    let unknown = cause.get_ref().and_then(|inner| inner.downcast_ref::<OutcomeUnknown>());
-    if unknown.is_some_and(OutcomeUnknown::may_come_later) {
-        keep_locks_of_ancestors(path);
-    }
-    IoError::new(if unknown.is_some() { Op::Sync } else { op }, path, cause)
+    IoError::new(if OutcomeUnknown::of(&cause).is_some() { Op::Sync } else { op }, path, cause)
 }
 
 #[cfg(all(test, feature = "testing"))]

@@ -9,6 +9,7 @@ use crate::rt::LocalFuture;
 use crate::timer::Timer;
 use call::{Answer, Call};
 use std::future::Ready;
+use std::path::Path;
 use std::sync::Arc;
 use std::task::Context;
 
@@ -17,7 +18,7 @@ pub(crate) const IS_BUILT: bool = false;
 pub(crate) enum Ring {}
 
 impl Ring {
-    pub(crate) fn call(&self, _call: Call) -> Ready<Answer> {
+    pub(crate) fn call(&self, _call: Call, _path: &Arc<Path>) -> Ready<Answer> {
         match *self {}
     }
 

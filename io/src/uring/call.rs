@@ -111,6 +111,10 @@ pub(crate) enum OutcomeUnknown {
 }
 
 impl OutcomeUnknown {
+    pub(crate) fn of(error: &io::Error) -> Option<&OutcomeUnknown> {
+        error.get_ref()?.downcast_ref()
+    }
+
     /// True if the kernel may still make the change.
     pub(crate) fn may_come_later(&self) -> bool {
         match self {

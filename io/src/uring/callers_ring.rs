@@ -8,7 +8,7 @@
 
 use super::call::OutcomeUnknown;
 use super::entry::{Abandoned, AtDrop, InRing, begin_on_worker};
-use super::queue::{Reply, Ring, TICK};
+use super::queue::{Owner, Reply, Ring, TICK};
 use super::ring_fd::{OpenRings, RingFd};
 use super::trial;
 use crate::disk::BoxFuture;
@@ -64,7 +64,11 @@ pub(crate) struct CallersRing {
 impl CallersRing {
     /// For a task of the runtime that owns `fd`.
     pub(crate) fn new(fd: RingFd, timer: Arc<Timer>) -> CallersRing {
-        CallersRing { queue: Ring::new(), calls: Vec::new(), submitter: Submitter::new(fd, timer) }
+        CallersRing {
+            queue: Ring::new(Owner::Caller),
+            calls: Vec::new(),
+            submitter: Submitter::new(fd, timer),
+        }
     }
 
     /// `None` if no call is in flight.

@@ -9,8 +9,7 @@
 
 use super::call::Call;
 use super::entry::{InRing, begin};
-use super::queue::TICK;
-use super::queue::{Reply, Ring};
+use super::queue::{Owner, Reply, Ring, TICK};
 use super::signal::Signal;
 use crate::executor::{self, Inside, panic_text};
 use crate::rt::LocalFuture;
@@ -50,7 +49,7 @@ impl Driver {
         Ok(Driver {
             runtime,
             in_flight: InFlight {
-                ring: Ring::new(),
+                ring: Ring::new(Owner::Thread),
                 calls: Vec::new(),
                 ticks: Ticks::new(timer, TICK),
                 empty: None,
@@ -178,7 +177,8 @@ mod tests {
         };
         let (ring, buf) = (driver.ring(), Bytes::from(vec![1; 100]));
         let file = Arc::new(tempfile::tempfile().unwrap());
-        drop(ring.call(Call::Write { file, position: 0, bufs: vec![buf.clone()], is_synced: false }));
+        let write = Call::Write { file, position: 0, bufs: vec![buf.clone()], is_synced: false };
+        drop(ring.call(write, &std::path::Path::new("/unnamed").into()));
         // The write enters the ring after the first poll, and a completion can only arrive when the thread sleeps.
         let mut has_run = false;
         let lane = poll_fn(move |context| {

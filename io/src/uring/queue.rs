@@ -2,13 +2,18 @@
 //!
 //! The types of tokio-uring cannot leave the thread of their ring. With this queue, every thread can use a ring.
 //! Every call gets exactly one answer, also if the ring stops.
+//!
+//! If the kernel may make a change after its lane has ended, the directory of that change stays locked. This is decided here, because
+//! nobody may be left to read the answer.
 
 use super::call::{Answer, Call, OutcomeUnknown};
 use crate::executor::wake_guarded;
+use crate::lock::keep_locks_of_ancestors;
 use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::io;
 use std::panic::RefUnwindSafe;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
@@ -22,7 +27,16 @@ pub(super) const TICK: Duration = Duration::from_millis(10);
 pub(crate) struct Ring {
     /// The thread that drives it.
     thread: ThreadId,
+    owner: Owner,
     queue: Mutex<Queue>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Owner {
+    /// A thread of ours. A lane on that thread can end before its calls.
+    Thread,
+    /// The caller's runtime. A lane waits for its calls before it ends, or gives the ring up.
+    Caller,
 }
 
 /// A panic cannot leave the queue half changed.
@@ -31,7 +45,7 @@ impl RefUnwindSafe for Ring {}
 #[derive(Default)]
 struct Queue {
     waiting: VecDeque<(Call, Reply)>,
-    /// The changes that the driver has taken. One that has ended stays here until the next one begins.
+    /// The changes in the caller's ring. One that has ended stays here until the next one begins.
     begun: Vec<Weak<Slot>>,
     driver: Option<Waker>,
     is_closed: bool,
@@ -39,14 +53,14 @@ struct Queue {
 
 impl Ring {
     /// For the calling thread.
-    pub(super) fn new() -> Arc<Ring> {
-        Arc::new(Ring { thread: thread::current().id(), queue: Mutex::default() })
+    pub(super) fn new(owner: Owner) -> Arc<Ring> {
+        Arc::new(Ring { thread: thread::current().id(), owner, queue: Mutex::default() })
     }
 
-    /// Queues a call at once.
-    pub(crate) fn call(&self, call: Call) -> Pending {
-        let slot = Arc::new(Slot::default());
-        let pending = Pending { driver: self.thread, slot: Arc::clone(&slot), is_change: call.is_change() };
+    /// Queues a call on `path` at once.
+    pub(crate) fn call(&self, call: Call, path: &Arc<Path>) -> Pending {
+        let slot = Arc::new(Slot { changed: call.is_change().then(|| Arc::clone(path)), ..Slot::default() });
+        let pending = Pending { driver: self.thread, owner: self.owner, slot: Arc::clone(&slot) };
         let reply = Reply { slot, answer: None, may_have_changed: false };
         let mut queue = self.queue.lock();
         if !queue.is_closed {
@@ -68,7 +82,7 @@ impl Ring {
         };
 
         reply.may_have_changed = call.is_change();
-        if reply.may_have_changed {
+        if reply.may_have_changed && self.owner == Owner::Caller {
             queue.begun.retain(|slot| slot.strong_count() > 0);
             queue.begun.push(Arc::downgrade(&reply.slot));
         }
@@ -80,7 +94,7 @@ impl Ring {
         drop(self.take_queue());
     }
 
-    /// Closes the ring, and answers the changes that are in it with an unknown outcome. The driver keeps their buffers. Any thread may call this.
+    /// Closes the caller's ring, and answers the changes that are in it with an unknown outcome. The driver keeps their buffers. Any thread may call this.
     pub(crate) fn give_up(&self) {
         for slot in self.take_queue().begun.iter().filter_map(Weak::upgrade) {
             slot.end(Some(Err(io::Error::other(OutcomeUnknown::NoResult))));
@@ -102,6 +116,8 @@ impl Ring {
 
 #[derive(Default)]
 struct Slot {
+    /// What the call changes, if it is a change.
+    changed: Option<Arc<Path>>,
     state: Mutex<State>,
     ended: Condvar,
 }
@@ -120,11 +136,20 @@ impl Slot {
         if state.has_ended {
             return;
         }
+        if let Some(Err(error)) = &answer
+            && OutcomeUnknown::of(error).is_some_and(OutcomeUnknown::may_come_later)
+        {
+            self.keep_locks();
+        }
         let before = std::mem::replace(&mut *state, State { has_ended: true, answer, caller: None });
         drop(state);
 
         self.ended.notify_one();
         before.caller.into_iter().for_each(wake_guarded);
+    }
+
+    fn keep_locks(&self) {
+        self.changed.as_deref().into_iter().for_each(keep_locks_of_ancestors);
     }
 }
 
@@ -162,8 +187,8 @@ impl Drop for Reply {
 pub(crate) struct Pending {
     /// The thread that drives the ring.
     driver: ThreadId,
+    owner: Owner,
     slot: Arc<Slot>,
-    is_change: bool,
 }
 
 impl Future for Pending {
@@ -180,12 +205,80 @@ impl Future for Pending {
 }
 
 /// Waits for the end of a change, as a plain call does. Otherwise it could overtake later changes, or reach the disk after the
-/// caller has unlocked the directory. The thread of the ring cannot wait for itself.
+/// caller has unlocked the directory. The thread of the ring cannot wait for itself, so a panic there keeps the lock.
 impl Drop for Pending {
     fn drop(&mut self) {
         let mut state = self.slot.state.lock();
-        while self.is_change && !state.has_ended && thread::current().id() != self.driver {
-            self.slot.ended.wait(&mut state);
+        if self.slot.changed.is_none() || state.has_ended {
+            return;
         }
+
+        if thread::current().id() != self.driver {
+            self.slot.ended.wait_while(&mut state, |state| !state.has_ended);
+        } else if self.owner == Owner::Thread && thread::panicking() {
+            self.slot.keep_locks();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lock::DirLock;
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+
+    /// `end` gets a change that the driver has taken. Nobody reads its answer.
+    fn stays_locked(owner: Owner, end: impl FnOnce(&Ring, Pending, Reply)) -> bool {
+        let dir = tempfile::tempdir().unwrap();
+        let lock = DirLock::acquire(dir.path()).unwrap();
+        let (ring, path) = (Ring::new(owner), dir.path().join("segment"));
+        let file = Arc::new(std::fs::File::create(&path).unwrap());
+
+        let pending = ring.call(Call::Sync { file, is_data_only: true }, &path.into());
+        let (_call, reply) = ring.next(Waker::noop()).unwrap();
+        end(&ring, pending, reply);
+
+        drop(lock);
+        let is_locked = DirLock::acquire(dir.path()).is_err();
+        if is_locked {
+            // An open directory keeps its inode number, which is locked now, from the directories of other tests.
+            std::mem::forget(std::fs::File::open(dir.path()).unwrap());
+        }
+        is_locked
+    }
+
+    fn panic_with(pending: Pending) {
+        let lane = move || {
+            let _in_flight = pending;
+            panic!("a bug in a lane");
+        };
+        assert!(catch_unwind(AssertUnwindSafe(lane)).is_err());
+    }
+
+    #[test]
+    fn a_change_that_may_still_come_keeps_its_directory_locked_although_nobody_reads_its_answer() {
+        assert!(stays_locked(Owner::Caller, |ring, pending, mut reply| {
+            panic_with(pending);
+            ring.give_up();
+            reply.set(None);
+        }));
+        assert!(stays_locked(Owner::Thread, |_, pending, reply| drop((pending, reply))));
+        assert!(stays_locked(Owner::Thread, |_, pending, mut reply| {
+            panic_with(pending);
+            reply.set(None);
+        }));
+    }
+
+    #[test]
+    fn a_change_that_has_ended_leaves_its_directory_free() {
+        assert!(!stays_locked(Owner::Caller, |_, pending, mut reply| {
+            panic_with(pending);
+            reply.set(None);
+        }));
+        assert!(!stays_locked(Owner::Thread, |_, pending, mut reply| {
+            reply.set(None);
+            drop(reply);
+            panic_with(pending);
+        }));
     }
 }
