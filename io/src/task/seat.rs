@@ -8,6 +8,7 @@ use crate::executor::wake_guarded;
 use crate::sync::Mutex;
 use crate::timer::{SECOND, STUCK_AFTER_SECONDS};
 use crate::uring::Ring;
+use std::ops::DerefMut;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -57,10 +58,7 @@ impl Seat {
             return Err(lane);
         }
         state.visit = Some(Visit { lane, wants_to_move: false, waits_for: None });
-
-        let task = state.task.take();
-        drop(state);
-        task.into_iter().for_each(wake_guarded);
+        unlock_and_wake_task(state);
         Ok(())
     }
 
@@ -75,10 +73,7 @@ impl Seat {
             looks >= if visit.waits_for.is_some() { LOOKS_UNTIL_GIVE_UP } else { LOOKS_UNTIL_TAKEOVER }
         });
         state.is_closed |= taken.as_ref().is_some_and(|visit| visit.waits_for.is_some());
-
-        let task = state.task.take();
-        drop(state);
-        task.into_iter().for_each(wake_guarded);
+        unlock_and_wake_task(state);
 
         let Visit { lane, waits_for, .. } = taken?;
         waits_for.inspect(|ring| ring.give_up());
@@ -106,10 +101,18 @@ impl Seat {
 
     /// Returns the lane if it waits here.
     pub(super) fn close(&self) -> Option<Lane> {
-        let before = std::mem::replace(&mut *self.0.lock(), State { is_closed: true, ..State::default() });
-        before.task.into_iter().for_each(wake_guarded);
-        before.visit.map(|visit| visit.lane)
+        let mut state = self.0.lock();
+        state.is_closed = true;
+        let visit = state.visit.take();
+        unlock_and_wake_task(state);
+        visit.map(|visit| visit.lane)
     }
+}
+
+fn unlock_and_wake_task(mut state: impl DerefMut<Target = State>) {
+    let task = state.task.take();
+    drop(state);
+    task.into_iter().for_each(wake_guarded);
 }
 
 #[cfg(all(test, not(loom)))]

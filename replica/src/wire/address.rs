@@ -1,5 +1,6 @@
 //! The address of a controller.
 
+use kraftlog_core::codecs::properties::AddressParts;
 use kraftlog_core::codecs::quoted::Quoted;
 use std::fmt;
 use std::str::FromStr;
@@ -30,10 +31,8 @@ impl FromStr for Address {
 
     fn from_str(text: &str) -> Result<Address, AddressError> {
         // Kafka's tools ignore the name of a listener before the address.
-        let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
-        address
-            .rsplit_once(':')
-            .and_then(|(host, port)| Address::new(host.trim_matches(['[', ']']), port.parse().ok()?))
+        AddressParts::split(text.trim())
+            .and_then(|parts| Address::new(parts.host, parts.port.parse().ok()?))
             .ok_or_else(|| AddressError(text.to_owned()))
     }
 }

@@ -162,6 +162,13 @@ impl Story {
         format!("11a/pay-0{}", if self.is_stale { STRAY } else { DELETE })
     }
 
+    /// Replaces the deleted replica with one that has the same records.
+    fn put_replica_in_use(&self, cluster: &Cluster) {
+        succeeded(cluster.place.shell(&format!("rm -r {}", self.replica())));
+        cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
+        cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), self.partition.concat());
+    }
+
     fn added(&self, cluster: &Cluster, extension: &str) -> Option<Vec<u8>> {
         std::fs::read(cluster.place.path(&format!("11a/pay-0/{:020}.{extension}", self.partition.len()))).ok()
     }
@@ -374,9 +381,7 @@ fn a_transaction_that_nobody_will_end_is_a_question_also_in_a_topic_that_was_not
     story.end("pay", false, false);
 
     let cluster = story.cluster(12, 0);
-    succeeded(cluster.place.shell(&format!("rm -r {}", story.replica())));
-    cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
-    cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), story.partition.concat());
+    story.put_replica_in_use(&cluster);
     cluster.survey_all();
 
     let refusal = cluster.refusal("");
@@ -394,10 +399,8 @@ fn after_a_lost_broker_an_open_transaction_is_not_taken_for_the_next_one() {
     story.begin("pay", false);
 
     let mut cluster = story.cluster(12, 0);
-    succeeded(cluster.place.shell(&format!("rm -r {}", story.replica())));
     cluster.topic("pay", 2, &[&[13, 11]]);
-    cluster.replica("11a/pay-0", 2, &[run(0, 1)]);
-    cluster.place.write(&format!("11a/pay-0/{SEGMENT}"), story.partition.concat());
+    story.put_replica_in_use(&cluster);
     cluster.survey(11);
     cluster.survey(12);
 

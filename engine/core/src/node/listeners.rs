@@ -1,8 +1,7 @@
 //! The listeners of a node: `listeners`, `advertised.listeners`, and which of them are for controllers.
 
 use super::config_error::ConfigError;
-use kraftlog_codecs::properties::AddressParts;
-use kraftlog_codecs::properties::{Properties, split_list, trim};
+use kraftlog_codecs::properties::{AddressParts, Properties, split_list, trim};
 
 /// One entry of `listeners` or `advertised.listeners`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -58,7 +58,7 @@ impl LogLane {
     pub(crate) async fn write_index_entries(&mut self) -> Result<(), IoError> {
         let Err(error) = self.active.write_indexes(&self.shared.contents).await else { return Ok(()) };
         if fences(&error) {
-            self.fence_if_unknown(&error);
+            self.shared.fence(error.clone());
             return Err(error);
         }
 
