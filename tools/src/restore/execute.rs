@@ -80,6 +80,10 @@ impl RestorePlan {
         backend: BackendReport,
         mut on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
+        // A refusal must come before the join, which changes the broker.
+        if self.fitting.has_broker() {
+            self.refuse_changed_copy(disk, &**rt).await?;
+        }
         self.fitting.join_broker(disk, &**rt, &mut on_event).await?;
         let dirs = RestoreDirs::new(self.metadata_dir());
         let created = topmost_missing(disk, &dirs.part).await?.unwrap_or_else(|| dirs.stage.clone());
@@ -118,12 +122,7 @@ impl RestorePlan {
         if !self.state.write(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
             copy_files(disk, &self.chosen, &staged, on_event).await?;
         }
-        if self.chosen.may_be_in_use {
-            rt.sleep(LEADER_SILENCE_MIN).await;
-        }
-        if self.chosen.has_changed(disk).await? {
-            return Err(RestoreError::LogChanged { dir: self.chosen.path.clone() });
-        }
+        self.refuse_changed_copy(disk, &**rt).await?;
         let dir = MetadataDir::with_rt(&dirs.stage, Arc::clone(rt), backend).await?;
         let mut config = self.config.log_config();
         // No vote names this node as leader yet, and the log would ask for one.
@@ -149,6 +148,16 @@ impl RestorePlan {
         check_written(disk, &staged).await?;
         self.fitting.write_files(disk, &staged).await?;
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
+    }
+
+    async fn refuse_changed_copy(&self, disk: &dyn Disk, rt: &dyn Rt) -> Result<(), RestoreError> {
+        if self.chosen.may_be_in_use {
+            rt.sleep(LEADER_SILENCE_MIN).await;
+        }
+        if self.chosen.has_changed(disk).await? {
+            return Err(RestoreError::LogChanged { dir: self.chosen.path.clone() });
+        }
+        Ok(())
     }
 
     /// Writes the records and the vote file of the new epoch. Returns the offset of the last record.

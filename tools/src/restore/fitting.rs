@@ -105,6 +105,14 @@ impl Fitting {
         Ok(Fitting::Plain)
     }
 
+    pub(super) fn has_broker(&self) -> bool {
+        match self {
+            Fitting::Plain => false,
+            #[cfg(feature = "image")]
+            Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => broker.is_some(),
+        }
+    }
+
     /// The id that the join of this node gives its metadata directory.
     pub(super) fn new_directory_id(&self) -> Option<Uuid> {
         match self {

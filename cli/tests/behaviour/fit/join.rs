@@ -2,8 +2,11 @@
 
 use super::cluster::*;
 use crate::restore_plans::step;
-
-use kraftlog_io::DirLock;
+use kraftlog_codecs::metadata::NoOpRecord;
+use kraftlog_codecs::properties::Properties;
+use kraftlog_core::node::NodeConfig;
+use kraftlog_io::{BackendChoice, DirLock, PortableDisk, ThreadRt, rt::block_on};
+use kraftlog_tools::restore::{RestoreError, RestoreInputs, RestorePlan, RestoreRequest};
 use std::collections::BTreeMap;
 
 const LOG: &str = "__cluster_metadata-0/00000000000000000000.log";
@@ -299,6 +302,27 @@ fn a_node_with_both_roles_is_never_left_without_its_join_or_its_restored_log() {
     cluster.restore("");
     assert!(cluster.place.path("11b/orders-0").exists());
     assert!(refusal(&cluster, 11, "--from first --yes", 5).contains("has a later one"));
+}
+
+#[test]
+fn a_node_with_both_roles_does_not_join_if_the_copy_has_grown_since_the_plan() {
+    let mut cluster = combined("");
+    let [a, b] = ["11a", "11b"].map(|dir| cluster.place.path(dir).display().to_string());
+    let text = [cluster.place.read("F"), format!("log.dirs={a},{b}").into()].concat();
+    let config = NodeConfig::from_properties(&Properties::parse(&text).unwrap()).unwrap();
+    let mut inputs = RestoreInputs::default();
+    inputs.from = ["backup", "11.json", "12.json", "13.json"].map(|name| cluster.place.path(name)).to_vec();
+
+    let disk = PortableDisk::new();
+    let (rt, backend) = ThreadRt::open(a.as_ref(), BackendChoice::Portable).unwrap();
+    let (request, _) = block_on(RestoreRequest::read(&*disk, config, &inputs, "node-11".into())).unwrap();
+    let plan = block_on(RestorePlan::make(&*disk, &request, &mut || rt.random())).unwrap();
+
+    cluster.record(0, NoOpRecord::default());
+    let before = cluster.place.tree();
+    let refused = block_on(plan.execute(&*disk, &rt, backend, &mut |_| {}));
+    assert!(matches!(refused, Err(RestoreError::LogChanged { .. })), "{refused:?}");
+    assert!(cluster.place.tree() == before, "the refusal has changed something");
 }
 
 #[test]
