@@ -445,8 +445,18 @@ fn partitions_show_that_the_log_beside_them_began_again() {
     );
     let (code, report) = unchanged_json(&place, &["verify", "d"]);
     assert_eq!((code, names(&report, "findings")), (1, vec!["LostRecords"]));
-    refused(&place, &["repair"], &["orders-0"]);
     refused(&place, &["restore"], &["orders-0"]);
+
+    // A repair cannot use a copy, so no advice names one for it.
+    assert!(!report.to_string().contains("repair --from"), "{report:#}");
+    for repair in [&["repair"][..], &["repair", "--from", "again"]] {
+        let ran = refused(&place, repair, &["orders-0", "restore -c"]);
+        assert!(
+            !ran.out.contains("This copy lacks") && !ran.out.contains("Take what is damaged"),
+            "{}",
+            ran.out
+        );
+    }
 
     does(&place, "rm d/__cluster_metadata-0/0*");
     refused(&place, &["repair", "--from", "again"], &["orders-0"]);

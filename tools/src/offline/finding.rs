@@ -94,7 +94,11 @@ impl Finding {
     /// Returns true if no node should start before the operator has taken the next step.
     pub fn forbids_start(&self) -> bool {
         match self.remedy {
-            Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::Replace | Remedy::Operator(_) => true,
+            Remedy::Copy
+            | Remedy::CopyOrSnapshot
+            | Remedy::Replace
+            | Remedy::Restore
+            | Remedy::Operator(_) => true,
             // A start does what such a repair would do, or it fails before it changes anything.
             Remedy::Repair | Remedy::RepairLater | Remedy::CopyOrLoss | Remedy::Identity => false,
             Remedy::Advice(_) | Remedy::Nothing => false,

@@ -67,6 +67,8 @@ pub enum Remedy {
     CopyOrLoss,
     /// A repair can correct it after the other findings are resolved.
     RepairLater,
+    /// A restore from another copy of the log. Nothing tells a repair which records are missing.
+    Restore,
 }
 
 impl fmt::Display for Remedy {
@@ -81,6 +83,7 @@ impl fmt::Display for Remedy {
             Remedy::Identity => "do not format; get the file from a backup, or run `kraftlog repair -c FILE --rebuild-identity`",
             Remedy::Replace => "replace the directory of this node; `kraftlog repair` prints the steps",
             Remedy::Operator(step) | Remedy::Advice(step) => step,
+            Remedy::Restore => "do not start the node; restore it from a copy of its log. `kraftlog repair` prints the steps",
             Remedy::Nothing => "none",
             Remedy::RepairLater => "look at the other findings and notes first; then `kraftlog repair` corrects this, too",
             Remedy::CopyOrLoss => {

@@ -91,7 +91,10 @@ fn frees_space(plan: &RepairPlan, args: &RepairArgs) -> bool {
 
 fn print_refusal(plan: &RepairPlan, ways: &[Way], out: &mut Output) -> Result<(), Failure> {
     let has_a_way = |remedy| {
-        matches!(remedy, Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss | Remedy::Replace)
+        matches!(
+            remedy,
+            Remedy::Copy | Remedy::CopyOrSnapshot | Remedy::CopyOrLoss | Remedy::Replace | Remedy::Restore
+        )
     };
     print_findings(out, &plan.after.findings, |finding| !has_a_way(finding.remedy))?;
     print_notes(out, &plan.after.doubts().filter(|doubt| doubt.is_note()).cloned().collect::<Vec<_>>())?;

@@ -32,6 +32,9 @@ fn refusal_reason(finding: &Finding) -> Option<&'static str> {
     Some(match (finding.remedy, finding.kind) {
         (Remedy::Repair | Remedy::RepairLater | Remedy::Advice(_) | Remedy::Nothing, _) => return None,
         (Remedy::CopyOrLoss, _) => "a repair would erase the only sign that records may be missing",
+        (Remedy::Restore, _) => {
+            "only the partitions of topics show the loss, so a repair cannot know which records are missing"
+        }
         (Remedy::Identity, _) => "a repair writes meta.properties only with --rebuild-identity",
         _ if finding.is_left_by_repair() => {
             "a newer release or another distribution wrote these records; they are intact, so there is nothing to repair"

@@ -26,6 +26,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
 
     let has = |remedy| node.findings.iter().any(|finding| finding.remedy == remedy);
     let needs_copy = has(Remedy::Copy) || has(Remedy::CopyOrSnapshot);
+    let lacks_records = needs_copy || has(Remedy::Restore);
     let config = config.map_or("/PATH/OF/server.properties".to_owned(), quote_absolute);
     let mut ways = Vec::new();
 
@@ -55,7 +56,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
         }
     }
 
-    if node.path.join(OBSERVER_MARKER).exists() && (needs_copy || has(Remedy::Replace)) {
+    if node.path.join(OBSERVER_MARKER).exists() && (lacks_records || has(Remedy::Replace)) {
         let text = vec![
             "This is the copy of `kraftlog observe`. If the quorum works, move it away and start the observer again.",
             "Set OLD to a new directory.",
@@ -71,7 +72,7 @@ pub(crate) fn ways(node: &NodeReport, config: Option<&Path>, repair: &str) -> Ve
             text,
             commands: vec![move_away(&quote_absolute(&vote.path))],
         }));
-    } else if needs_copy || has(Remedy::Replace) {
+    } else if lacks_records || has(Remedy::Replace) {
         ways.extend(replace(node, &config));
         if node.is_voter() != Some(false) {
             ways.push(restore(node, &config, !has(Remedy::Replace)));

@@ -4,7 +4,7 @@
 //! log does not look at partitions, so only the judgement finds a loss that no other file shows.
 
 use crate::offline::finding::Finding;
-use crate::offline::kind::Kind;
+use crate::offline::kind::{Kind, Remedy};
 use crate::offline::partition_dir::{TopicId, partition_names};
 use crate::offline::report::NodeReport;
 use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
@@ -87,7 +87,7 @@ impl UnknownTopics {
         report.add(if was_accepted {
             finding.as_note("the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray")
         } else {
-            finding
+            Finding { remedy: Remedy::Restore, ..finding }
         });
     }
 }
