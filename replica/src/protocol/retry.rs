@@ -121,7 +121,11 @@ impl Retry {
                 fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
                 ..
             } => self.by_quorum += 1,
-            ObserveError::Controller { .. } | ObserveError::OtherCluster { .. } => self.by_controllers += 1,
+            ObserveError::Controller { .. } => {
+                self.missed_one();
+                self.by_controllers += 1;
+            }
+            ObserveError::OtherCluster { .. } => self.by_controllers += 1,
             ObserveError::OtherHistory { .. } => self.by_history += 1,
             _ => self.by_quorum += 1,
         }

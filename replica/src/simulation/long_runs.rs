@@ -31,6 +31,19 @@ fn another_history_stops_a_service_only_if_it_has_all_addresses() {
 }
 
 #[test]
+fn a_stray_controller_does_not_stop_a_service_while_the_others_refuse_its_settings() {
+    let (mut world, stray) = (World::with_copy(), Model::new(2));
+    world.config.connection.controllers = [1, 2, 3].map(address).to_vec();
+    world.config.once = false;
+
+    let ended = world.run(MINUTE, |asked| match asked.to.port {
+        1 => Ok(stray.answer(&address(2), asked.request)),
+        _ => Err(ControllerFault::HostName),
+    });
+    assert!(!matches!(ended, Some(Err(ObserveError::OtherHistory { .. }))), "{ended:?}");
+}
+
+#[test]
 fn a_stray_controller_does_not_stop_a_service_while_other_addresses_of_its_name_are_down() {
     for (has_dead_addresses, once, stops) in [(true, false, false), (false, false, true), (true, true, true)]
     {
