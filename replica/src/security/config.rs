@@ -4,7 +4,7 @@ use super::java::JavaProperties;
 use super::keys::{Keys, SettingError};
 use super::sasl::Sasl;
 use super::tls::Tls;
-use crate::wire::Address;
+use crate::wire::{Address, AddressError};
 use kraftlog_core::settings::Settings;
 use std::fmt;
 use std::sync::Arc;
@@ -172,7 +172,14 @@ fn layers(protocol: &str) -> Result<(bool, bool), &'static str> {
 fn addresses(keys: &Keys<'_>, key: &str) -> Result<Vec<Address>, SettingError> {
     let without_ids =
         keys.list(key)?.into_iter().map(|item| item.split_once('@').map_or(item, |(_, address)| address));
-    without_ids.map(|text| text.parse::<Address>().map_err(|cause| keys.error(key, cause))).collect()
+    let refusal = |cause: AddressError| {
+        if keys.is_from_provider(key) {
+            keys.error(key, "the value from its config provider is not a list of host:port")
+        } else {
+            keys.error(key, cause)
+        }
+    };
+    without_ids.map(|text| text.parse().map_err(refusal)).collect()
 }
 
 fn time(keys: &Keys<'_>, key: &str) -> Result<Option<Duration>, SettingError> {

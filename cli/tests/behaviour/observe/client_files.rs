@@ -103,6 +103,18 @@ fn the_check_for_revocation_is_refused_and_the_advice_connects_without_it() {
 }
 
 #[test]
+fn an_invalid_address_from_a_provider_is_not_printed() {
+    let place = Place::new(
+        "config.providers=f\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+        bootstrap.controllers=${f:secrets:password}",
+    );
+    place.write("secrets", "password=very-secret\n");
+
+    let ran = place.run(&["observe", "--dir", "copy", "--command-config", "F"]).expect(2, "host:port");
+    assert!(!ran.err.contains("very-secret"), "{}", ran.err);
+}
+
+#[test]
 fn a_store_above_a_limit_is_refused() {
     let place = Place::new(
         "security.protocol=SSL\nssl.truststore.location=store\nssl.truststore.password=store-secret",
