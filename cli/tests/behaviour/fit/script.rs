@@ -51,19 +51,23 @@ fn restored() -> Cluster {
     cluster
 }
 
+/// As in the header of a script, for an epoch at this distance from the restored one.
+fn epoch_field(cluster: &Cluster, distance: i32) -> String {
+    format!(r#""epoch":{}"#, cluster.image().provenance().epoch + distance)
+}
+
 /// The script of an abandoned restore gave a topic 1 day in the place of 30, whenever the epoch of the next restore was higher.
 #[cfg(all(feature = "observe", feature = "backup"))]
 #[test]
 fn the_script_of_an_abandoned_restore_is_refused_also_if_the_epochs_are_equal() {
     let mut cluster = restored();
     let abandoned = String::from_utf8(cluster.place.read("script")).unwrap();
-    let epoch = |cluster: &Cluster| format!(r#""epoch":{}"#, cluster.image().provenance().epoch);
-    let first_epoch = epoch(&cluster);
+    let first_epoch = epoch_field(&cluster, 0);
 
     succeeded(cluster.place.shell("rm -r d1"));
     cluster.config("audit", "retention.ms", "2592000000");
     cluster.restore("");
-    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch(&cluster)));
+    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch_field(&cluster, 0)));
 
     let _leader = crate::observe::quorum::resume(&cluster.place, "d1");
     let end = |script| cluster.place.run(&["revert", script, "--end-suspension", "-c", "F", "--yes"]);
@@ -109,9 +113,13 @@ fn without_kraftlog_another_cluster_or_restore_is_refused_and_the_advice_leads_o
 #[test]
 fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory() {
     let cluster = restored();
+    let (abandoned, first_epoch) =
+        (String::from_utf8(cluster.place.read("script")).unwrap(), epoch_field(&cluster, 0));
     succeeded(cluster.place.shell("rm -r d1"));
     cluster.restore("");
 
+    // The epochs are random. With this one, the cluster may have come from the restore of the script.
+    cluster.place.write("script", abandoned.replace(&first_epoch, &epoch_field(&cluster, -1)));
     assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "another restore").out, "");
 
     // The old script has the edits of the operator, who copies it over the new one.
