@@ -197,6 +197,25 @@ on_every_backend! {
         }
     }
 
+    // An old copy of the directory with the same records, but from before the vote.
+    fn a_lost_vote_is_written_again_also_if_the_segment_was_replaced(place: &Place) {
+        let [first, second] = [2, 3].map(|id| Vote { id, directory_id: Uuid::ZERO });
+        let (log, file) = (place.open().0, place.part().join(names::QUORUM_STATE));
+        lead(&log, 1, 5);
+        log.follow_blocking(Epoch(4), NodeId(2)).unwrap();
+        let (older, records) = (place.read(&file), place.read(&place.segment(0)));
+        assert_eq!(log.vote_blocking(Epoch(5), first, log.position()).unwrap(), VoteOutcome::Granted);
+
+        place.remove(&place.segment(0));
+        place.write(&place.segment(0), records);
+        place.write(&file, older);
+        assert_eq!(log.vote_blocking(Epoch(6), first, log.position()).unwrap_err().kind(), ErrorKind::Fenced);
+        assert_eq!(log.close_blocking().unwrap_err().kind(), ErrorKind::Fenced);
+
+        let log = place.open().0;
+        assert_eq!(log.vote_blocking(Epoch(5), second, log.position()).unwrap(), VoteOutcome::VotedAlready(NodeId(2)));
+    }
+
     fn a_truncated_segment_is_reported_by_the_next_open(place: &Place) {
         let mut config = LogConfig::default();
         config.preallocation = Preallocation::None;

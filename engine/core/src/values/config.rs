@@ -93,9 +93,9 @@ pub struct LogConfig {
     /// Most records in one call of [`append_records`](crate::MetadataLog::append_records) and its variants, as in one write of
     /// Kafka's controller. A complete batch may have more, because a leader can join several writes.
     pub batch_records_max: i32,
-    /// Most bytes in one group commit. A single larger batch is a group of its own.
+    /// Most bytes in one group commit. A single larger append is a group of its own.
     pub group_bytes_max: usize,
-    /// Most batches in one group commit.
+    /// Most appends in one group commit. That of a follower can have many batches.
     pub group_batches_max: usize,
     /// How space for the active segment is allocated.
     pub preallocation: Preallocation,

@@ -13,19 +13,16 @@ impl LogLane {
     /// The steps of close, at the end of the lane.
     pub(crate) async fn close(&mut self) -> Result<CloseReport, CloseError> {
         let written = self.shared.contents.with(|contents| contents.active().bytes);
-        if let Err(cause) = self.trim(written).await {
-            return Err(match self.shared.fenced() {
-                Some(fenced) => CloseError::Fenced(fenced.clone()),
-                None => CloseError::Io(cause),
-            });
-        }
-        let left = self.write_small_files().await;
-        if self.shared.fenced().is_none() {
-            self.fence_if_vote_is_lost().await;
-        }
+        let trimmed = self.trim(written).await;
+        let left = if trimmed.is_ok() { self.write_small_files().await } else { Ok(()) };
+
+        // Also after a failure: a program that has put an old segment back may have put an old vote back, too.
+        self.fence_if_vote_is_lost().await;
         if let Some(fenced) = self.shared.fenced() {
             return Err(CloseError::Fenced(fenced.clone()));
         }
+        trimmed.map_err(CloseError::Io)?;
+
         tracing::info!(target: target!(), path = %self.shared.part_dir.display(), clean = left.is_ok(), "log closed");
         Ok(CloseReport {
             durable_end: self.shared.contents.view().durable_end,
