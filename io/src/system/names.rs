@@ -64,7 +64,7 @@ pub(super) async fn create_dir(route: &Route, path: &Path) -> Result<()> {
 #[expect(clippy::disallowed_methods, reason = "this is the `Disk` that other code must use for renames")]
 pub(super) async fn rename(route: &Route, from: &Path, to: &Path) -> Result<()> {
     let answer =
-        through_ring(route, to, || Some(Call::Rename { from: c_path(from)?, to: c_path(to)? })).await;
+        through_ring(route, from, || Some(Call::Rename { from: c_path(from)?, to: c_path(to)? })).await;
     or_plain(answer, || fs::rename(from, to)).await.map_err(|cause| failed(Op::Rename, from, cause))
 }
 

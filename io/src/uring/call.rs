@@ -3,10 +3,12 @@
 use crate::disk::EntryKind;
 use bytes::{Bytes, BytesMut};
 use rustix::fs::OFlags;
-use std::ffi::CString;
+use std::ffi::{CString, OsStr};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 /// What a ring can do. An open file stays open until the end of its call, so that its number cannot refer to another file.
@@ -74,6 +76,12 @@ impl Call {
             Call::Open { flags, .. } => flags.contains(OFlags::CREATE),
             _ => true,
         }
+    }
+
+    /// The target of a rename.
+    pub(crate) fn new_name(&self) -> Option<PathBuf> {
+        let Call::Rename { to, .. } = self else { return None };
+        Some(OsStr::from_bytes(to.as_bytes()).into())
     }
 }
 

@@ -65,7 +65,7 @@ impl CallersRing {
     /// For a task of the runtime that owns `fd`.
     pub(crate) fn new(fd: RingFd, timer: Arc<Timer>) -> CallersRing {
         CallersRing {
-            queue: Ring::new(Owner::Caller),
+            queue: Ring::new(Owner::CallersRuntime),
             calls: Vec::new(),
             submitter: Submitter::new(fd, timer),
         }

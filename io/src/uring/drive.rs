@@ -49,7 +49,7 @@ impl Driver {
         Ok(Driver {
             runtime,
             in_flight: InFlight {
-                ring: Ring::new(Owner::Thread),
+                ring: Ring::new(Owner::OwnThread),
                 calls: Vec::new(),
                 ticks: Ticks::new(timer, TICK),
                 empty: None,

@@ -13,7 +13,7 @@ use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::io;
 use std::panic::RefUnwindSafe;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
@@ -34,9 +34,9 @@ pub(crate) struct Ring {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Owner {
     /// A thread of ours. A lane on that thread can end before its calls.
-    Thread,
+    OwnThread,
     /// The caller's runtime. A lane waits for its calls before it ends, or gives the ring up.
-    Caller,
+    CallersRuntime,
 }
 
 /// A panic cannot leave the queue half changed.
@@ -59,7 +59,8 @@ impl Ring {
 
     /// Queues a call on `path` at once.
     pub(crate) fn call(&self, call: Call, path: &Arc<Path>) -> Pending {
-        let slot = Arc::new(Slot { changed: call.is_change().then(|| Arc::clone(path)), ..Slot::default() });
+        let changed_path = call.is_change().then(|| Arc::clone(path));
+        let slot = Arc::new(Slot { changed_path, new_name: call.new_name(), ..Slot::default() });
         let pending = Pending { driver: self.thread, owner: self.owner, slot: Arc::clone(&slot) };
         let reply = Reply { slot, answer: None, may_have_changed: false };
         let mut queue = self.queue.lock();
@@ -82,7 +83,7 @@ impl Ring {
         };
 
         reply.may_have_changed = call.is_change();
-        if reply.may_have_changed && self.owner == Owner::Caller {
+        if reply.may_have_changed && self.owner == Owner::CallersRuntime {
             queue.begun.retain(|slot| slot.strong_count() > 0);
             queue.begun.push(Arc::downgrade(&reply.slot));
         }
@@ -96,6 +97,7 @@ impl Ring {
 
     /// Closes the caller's ring, and answers the changes that are in it with an unknown outcome. The driver keeps their buffers. Any thread may call this.
     pub(crate) fn give_up(&self) {
+        debug_assert!(self.owner == Owner::CallersRuntime, "only this ring knows its changes");
         for slot in self.take_queue().begun.iter().filter_map(Weak::upgrade) {
             slot.end(Some(Err(io::Error::other(OutcomeUnknown::NoResult))));
         }
@@ -117,7 +119,9 @@ impl Ring {
 #[derive(Default)]
 struct Slot {
     /// What the call changes, if it is a change.
-    changed: Option<Arc<Path>>,
+    changed_path: Option<Arc<Path>>,
+    /// A rename also changes this path.
+    new_name: Option<PathBuf>,
     state: Mutex<State>,
     ended: Condvar,
 }
@@ -149,7 +153,11 @@ impl Slot {
     }
 
     fn keep_locks(&self) {
-        self.changed.as_deref().into_iter().for_each(keep_locks_of_ancestors);
+        self.changed_path
+            .as_deref()
+            .into_iter()
+            .chain(self.new_name.as_deref())
+            .for_each(keep_locks_of_ancestors);
     }
 }
 
@@ -209,13 +217,13 @@ impl Future for Pending {
 impl Drop for Pending {
     fn drop(&mut self) {
         let mut state = self.slot.state.lock();
-        if self.slot.changed.is_none() || state.has_ended {
+        if self.slot.changed_path.is_none() || state.has_ended {
             return;
         }
 
         if thread::current().id() != self.driver {
             self.slot.ended.wait_while(&mut state, |state| !state.has_ended);
-        } else if self.owner == Owner::Thread && thread::panicking() {
+        } else if self.owner == Owner::OwnThread && thread::panicking() {
             self.slot.keep_locks();
         }
     }
@@ -257,25 +265,25 @@ mod tests {
 
     #[test]
     fn a_change_that_may_still_come_keeps_its_directory_locked_although_nobody_reads_its_answer() {
-        assert!(stays_locked(Owner::Caller, |ring, pending, mut reply| {
+        assert!(stays_locked(Owner::CallersRuntime, |ring, pending, mut reply| {
             panic_with(pending);
             ring.give_up();
             reply.set(None);
         }));
-        assert!(stays_locked(Owner::Thread, |_, pending, reply| drop((pending, reply))));
-        assert!(stays_locked(Owner::Thread, |_, pending, mut reply| {
+        assert!(stays_locked(Owner::OwnThread, |_, pending, reply| drop((pending, reply))));
+        assert!(stays_locked(Owner::OwnThread, |_, pending, mut reply| {
             panic_with(pending);
             reply.set(None);
         }));
     }
 
     #[test]
-    fn a_change_that_has_ended_leaves_its_directory_free() {
-        assert!(!stays_locked(Owner::Caller, |_, pending, mut reply| {
+    fn a_change_that_ends_before_the_unlock_leaves_its_directory_free() {
+        assert!(!stays_locked(Owner::CallersRuntime, |_, pending, mut reply| {
             panic_with(pending);
             reply.set(None);
         }));
-        assert!(!stays_locked(Owner::Thread, |_, pending, mut reply| {
+        assert!(!stays_locked(Owner::OwnThread, |_, pending, mut reply| {
             reply.set(None);
             drop(reply);
             panic_with(pending);
