@@ -4,7 +4,7 @@
 //! credentials do not stop it either: a controller that has just started does not know its users and ACLs yet.
 //!
 //! One controller may have been formatted by mistake. So without `once`, another history stops the observer only when all its addresses lead
-//! to such a quorum, and never while one controller is down. After it has followed, the same holds for another cluster id.
+//! to such a quorum, and never while one controller is down or refuses its settings. After it has followed, the same holds for another cluster id.
 //!
 //! A new connection that is closed without an answer never stops it. The controller may be stopping, although a wrong `security.protocol` or
 //! client certificate can look the same.
@@ -117,13 +117,12 @@ impl Retry {
             ObserveError::Controller { .. } if self.has_followed || error.kind() == ErrorKind::Retry => {
                 self.missed_one()
             }
-            ObserveError::Controller {
-                fault: ControllerFault::Acl(_) | ControllerFault::NoClusterId,
-                ..
-            } => self.by_quorum += 1,
-            ObserveError::Controller { .. } => {
+            ObserveError::Controller { fault, .. } => {
                 self.missed_one();
-                self.by_controllers += 1;
+                match fault {
+                    ControllerFault::Acl(_) | ControllerFault::NoClusterId => self.by_quorum += 1,
+                    _ => self.by_controllers += 1,
+                }
             }
             ObserveError::OtherCluster { .. } => self.by_controllers += 1,
             ObserveError::OtherHistory { .. } => self.by_history += 1,

@@ -31,16 +31,19 @@ fn another_history_stops_a_service_only_if_it_has_all_addresses() {
 }
 
 #[test]
-fn a_stray_controller_does_not_stop_a_service_while_the_others_refuse_its_settings() {
-    let (mut world, stray) = (World::with_copy(), Model::new(2));
-    world.config.connection.controllers = [1, 2, 3].map(address).to_vec();
-    world.config.once = false;
+fn a_stray_controller_does_not_stop_a_service_while_another_one_refuses_its_settings() {
+    for fault in [ControllerFault::HostName, ControllerFault::NoClusterId] {
+        let (mut world, stray) = (World::with_copy(), Model::new(2));
+        world.config.connection.controllers = [1, 2].map(address).to_vec();
+        world.config.once = false;
 
-    let ended = world.run(MINUTE, |asked| match asked.to.port {
-        1 => Ok(stray.answer(&address(2), asked.request)),
-        _ => Err(ControllerFault::HostName),
-    });
-    assert!(!matches!(ended, Some(Err(ObserveError::OtherHistory { .. }))), "{ended:?}");
+        let ended = world.run(MINUTE, |asked| match asked.to.port {
+            1 => Ok(stray.answer(&address(2), asked.request)),
+            _ => Err(fault.clone()),
+        });
+        assert!(world.count("other quorum") > 0);
+        assert!(!matches!(ended, Some(Err(ObserveError::OtherHistory { .. }))), "{ended:?}");
+    }
 }
 
 #[test]
