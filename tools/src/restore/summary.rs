@@ -15,6 +15,7 @@ use std::path::Path;
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct FitSummary {
+    // The settings script looks for these two fields at the start of the file.
     pub(super) version: u32,
     /// The epoch of the restore.
     pub epoch: i32,

@@ -98,15 +98,15 @@ fn without_kraftlog_a_topic_that_cannot_be_read_is_not_changed_and_the_others_ar
 fn without_kraftlog_another_cluster_or_restore_is_refused_and_the_advice_leads_on() {
     let cluster = restored();
     assert_eq!(with_quorum(&cluster, OTHER_ID, 0, BY_BROKERS).expect(5, "check the address").out, "");
-    assert_eq!(with_quorum(&cluster, ID, -1, BY_BROKERS).expect(5, "another restore").out, "");
+    assert_eq!(with_quorum(&cluster, ID, -1, BY_BROKERS).expect(5, "comes from another restore").out, "");
 
     // An abandoned restore had an epoch just below that of the cluster, and its node never ran.
-    let refused = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(5, "another restore");
+    let refused = with_quorum(&cluster, ID, 1, BY_BROKERS).expect(5, "nothing in");
     assert_eq!(refused.out, "");
 
     let advice = refused.err.split_once(", put ").unwrap().1.split(' ').next().unwrap();
     let confirmed = format!("{advice} {BY_BROKERS}");
-    with_quorum(&cluster, ID, 2, &confirmed).expect(5, "another restore");
+    with_quorum(&cluster, ID, 2, &confirmed).expect(5, "nothing in");
     assert_eq!(succeeded(with_quorum(&cluster, ID, 1, &confirmed)).lines().count(), 2);
 }
 
@@ -120,11 +120,11 @@ fn without_kraftlog_a_copy_counts_only_while_its_own_restore_is_in_the_directory
 
     // The epochs are random. With this one, the cluster may have come from the restore of the script.
     cluster.place.write("script", abandoned.replace(&first_epoch, &epoch_field(&cluster, -1)));
-    assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "another restore").out, "");
+    assert_eq!(with_kafka_tools(&cluster, BY_BROKERS).expect(5, "nothing in").out, "");
 
     // The old script has the edits of the operator, who copies it over the new one.
     let slip = format!("cp {SCRIPT} right; cp script {SCRIPT}; sh {SCRIPT} --bootstrap-server b");
-    assert_eq!(with_kafka_tools(&cluster, &slip).expect(5, "another restore").out, "");
+    assert_eq!(with_kafka_tools(&cluster, &slip).expect(5, "nothing in").out, "");
     succeeded(cluster.place.shell(&format!("cp right {SCRIPT}")));
 
     // In a container, the directory may have another path than during the restore.

@@ -63,7 +63,7 @@ has_only_connection() {
 has_only_connection "$@" || { echo "usage: sh $0 --bootstrap-server HOST:PORT [--command-config FILE]; nothing was changed" >&2; exit 2; }
 
 if [ -r "$own_config" ]; then
-    [ -w . ] || { echo "kraftlog keeps a copy for an undo in the present directory; run this in one that you can write; nothing was changed" >&2; exit 2; }
+    [ -w . ] || { echo "kraftlog keeps a copy for an undo in the current directory; run this in one that you can write; nothing was changed" >&2; exit 2; }
     echo "connecting to the controllers of $own_config; the address and the login in this command count only if that fails" >&2
     run_revert -c "$own_config" --timeout 20
     revert_status=$?
@@ -81,10 +81,10 @@ header_field() { sed -n "s/^[[:space:]]*# kraftlog_restore .*\"$1\":\"*\([^\",}]
 quorum_field() { printf '%s\n' "$quorum_status" | sed -n "s/^$1:[[:space:]]*//p"; }
 is_own_cluster() { [ -n "$found_id" ] && [ "$found_id" = "$own_id" ]; }
 is_epoch_possible() { [ "$found_epoch" -ge "$own_epoch" ] && [ "$found_epoch" -lt $((own_epoch + epoch_distance)) ]; }
-has_own_fit() { is_epoch_possible && grep -qs "^{\"version\":[0-9]*,\"epoch\":$own_epoch," "$log_folder/kraftlog.fit"; }
+has_own_fit() { grep -qs "^{\"version\":[0-9]*,\"epoch\":$own_epoch," "$log_folder/kraftlog.fit"; }
 has_found_epoch() { [ -n "$found_epoch" ] && grep -qs "\"leaderEpoch\": *${found_epoch}[^0-9]" "$log_folder/quorum-state"; }
 is_confirmed() { [ -n "$found_epoch" ] && [ "${CHECKED_IN_EPOCH:-}" = "$found_epoch" ]; }
-is_own_restore() { is_confirmed || { has_own_fit && has_found_epoch; }; }
+is_own_restore() { is_epoch_possible && { is_confirmed || { has_own_fit && has_found_epoch; }; }; }
 stop_with() { echo "$2; nothing was changed" >&2; exit "$1"; }
 
 quorum_status=$(kafka-metadata-quorum.sh "$@" describe --status) || stop_with 1 "kafka-metadata-quorum.sh cannot check the cluster: see its message above"
