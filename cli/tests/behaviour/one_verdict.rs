@@ -447,16 +447,21 @@ fn partitions_show_that_the_log_beside_them_began_again() {
     assert_eq!((code, names(&report, "findings")), (1, vec!["LostRecords"]));
     refused(&place, &["restore"], &["orders-0"]);
 
-    // A repair cannot use a copy, so no advice names one for it.
+    // Only partitions show this loss, so no advice names `repair --from`.
     assert!(!report.to_string().contains("repair --from"), "{report:#}");
     for repair in [&["repair"][..], &["repair", "--from", "again"]] {
-        let ran = refused(&place, repair, &["orders-0", "restore -c"]);
+        let ran = refused(&place, repair, &["orders-0", "only the partitions of topics show", "restore -c"]);
         assert!(
             !ran.out.contains("This copy lacks") && !ran.out.contains("Take what is damaged"),
             "{}",
             ran.out
         );
     }
+
+    // The partition proves that the records after this index entry were committed.
+    does(&place, r"printf '\0\0\7\0\0\20\0\0' >d/__cluster_metadata-0/00000000000000000000.index");
+    let ran = refused(&place, &["repair"], &["orders-0", "LogMayBeShort"]);
+    assert!(!ran.out.contains("never acknowledged"), "{}", ran.out);
 
     does(&place, "rm d/__cluster_metadata-0/0*");
     refused(&place, &["repair", "--from", "again"], &["orders-0"]);

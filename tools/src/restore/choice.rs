@@ -198,7 +198,7 @@ pub(super) async fn unknown_partitions(
         chosen.chain.records(disk, |_, record| topics.add(&record)).await?;
     }
 
-    match topics.finding(&chosen.report.part_dir) {
+    match topics.finding(&chosen.report) {
         Some(finding) if topics.count() == all && !may_begin_again => Err(RestoreError::Unsound {
             dir: chosen.path.clone(),
             finding: Box::new(finding),

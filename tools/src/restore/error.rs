@@ -171,7 +171,7 @@ pub enum RestoreError {
     #[error("controller listener has port {port}; other nodes need a port from 1 to 65535")]
     Port { port: i32 },
     #[error(
-        "the log in {} changed while it was copied: a controller still leads this cluster, so nothing may be restored; find it with kafka-metadata-quorum.sh describe --status",
+        "the log in {} has changed since it was read: a controller still leads this cluster, so nothing may be restored; find it with kafka-metadata-quorum.sh describe --status",
         dir.display()
     )]
     LogChanged { dir: PathBuf },

@@ -80,7 +80,7 @@ impl RestorePlan {
         backend: BackendReport,
         mut on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
-        // A refusal must come before the join, which changes the broker.
+        // The join changes the broker, so this is checked first. `stage` checks again after the copy.
         if self.fitting.has_broker() {
             self.refuse_changed_copy(disk, &**rt).await?;
         }
@@ -150,6 +150,7 @@ impl RestorePlan {
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
+    /// Waits first if the copy may be in use, so that a leader has time to append.
     async fn refuse_changed_copy(&self, disk: &dyn Disk, rt: &dyn Rt) -> Result<(), RestoreError> {
         if self.chosen.may_be_in_use {
             rt.sleep(LEADER_SILENCE_MIN).await;

@@ -12,7 +12,7 @@ use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_io::Disk;
 use std::collections::HashMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The topics that no record has named so far, each with one of its partitions.
 #[derive(Clone, Default)]
@@ -57,14 +57,14 @@ impl UnknownTopics {
         self.0.retain(|id, _| other.0.contains_key(id));
     }
 
-    pub(crate) fn finding(&self, part_dir: &Path) -> Option<Finding> {
+    /// `log` is the report of the log that lacks them.
+    pub(crate) fn finding(&self, log: &NodeReport) -> Option<Finding> {
         let expected = format!("the topic of the partition {}", self.0.values().min()?.display());
-        Some(Finding::new(
-            Kind::LostRecords,
-            part_dir,
-            expected,
-            format!("a log without {} such topic(s)", self.count()),
-        ))
+        let found = format!("a log without {} such topic(s)", self.count());
+
+        // A repair takes records from a copy only up to an offset that a file names.
+        let remedy = if log.reached.is_some() { Remedy::Copy } else { Remedy::Restore };
+        Some(Finding { remedy, ..Finding::new(Kind::LostRecords, &log.part_dir, expected, found) })
     }
 
     /// Any other node can be ahead of its log, and gets the rest from the leader.
@@ -74,9 +74,7 @@ impl UnknownTopics {
             |finding: &Finding| finding.kind == Kind::UnknownRecordType || !finding.is_left_by_repair();
         let is_explained =
             report.findings.iter().any(|finding| finding.forbids_start() && may_hide_topics(finding));
-        let Some(finding) =
-            self.finding(&report.part_dir).filter(|_| report.is_only_voter() && !is_explained)
-        else {
+        let Some(finding) = self.finding(report).filter(|_| report.is_only_voter() && !is_explained) else {
             return;
         };
         let was_accepted = report
@@ -87,7 +85,7 @@ impl UnknownTopics {
         report.add(if was_accepted {
             finding.as_note("the restored copy lacks them; copy these partitions to another place, because the start renames them to *-stray")
         } else {
-            Finding { remedy: Remedy::Restore, ..finding }
+            finding
         });
     }
 }
