@@ -93,6 +93,18 @@ on_every_backend! {
         assert_records_are_lost(place, log);
     }
 
+    fn an_older_copy_with_more_zeros_is_not_taken_for_an_append_of_another_process(place: &Place) {
+        let log = place.open().0;
+        lead(&log, 1, 10);
+        let mut copy = place.read_segment(0);
+        append(&log, 1, 1).durable_blocking().unwrap();
+
+        copy.resize(place.read_segment(0).len() + 4096, 0);
+        place.patch(&place.segment(0), 0, &copy);
+        assert_append_is_fenced(place, &log);
+        assert_records_are_lost(place, log);
+    }
+
     // `cp` keeps the file, and the zeros of the copy keep its length.
     fn an_older_copy_in_the_same_file_is_noticed_also_after_the_next_group(place: &Place) {
         let mut config = LogConfig::default();

@@ -154,12 +154,14 @@ impl ActiveSegment {
         }
 
         let found = self.file.len().await?;
-        if found != self.len {
-            return Ok(Some(ForeignChange::Length { found, left: self.len }));
+        let other_length = (found != self.len).then_some(ForeignChange::Length { found, left: self.len });
+        if found < self.len {
+            return Ok(other_length);
         }
 
+        // With its zeros, an older copy can also be longer.
         let lost = self.last_bytes.find_lost(&*self.file, written).await;
-        Ok(lost.map(|position| ForeignChange::Content { position }))
+        Ok(lost.map(|position| ForeignChange::Content { position }).or(other_length))
     }
 
     /// True if so many groups were written since the last look that the next one is due.

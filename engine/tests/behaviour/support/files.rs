@@ -71,6 +71,7 @@ impl Place {
             }
             Ground::Sim(machine) => {
                 let mut all = self.read(path);
+                all.resize(all.len().max(position + bytes.len()), 0);
                 all[position..position + bytes.len()].copy_from_slice(bytes);
                 machine.disk().write(path, &all).expect("a file written");
             }
