@@ -115,7 +115,7 @@ impl<'a> Report<'a> {
         if self.args.dir.metadata().is_ok_and(|found| found.permissions().mode() & 0o001 != 0) {
             self.warn(&format!("every user can read the credentials in the copy; run: chmod 700 {dir}"));
         }
-        if report.torn_tail.is_some() || !report.set_aside.is_empty() {
+        if report.torn_tail.is_some() || report.lost_end.is_some() || !report.set_aside.is_empty() {
             self.warn(&report.to_string());
         }
 
