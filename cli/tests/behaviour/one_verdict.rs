@@ -326,6 +326,24 @@ fn the_vote_shows_a_wrong_epoch_if_the_other_files_are_damaged_or_outdated() {
     }
 }
 
+/// `verify` blamed the right `leader-epoch-checkpoint`, and `repair` wrote the wrong epoch into it.
+#[test]
+fn the_next_leader_change_does_not_confirm_the_epoch_of_a_batch() {
+    let place = node(DYNAMIC, "single-node-4.4.0/three-runs", "true");
+    let (segment, end) = ("00000000000000000142.log", log_of(&place, "d1")["endOffset"].as_i64().unwrap());
+    let change =
+        |offset, epoch| control_batch(offset, epoch, 0, ControlRecord::LeaderChange(Default::default()));
+    let path = format!("{M}/{segment}");
+    place.write(&path, [place.read(&path), change(end, 4), change(end + 1, 5)].concat());
+    let epochs = format!("sed -i 2s/3/5/ {M}/leader-epoch-checkpoint; printf '4 {end}\\n5 {}\\n'", end + 1);
+    does(&place, &format!("{epochs} >>{M}/leader-epoch-checkpoint"));
+    does(&place, &format!(r#"sed -i 's/"leaderEpoch":3/"leaderEpoch":5/' {M}/quorum-state"#));
+    assert_eq!(place.run(&["verify", "d1"]).code, 0);
+
+    change_epoch(&place, segment, end, 3);
+    all_say(&place, "WrongEpoch");
+}
+
 /// A restore raises the epoch as far, but it also writes the vote.
 #[test]
 fn the_vote_shows_a_wrong_epoch_that_looks_like_a_restore() {

@@ -43,7 +43,7 @@ pub(super) struct EpochCheck<'a> {
     part_dir: &'a Path,
     found: &'a LogFiles,
     pub(super) last: Option<Seen>,
-    /// The last batch is suspect unless the next one has its epoch.
+    /// The last batch is suspect unless the next one has its epoch, and is no leader change.
     is_unconfirmed: bool,
     /// The first suspect, and the batches that may have the wrong epoch.
     pub(super) suspect: Option<(Finding, Vec<Gap>)>,
@@ -56,8 +56,9 @@ impl<'a> EpochCheck<'a> {
 
     pub(super) fn add(&mut self, batch: Seen) {
         let continues = self.last.as_ref().map(|last| last.header.leader_epoch == batch.header.leader_epoch);
-        self.is_unconfirmed &= continues != Some(true);
-        if continues != Some(true) || batch.has_leader_change {
+        if continues == Some(true) && !batch.has_leader_change {
+            self.is_unconfirmed = false;
+        } else {
             let before = self.last;
             self.end();
             match self.found.current_state() {
