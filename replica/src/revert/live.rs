@@ -1,4 +1,6 @@
 //! The present state of a cluster and its leader, from an observer that runs beside other work.
+//!
+//! So after a plan or a revert, the leader still lists this observer for five minutes.
 
 use crate::config::ObserverConfig;
 use crate::error::ObserveError;

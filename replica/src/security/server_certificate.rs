@@ -18,6 +18,7 @@ use openssl::x509::{X509, X509Ref, X509StoreContextRef, X509VerifyResult};
 use openssl_sys::{X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CERT_NOT_YET_VALID, X509_V_ERR_INVALID_PURPOSE};
 
 /// No signatures with SHA-1 or MD5. The next level would refuse keys of 1,024 bits, which Java takes.
+/// A root certificate may have any signature.
 const SECURITY_LEVEL: u32 = 1;
 const RSA_BITS_MIN: u32 = 1024;
 const CURVE_BITS_MIN: u32 = 224;

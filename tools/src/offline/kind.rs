@@ -286,7 +286,7 @@ kinds! {
         "the bytes are intact, and a newer Kafka or another distribution wrote them. Backups and a restore without surveys keep them. \
          The snapshots that kraftlog writes do not have them"
     );
-    /// The cluster is from before Kafka 3.3, and has no metadata.version yet.
+    /// The cluster is from before Kafka 3.3, and has no metadata.version yet. The upgrade that its advice names was not tried.
     NoMetadataVersion: Sound, Advice(
         "run Kafka 3.9, and set one with `kafka-features.sh upgrade`; Kafka 4 needs it. Until then, backups and a restore without \
          surveys work, but a restore with surveys or --at, and revert, do not"

@@ -132,6 +132,7 @@ fn standalone(
 }
 
 /// Refuses ids that can only be a mistake. Any other id is stored unchanged, with a warning if it is unusual.
+/// A mistake must be found now, because a later format or start never changes a stored id.
 fn check_cluster_id(id: &str, warnings: &mut Vec<FormatWarning>) -> Result<(), FormatError> {
     if let Some(reason) = cluster_id_fault(id) {
         return Err(FormatError::InvalidClusterId { id: id.to_owned(), reason });

@@ -120,7 +120,8 @@ impl QuorumStateFile {
     ///
     /// If the state repeats this node's vote for itself without the leader that the epoch has, the file keeps that leader. Kafka
     /// writes such a state when the loser of an election restarts. Without a [node id](crate::LogConfig::node_id), this holds
-    /// for any stored vote, but only if its directory id is the same, too.
+    /// for any stored vote, but only if its directory id is the same, too. If kraft.version was raised in that epoch, Kafka adds a
+    /// directory id to the vote, and the write is refused. Set the node id to avoid this.
     ///
     /// The caller chooses the version: 0 at kraft.version 0, 1 at kraft.version 1.
     ///

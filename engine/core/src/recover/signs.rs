@@ -208,6 +208,8 @@ impl Conclusion {
 }
 
 /// The start of the last epoch in the checkpoint. A file that contradicts the last batch is damaged, and says nothing.
+///
+/// An epoch that begins after the end of the log normally proves a loss, because a voter syncs its log before it begins another epoch.
 fn later_epoch(log: LogEnd<'_>) -> Option<Sign> {
     let entries = log.found.epochs.as_deref().ok()?;
     let is_wrong =

@@ -11,9 +11,9 @@ use kraftlog_io::{IoError, IoErrorKind};
 pub enum ErrorKind {
     /// The same call may work later (queue or disk full; no file handles, threads, or memory; other nodes must answer first). Nothing was changed, except for the vote of a campaign.
     Retry,
-    /// The call is wrong and will stay wrong.
+    /// The call is wrong and will stay wrong. A missing file has this kind, too.
     Invalid,
-    /// The call is understood and refused, because it could lose or mix data.
+    /// The call is understood and refused, because it could lose or mix data. Missing permissions have this kind, too.
     Refused,
     /// Bytes on disk or from the leader are damaged, or the disk has reported an error.
     Corrupt,

@@ -11,6 +11,9 @@
 //! - It is the last one in the partition, and the replica was in sync when its topic was deleted. It then has the marker of each earlier one, and
 //!   no later one can add a partition that does not exist. This fails if another topic has had the name. A power failure can also have taken
 //!   the end of the replica, so it is no proof, and the operator may overrule it.
+//!
+//! With any `transaction.version`, the surveys can lack the record. Compaction may have removed it,
+//! or it is too old for the limited list of a survey.
 
 use super::fitter::OpenLeader;
 use super::report::{LastTransaction, TransactionFacts};

@@ -1,4 +1,5 @@
 //! How the transactions end that the leaders have open. None stays open, because the next marker of its producer would end it, too.
+//! That marker can have the wrong outcome, and until it comes, consumers with `read_committed` stop at the open transaction.
 //!
 //! A coordinator ends a transaction that is not complete. For a complete one, the join of the leader adds the missing marker. If `matching.rs`
 //! finds no record of a transaction, the operator must choose.

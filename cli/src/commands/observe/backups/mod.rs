@@ -70,6 +70,8 @@ impl Backups {
         Ok(Some(Backups { stores, is_once: args.once, last: Status::default() }))
     }
 
+    /// Without `--once`, a copy that has records at its open gets a backup at once. An empty one first needs committed records, and waits
+    /// until it has caught up or a request has failed.
     pub(crate) fn notice(&mut self, notice: Notice<'_>) {
         let (may_begin, has_changed) = match notice {
             Notice::Opened { report, .. } => (report.end > Offset::ZERO, report.end > Offset::ZERO),

@@ -12,7 +12,7 @@ impl MetadataLog {
     ///
     /// It is due when [`snapshot_every_bytes`](crate::LogConfig::snapshot_every_bytes) were committed since the last one, or
     /// when it is [`snapshot_every_ms`](crate::LogConfig::snapshot_every_ms) old and there are new committed records. Ask
-    /// whenever records were applied. Without snapshots, the log only grows.
+    /// whenever records were applied. Without snapshots, the log only grows. After an open, the time counts from that open.
     ///
     /// As in Kafka, a snapshot counts from its begin, also if it failed. To repeat one earlier, for example after space was freed,
     /// call [`create_snapshot`](MetadataLog::create_snapshot) without asking.
