@@ -308,7 +308,11 @@ fn a_node_with_both_roles_is_never_left_without_its_join_or_its_restored_log() {
 fn a_node_with_both_roles_does_not_join_if_the_copy_has_grown_since_the_plan() {
     let mut cluster = combined("");
     let [a, b] = ["11a", "11b"].map(|dir| cluster.place.path(dir).display().to_string());
+    // The library runs in another directory than the commands.
     let text = [cluster.place.read("F"), format!("log.dirs={a},{b}").into()].concat();
+    cluster.place.write("11.properties", &text);
+    cluster.survey(11);
+
     let config = NodeConfig::from_properties(&Properties::parse(&text).unwrap()).unwrap();
     let mut inputs = RestoreInputs::default();
     inputs.from = ["backup", "11.json", "12.json", "13.json"].map(|name| cluster.place.path(name)).to_vec();
