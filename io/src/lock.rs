@@ -175,8 +175,8 @@ impl DirLock {
     }
 
     /// Stands for a lock on `DIR/.lock` that this program has taken itself, as a Kafka controller does. The program must keep
-    /// its lock until this value is dropped. **Nothing checks that it has one.** After an error that says to restart the process, or after a panic of the log, it must keep
-    /// the lock until the process ends.
+    /// its lock until this value is dropped. **Nothing checks that it has one.** After an error that says to restart the process,
+    /// or after a panic of the log, it must keep the lock until the process ends.
     ///
     /// It must be a write lock by `fcntl` on the whole file, as Java's `FileChannel.tryLock` takes. `flock` and Rust's `File::lock`
     /// keep out neither Kafka nor kraftlog.
