@@ -307,6 +307,8 @@ fn a_node_with_both_roles_is_never_left_without_its_join_or_its_restored_log() {
 #[test]
 fn a_node_with_both_roles_does_not_join_if_the_copy_has_grown_since_the_plan() {
     let mut cluster = combined("");
+    cluster.record(0, NoOpRecord::default());
+
     let [a, b] = ["11a", "11b"].map(|dir| cluster.place.path(dir).display().to_string());
     // The library runs in another directory than the commands.
     let text = [cluster.place.read("F"), format!("log.dirs={a},{b}").into()].concat();
@@ -321,6 +323,7 @@ fn a_node_with_both_roles_does_not_join_if_the_copy_has_grown_since_the_plan() {
     let (rt, backend) = ThreadRt::open(a.as_ref(), BackendChoice::Portable).unwrap();
     let (request, _) = block_on(RestoreRequest::read(&*disk, config, &inputs, "node-11".into())).unwrap();
     let plan = block_on(RestorePlan::make(&*disk, &request, &mut || rt.random())).unwrap();
+    assert_eq!(plan.chosen().path, cluster.place.path("backup"));
 
     cluster.record(0, NoOpRecord::default());
     let before = cluster.place.tree();
