@@ -3,8 +3,10 @@
 use super::election;
 use super::network::{AnswerTo, Request};
 use super::node::{Node, Task};
+use futures_util::future::poll_immediate;
 use kraftlog::quorum::{FetchReply, FetchRequest, Follower, QuorumError, Wanted};
 use kraftlog::{EpochEnd, ErrorKind, NodeId};
+use std::pin::pin;
 use std::rc::Rc;
 
 /// Fetches whenever the node does not lead: also during its campaigns, and after it was removed from the voters.
@@ -119,7 +121,17 @@ fn excuses(node: &Node, leader: NodeId, wanted: Wanted) -> &'static [ErrorKind] 
 /// Shows the ledger an answer of the log itself, which is sent to nobody. A member discards the answer if its leadership ends during the
 /// read, but the log promises a consistent one also then.
 async fn observe_log(node: &Node, asked: EpochEnd) {
-    if let Some(answer) = node.may_fail(node.member.unchecked_log().answer_fetch(asked, 1500).await) {
+    let mut answering = pin!(node.member.unchecked_log().answer_fetch(asked, 1500));
+    let answered = match poll_immediate(&mut answering).await {
+        Some(answered) => answered,
+        None => {
+            // Long enough for another leader to replace the records that were read, and to commit its own.
+            node.pause(400).await;
+            answering.await
+        }
+    };
+
+    if let Some(answer) = node.may_fail(answered) {
         node.check(|ledger| ledger.reads(asked, &answer));
     }
 }
