@@ -240,7 +240,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let lock = DirLock::acquire(dir.path()).unwrap();
         let (ring, path) = (Ring::new(owner), dir.path().join("segment"));
-        let file = Arc::new(std::fs::File::create(&path).unwrap());
+        let file = Arc::new(tempfile::tempfile().unwrap());
 
         let pending = ring.call(Call::Sync { file, is_data_only: true }, &path.into());
         let (_call, reply) = ring.next(Waker::noop()).unwrap();
