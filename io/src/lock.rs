@@ -262,6 +262,7 @@ impl Drop for DirLock {
 
 /// The directories above `path` that this process has locked stay locked until it ends. This is for a change of `path` that the kernel may
 /// still make at any time: it would overwrite what the next owner of the directory has written.
+#[allow(dead_code, reason = "only a build with io_uring has such a change")]
 pub(crate) fn keep_locks_of_ancestors(path: &Path) {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     absolute.ancestors().filter_map(|dir| dir_id(dir).ok()).for_each(|id| HELD.keep(id));
