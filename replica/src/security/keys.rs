@@ -57,10 +57,8 @@ impl<'a> Keys<'a> {
             .collect())
     }
 
-    /// A message must not show an invalid value from a provider: a wrong placeholder can lead to a password.
     pub(super) fn is_from_provider(&self, key: &str) -> bool {
-        let key = self.name(key);
-        self.settings.get(&key).is_ok_and(|resolved| resolved != self.settings.written().get(&key))
+        self.settings.is_from_provider(&self.name(key))
     }
 
     pub(super) fn error(&self, key: &str, cause: impl Into<Box<dyn Error + Send + Sync>>) -> SettingError {

@@ -25,11 +25,11 @@ impl ConfigError {
         lines
     }
 
-    /// Shows the placeholders instead of an invalid value from a provider: a wrong placeholder can lead to a password.
+    /// Shows the placeholders instead of an invalid value [from a provider](Settings::is_from_provider).
     pub(crate) fn without_secrets(self, settings: &Settings) -> ConfigError {
         let key = self.keys(settings)[0];
-        let written = match (settings.written().get(key), settings.get(key)) {
-            (Some(written), Ok(Some(resolved))) if written != resolved => written.to_owned(),
+        let written = match settings.written().get(key) {
+            Some(written) if settings.is_from_provider(key) => written.to_owned(),
             _ => return self,
         };
         match self {

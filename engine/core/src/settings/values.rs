@@ -92,6 +92,12 @@ impl Settings {
         &self.written
     }
 
+    /// Returns true if a provider has given a part of the value of `key`. A message must not show such a value, even an invalid one:
+    /// a wrong placeholder can lead to a password.
+    pub fn is_from_provider(&self, key: &str) -> bool {
+        self.get(key).is_ok_and(|resolved| resolved != self.written.get(key))
+    }
+
     /// Returns the file and the last line that sets `key`.
     pub fn location(&self, key: &str) -> Location {
         Location { path: self.path.clone(), line: self.entries.get(key).and_then(|entry| entry.line) }
