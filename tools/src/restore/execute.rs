@@ -80,9 +80,13 @@ impl RestorePlan {
         backend: BackendReport,
         mut on_event: impl FnMut(RestoreEvent<'_>),
     ) -> Result<(), RestoreError> {
+        if self.chosen.may_be_in_use {
+            // A leader appends in this time.
+            rt.sleep(LEADER_SILENCE_MIN).await;
+        }
         // The join changes the broker, so this is checked first. `stage` checks again after the copy.
         if self.fitting.has_broker() {
-            self.refuse_changed_copy(disk, &**rt).await?;
+            self.refuse_changed_copy(disk).await?;
         }
         self.fitting.join_broker(disk, &**rt, &mut on_event).await?;
         let dirs = RestoreDirs::new(self.metadata_dir());
@@ -122,7 +126,7 @@ impl RestorePlan {
         if !self.state.write(disk, &self.chosen, &staged, now_ms(&**rt)).await? {
             copy_files(disk, &self.chosen, &staged, on_event).await?;
         }
-        self.refuse_changed_copy(disk, &**rt).await?;
+        self.refuse_changed_copy(disk).await?;
         let dir = MetadataDir::with_rt(&dirs.stage, Arc::clone(rt), backend).await?;
         let mut config = self.config.log_config();
         // No vote names this node as leader yet, and the log would ask for one.
@@ -150,11 +154,7 @@ impl RestorePlan {
         Ok(write_meta_properties(disk, &**rt, &dirs.stage, &self.identity).await?)
     }
 
-    /// Waits first if the copy may be in use, so that a leader has time to append.
-    async fn refuse_changed_copy(&self, disk: &dyn Disk, rt: &dyn Rt) -> Result<(), RestoreError> {
-        if self.chosen.may_be_in_use {
-            rt.sleep(LEADER_SILENCE_MIN).await;
-        }
+    async fn refuse_changed_copy(&self, disk: &dyn Disk) -> Result<(), RestoreError> {
         if self.chosen.has_changed(disk).await? {
             return Err(RestoreError::LogChanged { dir: self.chosen.path.clone() });
         }

@@ -109,7 +109,7 @@ impl Fitting {
         match self {
             Fitting::Plain => false,
             #[cfg(feature = "image")]
-            Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => broker.is_some(),
+            _ => self.broker().is_some(),
         }
     }
 
@@ -118,9 +118,7 @@ impl Fitting {
         match self {
             Fitting::Plain => None,
             #[cfg(feature = "image")]
-            Fitting::Joined { broker, .. } | Fitting::Own { broker, .. } => {
-                broker.as_ref()?.new_id_of_metadata_dir()
-            }
+            _ => self.broker()?.new_id_of_metadata_dir(),
         }
     }
 
