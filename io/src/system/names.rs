@@ -32,7 +32,7 @@ pub(super) async fn open_dir(route: &Route, dir: &Path) -> Result<Handle> {
 
 async fn open_with(route: &Route, path: &Path, flags: OFlags, mode: u32) -> io::Result<Handle> {
     let flags = flags | OFlags::CLOEXEC;
-    let file = match through_ring(route, path, || Some(Call::Open { path: c_path(path)?, flags, mode }))
+    let file = match through_ring(route, || Some(Call::Open { path: c_path(path)?, flags, mode }))
         .await
         .transpose()?
     {
@@ -45,7 +45,7 @@ async fn open_with(route: &Route, path: &Path, flags: OFlags, mode: u32) -> io::
 
 pub(super) async fn stat(route: &Route, path: &Path) -> Result<Option<Entry>> {
     let name = || path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-    let found = match through_ring(route, path, || Some(Call::Stat { path: c_path(path)? })).await {
+    let found = match through_ring(route, || Some(Call::Stat { path: c_path(path)? })).await {
         Some(Ok(Value::Found { kind, len })) => Ok(Entry { name: name(), kind, len }),
         Some(Err(cause)) => Err(cause),
         _ => blocking(|| fs::metadata(path)).await.map(|meta| plain::describe(name(), &meta)),
@@ -57,30 +57,28 @@ pub(super) async fn stat(route: &Route, path: &Path) -> Result<Option<Entry>> {
 }
 
 pub(super) async fn create_dir(route: &Route, path: &Path) -> Result<()> {
-    let answer = through_ring(route, path, || Some(Call::CreateDir { path: c_path(path)? })).await;
+    let answer = through_ring(route, || Some(Call::CreateDir { path: c_path(path)? })).await;
     or_plain(answer, || fs::create_dir(path)).await.map_err(|cause| failed(Op::CreateDir, path, cause))
 }
 
 #[expect(clippy::disallowed_methods, reason = "this is the `Disk` that other code must use for renames")]
 pub(super) async fn rename(route: &Route, from: &Path, to: &Path) -> Result<()> {
-    let answer =
-        through_ring(route, from, || Some(Call::Rename { from: c_path(from)?, to: c_path(to)? })).await;
+    let answer = through_ring(route, || Some(Call::Rename { from: c_path(from)?, to: c_path(to)? })).await;
     or_plain(answer, || fs::rename(from, to)).await.map_err(|cause| failed(Op::Rename, from, cause))
 }
 
 pub(super) async fn remove(route: &Route, path: &Path) -> Result<()> {
-    let answer =
-        through_ring(route, path, || Some(Call::Remove { path: c_path(path)?, is_dir: false })).await;
+    let answer = through_ring(route, || Some(Call::Remove { path: c_path(path)?, is_dir: false })).await;
     or_plain(answer, || fs::remove_file(path)).await.map_err(|cause| failed(Op::Remove, path, cause))
 }
 
 pub(super) async fn remove_dir(route: &Route, path: &Path) -> Result<()> {
-    let answer = through_ring(route, path, || Some(Call::Remove { path: c_path(path)?, is_dir: true })).await;
+    let answer = through_ring(route, || Some(Call::Remove { path: c_path(path)?, is_dir: true })).await;
     or_plain(answer, || fs::remove_dir(path)).await.map_err(|cause| failed(Op::Remove, path, cause))
 }
 
-async fn through_ring(route: &Route, path: &Path, call: impl FnOnce() -> Option<Call>) -> Answer {
-    let pending = route.ring(Kind::Name)?.call(call()?, &path.into());
+async fn through_ring(route: &Route, call: impl FnOnce() -> Option<Call>) -> Answer {
+    let pending = route.ring(Kind::Name)?.call_by_name(call()?);
     pending.await
 }
 

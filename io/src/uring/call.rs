@@ -78,10 +78,15 @@ impl Call {
         }
     }
 
-    /// The target of a rename.
-    pub(crate) fn new_name(&self) -> Option<PathBuf> {
-        let Call::Rename { to, .. } = self else { return None };
-        Some(OsStr::from_bytes(to.as_bytes()).into())
+    /// The paths that the call creates or removes.
+    pub(crate) fn changed_names(&self) -> Vec<PathBuf> {
+        let to_path = |name: &CString| PathBuf::from(OsStr::from_bytes(name.as_bytes()));
+        match self {
+            Call::Open { path, .. } if self.is_change() => vec![to_path(path)],
+            Call::CreateDir { path } | Call::Remove { path, .. } => vec![to_path(path)],
+            Call::Rename { from, to } => vec![to_path(from), to_path(to)],
+            _ => Vec::new(),
+        }
     }
 }
 

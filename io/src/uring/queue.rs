@@ -57,10 +57,20 @@ impl Ring {
         Arc::new(Ring { thread: thread::current().id(), owner, queue: Mutex::default() })
     }
 
-    /// Queues a call on `path` at once.
+    /// Queues a call on the open file at `path` at once.
     pub(crate) fn call(&self, call: Call, path: &Arc<Path>) -> Pending {
-        let changed_path = call.is_change().then(|| Arc::clone(path));
-        let slot = Arc::new(Slot { changed_path, new_name: call.new_name(), ..Slot::default() });
+        let changed_file = call.is_change().then(|| Arc::clone(path));
+        self.push(call, Slot { changed_file, ..Slot::default() })
+    }
+
+    /// Queues a call that has its own paths at once.
+    pub(crate) fn call_by_name(&self, call: Call) -> Pending {
+        let changed_names = call.changed_names();
+        self.push(call, Slot { changed_names, ..Slot::default() })
+    }
+
+    fn push(&self, call: Call, slot: Slot) -> Pending {
+        let slot = Arc::new(slot);
         let pending = Pending { driver: self.thread, owner: self.owner, slot: Arc::clone(&slot) };
         let reply = Reply { slot, answer: None, may_have_changed: false };
         let mut queue = self.queue.lock();
@@ -118,10 +128,9 @@ impl Ring {
 
 #[derive(Default)]
 struct Slot {
-    /// What the call changes, if it is a change.
-    changed_path: Option<Arc<Path>>,
-    /// A rename also changes this path.
-    new_name: Option<PathBuf>,
+    /// The path of the open file that the call changes.
+    changed_file: Option<Arc<Path>>,
+    changed_names: Vec<PathBuf>,
     state: Mutex<State>,
     ended: Condvar,
 }
@@ -152,12 +161,12 @@ impl Slot {
         before.caller.into_iter().for_each(wake_guarded);
     }
 
+    fn changed_paths(&self) -> impl Iterator<Item = &Path> {
+        self.changed_names.iter().map(PathBuf::as_path).chain(self.changed_file.as_deref())
+    }
+
     fn keep_locks(&self) {
-        self.changed_path
-            .as_deref()
-            .into_iter()
-            .chain(self.new_name.as_deref())
-            .for_each(keep_locks_of_ancestors);
+        self.changed_paths().for_each(keep_locks_of_ancestors);
     }
 }
 
@@ -217,7 +226,7 @@ impl Future for Pending {
 impl Drop for Pending {
     fn drop(&mut self) {
         let mut state = self.slot.state.lock();
-        if self.slot.changed_path.is_none() || state.has_ended {
+        if self.slot.changed_paths().next().is_none() || state.has_ended {
             return;
         }
 
@@ -233,6 +242,7 @@ impl Drop for Pending {
 mod tests {
     use super::*;
     use crate::lock::DirLock;
+    use std::ffi::CString;
     use std::panic::{AssertUnwindSafe, catch_unwind};
 
     /// `end` gets a change that the driver has taken. Nobody reads its answer.
@@ -247,10 +257,14 @@ mod tests {
         end(&ring, pending, reply);
 
         drop(lock);
-        let is_locked = DirLock::acquire(dir.path()).is_err();
+        is_locked(dir.path())
+    }
+
+    fn is_locked(dir: &Path) -> bool {
+        let is_locked = DirLock::acquire(dir).is_err();
         if is_locked {
             // An open directory keeps its inode number, which is locked now, from the directories of other tests.
-            std::mem::forget(std::fs::File::open(dir.path()).unwrap());
+            std::mem::forget(std::fs::File::open(dir).unwrap());
         }
         is_locked
     }
@@ -275,6 +289,23 @@ mod tests {
             panic_with(pending);
             reply.set(None);
         }));
+    }
+
+    #[test]
+    fn a_rename_that_may_still_come_keeps_both_directories_locked_and_a_stat_none() {
+        let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        let locks = dirs.each_ref().map(|dir| DirLock::acquire(dir.path()).unwrap());
+        let [from, to, path] =
+            dirs.each_ref().map(|dir| CString::new(dir.path().join("file").to_str().unwrap()).unwrap());
+
+        let ring = Ring::new(Owner::OwnThread);
+        for call in [Call::Rename { from, to }, Call::Stat { path }] {
+            let pending = ring.call_by_name(call);
+            drop((pending, ring.next(Waker::noop()).unwrap()));
+        }
+
+        drop(locks);
+        assert_eq!(dirs.each_ref().map(|dir| is_locked(dir.path())), [true, true, false]);
     }
 
     #[test]
