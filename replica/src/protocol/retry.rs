@@ -114,12 +114,10 @@ impl Retry {
             } => {
                 return Some(PAUSE_LONG);
             }
-            ObserveError::Controller { .. } if self.has_followed || error.kind() == ErrorKind::Retry => {
-                self.missed_one()
-            }
             ObserveError::Controller { fault, .. } => {
                 self.missed_one();
                 match fault {
+                    _ if self.has_followed || error.kind() == ErrorKind::Retry => {}
                     ControllerFault::Acl(_) | ControllerFault::NoClusterId => self.by_quorum += 1,
                     _ => self.by_controllers += 1,
                 }

@@ -1,6 +1,6 @@
 //! The present state of a cluster and its leader, from an observer that runs beside other work.
 //!
-//! So after a plan or a revert, the leader still lists this observer for five minutes.
+//! A leader lists each observer for five minutes after its last fetch, and so also this one after a plan or a revert.
 
 use crate::config::ObserverConfig;
 use crate::error::ObserveError;

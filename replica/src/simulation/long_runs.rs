@@ -32,7 +32,8 @@ fn another_history_stops_a_service_only_if_it_has_all_addresses() {
 
 #[test]
 fn a_stray_controller_does_not_stop_a_service_while_another_one_refuses_its_settings() {
-    for fault in [ControllerFault::HostName, ControllerFault::NoClusterId] {
+    // The stray controller accepts the connection, so a wrong host name is never that of all addresses.
+    for (fault, stops) in [(ControllerFault::HostName, false), (ControllerFault::NoClusterId, true)] {
         let (mut world, stray) = (World::with_copy(), Model::new(2));
         world.config.connection.controllers = [1, 2].map(address).to_vec();
         world.config.once = false;
@@ -42,7 +43,11 @@ fn a_stray_controller_does_not_stop_a_service_while_another_one_refuses_its_sett
             _ => Err(fault.clone()),
         });
         assert!(world.count("other quorum") > 0);
-        assert!(!matches!(ended, Some(Err(ObserveError::OtherHistory { .. }))), "{ended:?}");
+        match ended {
+            None if !stops => {}
+            Some(Err(ObserveError::Controller { fault: ControllerFault::NoClusterId, .. })) if stops => {}
+            other => panic!("{fault:?}: {other:?}"),
+        }
     }
 }
 
