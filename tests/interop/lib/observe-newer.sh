@@ -202,8 +202,6 @@ check_restored_bytes() { # types|tags: sets restored_bytes
 
 start_on_tags() { # Kafka ignores unknown tags
     local topic checks=()
-    # Kafka stops if one fetch exceeds its segment size. The broker is behind, and the restored controller has large segments.
-    sed -i '/metadata\.log\.segment/d' "$cluster/$broker.properties"
     follow '. (Check|Change) the configuration' 1 "$broker" && follow '. Start node' 1 && start_broker && follow '. Start the brokers' 1 || return 1
 
     while read -r _ topic; do checks+=(topic "$topic" 2); done < <(grep '^kept ' "${node_log[changes]}")
