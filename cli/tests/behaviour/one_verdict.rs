@@ -453,14 +453,33 @@ fn a_link_to_a_disk_that_is_not_mounted_is_an_error_for_every_command() {
     }
 }
 
-#[test]
-fn partitions_show_that_the_log_beside_them_began_again() {
+/// `d` has the partition `orders-0`, and the log of `again`, which has no topic. `backup` has its earlier log.
+fn began_again_beside_a_partition() -> Place {
     let place = prepared("cp c F; cp -r d backup");
     place.unpack("began-again-4.4.0/static", "again");
     does(
         &place,
         "cp d/meta.properties again/; rm -r d/__cluster_metadata-0; cp -r again/__cluster_metadata-0 d/",
     );
+    place
+}
+
+#[test]
+fn the_advice_for_a_loss_that_only_partitions_show_brings_their_topic_back() {
+    let place = began_again_beside_a_partition();
+    let ran = refused(&place, &["repair"], &["only the partitions of topics show"]);
+
+    let command = ran.out.lines().find(|line| line.ends_with("--from /PATH/OF/COPY")).unwrap();
+    let ran = place.shell(&format!("{} --yes", command.replace("/PATH/OF/COPY", "backup")));
+    assert!(ran.code == 5 && ran.err.contains("only backup has: orders"), "{}{}", ran.out, ran.err);
+
+    follow(&place, &ran, "--older-copy");
+    assert_eq!(topics(&place, "d"), ["orders"]);
+}
+
+#[test]
+fn partitions_show_that_the_log_beside_them_began_again() {
+    let place = began_again_beside_a_partition();
     let (code, report) = unchanged_json(&place, &["verify", "d"]);
     assert_eq!((code, names(&report, "findings")), (1, vec!["LostRecords"]));
     refused(&place, &["restore"], &["orders-0"]);
