@@ -22,6 +22,10 @@ impl Ring {
         match *self {}
     }
 
+    pub(crate) fn call_by_name(&self, _call: Call) -> Ready<Answer> {
+        match *self {}
+    }
+
     pub(crate) fn give_up(&self) {
         match *self {}
     }

@@ -66,6 +66,11 @@ impl Ring {
     /// Queues a call that has its own paths at once.
     pub(crate) fn call_by_name(&self, call: Call) -> Pending {
         let changed_names = call.changed_names();
+        debug_assert_eq!(
+            call.is_change(),
+            !changed_names.is_empty(),
+            "a change of an open file needs `call`"
+        );
         self.push(call, Slot { changed_names, ..Slot::default() })
     }
 
