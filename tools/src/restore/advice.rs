@@ -206,6 +206,7 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::MarkerInTheWay { .. }
         | RestoreError::TransactionLeftOpen { .. }
         | RestoreError::DirectoryIdNotFound { .. }
+        | RestoreError::PointInsideCreation { .. }
         | RestoreError::NotUnderstood { .. } => None,
         #[cfg(feature = "image")]
         RestoreError::Fit(_) | RestoreError::NoSuchPoint { .. } | RestoreError::Report { .. } => None,

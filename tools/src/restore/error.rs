@@ -5,6 +5,7 @@ use crate::offline::Finding;
 use kraftlog_codecs::batch;
 use kraftlog_codecs::error::DecodeError;
 use kraftlog_codecs::meta_properties::MetaPropertiesError;
+use kraftlog_codecs::quoted::Quoted;
 use kraftlog_core::control::ControlError;
 use kraftlog_core::internal::io_kind;
 use kraftlog_core::node::{IdentityError, LogDirError};
@@ -14,6 +15,7 @@ use kraftlog_core::{
 };
 use kraftlog_io::{IoError, LockError, LockHolder};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::PathBuf;
 
 /// Why a directory cannot be used as a copy of the metadata log.
@@ -289,6 +291,11 @@ pub enum RestoreError {
         #[source]
         cause: Box<crate::offline::StateError>,
     },
+    #[error(
+        "the point is inside the creation of the topic {}, which can then lack its configs and lose records to retention; use --at {} for the state before that batch, or --at {} for the state after it",
+        Quoted(topic), batch.start - 1, batch.end - 1
+    )]
+    PointInsideCreation { topic: String, batch: Range<Offset> },
     #[error(
         "the restored state cannot be written as a snapshot: {cause}; name another copy or another point"
     )]

@@ -131,6 +131,10 @@ fn warnings(
         all.push(RestoreWarning::RecentRecord);
     }
 
+    if let Some(batch) = plan.state.split_batch() {
+        all.push(RestoreWarning::PointInsideBatch { batch });
+    }
+
     // A fit begins with a state that is understood.
     all.extend(match plan.fit() {
         Some(fit) => of_fit(fit.report(), request.choices.skips_copies),

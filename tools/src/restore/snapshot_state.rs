@@ -8,7 +8,7 @@ use super::error::RestoreError;
 use super::fit::{Doubt, Fit};
 use super::request::RestoreRequest;
 use super::source::Rebuild;
-use crate::offline::{Point, state_at};
+use crate::offline::{Point, State, state_at};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
@@ -20,19 +20,25 @@ use kraftlog_image::{Image, Listener, Replayer};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{Disk, OpenHow};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 
-/// The state of a copy at a point, and the copy as if it ended there.
+/// The state of a copy at a point, and the copy as if it ended there. The range is the batch of which that state has only a part.
 pub(super) async fn at(
     disk: &dyn Disk,
     copy: &LogCopy,
     point: Point,
-) -> Result<(LogCopy, Image), RestoreError> {
+) -> Result<(LogCopy, Image, Option<Range<Offset>>), RestoreError> {
     let state = state_at(disk, &copy.path, point, &|_| {}).await;
-    let image = state
-        .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?
-        .image;
+    let State { image, split_batch, .. } = state
+        .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?;
     let at = image.provenance();
+    // The image ends before an open transaction, so it may have no record of that batch.
+    let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
+    if let Some(batch) = &split_batch {
+        refuse_half_created_topic(&image, batch)?;
+    }
+
     let endpoints = |listeners: &BTreeMap<String, Listener>| {
         let endpoint = |(name, at): (&String, &Listener)| Endpoint {
             name: name.clone(),
@@ -52,7 +58,18 @@ pub(super) async fn at(
     for (id, broker) in image.brokers().iter() {
         earlier.brokers.entry(NodeId(*id)).or_insert_with(|| endpoints(&broker.listeners));
     }
-    Ok((earlier, image))
+    Ok((earlier, image, split_batch))
+}
+
+/// Kafka creates a topic in one batch: the topic, its configs, and then its partitions. The fit would add missing partitions from the
+/// disks, but without its configs, the topic gets the retention of the brokers.
+fn refuse_half_created_topic(image: &Image, batch: &Range<Offset>) -> Result<(), RestoreError> {
+    match image.topics().iter_by_name().find(|topic| topic.partition_count() == 0) {
+        Some(topic) => {
+            Err(RestoreError::PointInsideCreation { topic: topic.name().to_owned(), batch: batch.clone() })
+        }
+        None => Ok(()),
+    }
 }
 
 /// The state that the first leader of a new cluster would write, and a copy that stands for it.

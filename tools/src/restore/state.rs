@@ -16,6 +16,8 @@ use kraftlog_core::Offset;
 #[cfg(feature = "image")]
 use kraftlog_image::Image;
 use kraftlog_io::Disk;
+#[cfg(feature = "image")]
+use std::ops::Range;
 use std::path::Path;
 
 /// The state before the records of the restore.
@@ -28,7 +30,7 @@ pub(super) enum RestoredState {
     Replayed(Image),
     /// No files end with it: it is that of an earlier point, or of a new cluster.
     #[cfg(feature = "image")]
-    Made(Image),
+    Made { image: Image, split_batch: Option<Range<Offset>> },
 }
 
 #[cfg_attr(not(feature = "image"), expect(unused_variables, reason = "only an image needs the arguments"))]
@@ -58,7 +60,7 @@ impl RestoredState {
             #[cfg(feature = "image")]
             RestoredState::Replayed(_) => Ok(false),
             #[cfg(feature = "image")]
-            RestoredState::Made(image) => {
+            RestoredState::Made { image, .. } => {
                 snapshot_state::write(disk, copy, image, to, now_ms).await?;
                 Ok(true)
             }
@@ -75,8 +77,8 @@ impl RestoredState {
         copy: &LogCopy,
         point: Point,
     ) -> Result<LogCopy, RestoreError> {
-        let (earlier, image) = snapshot_state::at(disk, copy, point).await?;
-        *self = RestoredState::Made(image);
+        let (earlier, image, split_batch) = snapshot_state::at(disk, copy, point).await?;
+        *self = RestoredState::Made { image, split_batch };
         Ok(earlier)
     }
 
@@ -88,14 +90,22 @@ impl RestoredState {
         random: &mut dyn FnMut() -> u64,
     ) -> Result<LogCopy, RestoreError> {
         let (copy, image) = snapshot_state::rebuilt(request, rebuild, random)?;
-        *self = RestoredState::Made(image);
+        *self = RestoredState::Made { image, split_batch: None };
         Ok(copy)
     }
 
     pub(super) fn image(&self) -> Option<&Image> {
         match self {
             RestoredState::NotReplayed => None,
-            RestoredState::Replayed(image) | RestoredState::Made(image) => Some(image),
+            RestoredState::Replayed(image) | RestoredState::Made { image, .. } => Some(image),
+        }
+    }
+
+    /// The offsets of the batch of which the image has only the first records.
+    pub(super) fn split_batch(&self) -> Option<Range<Offset>> {
+        match self {
+            RestoredState::NotReplayed | RestoredState::Replayed(_) => None,
+            RestoredState::Made { split_batch, .. } => split_batch.clone(),
         }
     }
 

@@ -4,6 +4,7 @@ use super::fit::{FittedTransaction, OpenTopics};
 use crate::offline::Finding;
 use kraftlog_core::Offset;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 /// What can make a restore worse than it must be. Show each one to the operator, also a variant that your program does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +69,9 @@ pub enum RestoreWarning {
     /// The operator has chosen outcomes that differ from what the coordinators have last recorded.
     #[non_exhaustive]
     ChoiceAgainstCoordinator { transactions: Vec<FittedTransaction> },
+    /// The point is inside the batch with these offsets. The cluster never had that state, which can have a part of one request.
+    #[non_exhaustive]
+    PointInsideBatch { batch: Range<Offset> },
 }
 
 impl RestoreWarning {
@@ -83,6 +87,7 @@ impl RestoreWarning {
             | RestoreWarning::MissingFeature { .. }
             | RestoreWarning::UnguardedWithCopies { .. }
             | RestoreWarning::UnguardedWithoutCopies { .. }
+            | RestoreWarning::PointInsideBatch { .. }
             | RestoreWarning::NotUnderstood { .. } => true,
             RestoreWarning::MajorityMayStart { .. }
             | RestoreWarning::RecentRecord

@@ -65,6 +65,12 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             list(unread),
             costs_of_unknown_changes()
         ),
+        RestoreWarning::PointInsideBatch { batch, .. } => format!(
+            "The point is inside the batch from offset {} to {last}, and the cluster never had only a part of it. A topic can lack a config, or an ACL that allows can lack one that denies. Use --at {before} for the state before the batch, or --at {last} for the state after it. Otherwise check what the batch changes (kraftlog dump) before clients connect.",
+            batch.start,
+            before = batch.start - 1,
+            last = batch.end - 1
+        ),
         RestoreWarning::BrokersNotCompared { brokers, .. } => format!(
             "The log of {} was not compared, and may be newer. After the restore, a start cuts such a log, also an automatic restart. Run there: kraftlog info LOG_DIR --output json > node.json. Then add here: --from node.json",
             nodes("broker", brokers)

@@ -172,6 +172,38 @@ fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_
     }
 }
 
+/// Such a topic got the retention of the brokers: `payments` lost its 30 days, and Kafka's own topics lost their compaction.
+#[test]
+fn a_point_inside_the_creation_of_a_topic_is_refused_and_both_named_offsets_have_a_plan() {
+    let cluster = Stopped::new("");
+    let before = cluster.0.tree();
+
+    for (at, name) in [(55, "payments"), (90, "__consumer_offsets"), (162, "__transaction_state")] {
+        let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {at} --yes")).expect(5, name);
+        assert!(cluster.0.tree() == before);
+
+        let advised =
+            Vec::from_iter(ran.err.split("--at ").skip(1).filter_map(|rest| rest.split(' ').next()));
+        assert_eq!(advised.len(), 2, "{}", ran.err);
+        for at in advised {
+            assert!(!cluster.plan(&format!("{SURVEYS} --at {at}")).contains("inside the batch"), "{at}");
+        }
+    }
+}
+
+/// Kafka can put several requests into one batch, so such a point can be right.
+#[test]
+fn another_point_inside_a_batch_is_restored_with_a_warning_that_names_both_ends() {
+    const WARNING: &str = "inside the batch from offset 566 to 578";
+    let plan = Stopped::new("").plan(&format!("{SURVEYS} --at 570"));
+    for text in [WARNING, "--at 565 for the state before", "--at 578 for the state after"] {
+        assert!(plan.contains(text), "{text}: {plan}");
+    }
+
+    let report = Stopped::new("").restore("--at 570");
+    assert!(report["warnings"].to_string().contains(WARNING), "{report:#}");
+}
+
 #[test]
 fn a_rebuild_says_who_gets_access() {
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
