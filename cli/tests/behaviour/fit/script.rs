@@ -174,6 +174,25 @@ fn no_check_is_passed_because_a_line_of_the_code_is_missing() {
     assert!(!cluster.place.path("changes").exists());
 }
 
+/// Without the line that checks the epoch, `CHECKED_IN_EPOCH` let the script change a cluster from another restore.
+#[test]
+fn a_confirmation_accepts_no_impossible_epoch_if_the_line_of_that_check_is_missing() {
+    let cluster = restored();
+    succeeded(cluster.place.shell("sed -i.old '/^is_epoch_possible || /d' script"));
+    let epoch = cluster.image().provenance().epoch;
+    let run_confirmed = |elections: i32| {
+        with_quorum(&cluster, ID, elections, &format!("CHECKED_IN_EPOCH={} {BY_BROKERS}", epoch + elections))
+    };
+
+    // The next restore raises the epoch by at least a million.
+    for elections in [-1, 1_000_000] {
+        run_confirmed(elections).expect(5, "nothing in");
+        assert!(!cluster.place.path("changes").exists(), "{elections}");
+    }
+
+    assert_eq!(succeeded(run_confirmed(1)).lines().count(), 2);
+}
+
 /// The script of that release called `kafka-configs.sh` for each line, without any check, if kraftlog had no access.
 #[cfg(all(feature = "observe", feature = "backup"))]
 #[test]

@@ -133,6 +133,28 @@ fn once_names_a_closed_output_and_a_damaged_copy() {
     assert_eq!(place.read(segment), bytes);
 }
 
+/// The older segment ends with a complete batch. The observer warned only if a batch was torn.
+#[test]
+fn a_copy_that_has_lost_its_end_gives_one_warning_and_gets_the_records_again() {
+    let place = Place::empty();
+    let leader = quorum(&place, "leader");
+    let segment = "copy/__cluster_metadata-0/00000000000000000000.log";
+    once(&place, &[]).expect(0, "caught up");
+    let (older, older_end) = (place.read(segment), leader.log().end_offset().0);
+
+    leader.create_topic("orders").unwrap();
+    once(&place, &[]).expect(0, "caught up");
+    let complete = place.read(segment);
+    place.write(segment, older);
+
+    let ran = once(&place, &["--quiet"]).expect(0, &format!("the log ended at offset {older_end}, but"));
+    assert_eq!(ran.err.matches("records were lost").count(), 1, "{}", ran.err);
+    assert_eq!(place.read(segment), complete);
+
+    let next = once(&place, &[]).expect(0, "caught up");
+    assert!(!next.err.contains("the log ended at"), "{}", next.err);
+}
+
 #[test]
 fn a_saved_state_can_be_restored_and_no_plan_takes_the_copy_for_a_broker() {
     let place = Place::empty();
