@@ -495,7 +495,7 @@ fn partitions_show_that_the_log_beside_them_began_again() {
         );
     }
 
-    // The partition proves that the records after this index entry were committed.
+    // The partition proves that the records after this index entry (offset 1,792, position 1 MiB) were committed.
     does(&place, r"printf '\0\0\7\0\0\20\0\0' >d/__cluster_metadata-0/00000000000000000000.index");
     let ran = refused(&place, &["repair"], &["orders-0", "LogMayBeShort"]);
     assert!(!ran.out.contains("never acknowledged"), "{}", ran.out);

@@ -116,10 +116,11 @@ impl Retry {
             }
             ObserveError::Controller { fault, .. } => {
                 self.missed_one();
-                match fault {
-                    _ if self.has_followed || error.kind() == ErrorKind::Retry => {}
-                    ControllerFault::Acl(_) | ControllerFault::NoClusterId => self.by_quorum += 1,
-                    _ => self.by_controllers += 1,
+                if !self.has_followed && error.kind() != ErrorKind::Retry {
+                    match fault {
+                        ControllerFault::Acl(_) | ControllerFault::NoClusterId => self.by_quorum += 1,
+                        _ => self.by_controllers += 1,
+                    }
                 }
             }
             ObserveError::OtherCluster { .. } => self.by_controllers += 1,

@@ -31,7 +31,7 @@ fn another_history_stops_a_service_only_if_it_has_all_addresses() {
 }
 
 #[test]
-fn a_stray_controller_does_not_stop_a_service_while_another_one_refuses_its_settings() {
+fn a_stray_controller_is_not_the_reason_to_stop_while_another_one_refuses_the_settings() {
     // The stray controller accepts the connection, so a wrong host name is never that of all addresses.
     for (fault, stops) in [(ControllerFault::HostName, false), (ControllerFault::NoClusterId, true)] {
         let (mut world, stray) = (World::with_copy(), Model::new(2));

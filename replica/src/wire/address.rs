@@ -33,6 +33,7 @@ impl FromStr for Address {
         // Kafka's tools ignore the name of a listener before the address.
         AddressParts::split(text.trim())
             .and_then(|parts| {
+                // Release 0.1.2 accepted spaces before the host, and doubled brackets.
                 Address::new(parts.host.trim_start().trim_matches(['[', ']']), parts.port.parse().ok()?)
             })
             .ok_or_else(|| AddressError(text.to_owned()))

@@ -95,7 +95,7 @@ kafka_tool() { # CLASS ARGUMENT...
 start_broker() {
     ! is_combined || return 0
     # Kafka stops if one fetch exceeds its segment size, and a broker that starts again can be far behind.
-    [ ! -e "$cluster/broker.has-run" ] || sed -i '/metadata\.log\.segment.*bytes=10000$/d' "$cluster/$broker.properties"
+    [ ! -e "$cluster/broker.has-run" ] || sed -i '/metadata\.log\.segment.*bytes=/d' "$cluster/$broker.properties"
     touch "$cluster/broker.has-run"
     start_node broker "$cluster/$broker.properties"
     wait_started broker

@@ -125,7 +125,7 @@ async fn observe_log(node: &Node, asked: EpochEnd) {
     let answered = match poll_immediate(&mut answering).await {
         Some(answered) => answered,
         None => {
-            // Long enough for another leader to replace the records that were read, and to commit its own.
+            // Often long enough for another leader to replace the records that were read, and to commit its own.
             node.pause(400).await;
             answering.await
         }

@@ -62,7 +62,7 @@ impl UnknownTopics {
         let expected = format!("the topic of the partition {}", self.0.values().min()?.display());
         let found = format!("a log without {} such topic(s)", self.count());
 
-        // A repair takes records from a copy only up to an offset that a file names.
+        // A repair takes records from a copy only up to an offset that a file names. A hint is enough: the repair then verifies its result.
         let remedy = if log.reached.is_some() { Remedy::Copy } else { Remedy::Restore };
         Some(Finding { remedy, ..Finding::new(Kind::LostRecords, &log.part_dir, expected, found) })
     }
