@@ -10,7 +10,8 @@ use crate::recover::foreign_bytes::{MAGIC, MAGIC_AT};
 use crate::values::ids::Offset;
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
-use kraftlog_codecs::crc;
+use kraftlog_codecs::cursor::Reader;
+use kraftlog_codecs::{crc, varint};
 use kraftlog_io::{File, IoError};
 
 const SECTOR: usize = SECTOR_BYTES as usize;
@@ -56,6 +57,10 @@ impl BadBatch<'_> {
             return true;
         }
 
+        if self.size_by_records().is_some_and(|size| BatchHeader::frame(self.bytes).ok() != Some(size)) {
+            return true;
+        }
+
         // The file ends inside of the batch, or its length is invalid.
         let Some(size) = BatchHeader::frame(self.bytes).ok().filter(|size| *size <= self.bytes.len()) else {
             return false;
@@ -89,6 +94,29 @@ impl BadBatch<'_> {
         let mut covered =
             sizes.filter(|size| *size >= HEADER_BYTES).filter_map(|size| self.bytes.get(CRC_FROM..size));
         covered.any(|bytes| crc::crc32c(bytes) == self.stored_crc())
+    }
+
+    /// The size that the lengths of the records give. `None` if the file ends before it, or if one of these lengths may be unwritten.
+    ///
+    /// A byte that was not written is zero, and no byte in the length of a record is zero. So after an interrupted write, this is either
+    /// `None` or the size in the header.
+    fn size_by_records(&self) -> Option<usize> {
+        // The length in the header may be too small for a batch, so the other fields are parsed without it.
+        let mut header = *self.bytes.first_chunk::<HEADER_BYTES>()?;
+        header[LENGTH_OVERHEAD - 4..LENGTH_OVERHEAD].copy_from_slice(&i32::MAX.to_be_bytes());
+        let header = BatchHeader::parse(&header).ok().filter(|header| header.check_strict().is_ok())?;
+
+        let mut records = Reader::new(&self.bytes[HEADER_BYTES..]);
+        for _ in 0..header.records_count {
+            let before = records.len();
+            let length = records.varint().ok()?;
+            let has_zero_byte = length == 0 || before - records.len() != varint::size_i32(length);
+            if has_zero_byte {
+                return None;
+            }
+            records.take(usize::try_from(length).ok()?).ok()?;
+        }
+        Some(self.bytes.len() - records.len())
     }
 
     /// A sector after the first one may be lost.

@@ -89,6 +89,31 @@ fn a_changed_length_is_corrupt_also_before_a_torn_batch() {
     assert_eq!(verdict(&disk), Verdict::Corrupt);
 }
 
+/// "Two bits of the last batch had changed. `verify` called it a torn write, and `repair` removed the batch."
+#[test]
+fn a_changed_length_is_corrupt_also_with_a_second_changed_bit() {
+    let (killed, whole) = (killed_disk(), batch(END.0 + 1, &[7; 200]));
+    // The first change makes the length larger than the file, and the second one smaller than a header.
+    for length_at in [9, 10] {
+        // The CRC, a timestamp, and the value of the record.
+        for at in [17, 30, 200] {
+            let (disk, mut bad) = (killed.fork(0), whole.clone());
+            bad[length_at] ^= 1;
+            bad[at] ^= 1;
+            append(&disk, 300, &bad);
+            assert_eq!(verdict(&disk), Verdict::Corrupt, "bytes {length_at} and {at}");
+        }
+    }
+}
+
+#[test]
+fn a_last_batch_is_torn_if_a_lost_sector_begins_inside_the_length_of_its_record() {
+    let (disk, mut torn) = (killed_disk(), batch(END.0 + 1, &[7; 900]));
+    torn[62..62 + SECTOR].fill(0);
+    append(&disk, 62, &torn);
+    assert_eq!(verdict(&disk), Verdict::Torn);
+}
+
 /// "Another program wrote over the end of the log. `verify` called it a torn write, and `repair` removed 30 batches."
 #[test]
 fn random_bytes_over_the_end_of_the_log_are_corrupt_wherever_they_begin() {
