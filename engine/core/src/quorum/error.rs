@@ -5,6 +5,7 @@ use crate::values::error::ErrorKind;
 use crate::values::ids::{Epoch, Leader, NodeId, Offset};
 use crate::values::outcome::append::AppendError;
 use kraftlog_codecs::features::MetadataVersion;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A refusal of this module. Calls return it inside an [`EngineError`].
@@ -162,6 +163,12 @@ pub enum QuorumError {
     )]
     #[non_exhaustive]
     IsBroker { node: NodeId },
+    #[error(
+        "this node is the only voter and has no records, but the partition {} shows that its cluster has topics; the metadata log is lost, so stop the node and run `kraftlog verify`. To begin a cluster without these topics, move their partitions out of the log directories",
+        partition.display()
+    )]
+    #[non_exhaustive]
+    LostLog { partition: PathBuf },
 }
 
 impl QuorumError {
@@ -191,6 +198,7 @@ impl QuorumError {
             | E::EpochsUsedUp { .. }
             | E::OtherCluster { .. }
             | E::LeaderLacksCommitted { .. }
+            | E::LostLog { .. }
             | E::OtherVoterSet { .. }
             | E::IsBroker { .. }
             | E::OtherQuorum { .. }

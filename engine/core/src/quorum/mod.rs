@@ -24,6 +24,7 @@ mod error;
 mod fetches;
 mod follower;
 mod leadership;
+mod lost_log;
 mod member;
 mod messages;
 mod new_voter;

@@ -5,6 +5,7 @@ mod elections;
 mod following;
 mod leading;
 mod lost_disks;
+mod lost_log;
 mod new_voters;
 mod nodes;
 mod refused_records;
