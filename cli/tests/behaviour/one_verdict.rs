@@ -5,7 +5,7 @@ use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, rest
 use super::support::{DYNAMIC, Place, Ran, STATIC, control_batch};
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
-use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
+use kraftlog_codecs::control::{ControlRecord, KRaftVersion, LeaderChange, LeaderVoters};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::DirLock;
 
@@ -120,6 +120,58 @@ fn a_log_that_began_again_is_found_without_a_common_offset() {
         "cp d1/meta.properties old/; cd old/__cluster_metadata-0; rm *000.* *364.* *[345]??-*.checkpoint",
     );
     refused(&place, &["restore", "--from", "old"], &["do not come from one quorum"]);
+}
+
+/// Kafka has truncated the log in `d1` at offset 181, where `backup` creates the topic `last`. Then these voters have elected node 1.
+/// Neither directory has the partition of that topic, which is in `last-0`.
+fn truncated_at_damage(voters: &[i32]) -> Place {
+    let commands = r#"chmod -R u+w backup; mv backup/last-0 .; rm -r d1/last-0 $M/*195.snapshot $M/*142.*index
+        sed -i 2s/3/4/ $M/leader-epoch-checkpoint; echo 4 181 >>$M/leader-epoch-checkpoint
+        sed -i 's/"leaderEpoch":3/"leaderEpoch":4/' $M/quorum-state"#;
+    let place = node(STATIC, "single-node-4.4.0/three-runs", commands);
+
+    let voters = LeaderVoters::from_ids(voters);
+    let change = LeaderChange { leader_id: 1, voters, granting_voters: voters, ..Default::default() };
+    let segment = format!("{M}/00000000000000000142.log");
+    let mut bytes = place.read(&segment);
+    bytes.truncate(3267);
+    bytes.extend(control_batch(181, 4, 0, ControlRecord::LeaderChange(change)));
+    place.write(&segment, bytes);
+    place
+}
+
+/// `verify` named the truncated log as the newest one, and `restore` took it without a word about the topic `last`.
+#[test]
+fn an_only_voter_or_a_partition_shows_that_no_election_has_truncated_a_log() {
+    for (voters, commands) in [(&[1][..], "true"), (&[1, 2, 3][..], "mv last-0 backup/")] {
+        let place = truncated_at_damage(voters);
+        does(&place, commands);
+
+        let (code, report) = unchanged_json(&place, &["verify", "d1", "backup"]);
+        assert_eq!((code, names(&report, "findings")), (1, vec!["LogsDiffer"; 2]), "{voters:?}");
+        assert!(report["newest"].is_null(), "{report:#}");
+
+        let ran = refused(&place, &["restore", "--from", "backup"], &["only backup has: last"]);
+        follow(&place, &ran, "--older-copy");
+        assert!(topics(&place, "d1").contains(&"last".to_owned()), "{voters:?}");
+    }
+}
+
+/// The plan did not say that it leaves out records of a copy that the operator had named.
+#[test]
+fn a_plan_names_the_records_that_an_election_may_have_replaced() {
+    let place = truncated_at_damage(&[1, 2, 3]);
+    let (code, report) = unchanged_json(&place, &["verify", "d1", "backup"]);
+    assert!(code == 0 && report["newest"] == "d1", "{report:#}");
+
+    // A report with the directory id of the chosen copy would be refused.
+    does(&place, "sed -i /^directory.id/d backup/meta.properties");
+    place.write("backup.json", place.run(&["info", "backup", "--output", "json"]).out);
+    for name in ["backup", "backup.json"] {
+        let plan = json(&place, &["--from", name]);
+        let warning = format!("from offset 181 to 194 in {name} do not come back");
+        assert!(plan["warnings"].to_string().contains(&warning), "{plan:#}");
+    }
 }
 
 #[test]

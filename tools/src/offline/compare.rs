@@ -2,16 +2,26 @@
 //!
 //! Batches are compared where two logs have the same offsets, and epochs everywhere. If the logs share no batch, their topics decide:
 //! topic ids are random, so a quorum that was formatted again has none of the old ones.
+//!
+//! An election replaces only records that are not committed. But Kafka can also truncate its log at damage, and continue in a higher epoch.
+//! So two logs that differ are in conflict if the files show that no election explains it:
+//! - A snapshot or `kraftlog.state` says that the replaced records were committed.
+//! - They create a topic that has a partition beside one of the logs. A broker applies only committed records.
+//! - The quorum had only one voter, so that voter has lost records of its own. After a power cut, these may have been unacknowledged, but
+//!   the files cannot show that. Kafka even commits the records of an only voter before it syncs them.
 
 use super::chain::Chain;
 use super::finding::Finding;
 use super::history::Relation;
 use super::judge::identity::{disagreement, other_cluster};
+use super::judge::partitions::UnknownTopics;
 use super::kind::{Kind, Remedy};
 use super::progress::{OnProgress, Progress, Task};
 use super::report::{Agreement, Comparison, NodeReport};
 use super::walk::Walk;
-use kraftlog_codecs::batch::BatchHeader;
+use kraftlog_codecs::batch::{Batch, BatchHeader};
+use kraftlog_codecs::control::ControlRecord;
+use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Offset;
@@ -58,7 +68,7 @@ pub(crate) fn all<'a>(
             for first in 0..second {
                 let (one, other) = (&nodes[first], &nodes[second]);
                 if one.log.is_some() && other.log.is_some() && clusters(one, other).is_none() {
-                    pairs.push(Pair { nodes: [first, second], equal: None, difference: None });
+                    pairs.push(Pair { nodes: [first, second], ..Pair::default() });
                 }
             }
         }
@@ -120,12 +130,15 @@ fn identities(first: &NodeReport, second: &NodeReport) -> Option<Finding> {
 /// A batch with its segment and position.
 type PlacedBatch = (BatchHeader, PathBuf, u64);
 
+#[derive(Default)]
 struct Pair {
     nodes: [usize; 2],
     /// The offsets with equal batches before the first difference.
     equal: Option<std::ops::Range<Offset>>,
     /// The first offset with different batches, and each of them with its place.
     difference: Option<(Offset, [PlacedBatch; 2])>,
+    /// One of these two batches begins an epoch of an only voter.
+    has_only_voter: bool,
 }
 
 impl Pair {
@@ -144,6 +157,7 @@ impl Pair {
         if one.0.bytes() == other.0.bytes() {
             self.equal.get_or_insert(common.clone()).end = common.end;
         } else {
+            self.has_only_voter = elects_only_voter(&one.0) || elects_only_voter(&other.0);
             let batches =
                 [one, other].map(|(batch, run)| (*batch.header(), run.path.clone(), run.bytes.start));
             self.difference = Some((common.start, batches));
@@ -173,6 +187,13 @@ impl Pair {
             }
             (Some((at, _)), _) => Relation::Diverged(*at),
         };
+        if let Relation::Diverged(at) = relation
+            && self.difference.is_some()
+            && (self.has_only_voter || creates_topic_in_use(disk, both[older], at, both).await?)
+        {
+            relation = Relation::DifferentHistories(at);
+        }
+
         let mut own_topics = [Vec::new(), Vec::new()];
         let shares_nothing =
             self.equal.is_none() && matches!(relation, Relation::Diverged(_) | Relation::Unknown);
@@ -223,6 +244,39 @@ impl Pair {
             nodes[self.nodes[older]].add(note);
         }
     }
+}
+
+fn elects_only_voter(batch: &Batch<'_>) -> bool {
+    let records = batch.records().ok().filter(|_| batch.header().is_control());
+
+    records.into_iter().flatten().map_while(Result::ok).any(|record| {
+        let control = ControlRecord::decode(record.key.unwrap_or_default(), record.payload());
+        matches!(control, Ok(ControlRecord::LeaderChange(change)) if change.voters.len() == 1)
+    })
+}
+
+/// True if a record of `log`, from offset `from` on, creates a topic that has a partition in the metadata directory of one of `nodes`.
+async fn creates_topic_in_use(
+    disk: &dyn Disk,
+    log: &NodeReport,
+    from: Offset,
+    nodes: [&NodeReport; 2],
+) -> Result<bool, IoError> {
+    let dirs = [nodes[0].path.clone(), nodes[1].path.clone()];
+    let mut topics = UnknownTopics::in_dirs(disk, &dirs).await;
+    let all = topics.count();
+    if all == 0 {
+        return Ok(false);
+    }
+
+    let chain = Chain::newest(disk, log).await?;
+    let read = chain.records(disk, |place, record| {
+        if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= from) {
+            topics.add(&record);
+        }
+    });
+    read.await?;
+    Ok(topics.count() < all)
 }
 
 /// The topics that a log knows, with the name of each that was not removed.

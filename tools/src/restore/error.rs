@@ -261,7 +261,7 @@ pub enum RestoreError {
     LostElsewhere { dir: PathBuf, end: Offset, name: String, reached: Offset },
     /// `other` is `None` for a copy on another machine, whose topics are not known.
     #[error(
-        "the logs in {} and {name} differ from offset {from} on, and do not come from one quorum, so neither is the newer one; probably a controller was formatted again with the same cluster id, or restored separately",
+        "the logs in {} and {name} differ from offset {from} on, and do not come from one quorum, so neither is the newer one; probably a controller was formatted again with the same cluster id, or restored separately, or has lost the end of its log",
         here.display()
     )]
     OtherHistory {

@@ -7,7 +7,7 @@ use super::plan::RestorePlan;
 use super::request::{CopyPosition, RestoreRequest};
 use super::source::RestoreSource;
 use super::warning::RestoreWarning;
-use crate::offline::{Kind, NodeReport};
+use crate::offline::{Kind, NodeReport, Relation};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -143,6 +143,7 @@ fn warnings(
     if let Some(offset) = plan.later_changes_unknown_from() {
         all.push(RestoreWarning::LaterChangesUnknown { offset, unread: names_of_unread_logs(plan) });
     }
+    all.extend(replaced_records(plan, request));
 
     if !nodes.brokers_not_compared.is_empty() && plan.fit().is_none() {
         all.push(RestoreWarning::BrokersNotCompared { brokers: nodes.brokers_not_compared });
@@ -159,6 +160,29 @@ fn warnings(
     }
     if !nodes.other_controllers.is_empty() && !nodes.was_controller {
         all.push(RestoreWarning::NewController { id: plan.voter.id, controllers: nodes.other_controllers });
+    }
+    all
+}
+
+/// One warning for each older log whose last records the chosen copy does not have, unless the plan lists them as missing.
+fn replaced_records(plan: &RestorePlan, request: &RestoreRequest) -> Vec<RestoreWarning> {
+    let chosen = &plan.chosen.report.history;
+    let here = request
+        .usable()
+        .into_iter()
+        .filter(|copy| plan.missing().is_none_or(|missing| missing.newer != copy.path))
+        .map(|copy| (copy.path.display().to_string(), &copy.report.history));
+    let elsewhere = request.histories.iter().map(|(name, history)| (name.clone(), history));
+
+    let mut all = Vec::new();
+    for (name, other) in here.chain(elsewhere) {
+        // The records of an earlier restore that no controller has led are no loss.
+        if let Relation::Diverged(from) = chosen.relation(other)
+            && other.position() < chosen.position()
+            && other.restores().last().is_none_or(|restore| restore.copy_end < from)
+        {
+            all.push(RestoreWarning::ReplacedRecords { name, from, end: other.end });
+        }
     }
     all
 }

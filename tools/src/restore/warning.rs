@@ -53,6 +53,10 @@ pub enum RestoreWarning {
     /// logs that may go on after the last state that was read. It is empty if the record at `offset` cannot be replayed.
     #[non_exhaustive]
     LaterChangesUnknown { offset: Offset, unread: Vec<String> },
+    /// The log `name` has records from `from` up to `end`, where the chosen copy has those of a later epoch. An election leaves that, but
+    /// so does a controller that has lost committed records.
+    #[non_exhaustive]
+    ReplacedRecords { name: String, from: Offset, end: Offset },
     /// The logs of these brokers may be newer. A start after the restore cuts such a log.
     #[non_exhaustive]
     BrokersNotCompared { brokers: BTreeSet<i32> },
@@ -94,6 +98,7 @@ impl RestoreWarning {
             | RestoreWarning::BelowMinIsr { .. }
             | RestoreWarning::ExpiredRecords { .. }
             | RestoreWarning::LaterChangesUnknown { .. }
+            | RestoreWarning::ReplacedRecords { .. }
             | RestoreWarning::BrokersNotCompared { .. }
             | RestoreWarning::ControllersNotCompared { .. }
             | RestoreWarning::NotReplayed
