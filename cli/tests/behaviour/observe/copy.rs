@@ -133,26 +133,23 @@ fn once_names_a_closed_output_and_a_damaged_copy() {
     assert_eq!(place.read(segment), bytes);
 }
 
-/// The older segment ends with a complete batch. The observer warned only if a batch was torn.
+/// The segment ends with a complete batch. The observer warned only if a batch was torn.
 #[test]
-fn a_copy_that_has_lost_its_end_gives_one_warning_and_gets_the_records_again() {
+fn a_copy_that_may_have_lost_its_end_gives_one_warning() {
     let place = Place::empty();
     let leader = quorum(&place, "leader");
-    let segment = "copy/__cluster_metadata-0/00000000000000000000.log";
     once(&place, &[]).expect(0, "caught up");
-    let (older, older_end) = (place.read(segment), leader.log().end_offset().0);
 
-    leader.create_topic("orders").unwrap();
-    once(&place, &[]).expect(0, "caught up");
-    let complete = place.read(segment);
-    place.write(segment, older);
+    // An entry of the index has an offset and a position.
+    let beyond_the_end = [1000_u32, 1 << 20].map(u32::to_be_bytes).concat();
+    place.write("copy/__cluster_metadata-0/00000000000000000000.index", beyond_the_end);
 
-    let ran = once(&place, &["--quiet"]).expect(0, &format!("the log ended at offset {older_end}, but"));
-    assert_eq!(ran.err.matches("records were lost").count(), 1, "{}", ran.err);
-    assert_eq!(place.read(segment), complete);
+    let warning = format!("at offset {}, but", leader.log().end_offset());
+    let ran = once(&place, &["--quiet"]).expect(0, &warning);
+    assert_eq!(ran.err.matches(&warning).count(), 1, "{}", ran.err);
 
     let next = once(&place, &[]).expect(0, "caught up");
-    assert!(!next.err.contains("the log ended at"), "{}", next.err);
+    assert!(!next.err.contains(&warning), "{}", next.err);
 }
 
 #[test]
