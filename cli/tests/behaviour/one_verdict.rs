@@ -122,7 +122,8 @@ fn a_log_that_began_again_is_found_without_a_common_offset() {
     refused(&place, &["restore", "--from", "old"], &["do not come from one quorum"]);
 }
 
-/// Kafka has truncated the log in `d1` at offset 181, where `backup` creates the topic `last`. Then these voters have elected node 1.
+/// Node 1 has led, and Kafka has truncated the log in `d1` at offset 181, where `backup` creates the topic `last`. Then these voters have
+/// elected the first of them.
 /// Neither directory has the partition of that topic, which is in `last-0`.
 fn truncated_at_damage(voters: &[i32]) -> Place {
     let commands = r#"chmod -R u+w backup; mv backup/last-0 .; rm -r d1/last-0 $M/*195.snapshot $M/*142.*index
@@ -130,8 +131,8 @@ fn truncated_at_damage(voters: &[i32]) -> Place {
         sed -i 's/"leaderEpoch":3/"leaderEpoch":4/' $M/quorum-state"#;
     let place = node(STATIC, "single-node-4.4.0/three-runs", commands);
 
-    let voters = LeaderVoters::from_ids(voters);
-    let change = LeaderChange { leader_id: 1, voters, granting_voters: voters, ..Default::default() };
+    let (leader_id, voters) = (voters[0], LeaderVoters::from_ids(voters));
+    let change = LeaderChange { leader_id, voters, granting_voters: voters, ..Default::default() };
     let segment = format!("{M}/00000000000000000142.log");
     let mut bytes = place.read(&segment);
     bytes.truncate(3267);
@@ -157,21 +158,56 @@ fn an_only_voter_or_a_partition_shows_that_no_election_has_truncated_a_log() {
     }
 }
 
+/// Writes `backup.json`, the report of `backup` as if it were on another machine.
+fn report_backup(place: &Place) {
+    // A report with the directory id of the chosen copy would be refused.
+    does(place, "sed -i /^directory.id/d backup/meta.properties");
+    place.write("backup.json", place.run(&["info", "backup", "--output", "json"]).out);
+}
+
+#[test]
+fn a_report_shows_the_records_that_an_only_voter_has_lost_and_a_repair_names_the_restore() {
+    let place = truncated_at_damage(&[1]);
+    report_backup(&place);
+
+    refused(&place, &["restore", "--from", "backup.json"], &["from offset 181", "copy the log directory"]);
+    refused(&place, &["repair", "--from", "backup"], &["kraftlog restore --from COPY"]);
+}
+
 /// The plan did not say that it leaves out records of a copy that the operator had named.
 #[test]
 fn a_plan_names_the_records_that_an_election_may_have_replaced() {
-    let place = truncated_at_damage(&[1, 2, 3]);
-    let (code, report) = unchanged_json(&place, &["verify", "d1", "backup"]);
-    assert!(code == 0 && report["newest"] == "d1", "{report:#}");
+    // In the second case, node 1 has removed itself from the voters.
+    for voters in [&[1, 2, 3][..], &[2][..]] {
+        let place = truncated_at_damage(voters);
+        let (code, report) = unchanged_json(&place, &["verify", "d1", "backup"]);
+        assert!(code == 0 && report["newest"] == "d1", "{report:#}");
 
-    // A report with the directory id of the chosen copy would be refused.
-    does(&place, "sed -i /^directory.id/d backup/meta.properties");
-    place.write("backup.json", place.run(&["info", "backup", "--output", "json"]).out);
-    for name in ["backup", "backup.json"] {
-        let plan = json(&place, &["--from", name]);
-        let warning = format!("from offset 181 to 194 in {name} do not come back");
-        assert!(plan["warnings"].to_string().contains(&warning), "{plan:#}");
+        report_backup(&place);
+        for name in ["backup", "backup.json"] {
+            let plan = json(&place, &["--from", name]);
+            let warning = format!("from offset 181 to 194 in {name} do not come back");
+            assert!(plan["warnings"].to_string().contains(&warning), "{plan:#}");
+        }
+
+        restore(&place, &["--older-copy", "backup", "--yes"]);
+        assert!(topics(&place, "d1").contains(&"last".to_owned()));
     }
+}
+
+#[test]
+fn a_plan_that_lists_a_truncated_log_also_names_the_copy_that_continues_the_chosen_one() {
+    let place = truncated_at_damage(&[1]);
+    place.unpack("single-node-4.4.0/two-runs", "early");
+
+    let plan = json(&place, &["--from", "backup", "--older-copy", "early"]);
+    assert!(
+        plan["warnings"].to_string().contains("backup continues the chosen copy up to offset 195"),
+        "{plan:#}"
+    );
+
+    let plan = json(&place, &["--from", "early", "--older-copy", "backup"]);
+    assert!(!plan["warnings"].to_string().contains("continues the chosen copy"), "{plan:#}");
 }
 
 #[test]

@@ -3,25 +3,19 @@
 //! Batches are compared where two logs have the same offsets, and epochs everywhere. If the logs share no batch, their topics decide:
 //! topic ids are random, so a quorum that was formatted again has none of the old ones.
 //!
-//! An election replaces only records that are not committed. But Kafka can also truncate its log at damage, and continue in a higher epoch.
-//! So two logs that differ are in conflict if the files show that no election explains it:
-//! - A snapshot or `kraftlog.state` says that the replaced records were committed.
-//! - They create a topic that has a partition beside one of the logs. A broker applies only committed records.
-//! - The quorum had only one voter, so that voter has lost records of its own. After a power cut, these may have been unacknowledged, but
-//!   the files cannot show that. Kafka even commits the records of an only voter before it syncs them.
+//! Two logs that differ as after an election are in conflict if a snapshot or `kraftlog.state` says that the replaced records were
+//! committed, or if `truncation` finds another sign.
 
 use super::chain::Chain;
 use super::finding::Finding;
 use super::history::Relation;
 use super::judge::identity::{disagreement, other_cluster};
-use super::judge::partitions::UnknownTopics;
 use super::kind::{Kind, Remedy};
 use super::progress::{OnProgress, Progress, Task};
 use super::report::{Agreement, Comparison, NodeReport};
+use super::truncation;
 use super::walk::Walk;
-use kraftlog_codecs::batch::{Batch, BatchHeader};
-use kraftlog_codecs::control::ControlRecord;
-use kraftlog_codecs::metadata::MetadataRecord;
+use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::Offset;
@@ -35,6 +29,9 @@ const AFTER_ELECTION: &str =
     "after an election this is normal; the node removes these records when it follows the leader";
 const FORMATTED_AGAIN: Remedy = Remedy::Operator(
     "probably one was formatted again with the same cluster id, restored separately, or damaged; start neither, choose by their topics, and name it with `kraftlog restore --older-copy`",
+);
+const TRUNCATED: Remedy = Remedy::Operator(
+    "the log with the higher epoch has lost records, and then continued; start neither, and name the one that you keep with `kraftlog restore --older-copy`",
 );
 const RESTORED: Remedy = Remedy::Operator(
     "one was restored from an older copy; to keep the records of the other, start no broker, and name it with `kraftlog restore --older-copy`",
@@ -68,7 +65,7 @@ pub(crate) fn all<'a>(
             for first in 0..second {
                 let (one, other) = (&nodes[first], &nodes[second]);
                 if one.log.is_some() && other.log.is_some() && clusters(one, other).is_none() {
-                    pairs.push(Pair { nodes: [first, second], ..Pair::default() });
+                    pairs.push(Pair { nodes: [first, second], equal: None, difference: None });
                 }
             }
         }
@@ -97,7 +94,7 @@ pub(crate) fn all<'a>(
         let mut comparisons = Vec::new();
         for pair in pairs {
             let comparison = pair.judge(disk, nodes).await?;
-            pair.report(comparison.relation, nodes);
+            pair.report(&comparison, nodes);
             comparisons.push(comparison);
         }
         Ok(comparisons)
@@ -130,15 +127,12 @@ fn identities(first: &NodeReport, second: &NodeReport) -> Option<Finding> {
 /// A batch with its segment and position.
 type PlacedBatch = (BatchHeader, PathBuf, u64);
 
-#[derive(Default)]
 struct Pair {
     nodes: [usize; 2],
     /// The offsets with equal batches before the first difference.
     equal: Option<std::ops::Range<Offset>>,
     /// The first offset with different batches, and each of them with its place.
     difference: Option<(Offset, [PlacedBatch; 2])>,
-    /// One of these two batches begins an epoch of an only voter.
-    has_only_voter: bool,
 }
 
 impl Pair {
@@ -157,7 +151,6 @@ impl Pair {
         if one.0.bytes() == other.0.bytes() {
             self.equal.get_or_insert(common.clone()).end = common.end;
         } else {
-            self.has_only_voter = elects_only_voter(&one.0) || elects_only_voter(&other.0);
             let batches =
                 [one, other].map(|(batch, run)| (*batch.header(), run.path.clone(), run.bytes.start));
             self.difference = Some((common.start, batches));
@@ -187,11 +180,12 @@ impl Pair {
             }
             (Some((at, _)), _) => Relation::Diverged(*at),
         };
+        let mut is_truncated = false;
         if let Relation::Diverged(at) = relation
             && self.difference.is_some()
-            && (self.has_only_voter || creates_topic_in_use(disk, both[older], at, both).await?)
+            && is_truncation(disk, both[older], both[1 - older], at).await?
         {
-            relation = Relation::DifferentHistories(at);
+            (relation, is_truncated) = (Relation::DifferentHistories(at), true);
         }
 
         let mut own_topics = [Vec::new(), Vec::new()];
@@ -214,11 +208,11 @@ impl Pair {
             (_, Some(offsets)) => Agreement::Equal(offsets.clone()),
             (_, None) => Agreement::Disjoint,
         };
-        Ok(Comparison { nodes: self.nodes, agreement, relation, own_topics })
+        Ok(Comparison { nodes: self.nodes, agreement, relation, own_topics, is_truncated })
     }
 
     /// Logs without a common history have no order, so each of them gets the finding.
-    fn report(&self, relation: Relation, nodes: &mut [NodeReport]) {
+    fn report(&self, comparison: &Comparison, nodes: &mut [NodeReport]) {
         let finding = |side: usize, nodes: &[NodeReport]| {
             let (own, other) = (&nodes[self.nodes[side]], nodes[self.nodes[1 - side]].path.display());
             let Some((at, batches)) = &self.difference else {
@@ -232,8 +226,12 @@ impl Pair {
             Finding::new(Kind::LogsDiffer, &batches[side].1, expected, text(&batches[side]))
                 .at(batches[side].2, *at)
         };
-        if !relation.may_be_one_history() {
-            let remedy = if matches!(relation, Relation::Restored(_)) { RESTORED } else { FORMATTED_AGAIN };
+        if !comparison.relation.may_be_one_history() {
+            let remedy = match comparison.relation {
+                Relation::Restored(_) => RESTORED,
+                _ if comparison.is_truncated => TRUNCATED,
+                _ => FORMATTED_AGAIN,
+            };
             for side in 0..2 {
                 let finding = Finding { remedy, ..finding(side, nodes) };
                 nodes[self.nodes[side]].add(finding);
@@ -246,37 +244,15 @@ impl Pair {
     }
 }
 
-fn elects_only_voter(batch: &Batch<'_>) -> bool {
-    let records = batch.records().ok().filter(|_| batch.header().is_control());
-
-    records.into_iter().flatten().map_while(Result::ok).any(|record| {
-        let control = ControlRecord::decode(record.key.unwrap_or_default(), record.payload());
-        matches!(control, Ok(ControlRecord::LeaderChange(change)) if change.voters.len() == 1)
-    })
-}
-
-/// True if a record of `log`, from offset `from` on, creates a topic that has a partition in the metadata directory of one of `nodes`.
-async fn creates_topic_in_use(
+async fn is_truncation(
     disk: &dyn Disk,
-    log: &NodeReport,
-    from: Offset,
-    nodes: [&NodeReport; 2],
+    older: &NodeReport,
+    newer: &NodeReport,
+    at: Offset,
 ) -> Result<bool, IoError> {
-    let dirs = [nodes[0].path.clone(), nodes[1].path.clone()];
-    let mut topics = UnknownTopics::in_dirs(disk, &dirs).await;
-    let all = topics.count();
-    if all == 0 {
-        return Ok(false);
-    }
-
-    let chain = Chain::newest(disk, log).await?;
-    let read = chain.records(disk, |place, record| {
-        if matches!(record, MetadataRecord::Topic(_)) && place.is_some_and(|(offset, _)| offset >= from) {
-            topics.add(&record);
-        }
-    });
-    read.await?;
-    Ok(topics.count() < all)
+    Ok(!older.history.is_restored_from(at)
+        && (truncation::by_only_voter(disk, newer, at).await?
+            || truncation::of_topic_in_use(disk, older, newer, at).await?))
 }
 
 /// The topics that a log knows, with the name of each that was not removed.

@@ -163,6 +163,17 @@ impl History {
         end
     }
 
+    /// The offset from which this log has a later epoch in place of the last records of `older`, as after an election.
+    pub(crate) fn replaces(&self, older: &History) -> Option<Offset> {
+        let Relation::Diverged(from) = self.relation(older) else { return None };
+        (older.position() < self.position() && !older.is_restored_from(from)).then_some(from)
+    }
+
+    /// True if a restore begins at or after this offset. If a controller had led it, it would be a rival; so its records are no loss.
+    pub(super) fn is_restored_from(&self, offset: Offset) -> bool {
+        self.restores().last().is_some_and(|restore| restore.copy_end >= offset)
+    }
+
     /// Where both have one epoch, but not from one leader.
     fn has_other_leader(&self, other: &History) -> Option<Offset> {
         self.starts.iter().find_map(|ours| {

@@ -62,6 +62,7 @@ mod state;
 mod state_files;
 #[cfg(feature = "image")]
 pub(crate) mod survey;
+pub(crate) mod truncation;
 pub(crate) mod unknown;
 pub(crate) mod walk;
 

@@ -182,6 +182,8 @@ pub struct Comparison {
     pub relation: Relation,
     /// If they do not come from one history: for each, the sorted names of the topics that only it has.
     pub own_topics: [Vec<String>; 2],
+    /// They are in conflict because one has lost its last records, and has then continued in a higher epoch.
+    pub(crate) is_truncated: bool,
 }
 
 /// Whether two logs agree. Damaged batches are left out.

@@ -35,6 +35,9 @@ pub(super) async fn require_same_quorum(
     let reason = match compared.first().map(|pair| &pair.agreement) {
         _ if copy.log.is_none() || node.log.is_none() => "one of the two directories has no metadata log",
         None => "it has another cluster id",
+        _ if compared.iter().any(|pair| pair.is_truncated) => {
+            "one of the two logs has lost records and then continued (if it is that of this node, use `kraftlog restore --from COPY`)"
+        }
         Some(Agreement::Conflict(_)) => {
             "its log has another history (`kraftlog verify` with both directories shows where)"
         }

@@ -13,7 +13,7 @@ use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
 use crate::offline::judge::partitions::UnknownTopics;
-use crate::offline::{Comparison, Finding, NodeReport, Relation, relation};
+use crate::offline::{Comparison, Finding, History, NodeReport, Relation, relation, truncation};
 use kraftlog_io::Disk;
 
 /// How much of the chosen copy is restored.
@@ -79,7 +79,8 @@ pub(super) async fn compare<'a>(
 
 /// Refuses unless the newest copy has the committed records of all others, and all that their files name. A caller that names a copy
 /// has accepted its loss.
-pub(super) fn refuse_loss(
+pub(super) async fn refuse_loss(
+    disk: &dyn Disk,
     request: &RestoreRequest,
     newest: &LogCopy,
     compared: &[(&LogCopy, Comparison)],
@@ -90,6 +91,7 @@ pub(super) fn refuse_loss(
     }
 
     refuse_other_history(request, newest, compared)?;
+    refuse_truncated(disk, request, newest).await?;
     if extent == Extent::Whole {
         refuse_incomplete(newest)?;
         refuse_longer_loss(request, newest)?;
@@ -113,11 +115,8 @@ fn refuse_other_history(
             both.own_topics.clone(),
         )
     });
-    let is_same_cluster =
-        |other: &&CopyPosition| other.cluster_id.is_none() || other.cluster_id == newest.report.cluster_id;
-    let remote = request.elsewhere.iter().filter(is_same_cluster).filter_map(|other| {
-        let relation = newest.report.history.relation(request.histories.get(&other.name)?);
-        Some((other.name.clone(), None, other.end, relation, Default::default()))
+    let remote = histories_elsewhere(request, newest).map(|(other, history)| {
+        (other.name.clone(), None, other.end, newest.report.history.relation(history), Default::default())
     });
 
     for (name, other, to, relation, own_topics) in local.chain(remote) {
@@ -142,6 +141,41 @@ fn refuse_other_history(
         }
     }
     Ok(())
+}
+
+/// Refuses if a report has records that an only voter has lost. For a copy on this machine, its comparison shows that.
+async fn refuse_truncated(
+    disk: &dyn Disk,
+    request: &RestoreRequest,
+    newest: &LogCopy,
+) -> Result<(), RestoreError> {
+    for (other, history) in Vec::from_iter(histories_elsewhere(request, newest)) {
+        if let Some(from) = newest.report.history.replaces(history)
+            && truncation::by_only_voter(disk, &newest.report, from).await?
+        {
+            let (here, name) = (newest.path.clone(), other.name.clone());
+            return Err(RestoreError::OtherHistory {
+                here,
+                name,
+                other: None,
+                from,
+                own_topics: Box::default(),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// The copies on other machines that may be of the same cluster as `copy`, and whose epochs are known.
+pub(super) fn histories_elsewhere<'a>(
+    request: &'a RestoreRequest,
+    copy: &'a LogCopy,
+) -> impl Iterator<Item = (&'a CopyPosition, &'a History)> {
+    request
+        .elsewhere
+        .iter()
+        .filter(|other| other.cluster_id.is_none() || other.cluster_id == copy.report.cluster_id)
+        .filter_map(|other| Some((other, request.histories.get(&other.name)?)))
 }
 
 /// Refuses if the files of another directory prove that it had more records.

@@ -1,5 +1,7 @@
 //! Decides what an operator must know about a plan that is not refused. It does no I/O, and has no words for the operator.
 
+use super::choice::histories_elsewhere;
+use super::copy::LogCopy;
 use super::fit::FitReport;
 use super::info_report::fields::OwnerRole;
 use super::info_report::read::ReportFile;
@@ -144,6 +146,7 @@ fn warnings(
         all.push(RestoreWarning::LaterChangesUnknown { offset, unread: names_of_unread_logs(plan) });
     }
     all.extend(replaced_records(plan, request));
+    all.extend(unlisted_continuation(plan, request));
 
     if !nodes.brokers_not_compared.is_empty() && plan.fit().is_none() {
         all.push(RestoreWarning::BrokersNotCompared { brokers: nodes.brokers_not_compared });
@@ -164,27 +167,44 @@ fn warnings(
     all
 }
 
-/// One warning for each older log whose last records the chosen copy does not have, unless the plan lists them as missing.
-fn replaced_records(plan: &RestorePlan, request: &RestoreRequest) -> Vec<RestoreWarning> {
-    let chosen = &plan.chosen.report.history;
-    let here = request
+/// The longest log whose last records the restored one replaces, unless the plan lists them as missing.
+fn replaced_records(plan: &RestorePlan, request: &RestoreRequest) -> Option<RestoreWarning> {
+    let elsewhere = histories_elsewhere(request, &plan.chosen)
+        .map(|(other, history)| (other.name.clone(), history, false));
+    let here = unlisted_copies(plan, request)
+        .map(|copy| (copy.path.display().to_string(), &copy.report.history, true));
+
+    let replaced = elsewhere.chain(here).filter_map(|(name, other, is_here)| {
+        // A restore to an earlier point takes these records back in any case.
+        let from = plan.chosen.report.history.replaces(other).filter(|from| *from < plan.chosen.end)?;
+        Some((other.position(), RestoreWarning::ReplacedRecords { name, from, end: other.end, is_here }))
+    });
+    replaced.max_by_key(|(position, _)| *position).map(|(_, warning)| warning)
+}
+
+/// A plan lists what is missing against one copy. If that one has another end, it does not show what a continuation has.
+fn unlisted_continuation(plan: &RestorePlan, request: &RestoreRequest) -> Option<RestoreWarning> {
+    let missing = plan.missing()?;
+    let listed = request.usable().into_iter().find(|copy| copy.path == missing.newer)?;
+    let is_unlisted_continuation = |copy: &&LogCopy| {
+        let history = &copy.report.history;
+        history.relation(&plan.chosen.report.history) == Relation::Ahead
+            && listed.report.history.common_end(history) < copy.end
+    };
+
+    let copy = unlisted_copies(plan, request).find(is_unlisted_continuation)?;
+    Some(RestoreWarning::UnlistedContinuation { dir: copy.path.clone(), end: copy.end })
+}
+
+/// The usable copies but the one against which the plan lists what is missing, newest first.
+fn unlisted_copies<'a>(
+    plan: &'a RestorePlan,
+    request: &'a RestoreRequest,
+) -> impl Iterator<Item = &'a LogCopy> {
+    request
         .usable()
         .into_iter()
         .filter(|copy| plan.missing().is_none_or(|missing| missing.newer != copy.path))
-        .map(|copy| (copy.path.display().to_string(), &copy.report.history));
-    let elsewhere = request.histories.iter().map(|(name, history)| (name.clone(), history));
-
-    let mut all = Vec::new();
-    for (name, other) in here.chain(elsewhere) {
-        // The records of an earlier restore that no controller has led are no loss.
-        if let Relation::Diverged(from) = chosen.relation(other)
-            && other.position() < chosen.position()
-            && other.restores().last().is_none_or(|restore| restore.copy_end < from)
-        {
-            all.push(RestoreWarning::ReplacedRecords { name, from, end: other.end });
-        }
-    }
-    all
 }
 
 /// Empty if the replay has stopped at a record, because the warning then names that one.

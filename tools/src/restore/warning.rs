@@ -5,6 +5,7 @@ use crate::offline::Finding;
 use kraftlog_core::Offset;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::PathBuf;
 
 /// What can make a restore worse than it must be. Show each one to the operator, also a variant that your program does not know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,9 +55,12 @@ pub enum RestoreWarning {
     #[non_exhaustive]
     LaterChangesUnknown { offset: Offset, unread: Vec<String> },
     /// The log `name` has records from `from` up to `end`, where the chosen copy has those of a later epoch. An election leaves that, but
-    /// so does a controller that has lost committed records.
+    /// so does a controller that has lost committed records. `is_here` is false if `name` is a report.
     #[non_exhaustive]
-    ReplacedRecords { name: String, from: Offset, end: Offset },
+    ReplacedRecords { name: String, from: Offset, end: Offset, is_here: bool },
+    /// The log in `dir` continues the chosen copy up to `end`, but [`missing`](super::RestorePlan::missing) describes another log.
+    #[non_exhaustive]
+    UnlistedContinuation { dir: PathBuf, end: Offset },
     /// The logs of these brokers may be newer. A start after the restore cuts such a log.
     #[non_exhaustive]
     BrokersNotCompared { brokers: BTreeSet<i32> },
@@ -99,6 +103,7 @@ impl RestoreWarning {
             | RestoreWarning::ExpiredRecords { .. }
             | RestoreWarning::LaterChangesUnknown { .. }
             | RestoreWarning::ReplacedRecords { .. }
+            | RestoreWarning::UnlistedContinuation { .. }
             | RestoreWarning::BrokersNotCompared { .. }
             | RestoreWarning::ControllersNotCompared { .. }
             | RestoreWarning::NotReplayed

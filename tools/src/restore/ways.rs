@@ -130,7 +130,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let compared = choice::compare(disk, request, &copy).await?;
         let is_restored = static_join::check_restore(request, &copy, quorum)?;
-        choice::refuse_loss(request, &copy, &compared, Extent::Whole)?;
+        choice::refuse_loss(disk, request, &copy, &compared, Extent::Whole).await?;
 
         let cluster_id = self.cluster_id(&copy)?;
         let replayed = self.state.replay(disk, &copy).await?;
@@ -195,7 +195,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let compared = choice::compare(disk, request, &whole).await?;
         let is_fitted = check_fit(disk, request, &whole, quorum).await?;
-        choice::refuse_loss(request, &whole, &compared, Extent::Whole)?;
+        choice::refuse_loss(disk, request, &whole, &compared, Extent::Whole).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
         let mut later = LaterState::Absent;
@@ -234,7 +234,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         if check_fit(disk, request, &whole, quorum).await? {
             refuse_needless(request)?;
         }
-        choice::refuse_loss(request, &whole, &compared, Extent::Part)?;
+        choice::refuse_loss(disk, request, &whole, &compared, Extent::Part).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
         let mut chosen = self.state.go_back(disk, &whole, point).await;
@@ -309,10 +309,14 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
     }
 }
 
-/// The other copies that do not contradict the chosen one, newest first.
+/// The other copies that do not contradict the chosen one, newest first. The cluster has also run on a truncated log, so its later
+/// retentions count.
 #[cfg(feature = "image")]
 fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl Iterator<Item = &'a LogCopy> {
-    compared.iter().filter(|(_, both)| both.relation.may_be_one_history()).map(|(other, _)| *other)
+    compared
+        .iter()
+        .filter(|(_, both)| both.relation.may_be_one_history() || both.is_truncated)
+        .map(|(other, _)| *other)
 }
 
 #[cfg(feature = "image")]

@@ -79,9 +79,14 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             "If the disk of {} can still be read, compare it, too: a controller often has the newest log.",
             nodes("controller", controllers)
         ),
-        RestoreWarning::ReplacedRecords { name, from, end, .. } => format!(
-            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal. But if a controller has truncated its log at damage, they may be committed: then compare both logs with `kraftlog diff`, and choose one with --older-copy.",
-            end.0 - 1
+        RestoreWarning::ReplacedRecords { name, from, end, is_here, .. } => format!(
+            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal. But if a controller has truncated its log at damage, they may be committed. To keep them, {}name that log directory with --older-copy.",
+            end.0 - 1,
+            if *is_here { "" } else { "copy the log of that report to this machine, and " }
+        ),
+        RestoreWarning::UnlistedContinuation { dir, end, .. } => format!(
+            "The log in {} continues the chosen copy up to offset {end}, and this plan does not list what it has. To keep its records, name it with --older-copy instead.",
+            dir.display()
         ),
         RestoreWarning::NotReplayed => String::from(
             "Not all records of the copy could be replayed, so it is not certain that a controller starts on them. Start the Kafka release that wrote them.",

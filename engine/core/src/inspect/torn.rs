@@ -10,6 +10,7 @@ use crate::recover::foreign_bytes::{MAGIC, MAGIC_AT};
 use crate::values::ids::Offset;
 use bytes::{Buf, BytesMut};
 use kraftlog_codecs::batch::{BATCH_BYTES_MAX, BatchHeader, CRC_FROM, HEADER_BYTES, LENGTH_OVERHEAD};
+use kraftlog_codecs::compress::Compression;
 use kraftlog_codecs::cursor::Reader;
 use kraftlog_codecs::{crc, varint};
 use kraftlog_io::{File, IoError};
@@ -104,7 +105,10 @@ impl BadBatch<'_> {
         // The length in the header may be too small for a batch, so the other fields are parsed without it.
         let mut header = *self.bytes.first_chunk::<HEADER_BYTES>()?;
         header[LENGTH_OVERHEAD - 4..LENGTH_OVERHEAD].copy_from_slice(&i32::MAX.to_be_bytes());
-        let header = BatchHeader::parse(&header).ok().filter(|header| header.check_strict().is_ok())?;
+        let header = BatchHeader::parse(&header).ok()?;
+        if header.records_count <= 0 || !matches!(header.compression(), Ok(Compression::None)) {
+            return None;
+        }
 
         let mut records = Reader::new(&self.bytes[HEADER_BYTES..]);
         for _ in 0..header.records_count {

@@ -95,8 +95,8 @@ fn a_changed_length_is_corrupt_also_with_a_second_changed_bit() {
     let (killed, whole) = (killed_disk(), batch(END.0 + 1, &[7; 200]));
     // The first change makes the length larger than the file, and the second one smaller than a header.
     for length_at in [9, 10] {
-        // The CRC, a timestamp, and the value of the record.
-        for at in [17, 30, 200] {
+        // The CRC, the last offset, a timestamp, and the value of the record.
+        for at in [17, 26, 30, 200] {
             let (disk, mut bad) = (killed.fork(0), whole.clone());
             bad[length_at] ^= 1;
             bad[at] ^= 1;
