@@ -49,7 +49,8 @@ goes_back() {
     until_done "$kraftlog" revert copy --at "$point" "${everything[@]}" --broker-config log.retention.bytes --bootstrap-controller "$controller_addresses" --yes || return 1
     ask same-as before && facts=$answer && revert 0 '^Nothing to do' copy --at "$point" "${everything[@]}" --yes || return 1
     expect_run 0 '^To apply' sh -c "$undo --allow-record-loss" || return 1
-    until_done sh -c "$(printed_command 'To apply')" && ask same-as halfway || return 1
+    # The id of a plan does not cover what that plan has held, so a second run needs a new one.
+    until_done sh -c "$undo --allow-record-loss | grep -A1 '^To apply' | tail -1 | sh" && ask same-as halfway || return 1
     # The printed command has a name with quotes, control characters, and a command in it.
     ask allow-hostile-user && revert 0 '^To apply' copy --at "$point" --principal $'it\'s "a b" $(touch hostile)\n\033[31m' --remove-acls --remove-configs &&
         expect_run 0 'done .*touch hostile' sh -c "$(printed_command 'To apply')"
