@@ -2,9 +2,10 @@
 
 use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
 use super::stopped;
-use crate::support::{Place, Ran};
-use kraftlog_codecs::batch::Batch;
-use kraftlog_codecs::metadata::RemoveTopicRecord;
+use crate::support::{Place, Ran, control_batch};
+use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
+use kraftlog_codecs::control::{ControlRecord, LeaderChange, LeaderVoters};
+use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RemoveTopicRecord};
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
 use serde_json::{Value, json};
 
@@ -170,6 +171,41 @@ fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_
             "{words}"
         );
     }
+}
+
+/// Kafka has truncated the log of its only voter before two no-ops, and the cluster has then stopped the retention of `audit`.
+#[test]
+fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
+    const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
+    let cluster = Stopped::new("");
+    succeeded(cluster.0.shell(
+        r#"cp -r 1 backup; cd 1/__cluster_metadata-0; rm *index *.snapshot; printf '0\n2\n1 0\n2 619\n' >leader-epoch-checkpoint
+        sed -i 's/"leaderEpoch":1/"leaderEpoch":2/' quorum-state"#,
+    ));
+
+    let (mut bytes, time_ms) = (cluster.0.read(SEGMENT), 1_798_447_940_000);
+    bytes.truncate(45_130);
+    let voters = LeaderVoters::from_ids(&[1]);
+    let change = LeaderChange { leader_id: 1, voters, granting_voters: voters, ..Default::default() };
+    bytes.extend(control_batch(619, 2, time_ms, ControlRecord::LeaderChange(change)));
+
+    let config = ConfigRecord {
+        resource_type: 2,
+        resource_name: "audit",
+        name: "retention.ms",
+        value: Some("-1"),
+        ..Default::default()
+    };
+    let mut value = Vec::new();
+    MetadataRecord::from(config).encode(0, &mut value).unwrap();
+    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(620, 2, time_ms));
+    batch.append(None, &value).unwrap();
+    batch.finish();
+    cluster.0.write(SEGMENT, bytes);
+
+    cluster.run("verify 1 backup").expect(1, "has lost records, and then continued");
+    let report = cluster.restore("--older-copy backup");
+    assert_eq!(topic(&report, "audit")["earlierSettings"]["retention.ms"], "-1");
 }
 
 /// Such a topic got the retention of the brokers: `payments` lost its 30 days, and Kafka's own topics lost their compaction.
