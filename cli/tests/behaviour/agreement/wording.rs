@@ -33,7 +33,7 @@ pub(super) fn alarms(said: &Said, root: &str) -> Vec<String> {
     let name = said.command.split(' ').next().unwrap();
 
     // The plan of a restore wraps its lines. The random name of a temporary directory may have any word.
-    let text = said.texts().join(" ").replace(root, "").to_lowercase();
+    let text = without_ids(&said.texts().join(" ").replace(root, "")).to_lowercase();
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     let text = NO_DAMAGE.iter().fold(text, |text, words| text.replace(words, ""));
 
@@ -43,6 +43,17 @@ pub(super) fn alarms(said: &Said, root: &str) -> Vec<String> {
         rules.extend(found.map(|words| format!("6: {name} {rule} [{words}]")));
     }
     rules
+}
+
+/// A random id may have any word, too. It has 22 characters, and unlike a name, it ends with one of four.
+fn without_ids(text: &str) -> String {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c);
+    let without_id = |part: &str| {
+        let word = part.trim_end_matches(is_separator);
+        let is_id = word.len() == 22 && word.ends_with(['A', 'Q', 'g', 'w']);
+        part[if is_id { word.len() } else { 0 }..].to_owned()
+    };
+    text.split_inclusive(is_separator).map(without_id).collect()
 }
 
 pub(super) fn is_about_unknown_record(text: &str) -> bool {
