@@ -306,6 +306,21 @@ fn an_index_entry_that_a_truncation_leaves_is_a_note() {
     assert!(code == 0 && names(&report, "notes").contains(&"LogMayBeShort"), "{report:#}");
 }
 
+/// The copy is longer and has as many epochs, so the restore took it for one that has all lost records.
+#[test]
+fn the_epochs_of_a_lost_log_show_that_a_copy_has_another_history() {
+    let place = node(DYNAMIC, "began-again-4.4.0/standalone", "rm $M/*.log");
+    place.unpack("demo-d5ff223/killed-twice", "old");
+    does(
+        &place,
+        "sed -i /^cluster.id/d d1/meta.properties; grep ^cluster.id old/meta.properties >>d1/meta.properties",
+    );
+
+    let ran =
+        refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "the newest copy lacks"]);
+    follow(&place, &ran, "--older-copy");
+}
+
 #[test]
 fn a_lost_log_shows_that_a_copy_is_old() {
     let place = node(DYNAMIC, "quorum-4.4.0/c1-stopped", "rm $M/*.log $M/*.checkpoint");

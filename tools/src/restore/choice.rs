@@ -207,14 +207,20 @@ pub(super) fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
     }
 }
 
-/// The other directories whose files prove that they had more records than `chosen`.
+/// The other directories whose files prove that they had records that `chosen` lacks.
 pub(super) fn longer_losses<'a>(
     request: &'a RestoreRequest,
     chosen: &'a LogCopy,
 ) -> impl Iterator<Item = &'a NodeReport> {
     request.lost.iter().filter(|lost| {
         let has_later_epoch = lost.map.last_recorded_epoch() > Some(chosen.last_epoch);
-        lost.part_dir != chosen.report.part_dir && (lost.reached > Some(chosen.end) || has_later_epoch)
+        // In one history, an epoch begins at one offset.
+        let mut starts = chosen.report.history.starts.iter().filter(|start| start.is_first);
+        let has_other_history =
+            starts.any(|start| lost.map.recorded_start(start.epoch).is_some_and(|own| own != start.offset));
+
+        lost.part_dir != chosen.report.part_dir
+            && (lost.reached > Some(chosen.end) || has_later_epoch || has_other_history)
     })
 }
 

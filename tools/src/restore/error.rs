@@ -253,7 +253,7 @@ pub enum RestoreError {
         #[source]
         finding: Box<Finding>,
     },
-    /// `name` is a directory or a report. Its log has lost its end, which had a later offset or epoch.
+    /// `name` is a directory or a report. Its log has lost its end, which had a later offset, a later epoch, or another history.
     #[error(
         "the log in {name} had reached offset {reached}, with records that the newest copy lacks; that is {}, which ends at offset {end}",
         dir.display()
