@@ -2,10 +2,10 @@
 
 use super::check_start_table::prepared;
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, topics};
-use super::support::{DYNAMIC, Place, Ran, STATIC, control_batch};
+use super::support::{DYNAMIC, Place, Ran, STATIC, control_batch, election_batch};
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
-use kraftlog_codecs::control::{ControlRecord, KRaftVersion, LeaderChange, LeaderVoters};
+use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::crc::crc32c;
 use kraftlog_io::DirLock;
 
@@ -66,15 +66,20 @@ fn all_say(place: &Place, finding: &str) {
     assert_ne!(unchanged_json(place, &["restore", "-c", "F", "--yes"]).0, 0);
 }
 
+/// As if `d1` had been formatted again with the cluster id of `old`.
+fn take_old_cluster_id(place: &Place) {
+    does(
+        place,
+        "sed -i /^cluster.id/d d1/meta.properties; grep ^cluster.id old/meta.properties >>d1/meta.properties",
+    );
+}
+
 /// `old` has the topic `orders` in epoch 1. `d1` was formatted again with its cluster id, and has three epochs without a topic.
 fn began_again() -> Place {
     let place = Place::new(STATIC);
     place.unpack("lived-3.9.1/n1-stopped", "old");
     place.unpack("began-again-4.4.0/static", "d1");
-    does(
-        &place,
-        "sed -i /^cluster.id/d d1/meta.properties; grep ^cluster.id old/meta.properties >>d1/meta.properties",
-    );
+    take_old_cluster_id(&place);
     place
 }
 
@@ -131,12 +136,10 @@ fn truncated_at_damage(voters: &[i32]) -> Place {
         sed -i 's/"leaderEpoch":3/"leaderEpoch":4/' $M/quorum-state"#;
     let place = node(STATIC, "single-node-4.4.0/three-runs", commands);
 
-    let (leader_id, voters) = (voters[0], LeaderVoters::from_ids(voters));
-    let change = LeaderChange { leader_id, voters, granting_voters: voters, ..Default::default() };
     let segment = format!("{M}/00000000000000000142.log");
     let mut bytes = place.read(&segment);
     bytes.truncate(3267);
-    bytes.extend(control_batch(181, 4, 0, ControlRecord::LeaderChange(change)));
+    bytes.extend(election_batch(181, 4, 0, voters));
     place.write(&segment, bytes);
     place
 }
@@ -311,10 +314,7 @@ fn an_index_entry_that_a_truncation_leaves_is_a_note() {
 fn the_epochs_of_a_lost_log_show_that_a_copy_has_another_history() {
     let place = node(DYNAMIC, "began-again-4.4.0/standalone", "rm $M/*.log");
     place.unpack("demo-d5ff223/killed-twice", "old");
-    does(
-        &place,
-        "sed -i /^cluster.id/d d1/meta.properties; grep ^cluster.id old/meta.properties >>d1/meta.properties",
-    );
+    take_old_cluster_id(&place);
 
     let ran =
         refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "the newest copy lacks"]);

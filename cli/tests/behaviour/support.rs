@@ -1,7 +1,7 @@
 //! Runs the binary in a temporary directory and compares directory trees.
 
 use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_codecs::control::ControlRecord;
+use kraftlog_codecs::control::{ControlRecord, LeaderChange, LeaderVoters};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -209,6 +209,13 @@ pub(crate) fn control_batch(offset: i64, epoch: i32, time_ms: i64, record: Contr
     batch.append_control(&record).unwrap();
     batch.finish();
     bytes
+}
+
+/// The leader change with which the first of these voters begins an epoch.
+pub(crate) fn election_batch(offset: i64, epoch: i32, time_ms: i64, voters: &[i32]) -> Vec<u8> {
+    let (leader_id, voters) = (voters[0], LeaderVoters::from_ids(voters));
+    let change = LeaderChange { leader_id, voters, granting_voters: voters, ..Default::default() };
+    control_batch(offset, epoch, time_ms, ControlRecord::LeaderChange(change))
 }
 
 /// A running command in a [`Place`], which is killed when the value is dropped.

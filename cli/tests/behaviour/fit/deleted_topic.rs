@@ -2,9 +2,8 @@
 
 use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
 use super::stopped;
-use crate::support::{Place, Ran, control_batch};
+use crate::support::{Place, Ran, election_batch};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
-use kraftlog_codecs::control::{ControlRecord, LeaderChange, LeaderVoters};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RemoveTopicRecord};
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
 use serde_json::{Value, json};
@@ -185,9 +184,7 @@ fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
 
     let (mut bytes, time_ms) = (cluster.0.read(SEGMENT), 1_798_447_940_000);
     bytes.truncate(45_130);
-    let voters = LeaderVoters::from_ids(&[1]);
-    let change = LeaderChange { leader_id: 1, voters, granting_voters: voters, ..Default::default() };
-    bytes.extend(control_batch(619, 2, time_ms, ControlRecord::LeaderChange(change)));
+    bytes.extend(election_batch(619, 2, time_ms, &[1]));
 
     let config = ConfigRecord {
         resource_type: 2,
