@@ -48,7 +48,6 @@ mod kind;
 #[cfg(feature = "loader")]
 pub(crate) mod load;
 pub(crate) mod log_map;
-pub(crate) mod partition_dir;
 pub(crate) mod place;
 pub(crate) mod progress;
 #[cfg(feature = "image")]

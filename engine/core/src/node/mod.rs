@@ -45,6 +45,7 @@ mod learned;
 pub(crate) mod listeners;
 mod log_properties;
 mod loopback;
+pub(crate) mod partitions;
 mod plan;
 mod start;
 mod survey;

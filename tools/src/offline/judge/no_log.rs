@@ -2,10 +2,9 @@
 
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy, Verdict};
-use crate::offline::partition_dir::partition_names;
 use crate::offline::report::NodeReport;
 use crate::offline::request::Job;
-use kraftlog_core::internal::JOIN_JOURNAL;
+use kraftlog_core::internal::{JOIN_JOURNAL, partition_names};
 use kraftlog_core::node::ProcessRole;
 use kraftlog_io::{Disk, EntryKind, IoError};
 use std::path::Path;

@@ -5,11 +5,10 @@
 
 use crate::offline::finding::Finding;
 use crate::offline::kind::{Kind, Remedy};
-use crate::offline::partition_dir::{TopicId, partition_names};
 use crate::offline::report::NodeReport;
 use kraftlog_codecs::metadata::{MetadataRecord, TopicRecord};
-use kraftlog_codecs::names::{PartitionDir, PartitionDirState};
 use kraftlog_codecs::uuid::Uuid;
+use kraftlog_core::internal::partitions_in_use;
 use kraftlog_io::Disk;
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -19,18 +18,11 @@ use std::path::PathBuf;
 pub(crate) struct UnknownTopics(HashMap<Uuid, PathBuf>);
 
 impl UnknownTopics {
-    /// All topics with a partition in use. What cannot be read proves nothing, and is left to the check of a start.
+    /// All topics with a partition in use. What cannot be read is left to the check of a start.
     pub(crate) async fn in_dirs(disk: &dyn Disk, log_dirs: &[PathBuf]) -> UnknownTopics {
         let mut topics = HashMap::new();
-        for dir in log_dirs {
-            for name in partition_names(disk, dir).await.unwrap_or_default() {
-                let path = dir.join(&name);
-                if PartitionDir::parse(&name).is_some_and(|name| name.state == PartitionDirState::Live)
-                    && let Ok(TopicId::Known(id)) = TopicId::read(disk, &path).await
-                {
-                    topics.entry(id).or_insert(path);
-                }
-            }
+        for (id, path) in partitions_in_use(disk, log_dirs).await {
+            topics.entry(id).or_insert(path);
         }
         UnknownTopics(topics)
     }

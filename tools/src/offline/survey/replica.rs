@@ -6,14 +6,13 @@
 use super::content::{Replica, ReplicaEpoch};
 use super::open_transactions::OpenTransactions;
 use super::segment::{Files, OpenSegment, Segment, Sought};
-use crate::offline::partition_dir::TopicId;
 use crate::offline::progress::{OnProgress, Progress};
 use kraftlog_codecs::batch::{Batch, BatchHeader};
 use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
 use kraftlog_codecs::producer_snapshot::Producer;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_codecs::{epochs, producer_snapshot};
-use kraftlog_core::internal::small_file;
+use kraftlog_core::internal::{TopicId, small_file};
 use kraftlog_io::{Disk, IoError};
 use std::path::Path;
 

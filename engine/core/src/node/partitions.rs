@@ -1,0 +1,71 @@
+//! The directories of the partitions in a log directory, and the topic that each belongs to.
+
+use crate::recover::found::small_file;
+use kraftlog_codecs::names::{self, PartitionDir, PartitionDirState};
+use kraftlog_codecs::partition_metadata::PartitionMetadata;
+use kraftlog_codecs::uuid::Uuid;
+use kraftlog_io::disk::list_through_links;
+use kraftlog_io::{Disk, EntryKind, IoError};
+use std::path::{Path, PathBuf};
+
+/// Kafka reads two lines, and ignores the rest.
+const ID_FILE_BYTES_MAX: usize = 64 << 20;
+
+/// What `partition.metadata` says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TopicId {
+    /// The id of the topic.
+    Known(Uuid),
+    /// There is no such file.
+    Missing,
+    /// Kafka cannot read the file.
+    Damaged,
+}
+
+impl TopicId {
+    /// Reads the file of the partition in `dir`.
+    ///
+    /// # Errors
+    /// Those of the disk.
+    pub async fn read(disk: &dyn Disk, dir: &Path) -> Result<TopicId, IoError> {
+        let bytes = small_file(disk, &dir.join(names::PARTITION_METADATA), ID_FILE_BYTES_MAX).await?;
+        Ok(bytes.map_or(TopicId::Missing, |bytes| {
+            PartitionMetadata::parse(&bytes).map_or(TopicId::Damaged, |file| TopicId::Known(file.topic_id))
+        }))
+    }
+
+    /// Returns the id, if there is one.
+    pub fn known(self) -> Option<Uuid> {
+        if let TopicId::Known(id) = self { Some(id) } else { None }
+    }
+}
+
+/// The names of the directories that Kafka takes for partitions of topics, sorted.
+///
+/// # Errors
+/// Those of the disk.
+pub async fn partition_names(disk: &dyn Disk, log_dir: &Path) -> Result<Vec<String>, IoError> {
+    let dirs =
+        list_through_links(disk, log_dir).await?.into_iter().filter(|entry| entry.kind == EntryKind::Dir);
+    let is_partition =
+        |name: &String| name != names::METADATA_PARTITION_DIR && PartitionDir::parse(name).is_some();
+    let mut found = Vec::from_iter(dirs.map(|entry| entry.name).filter(is_partition));
+    found.sort_unstable();
+    Ok(found)
+}
+
+/// The partitions that have a topic id and were not set aside, each with that id. What cannot be read proves nothing, and is left out.
+pub async fn partitions_in_use(disk: &dyn Disk, log_dirs: &[PathBuf]) -> Vec<(Uuid, PathBuf)> {
+    let mut found = Vec::new();
+    for dir in log_dirs {
+        for name in partition_names(disk, dir).await.unwrap_or_default() {
+            let path = dir.join(&name);
+            if PartitionDir::parse(&name).is_some_and(|name| name.state == PartitionDirState::Live)
+                && let Ok(TopicId::Known(id)) = TopicId::read(disk, &path).await
+            {
+                found.push((id, path));
+            }
+        }
+    }
+    found
+}
