@@ -1,13 +1,18 @@
 //! Directories about which the commands once contradicted each other. `agreement` generates more of them.
 
 use super::check_start_table::prepared;
+use super::members::stop;
 use super::restore::{BROKER, OLD_CONTROLLER, json, log_of, lost_controller, restore, topics};
 use super::support::{DYNAMIC, Place, Ran, STATIC, control_batch, election_batch};
 use super::verify::{names, unchanged_json};
 use kraftlog_codecs::batch::{BatchHeader, CRC_FROM};
 use kraftlog_codecs::control::{ControlRecord, KRaftVersion};
 use kraftlog_codecs::crc::crc32c;
+use kraftlog_core::node::NodeConfig;
+use kraftlog_core::quorum::Member;
+use kraftlog_core::settings::Settings;
 use kraftlog_io::DirLock;
+use kraftlog_io::rt::block_on;
 
 const M: &str = "d1/__cluster_metadata-0";
 
@@ -209,8 +214,25 @@ fn a_plan_that_lists_a_truncated_log_also_names_the_copy_that_continues_the_chos
         "{plan:#}"
     );
 
-    let plan = json(&place, &["--from", "early", "--older-copy", "backup"]);
+    let plan = json(&place, &["--from", "early", "--older-copy", "backup", "--yes"]);
     assert!(!plan["warnings"].to_string().contains("continues the chosen copy"), "{plan:#}");
+    assert!(topics(&place, "d1").contains(&"last".to_owned()));
+}
+
+#[test]
+fn the_advice_to_an_only_voter_that_refuses_to_lead_an_empty_log_brings_its_topics_back() {
+    let place = node(STATIC, "single-node-4.4.0/three-runs", "rm -r $M");
+    let config = format!("{STATIC}\nlog.dirs={}\n", place.path("d1").display());
+    let settings = Settings::read(place.write("absolute", config)).unwrap();
+
+    let member = block_on(Member::start(NodeConfig::from_settings(&settings).unwrap())).unwrap();
+    let refusal = block_on(member.lead_alone()).map(drop).unwrap_err().to_string();
+    assert!(refusal.contains("stop the node and run `kraftlog verify`"), "{refusal}");
+    stop(member);
+
+    place.run(&["verify", "-c", "F"]).expect(1, "kraftlog restore");
+    restore(&place, &["--from", "backup", "--yes"]);
+    assert_eq!(topics(&place, "d1"), topics(&place, "backup"));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use super::judge::identity::{disagreement, other_cluster};
 use super::kind::{Kind, Remedy};
 use super::progress::{OnProgress, Progress, Task};
 use super::report::{Agreement, Comparison, NodeReport};
-use super::truncation;
+use super::truncation::{self, SelfElections};
 use super::walk::Walk;
 use kraftlog_codecs::batch::BatchHeader;
 use kraftlog_codecs::names;
@@ -91,11 +91,15 @@ pub(crate) fn all<'a>(
             walks[next].advance().await?;
         }
         drop(walks);
+
+        let mut elections = Vec::from_iter(nodes.iter().map(SelfElections::of));
         let mut comparisons = Vec::new();
-        for pair in pairs {
-            let comparison = pair.judge(disk, nodes).await?;
-            pair.report(&comparison, nodes);
-            comparisons.push(comparison);
+        for pair in &pairs {
+            comparisons.push(pair.judge(disk, nodes, &mut elections).await?);
+        }
+
+        for (pair, comparison) in pairs.iter().zip(&comparisons) {
+            pair.report(comparison, nodes);
         }
         Ok(comparisons)
     })
@@ -162,7 +166,13 @@ impl Pair {
         usize::from(nodes[self.nodes[0]].position() >= nodes[self.nodes[1]].position())
     }
 
-    async fn judge(&self, disk: &dyn Disk, nodes: &[NodeReport]) -> Result<Comparison, IoError> {
+    /// `elections` has an entry for each node.
+    async fn judge(
+        &self,
+        disk: &dyn Disk,
+        nodes: &[NodeReport],
+        elections: &mut [SelfElections<'_>],
+    ) -> Result<Comparison, IoError> {
         let (both, older) = (self.nodes.map(|node| &nodes[node]), self.older(nodes));
         let mut relation = match (&self.difference, both[0].history.relation(&both[1].history)) {
             (None, Relation::Diverged(_)) if self.equal.is_none() => Relation::Unknown,
@@ -180,12 +190,18 @@ impl Pair {
             }
             (Some((at, _)), _) => Relation::Diverged(*at),
         };
-        let mut is_truncated = false;
-        if let Relation::Diverged(at) = relation
-            && self.difference.is_some()
-            && is_truncation(disk, both[older], both[1 - older], at).await?
-        {
-            (relation, is_truncated) = (Relation::DifferentHistories(at), true);
+        let is_truncated = match relation {
+            Relation::DifferentHistories(at) => self.replaces_committed(both[older], at),
+            Relation::Diverged(at)
+                if self.difference.is_some() && !both[older].history.is_restored_from(at) =>
+            {
+                elections[self.nodes[1 - older]].contains(disk, at).await?
+                    || truncation::of_topic_in_use(disk, both[older], both[1 - older], at).await?
+            }
+            _ => false,
+        };
+        if let (Relation::Diverged(at), true) = (relation, is_truncated) {
+            relation = Relation::DifferentHistories(at);
         }
 
         let mut own_topics = [Vec::new(), Vec::new()];
@@ -209,6 +225,18 @@ impl Pair {
             (_, None) => Agreement::Disjoint,
         };
         Ok(Comparison { nodes: self.nodes, agreement, relation, own_topics, is_truncated })
+    }
+
+    /// True if the logs are equal before `at`, where another leader has written in place of committed records of `older`.
+    fn replaces_committed(&self, older: &NodeReport, at: Offset) -> bool {
+        let Some((_, [(one, ..), (other, ..)])) = &self.difference else { return false };
+
+        // The CRC does not cover the epoch, so equal CRCs show damage.
+        let has_other_leader = one.leader_epoch != other.leader_epoch && one.crc != other.crc;
+        self.equal.is_some()
+            && has_other_leader
+            && at < older.map.committed
+            && !older.history.is_restored_from(at)
     }
 
     /// Logs without a common history have no order, so each of them gets the finding.
@@ -242,17 +270,6 @@ impl Pair {
             nodes[self.nodes[older]].add(note);
         }
     }
-}
-
-async fn is_truncation(
-    disk: &dyn Disk,
-    older: &NodeReport,
-    newer: &NodeReport,
-    at: Offset,
-) -> Result<bool, IoError> {
-    Ok(!older.history.is_restored_from(at)
-        && (truncation::by_only_voter(disk, newer, at).await?
-            || truncation::of_topic_in_use(disk, older, newer, at).await?))
 }
 
 /// The topics that a log knows, with the name of each that was not removed.

@@ -13,26 +13,46 @@ use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::Offset;
 use kraftlog_io::{Disk, IoError};
 
-/// True if an only voter has elected itself at `at`, and no other node is known to have led before. So it has lost records of its own.
+/// The offsets at which an only voter has elected itself, while no other node is known to have led just before. If another log has
+/// records there, this voter has lost records of its own.
 ///
 /// After a power cut, these may have been unacknowledged, but the files cannot show that. Kafka even commits the records of an only voter
 /// before it syncs them. Another leader can leave uncommitted records while it removes itself from the voters.
-pub(crate) async fn by_only_voter(disk: &dyn Disk, newer: &NodeReport, at: Offset) -> Result<bool, IoError> {
-    let mut walk = Walk::new(disk, newer.map.runs(), &|_| {}).await?;
-    let mut last_leader = None;
+pub(crate) struct SelfElections<'a> {
+    log: &'a NodeReport,
+    /// `None` until the first question, for which the log is read.
+    offsets: Option<Vec<Offset>>,
+}
+
+impl<'a> SelfElections<'a> {
+    pub(crate) fn of(log: &'a NodeReport) -> SelfElections<'a> {
+        SelfElections { log, offsets: None }
+    }
+
+    pub(crate) async fn contains(&mut self, disk: &dyn Disk, at: Offset) -> Result<bool, IoError> {
+        if self.offsets.is_none() {
+            self.offsets = Some(self_elections(disk, self.log).await?);
+        }
+        Ok(self.offsets.as_ref().is_some_and(|offsets| offsets.contains(&at)))
+    }
+}
+
+async fn self_elections(disk: &dyn Disk, log: &NodeReport) -> Result<Vec<Offset>, IoError> {
+    let mut walk = Walk::new(disk, log.map.runs(), &|_| {}).await?;
+    let (mut offsets, mut last_leader) = (Vec::new(), None);
 
     while let Some((offset, elected)) =
         walk.current().map(|(batch, _)| (Offset(batch.header().base_offset), Elected::of(&batch)))
     {
-        if offset >= at {
-            let follows_itself =
-                |new: Elected| new.is_only_voter && last_leader.is_none_or(|id| id == new.id);
-            return Ok(offset == at && elected.is_some_and(follows_itself));
+        if let Some(new) = elected {
+            if new.is_only_voter && last_leader.is_none_or(|id| id == new.id) {
+                offsets.push(offset);
+            }
+            last_leader = Some(new.id);
         }
-        last_leader = elected.map(|leader| leader.id).or(last_leader);
         walk.advance().await?;
     }
-    Ok(false)
+    Ok(offsets)
 }
 
 /// True if the replaced records of `older` create a topic that has a partition beside one of the logs. A broker applies only committed

@@ -13,7 +13,8 @@ use super::missing::Missing;
 use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
 use crate::offline::judge::partitions::UnknownTopics;
-use crate::offline::{Comparison, Finding, History, NodeReport, Relation, relation, truncation};
+use crate::offline::truncation::SelfElections;
+use crate::offline::{Comparison, Finding, History, NodeReport, Relation, relation};
 use kraftlog_io::Disk;
 
 /// How much of the chosen copy is restored.
@@ -90,8 +91,7 @@ pub(super) async fn refuse_loss(
         return Ok(());
     }
 
-    refuse_other_history(request, newest, compared)?;
-    refuse_truncated(disk, request, newest).await?;
+    refuse_other_history(disk, request, newest, compared).await?;
     if extent == Extent::Whole {
         refuse_incomplete(newest)?;
         refuse_longer_loss(request, newest)?;
@@ -100,13 +100,13 @@ pub(super) async fn refuse_loss(
     Ok(())
 }
 
-fn refuse_other_history(
+async fn refuse_other_history(
+    disk: &dyn Disk,
     request: &RestoreRequest,
     newest: &LogCopy,
     compared: &[(&LogCopy, Comparison)],
 ) -> Result<(), RestoreError> {
-    let here = newest.path.clone();
-    let local = compared.iter().map(|(other, both)| {
+    let mut others = Vec::from_iter(compared.iter().map(|(other, both)| {
         (
             other.path.display().to_string(),
             Some(other.path.clone()),
@@ -114,12 +114,20 @@ fn refuse_other_history(
             both.relation,
             both.own_topics.clone(),
         )
-    });
-    let remote = histories_elsewhere(request, newest).map(|(other, history)| {
-        (other.name.clone(), None, other.end, newest.report.history.relation(history), Default::default())
-    });
+    }));
 
-    for (name, other, to, relation, own_topics) in local.chain(remote) {
+    // A report has no batches, so of the signs of a truncation, only the elections of the newest copy are known.
+    let (ours, mut elections) = (&newest.report.history, SelfElections::of(&newest.report));
+    for (other, history) in Vec::from_iter(histories_elsewhere(request, newest)) {
+        let relation = match ours.replaces(history) {
+            Some(from) if elections.contains(disk, from).await? => Relation::DifferentHistories(from),
+            _ => ours.relation(history),
+        };
+        others.push((other.name.clone(), None, other.end, relation, Default::default()));
+    }
+
+    let here = newest.path.clone();
+    for (name, other, to, relation, own_topics) in others {
         let is_newer = request
             .elsewhere
             .iter()
@@ -138,29 +146,6 @@ fn refuse_other_history(
                 });
             }
             _ => {}
-        }
-    }
-    Ok(())
-}
-
-/// Refuses if a report has records that an only voter has lost. For a copy on this machine, its comparison shows that.
-async fn refuse_truncated(
-    disk: &dyn Disk,
-    request: &RestoreRequest,
-    newest: &LogCopy,
-) -> Result<(), RestoreError> {
-    for (other, history) in Vec::from_iter(histories_elsewhere(request, newest)) {
-        if let Some(from) = newest.report.history.replaces(history)
-            && truncation::by_only_voter(disk, &newest.report, from).await?
-        {
-            let (here, name) = (newest.path.clone(), other.name.clone());
-            return Err(RestoreError::OtherHistory {
-                here,
-                name,
-                other: None,
-                from,
-                own_topics: Box::default(),
-            });
         }
     }
     Ok(())

@@ -6,6 +6,8 @@ use crate::support::{Place, Ran, election_batch};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RemoveTopicRecord};
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
+use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_io::BackendChoice;
 use serde_json::{Value, json};
 
 const BROKERS: [i32; 3] = [11, 12, 13];
@@ -172,9 +174,9 @@ fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_
     }
 }
 
-/// Kafka has truncated the log of its only voter before two no-ops, and the cluster has then stopped the retention of `audit`.
-#[test]
-fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
+/// Kafka has truncated the log in `1` before two no-ops, which `backup` has. These voters have then elected a leader, and stopped the
+/// retention of `audit`.
+fn truncated_and_continued(voters: &[i32]) -> Stopped {
     const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
     let cluster = Stopped::new("");
     succeeded(cluster.0.shell(
@@ -184,7 +186,7 @@ fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
 
     let (mut bytes, time_ms) = (cluster.0.read(SEGMENT), 1_798_447_940_000);
     bytes.truncate(45_130);
-    bytes.extend(election_batch(619, 2, time_ms, &[1]));
+    bytes.extend(election_batch(619, 2, time_ms, voters));
 
     let config = ConfigRecord {
         resource_type: 2,
@@ -199,10 +201,32 @@ fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
     batch.append(None, &value).unwrap();
     batch.finish();
     cluster.0.write(SEGMENT, bytes);
+    cluster
+}
 
+#[track_caller]
+fn assert_keeps_later_retention(cluster: &Stopped) {
     cluster.run("verify 1 backup").expect(1, "has lost records, and then continued");
     let report = cluster.restore("--older-copy backup");
     assert_eq!(topic(&report, "audit")["earlierSettings"]["retention.ms"], "-1");
+}
+
+#[test]
+fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
+    assert_keeps_later_retention(&truncated_and_continued(&[1]));
+}
+
+#[test]
+fn a_later_retention_also_counts_if_only_the_committed_end_shows_the_truncation() {
+    let cluster = truncated_and_continued(&[1, 2, 3]);
+    cluster.run("verify 1 backup").expect(0, "after an election this is normal");
+
+    let dir = MetadataDir::open_blocking(&cluster.0.path("backup"), BackendChoice::Portable).unwrap();
+    let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
+    log.update_high_watermark(log.end_offset());
+    log.close_blocking().unwrap();
+
+    assert_keeps_later_retention(&cluster);
 }
 
 /// Such a topic got the retention of the brokers: `payments` lost its 30 days, and Kafka's own topics lost their compaction.
