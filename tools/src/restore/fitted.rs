@@ -7,7 +7,7 @@ use super::error::RestoreError;
 use super::fit::{Fit, fit};
 use super::fit_input;
 use super::json_file::{self, VERSION};
-use super::later::{LaterState, UnreadLogs};
+use super::later::Later;
 use super::quorum::QuorumKind;
 use super::repetition::{fitted_brokers, named_end, options_hash};
 use super::request::RestoreRequest;
@@ -35,8 +35,7 @@ const SCRIPT_MODE: u32 = 0o644;
 pub(super) struct Fitted {
     pub(super) fit: Fit,
     pub(super) summary: FitSummary,
-    pub(super) later: LaterState,
-    pub(super) unread: Option<UnreadLogs>,
+    pub(super) later: Later,
     surveys: Arc<[Survey]>,
     /// The text of [`SETTINGS_SCRIPT`].
     script: String,
@@ -51,8 +50,7 @@ pub(super) struct FitRequest<'a> {
     /// The same, as far as it is restored.
     pub(super) chosen: &'a LogCopy,
     pub(super) state: &'a RestoredState,
-    pub(super) later: LaterState,
-    pub(super) unread: Option<UnreadLogs>,
+    pub(super) later: Later,
     pub(super) cluster_id: &'a str,
     pub(super) epoch: Epoch,
     /// Far above the producer ids of all copies. The surveys may need a higher one.
@@ -68,16 +66,17 @@ impl Fitted {
         request: &RestoreRequest,
         wanted: FitRequest<'_>,
     ) -> Result<Fitted, RestoreError> {
-        let FitRequest { whole, chosen, state, later, unread, epoch, quorum, .. } = wanted;
+        let FitRequest { whole, chosen, state, later, epoch, quorum, .. } = wanted;
 
         // The fit refuses an image without a metadata.version.
         let image = state.image().cloned().unwrap_or_default();
         let mut input = fit_input::read(disk, request, &image, whole).await?;
         input.random = wanted.random;
-        input.later = later.image();
+        input.later = later.newest.image();
+        input.branches = later.branches.iter().filter_map(|last| last.image.as_ref()).collect();
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
-        let later_end = later.image().map(|later| later.provenance().end_offset);
+        let later_end = later.newest.image().map(|later| later.provenance().end_offset);
         let summary = FitSummary {
             version: VERSION,
             epoch: epoch.0,
@@ -108,7 +107,6 @@ impl Fitted {
             fit,
             summary,
             later,
-            unread,
             surveys: Arc::clone(&request.surveys),
         })
     }

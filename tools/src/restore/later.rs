@@ -2,6 +2,7 @@
 //!
 //! This only adds to a fit. So a log that cannot be replayed is no error here; an error of the disk is.
 
+use super::branches::BranchEnds;
 use super::copy::{LogCopy, read_directory};
 use super::error::CopyError;
 use super::fit::{DeletedTopic, TopicConfigs, configs_in, copy_of};
@@ -35,6 +36,15 @@ pub(super) enum LaterState {
     UnusedFit(LastState),
 }
 
+/// All that a fit knows about the time after the restored state.
+#[derive(Debug, Clone)]
+pub(super) struct Later {
+    pub(super) newest: LaterState,
+    /// The last states of the logs that the newest one does not continue.
+    pub(super) branches: Vec<LastState>,
+    pub(super) unread: Option<UnreadLogs>,
+}
+
 /// The logs that may have changes which no state has: damaged copies, copies of another history, and those on other machines.
 #[derive(Debug, Clone)]
 pub(super) struct UnreadLogs {
@@ -57,15 +67,38 @@ impl LaterState {
         }
     }
 
-    pub(super) fn unknown_from(&self) -> Option<Offset> {
-        self.last()?.unknown_from
-    }
-
     fn last(&self) -> Option<&LastState> {
         match self {
             LaterState::Absent => None,
             LaterState::TakenBack(last) | LaterState::UnusedFit(last) => Some(last),
         }
+    }
+}
+
+impl Later {
+    /// For a restore without a copy.
+    pub(super) const NOTHING: Later =
+        Later { newest: LaterState::Absent, branches: Vec::new(), unread: None };
+
+    /// `newest` is the last state of `ends.newest`.
+    pub(super) async fn read(
+        disk: &dyn Disk,
+        request: &RestoreRequest,
+        newest: LaterState,
+        ends: &BranchEnds<'_>,
+        restored_end: Option<Offset>,
+    ) -> Result<Later, IoError> {
+        let mut branches = Vec::new();
+        for copy in &ends.branches {
+            branches.push(last_state(disk, copy, restored_end).await?);
+        }
+
+        Ok(Later { newest, branches, unread: unread_logs(disk, request, ends.newest).await? })
+    }
+
+    /// The record at which one of the states stops, although its log goes on.
+    pub(super) fn stopped_at(&self) -> Option<Offset> {
+        self.newest.last().into_iter().chain(&self.branches).find_map(|last| last.unknown_from)
     }
 }
 
@@ -94,7 +127,7 @@ pub(super) async fn last_state(
 }
 
 /// `read` is the newest copy whose last state the plan has read.
-pub(super) async fn unread_logs(
+async fn unread_logs(
     disk: &dyn Disk,
     request: &RestoreRequest,
     read: &LogCopy,

@@ -104,14 +104,14 @@ impl RestorePlan {
 
     /// The last state that a copy has of this cluster, if an earlier one is restored with surveys. What differs is taken back.
     pub fn later_image(&self) -> Option<&kraftlog_image::Image> {
-        self.fitting.fitted()?.later.taken_back()
+        self.fitting.fitted()?.later.newest.taken_back()
     }
 
     /// The record at which the last known state stops: it is damaged, lost, or cannot be replayed, or only a log that was not read has it. The
     /// plan knows no change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<kraftlog_core::Offset> {
         let fitted = self.fitting.fitted()?;
-        fitted.later.unknown_from().or(fitted.unread.as_ref().map(|unread| unread.from))
+        fitted.later.stopped_at().or(fitted.later.unread.as_ref().map(|unread| unread.from))
     }
 
     /// Two plans have the same id if they restore the same state, lose the same, and give the brokers the same tasks.

@@ -209,8 +209,11 @@ fn unlisted_copies<'a>(
 
 /// Empty if the replay has stopped at a record, because the warning then names that one.
 fn names_of_unread_logs(plan: &RestorePlan) -> Vec<String> {
-    let fitted = plan.fitting.fitted().filter(|fitted| fitted.later.unknown_from().is_none());
-    fitted.and_then(|fitted| fitted.unread.as_ref()).map(|unread| unread.names.clone()).unwrap_or_default()
+    let fitted = plan.fitting.fitted().filter(|fitted| fitted.later.stopped_at().is_none());
+    fitted
+        .and_then(|fitted| fitted.later.unread.as_ref())
+        .map(|unread| unread.names.clone())
+        .unwrap_or_default()
 }
 
 fn of_fit(report: &FitReport, skips_copies: bool) -> Vec<RestoreWarning> {

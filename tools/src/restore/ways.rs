@@ -1,5 +1,7 @@
 //! The five ways of a restore, each from its request to its plan. Everything that can be refused is refused here, before the first write.
 
+#[cfg(feature = "image")]
+use super::branches::{BranchEnds, same_history};
 use super::choice::{self, Extent};
 #[cfg(feature = "image")]
 use super::copy::LogCopy;
@@ -8,7 +10,7 @@ use super::error::RestoreError;
 use super::fitted::FitRequest;
 use super::fitting::Fitting;
 #[cfg(feature = "image")]
-use super::later::{LaterState, UnreadLogs, last_state, unread_logs};
+use super::later::{Later, LaterState, last_state};
 #[cfg(feature = "image")]
 use super::not_understood::refuse_incomplete_state;
 use super::plan::RestorePlan;
@@ -24,7 +26,7 @@ use super::source::{Rebuild, RestoreSource};
 use super::static_join;
 use crate::offline::Progress;
 #[cfg(feature = "image")]
-use crate::offline::{Comparison, Point, StateError};
+use crate::offline::{Point, StateError};
 #[cfg(feature = "image")]
 use kraftlog_core::node::ProcessRole;
 #[cfg(feature = "image")]
@@ -198,10 +200,10 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         choice::refuse_loss(disk, request, &whole, &compared, Extent::Whole).await?;
 
         let cluster_id = self.cluster_id(&whole)?;
-        let mut later = LaterState::Absent;
+        let mut newest = LaterState::Absent;
         let (chosen, replayed) = match before_unused_fit(disk, &whole).await? {
             Some(point) => {
-                later = LaterState::UnusedFit(last_state(disk, &whole, None).await?);
+                newest = LaterState::UnusedFit(last_state(disk, &whole, None).await?);
                 (self.state.go_back(disk, &whole, point).await?, Replayed::COMPLETE)
             }
             None => (whole.clone(), self.state.replay(disk, &whole).await?),
@@ -216,13 +218,13 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         decision.missing = choice::missing(disk, &decision.chosen, &self.state, &compared).await?;
         decision.add_doubts_about_end(request);
 
-        let newer = same_history(&compared).find(|other| is_newer(other, &whole));
-        if let Some(newer) = newer {
-            later = LaterState::TakenBack(last_state(disk, newer, self.state.end()).await?);
+        let ends = BranchEnds::of(&whole, &compared);
+        if ends.newest.path != whole.path {
+            newest = LaterState::TakenBack(last_state(disk, ends.newest, self.state.end()).await?);
         }
 
-        let unread = unread_logs(disk, request, newer.unwrap_or(&whole)).await?;
-        self.fit(decision, &whole, later, unread).await
+        let later = Later::read(disk, request, newest, &ends, self.state.end()).await?;
+        self.fit(decision, &whole, later).await
     }
 
     async fn earlier(mut self, point: Point) -> Result<RestorePlan, RestoreError> {
@@ -257,13 +259,13 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         }
         let chosen = chosen?;
 
-        let newest = same_history(&compared).find(|other| is_newer(other, &whole)).unwrap_or(&whole);
-        let later = LaterState::TakenBack(last_state(disk, newest, self.state.end()).await?);
-        let unread = unread_logs(disk, request, newest).await?;
+        let ends = BranchEnds::of(&whole, &compared);
+        let newest = LaterState::TakenBack(last_state(disk, ends.newest, self.state.end()).await?);
+        let later = Later::read(disk, request, newest, &ends, self.state.end()).await?;
 
         let decision = Decision::new(chosen, quorum, cluster_id, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &whole, later, unread).await
+        self.fit(decision, &whole, later).await
     }
 
     async fn rebuild(mut self, rebuild: &Rebuild) -> Result<RestorePlan, RestoreError> {
@@ -277,7 +279,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
 
         let decision = Decision::new(new.clone(), quorum, self.cluster_id(&new)?, Replayed::COMPLETE);
         self.refuse_unusable(&decision).await?;
-        self.fit(decision, &new, LaterState::Absent, None).await
+        self.fit(decision, &new, Later::NOTHING).await
     }
 
     /// The end of each way with surveys. `whole` is the chosen copy up to its end.
@@ -285,8 +287,7 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         mut self,
         decision: Decision,
         whole: &LogCopy,
-        later: LaterState,
-        unread: Option<UnreadLogs>,
+        later: Later,
     ) -> Result<RestorePlan, RestoreError> {
         let Planner { disk, request, progress, .. } = self;
         let numbers = self.new_numbers(whole)?;
@@ -297,7 +298,6 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
             chosen: &decision.chosen,
             state: &self.state,
             later,
-            unread,
             cluster_id: &decision.cluster_id,
             epoch: numbers.epoch,
             next_producer_id: numbers.next_producer_id,
@@ -307,21 +307,6 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         self.fitting = Fitting::of_surveys(disk, request, wanted, progress).await?;
         self.finish(decision, numbers, directory_id)
     }
-}
-
-/// The other copies that do not contradict the chosen one, newest first. The cluster has also run on a truncated log, so its later
-/// retentions count.
-#[cfg(feature = "image")]
-fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl Iterator<Item = &'a LogCopy> {
-    compared
-        .iter()
-        .filter(|(_, both)| both.relation.may_be_one_history() || both.is_truncated)
-        .map(|(other, _)| *other)
-}
-
-#[cfg(feature = "image")]
-fn is_newer(copy: &LogCopy, other: &LogCopy) -> bool {
-    (copy.last_epoch, copy.end) > (other.last_epoch, other.end)
 }
 
 /// Refuses a fit that would break a static quorum. Returns true if this node has the result of this fit already.

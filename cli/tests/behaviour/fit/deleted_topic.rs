@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 
 const BROKERS: [i32; 3] = [11, 12, 13];
 const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
+const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
+const AFTER_LAST_RECORD_MS: i64 = 1_798_447_940_000;
 
 struct Stopped(Place);
 
@@ -174,19 +176,25 @@ fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_
     }
 }
 
-/// Kafka has truncated the log in `1` before two no-ops, which `backup` has. These voters have then elected a leader, and stopped the
-/// retention of `audit`.
-fn truncated_and_continued(voters: &[i32]) -> Stopped {
-    const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
+/// Kafka has truncated the log in `1` at this offset and position, and these voters have elected a leader. `backup` has the whole log.
+fn truncated(offset: i64, position: usize, voters: &[i32]) -> Stopped {
     let cluster = Stopped::new("");
-    succeeded(cluster.0.shell(
-        r#"cp -r 1 backup; cd 1/__cluster_metadata-0; rm *index *.snapshot; printf '0\n2\n1 0\n2 619\n' >leader-epoch-checkpoint
+    succeeded(cluster.0.shell(&format!(
+        r#"cp -r 1 backup; cd 1/__cluster_metadata-0; rm *index *.snapshot; printf '0\n2\n1 0\n2 {offset}\n' >leader-epoch-checkpoint
         sed -i 's/"leaderEpoch":1/"leaderEpoch":2/' quorum-state"#,
-    ));
+    )));
 
-    let (mut bytes, time_ms) = (cluster.0.read(SEGMENT), 1_798_447_940_000);
-    bytes.truncate(45_130);
-    bytes.extend(election_batch(619, 2, time_ms, voters));
+    let mut bytes = cluster.0.read(SEGMENT);
+    bytes.truncate(position);
+    bytes.extend(election_batch(offset, 2, AFTER_LAST_RECORD_MS, voters));
+    cluster.0.write(SEGMENT, bytes);
+    cluster
+}
+
+/// Only two no-ops are lost. The cluster has then stopped the retention of `audit`.
+fn truncated_and_continued(voters: &[i32]) -> Stopped {
+    let cluster = truncated(619, 45_130, voters);
+    let mut bytes = cluster.0.read(SEGMENT);
 
     let config = ConfigRecord {
         resource_type: 2,
@@ -197,7 +205,7 @@ fn truncated_and_continued(voters: &[i32]) -> Stopped {
     };
     let mut value = Vec::new();
     MetadataRecord::from(config).encode(0, &mut value).unwrap();
-    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(620, 2, time_ms));
+    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(620, 2, AFTER_LAST_RECORD_MS));
     batch.append(None, &value).unwrap();
     batch.finish();
     cluster.0.write(SEGMENT, bytes);
@@ -227,6 +235,22 @@ fn a_later_retention_also_counts_if_only_the_committed_end_shows_the_truncation(
     log.close_blocking().unwrap();
 
     assert_keeps_later_retention(&cluster);
+}
+
+/// After offset 422, `backup` gives `audit` a retention of 30 days, and creates a compacted topic. The plan read only the truncated log.
+#[test]
+fn the_retentions_in_the_records_that_a_truncated_log_has_lost_count_whichever_log_is_restored() {
+    for (voters, words) in [
+        (&[1][..], "--older-copy backup --at 422"),
+        (&[1, 2, 3][..], "--older-copy backup --at 422"),
+        (&[1][..], "backup --older-copy 1"),
+    ] {
+        let report = truncated(423, 31_567, voters).restore(words);
+        let setting = |name, key: &str| topic(&report, name)["earlierSettings"][key].clone();
+
+        assert_eq!(setting("audit", "retention.ms"), "2592000000", "{voters:?} {words}");
+        assert_eq!(setting("late-changelog", "cleanup.policy"), "compact", "{voters:?} {words}");
+    }
 }
 
 /// Such a topic got the retention of the brokers: `payments` lost its 30 days, and Kafka's own topics lost their compaction.

@@ -27,13 +27,15 @@ fn open_topics(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<OpenTopic
         return None;
     }
 
-    let (restored, later) = (TopicAcls::of(input.image), input.later.map(TopicAcls::of));
-    let may_have_had_acls = |topic: &FittedTopic| match &later {
-        _ if input.last_fit.open_topics.contains(&topic.name) => true,
-        // Its ACLs may have been removed with it.
-        _ if topic.is_adopted && topic.is_undeleted => true,
-        Some(later) if !topic.is_adopted || topic.has_last_configs => !later.is_open(&topic.name),
-        _ => topic.is_adopted && !topic.has_last_configs,
+    let (restored, later) =
+        (TopicAcls::of(input.image), Vec::from_iter(input.later_states().map(TopicAcls::of)));
+    let may_have_had_acls = |topic: &FittedTopic| {
+        // The ACLs of a deleted topic may have been removed with it.
+        let has_unknown_acls = topic.is_adopted && (topic.is_undeleted || !topic.has_last_configs);
+
+        has_unknown_acls
+            || input.last_fit.open_topics.contains(&topic.name)
+            || later.iter().any(|later| !later.is_open(&topic.name))
     };
 
     let open = topics.iter().filter(|topic| may_have_had_acls(topic) && restored.is_open(&topic.name));

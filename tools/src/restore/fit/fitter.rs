@@ -23,8 +23,8 @@ pub(super) struct Fitter<'a> {
     pub(super) doubts: Vec<Doubt>,
     /// The number of partitions so far that neither the copy nor a disk has.
     pub(super) gaps: i64,
-    /// `None` if no later state is known.
-    pub(super) states: Option<TwoStates<'a>>,
+    /// One for each later state.
+    pub(super) states: Vec<TwoStates<'a>>,
     pub(super) guard: &'a Guard,
     /// True if a broker can come in without its join, and another one would follow it.
     pub(super) lacks_guard: bool,

@@ -37,6 +37,8 @@ pub struct FitInput<'a> {
     pub brokers_without_later_log: BTreeSet<i32>,
     /// That of the controller. The surveys have those of the brokers.
     pub authorization: Option<Authorization>,
+    /// The last states of the logs that `later` does not continue. They count as it does.
+    pub(crate) branches: Vec<&'a Image>,
     /// `None` if the caller does the tasks, and cannot change the id of a directory.
     pub(crate) guard: Option<GuardRequest>,
     pub(crate) last_fit: LastFit,
@@ -180,6 +182,11 @@ impl ReplicaChoice {
 }
 
 impl<'a> FitInput<'a> {
+    /// The newest one comes first.
+    pub(super) fn later_states(&self) -> impl Iterator<Item = &'a Image> {
+        self.later.into_iter().chain(self.branches.iter().copied())
+    }
+
     /// Without choices, and without anything else that is known.
     pub fn new(image: &'a Image, surveys: &'a [Survey]) -> FitInput<'a> {
         FitInput {
@@ -192,6 +199,7 @@ impl<'a> FitInput<'a> {
             earlier_settings: BTreeMap::new(),
             random: 0,
             later: None,
+            branches: Vec::new(),
             before_deletion: BTreeMap::new(),
             brokers_without_later_log: BTreeSet::new(),
             authorization: None,

@@ -1,7 +1,7 @@
 //! A restore of an earlier state gives no topic a shorter retention than it had later.
 //!
 //! The later state is the end of the log that has the restored point, or of a newer copy. If that log has a record that is damaged or cannot
-//! be replayed, it is the state before that record.
+//! be replayed, it is the state before that record. If the logs have branches, the end of each is a later state.
 //!
 //! When the suspension ends, a topic gets the longer of its two retentions: 30 days, if it had 1 day in the restored state and 30 days in
 //! the later one. If it is not known which value keeps more, the setting stays suspended until the operator adds it to the script. That can
@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 /// The restored state, and a later one of the same cluster.
 pub(super) struct TwoStates<'a> {
     restored: &'a Image,
-    later: &'a Image,
+    pub(super) later: &'a Image,
     /// Each broker with configs of its own, and `None` for all others.
     brokers: BTreeSet<Option<i32>>,
 }

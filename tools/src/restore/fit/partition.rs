@@ -80,9 +80,9 @@ impl Fitter<'_> {
         let deleted = self.input.before_deletion.get(&topic.id).and_then(|deleted| deleted.replicas.get(&id));
         let later = self
             .input
-            .later
+            .later_states()
             .filter(|_| topic.known.is_none())
-            .and_then(|later| later.topics().by_id(topic.id)?.partition(id));
+            .find_map(|later| later.topics().by_id(topic.id)?.partition(id));
 
         deleted.cloned().or(later.as_ref().map(old_replicas))
     }

@@ -193,7 +193,7 @@ fn new_fitter<'a>(
         report,
         doubts: Vec::new(),
         gaps: 0,
-        states: input.later.map(|later| TwoStates::new(image, later)),
+        states: input.later_states().map(|later| TwoStates::new(image, later)).collect(),
         guard,
         lacks_guard: input.guard.is_some() && !guard::is_possible(input) && surveyed.len() > 1,
         transactions: Transactions::default(),
@@ -254,7 +254,7 @@ fn names_of_several_topics<'a>(
 ) -> BTreeSet<&'a str> {
     let deleted = input.before_deletion.iter().map(|(id, topic)| (topic.name.as_str(), *id));
     let later =
-        input.later.iter().flat_map(|later| later.topics().iter()).map(|topic| (topic.name(), topic.id()));
+        input.later_states().flat_map(|later| later.topics().iter()).map(|topic| (topic.name(), topic.id()));
 
     let in_logs = deleted.chain(later).filter_map(|(name, id)| {
         let (name, all) = names.get_key_value(name)?;

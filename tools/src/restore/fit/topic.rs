@@ -75,22 +75,25 @@ impl<'a> Fitter<'a> {
             |image: &Image| has_topic(image, name, topic).then(|| configs::configs_in(image, name));
 
         in_image(self.input.image)
-            .or_else(|| self.later_with(topic).and_then(in_image))
+            .or_else(|| self.later_with(topic).find_map(in_image))
             .or_else(|| Some(self.input.before_deletion.get(&topic.id)?.configs.clone()))
     }
 
-    /// The later state, unless it has this topic only from a fit that did not know its configs.
-    fn later_with(&self, topic: &Candidate<'_>) -> Option<&'a Image> {
+    /// The later states, unless they have this topic only from a fit that did not know its configs.
+    fn later_with(&self, topic: &Candidate<'_>) -> impl Iterator<Item = &'a Image> {
         let last = self.input.last_fit.topics.get(&topic.id);
-        self.input.later.filter(|_| last.is_none_or(|last| !last.is_adopted || last.has_last_configs))
+        self.input
+            .later_states()
+            .filter(move |_| last.is_none_or(|last| !last.is_adopted || last.has_last_configs))
     }
 
     /// The number of partitions that a log has for a topic that the copy lacks.
     fn last_partition_count(&self, topic: &Candidate<'_>) -> i64 {
-        let later = self.input.later.and_then(|later| later.topics().by_id(topic.id));
+        let later = self.input.later_states().filter_map(|later| later.topics().by_id(topic.id));
         let deleted = self.input.before_deletion.get(&topic.id).map(|deleted| deleted.partitions);
 
-        let count = deleted.or(later.map(|later| later.partition_count())).filter(|_| topic.known.is_none());
+        let count =
+            deleted.or(later.map(|later| later.partition_count()).max()).filter(|_| topic.known.is_none());
         count.and_then(|count| i64::try_from(count).ok()).unwrap_or(0)
     }
 
@@ -103,14 +106,20 @@ impl<'a> Fitter<'a> {
         let Some(configs) = configs else { return configs::earlier_of_adopted(name) };
         let mut earlier = configs::earlier(name, configs, self.input.earlier_settings.get(name));
 
-        let Some(later) = self.input.later.filter(|later| has_topic(later, name, topic)) else {
+        if Internal::of(name).is_some() {
             return earlier;
-        };
-        let pending = self.input.earlier_settings.get(name).filter(|_| configs::is_suspended_in(later, name));
+        }
 
-        if let Some(states) = self.states.as_ref().filter(|_| Internal::of(name).is_none())
-            && states.keep_as_much(name, configs, pending, &mut earlier)
-        {
+        let mut has_changed = false;
+        for states in self.states.iter().filter(|states| has_topic(states.later, name, topic)) {
+            let pending = self
+                .input
+                .earlier_settings
+                .get(name)
+                .filter(|_| configs::is_suspended_in(states.later, name));
+            has_changed |= states.keep_as_much(name, configs, pending, &mut earlier);
+        }
+        if has_changed {
             self.report.topics_with_later_retention.push(name.to_owned());
         }
         earlier
