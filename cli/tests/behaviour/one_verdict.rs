@@ -338,8 +338,18 @@ fn the_epochs_of_a_lost_log_show_that_a_copy_has_another_history() {
     place.unpack("demo-d5ff223/killed-twice", "old");
     take_old_cluster_id(&place);
 
-    let ran =
-        refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "the newest copy lacks"]);
+    let ran = refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "another history"]);
+
+    // The same, if the lost log is on another machine.
+    place.write("lost.json", place.run(&["info", "d1", "--output", "json"]).out);
+    does(&place, "mv d1 away");
+    refused(
+        &place,
+        &["restore", "--from", "old", "lost.json"],
+        &["lost.json had reached", "another history"],
+    );
+
+    does(&place, "mv away d1");
     follow(&place, &ran, "--older-copy");
 }
 

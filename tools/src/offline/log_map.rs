@@ -103,11 +103,9 @@ impl LogMap {
         self.recorded.0.last().map(|entry| Epoch(entry.epoch))
     }
 
-    /// The offset at which the other files begin this epoch. Not for their first one, which moves with the start of the log.
-    pub(crate) fn recorded_start(&self, epoch: Epoch) -> Option<Offset> {
-        let later = self.recorded.0.get(1..)?;
-        let found = later.binary_search_by_key(&epoch.0, |entry| entry.epoch).ok()?;
-        Some(Offset(later[found].start_offset))
+    /// The epochs that the other files have, oldest first.
+    pub(crate) fn recorded_epochs(&self) -> &[EpochEntry] {
+        &self.recorded.0
     }
 
     /// The newest snapshot, if all gaps begin before its end.

@@ -14,7 +14,9 @@ use super::request::{CopyPosition, RestoreRequest};
 use super::state::RestoredState;
 use crate::offline::judge::partitions::UnknownTopics;
 use crate::offline::truncation::SelfElections;
-use crate::offline::{Comparison, Finding, History, NodeReport, Relation, relation};
+use crate::offline::{Comparison, EpochStart, Finding, History, NodeReport, Relation, relation};
+use kraftlog_codecs::epochs::EpochEntry;
+use kraftlog_core::Offset;
 use kraftlog_io::Disk;
 
 /// How much of the chosen copy is restored.
@@ -94,7 +96,7 @@ pub(super) async fn refuse_loss(
     refuse_other_history(disk, request, newest, compared).await?;
     if extent == Extent::Whole {
         refuse_incomplete(newest)?;
-        refuse_longer_loss(request, newest)?;
+        refuse_lost_elsewhere(request, newest)?;
         refuse_newer_elsewhere(request, newest)?;
     }
     Ok(())
@@ -116,7 +118,7 @@ async fn refuse_other_history(
         )
     }));
 
-    // A report has no batches, so of the signs of a truncation, only the elections of the newest copy are known.
+    // A report has no batches. So only the elections in the newest copy can show a truncation.
     let (ours, mut elections) = (&newest.report.history, SelfElections::of(&newest.report));
     for (other, history) in Vec::from_iter(histories_elsewhere(request, newest)) {
         let relation = match ours.replaces(history) {
@@ -163,14 +165,17 @@ pub(super) fn histories_elsewhere<'a>(
         .filter_map(|other| Some((other, request.histories.get(&other.name)?)))
 }
 
-/// Refuses if the files of another directory prove that it had more records.
-fn refuse_longer_loss(request: &RestoreRequest, newest: &LogCopy) -> Result<(), RestoreError> {
-    let local = longer_losses(request, newest)
+/// Refuses if the files of another directory prove that it had records that the newest copy lacks.
+fn refuse_lost_elsewhere(request: &RestoreRequest, newest: &LogCopy) -> Result<(), RestoreError> {
+    let local = losses_elsewhere(request, newest)
         .filter_map(|lost| Some((lost.path.display().to_string(), lost.reached?)));
     let remote = request
         .lost_ends
         .iter()
-        .filter(|(_, reached)| **reached > newest.end)
+        .filter(|(name, reached)| {
+            let epochs = request.lost_epochs.get(*name).map_or(&[][..], Vec::as_slice);
+            had_other_records(Some(**reached), epochs, newest)
+        })
         .map(|(name, reached)| (name.clone(), *reached));
 
     match local.chain(remote).next() {
@@ -193,20 +198,28 @@ pub(super) fn refuse_incomplete(copy: &LogCopy) -> Result<(), RestoreError> {
 }
 
 /// The other directories whose files prove that they had records that `chosen` lacks.
-pub(super) fn longer_losses<'a>(
+pub(super) fn losses_elsewhere<'a>(
     request: &'a RestoreRequest,
     chosen: &'a LogCopy,
 ) -> impl Iterator<Item = &'a NodeReport> {
     request.lost.iter().filter(|lost| {
-        let has_later_epoch = lost.map.last_recorded_epoch() > Some(chosen.last_epoch);
-        // In one history, an epoch begins at one offset.
-        let mut starts = chosen.report.history.starts.iter().filter(|start| start.is_first);
-        let has_other_history =
-            starts.any(|start| lost.map.recorded_start(start.epoch).is_some_and(|own| own != start.offset));
-
         lost.part_dir != chosen.report.part_dir
-            && (lost.reached > Some(chosen.end) || has_later_epoch || has_other_history)
+            && had_other_records(lost.reached, lost.map.recorded_epochs(), chosen)
     })
+}
+
+/// True if a log that had reached this offset, with these epochs, had records that `chosen` lacks.
+fn had_other_records(reached: Option<Offset>, epochs: &[EpochEntry], chosen: &LogCopy) -> bool {
+    let has_later_epoch = epochs.last().is_some_and(|last| last.epoch > chosen.last_epoch.0);
+
+    // In one history, an epoch begins at one offset. Only the first entry moves with the start of the log.
+    let fixed = epochs.get(1..).unwrap_or_default();
+    let begins_elsewhere = |start: &EpochStart| {
+        let found = fixed.binary_search_by_key(&start.epoch.0, |entry| entry.epoch);
+        start.is_first && found.is_ok_and(|index| fixed[index].start_offset != start.offset.0)
+    };
+
+    reached > Some(chosen.end) || has_later_epoch || chosen.report.history.starts.iter().any(begins_elsewhere)
 }
 
 /// The partitions of this node whose topics the chosen copy does not have. Some may have been deleted while the node was stopped. If the

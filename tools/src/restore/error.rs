@@ -255,8 +255,9 @@ pub enum RestoreError {
     },
     /// `name` is a directory or a report. Its log has lost its end, which had a later offset, a later epoch, or another history.
     #[error(
-        "the log in {name} had reached offset {reached}, with records that the newest copy lacks; that is {}, which ends at offset {end}",
-        dir.display()
+        "the log in {name} had reached offset {reached}, with records that the newest copy lacks; that is {}, which ends at offset {end}{}",
+        dir.display(),
+        if reached <= end { ", but has other leader epochs, and so another history" } else { "" }
     )]
     LostElsewhere { dir: PathBuf, end: Offset, name: String, reached: Offset },
     /// `other` is `None` for a copy on another machine, whose topics are not known.

@@ -82,6 +82,7 @@ impl RestoreRequest {
         }
         if let Some(reached) = log.lost_end_offset {
             self.lost_ends.insert(name.clone(), Offset(reached));
+            self.lost_epochs.insert(name.clone(), log.recorded_epochs());
         }
         if log.role.is_broker() {
             self.other_brokers.extend(log.node_id.map(NodeId));

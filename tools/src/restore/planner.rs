@@ -67,7 +67,7 @@ impl Decision {
 
     /// Adds what says that the chosen copy lacks records at its end.
     pub(super) fn add_doubts_about_end(&mut self, request: &RestoreRequest) {
-        let of_others = choice::longer_losses(request, &self.chosen).filter_map(|lost| lost.lost_end());
+        let of_others = choice::losses_elsewhere(request, &self.chosen).filter_map(|lost| lost.lost_end());
         let about_end = self.chosen.report.doubts().chain(of_others).cloned();
 
         self.doubts.splice(..0, about_end);

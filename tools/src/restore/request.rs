@@ -5,6 +5,7 @@ use super::dirs::RestoreDirs;
 use super::error::{CopyError, RestoreError};
 use super::quorum::QuorumKind;
 use crate::offline::{History, NodeReport};
+use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::names;
 use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::node::NodeConfig;
@@ -69,6 +70,8 @@ pub struct RestoreRequest {
     pub histories: BTreeMap<String, History>,
     /// For those of them that have lost their end: the end offset that they had reached.
     pub lost_ends: BTreeMap<String, Offset>,
+    /// For the same ones: the epochs that their other files have recorded.
+    pub(super) lost_epochs: BTreeMap<String, Vec<EpochEntry>>,
     /// The surveys of the stopped brokers. With them, the restored metadata is made to fit their disks.
     ///
     /// A survey says nothing about the metadata log of its broker. If that has survived, name it among the copies, or put it into
@@ -140,6 +143,7 @@ impl RestoreRequest {
             accept_loss: false,
             histories: BTreeMap::new(),
             lost_ends: BTreeMap::new(),
+            lost_epochs: BTreeMap::new(),
             #[cfg(feature = "image")]
             surveys: Default::default(),
             #[cfg(feature = "image")]

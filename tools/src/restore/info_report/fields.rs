@@ -6,6 +6,7 @@ use crate::offline::{EpochStart, History};
 use crate::restore::copy::LogCopy;
 use crate::restore::facts::CopyRole;
 use crate::restore::request::CopyPosition;
+use kraftlog_codecs::epochs::EpochEntry;
 use kraftlog_codecs::features::MetadataVersion;
 use kraftlog_core::{Endpoint, Epoch, Offset, SnapshotId, Voter};
 use serde::{Deserialize, Serialize};
@@ -64,6 +65,9 @@ pub struct LogReport {
     /// The first batch of each epoch. Older reports do not have them.
     #[serde(default)]
     epochs: Option<Vec<EpochReport>>,
+    /// If the log has lost its end: the epochs that its other files name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    recorded_epochs: Vec<RecordedEpochReport>,
 }
 
 /// A [`CopyRole`], or an observer, which no record of the cluster names.
@@ -145,6 +149,13 @@ struct EpochReport {
     is_first: bool,
 }
 
+/// See [`EpochEntry`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct RecordedEpochReport {
+    epoch: i32,
+    offset: i64,
+}
+
 impl LogReport {
     /// The report of a copy on the machine `host`.
     pub fn of(copy: &LogCopy, host: &str) -> LogReport {
@@ -160,6 +171,7 @@ impl LogReport {
             crc: start.crc,
             is_first: start.is_first,
         };
+        let recorded = if copy.lost_end.is_some() { copy.report.map.recorded_epochs() } else { &[] };
 
         LogReport {
             path: absolute_if_local(&copy.path).display().to_string(),
@@ -200,6 +212,11 @@ impl LogReport {
             }),
             lost_end_offset: copy.lost_end.map(|end| end.0),
             epochs: Some(copy.report.history.starts.iter().map(epoch).collect()),
+            recorded_epochs: Vec::from_iter(
+                recorded
+                    .iter()
+                    .map(|entry| RecordedEpochReport { epoch: entry.epoch, offset: entry.start_offset }),
+            ),
         }
     }
 
@@ -238,6 +255,14 @@ impl LogReport {
             end: Offset(self.end_offset),
             known_epoch: Epoch(self.known_epoch.max(self.last_epoch)),
         }
+    }
+
+    /// Empty unless the log has lost its end.
+    pub(crate) fn recorded_epochs(&self) -> Vec<EpochEntry> {
+        self.recorded_epochs
+            .iter()
+            .map(|one| EpochEntry { epoch: one.epoch, start_offset: one.offset })
+            .collect()
     }
 
     /// Its epochs, if the report has them.
