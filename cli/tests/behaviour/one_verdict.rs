@@ -166,6 +166,23 @@ fn an_only_voter_or_a_partition_shows_that_no_election_has_truncated_a_log() {
     }
 }
 
+/// The truncated log has stopped, and the whole one has gone on to a still higher epoch.
+#[test]
+fn the_election_of_an_only_voter_shows_a_truncation_also_in_the_older_log() {
+    let place = truncated_at_damage(&[1]);
+    let segment = "backup/__cluster_metadata-0/00000000000000000142.log";
+    place.write(segment, [place.read(segment), election_batch(195, 5, 0, &[1])].concat());
+    does(
+        &place,
+        r#"cd backup/__cluster_metadata-0; sed -i 2s/3/4/ leader-epoch-checkpoint; echo 5 195 >>leader-epoch-checkpoint
+        sed -i 's/"leaderEpoch":3/"leaderEpoch":5/' quorum-state"#,
+    );
+
+    place
+        .run(&["verify", "d1", "backup"])
+        .expect(1, "whose batch here has the higher epoch has lost records");
+}
+
 /// Writes `backup.json`, the report of `backup` as if it were on another machine.
 fn report_backup(place: &Place) {
     // A report with the directory id of the chosen copy would be refused.

@@ -31,7 +31,7 @@ const FORMATTED_AGAIN: Remedy = Remedy::Operator(
     "probably one was formatted again with the same cluster id, restored separately, or damaged; start neither, choose by their topics, and name it with `kraftlog restore --older-copy`",
 );
 const TRUNCATED: Remedy = Remedy::Operator(
-    "the log with the higher epoch has lost records, and then continued; start neither, and name the one that you keep with `kraftlog restore --older-copy`",
+    "the log whose batch here has the higher epoch has lost records, and then continued; start neither, and name the one that you keep with `kraftlog restore --older-copy`",
 );
 const RESTORED: Remedy = Remedy::Operator(
     "one was restored from an older copy; to keep the records of the other, start no broker, and name it with `kraftlog restore --older-copy`",
@@ -177,11 +177,7 @@ impl Pair {
         let mut relation = match (&self.difference, both[0].history.relation(&both[1].history)) {
             (None, Relation::Diverged(_)) if self.equal.is_none() => Relation::Unknown,
             (None, by_epochs) => by_epochs,
-            (Some((at, [(one, ..), (other, ..)])), _)
-                if one.leader_epoch == other.leader_epoch || one.crc == other.crc =>
-            {
-                Relation::DifferentHistories(*at)
-            }
+            (Some((at, _)), _) if !self.differs_by_leader() => Relation::DifferentHistories(*at),
             (Some((at, _)), Relation::Restored(_)) => Relation::Restored(*at),
             (Some((at, _)), by_epochs)
                 if *at < both[older].map.committed || !by_epochs.may_be_one_history() =>
@@ -195,7 +191,8 @@ impl Pair {
             Relation::Diverged(at)
                 if self.difference.is_some() && !both[older].history.is_restored_from(at) =>
             {
-                elections[self.nodes[1 - older]].contains(disk, at).await?
+                elections[self.nodes[0]].contains(disk, at).await?
+                    || elections[self.nodes[1]].contains(disk, at).await?
                     || truncation::of_topic_in_use(disk, both[older], both[1 - older], at).await?
             }
             _ => false,
@@ -227,14 +224,17 @@ impl Pair {
         Ok(Comparison { nodes: self.nodes, agreement, relation, own_topics, is_truncated })
     }
 
+    /// True if the first different batches are from two leaders. The CRC does not cover the epoch, so equal CRCs show damage.
+    fn differs_by_leader(&self) -> bool {
+        self.difference.as_ref().is_some_and(|(_, [(one, ..), (other, ..)])| {
+            one.leader_epoch != other.leader_epoch && one.crc != other.crc
+        })
+    }
+
     /// True if the logs are equal before `at`, where another leader has written in place of committed records of `older`.
     fn replaces_committed(&self, older: &NodeReport, at: Offset) -> bool {
-        let Some((_, [(one, ..), (other, ..)])) = &self.difference else { return false };
-
-        // The CRC does not cover the epoch, so equal CRCs show damage.
-        let has_other_leader = one.leader_epoch != other.leader_epoch && one.crc != other.crc;
         self.equal.is_some()
-            && has_other_leader
+            && self.differs_by_leader()
             && at < older.map.committed
             && !older.history.is_restored_from(at)
     }
