@@ -247,9 +247,25 @@ fn the_advice_to_an_only_voter_that_refuses_to_lead_an_empty_log_brings_its_topi
     assert!(refusal.contains("stop the node and run `kraftlog verify`"), "{refusal}");
     stop(member);
 
-    place.run(&["verify", "-c", "F"]).expect(1, "kraftlog restore");
-    restore(&place, &["--from", "backup", "--yes"]);
-    assert_eq!(topics(&place, "d1"), topics(&place, "backup"));
+    follow_verify_to_a_restore(&place);
+}
+
+/// The advice was `repair --from`, which refuses every copy for a directory without a log.
+#[test]
+fn an_only_voter_without_the_folder_of_its_log_is_sent_to_a_restore() {
+    follow_verify_to_a_restore(&node(STATIC, "single-node-4.4.0/three-runs", "rm -r $M"));
+}
+
+#[track_caller]
+fn follow_verify_to_a_restore(place: &Place) {
+    place
+        .run(&["verify", "-c", "F"])
+        .expect(1, "restore it from a copy of its log. `kraftlog repair` prints");
+    let ran = refused(place, &["repair"], &["only the partitions of topics show"]);
+
+    let command = ran.out.lines().find(|line| line.ends_with("--from /PATH/OF/COPY")).unwrap();
+    does(place, &format!("{} --yes", command.replace("/PATH/OF/COPY", "backup")));
+    assert_eq!(topics(place, "d1"), topics(place, "backup"));
 }
 
 #[test]

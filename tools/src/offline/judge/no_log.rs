@@ -40,7 +40,7 @@ pub(super) async fn check(job: Job<'_>, report: &mut NodeReport) -> Result<(), I
         );
         Finding { verdict: Verdict::Inconsistent, remedy, ..lost }
     } else {
-        lost
+        Finding { remedy: Remedy::Restore, ..lost }
     });
     Ok(())
 }
