@@ -45,7 +45,7 @@ pub(super) fn alarms(said: &Said, root: &str) -> Vec<String> {
     rules
 }
 
-/// A random id may have any word, too. It has 22 characters, and unlike a name, it ends with one of four.
+/// A random id may have any word, too. It is 16 bytes in Base64: 22 characters that end with A, Q, g, or w.
 fn without_ids(text: &str) -> String {
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c);
     let without_id = |part: &str| {

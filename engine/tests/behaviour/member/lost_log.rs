@@ -29,6 +29,8 @@ fn an_only_voter_without_records_does_not_lead_beside_a_partition_in_use() -> Re
         // Neither a partition that was set aside nor a directory without a topic id proves a loss.
         fs::rename(&in_use, &stray).unwrap();
         fs::create_dir(dir.join("notes-1")).unwrap();
+        fs::create_dir(dir.join("notes-2")).unwrap();
+        fs::write(dir.join("notes-2/partition.metadata"), "").unwrap();
         let leadership = member.lead_alone().await?;
         leadership.activate().await?;
         drop(leadership);
