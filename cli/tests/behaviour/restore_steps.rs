@@ -3,7 +3,7 @@
 
 use super::restore::{OLD_CONTROLLER, json, log_of, lost_controller, restore, survivor};
 use super::restore_plans::{plan_with, step};
-use super::support::{DYNAMIC, Place};
+use super::support::{DYNAMIC, Place, TWO_DIRS};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -63,6 +63,22 @@ fn stray_partitions_are_copied_and_stay_where_they_are() {
         let files = files_with(&place, b"records");
         assert!(files.len() == 1 + copies && files[0].starts_with(stray), "{files:?}");
     }
+}
+
+/// The step looked into the backup, and so found nothing.
+#[test]
+fn a_node_that_is_also_a_broker_looks_for_stray_partitions_in_its_own_directories() {
+    let place = Place::new(&TWO_DIRS.replace("d1,d2", "d1"));
+    place.unpack("single-node-4.4.0/three-runs", "d1");
+    place.unpack("single-node-4.4.0/two-runs", "early");
+    place.shell("chmod -R u+w d1; rm -r d1/__cluster_metadata-0").expect(0, "");
+    let plan = json(&place, &["--from", "early"]);
+    place.run(&["restore", "-c", "F", "--from", "early"]).expect(0, "Chosen: early (the newest one)");
+
+    let stray = "d1/last-0.0123456789abcdef0123456789abcdef-stray";
+    std::fs::rename(place.path("d1/last-0"), place.path(stray)).unwrap();
+    let found = carry_out(&place, step(&plan, "Look for lost topics"), "");
+    assert_eq!(found.trim_end(), place.path(stray).to_str().unwrap());
 }
 
 /// The names in the `__cluster_metadata-0` of a log directory.

@@ -187,7 +187,8 @@ impl<'a> Report<'a> {
         print_copies(self.copies, Some(self.plan), self.now_ms, out)?;
 
         let chosen = self.plan.chosen();
-        let why = if self.risks.needs_older_copy { "as --older-copy says" } else { "the newest one" };
+        let is_named = self.args.older_copy.is_some() && self.risks.needs_older_copy;
+        let why = if is_named { "as --older-copy says" } else { "the newest one" };
         out.line(format_args!("Chosen: {} ({why}).", chosen.path.display()))?;
         print_wrapped("Quorum: ", &outlook::quorum(self.plan), out)?;
         out.line("")?;

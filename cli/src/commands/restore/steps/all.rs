@@ -15,6 +15,7 @@ use crate::commands::restore::copies::KnownCopy;
 use crate::views::lists::nodes;
 use kraftlog_codecs::names::METADATA_PARTITION_DIR;
 use kraftlog_core::NodeId;
+use kraftlog_core::node::ProcessRole;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -270,8 +271,16 @@ impl Situation<'_> {
     }
 
     fn find_stray_partitions(&self) -> Step {
-        let known = self.copy.brokers.keys().filter_map(|broker| self.dir_of(broker.0));
-        let mut dirs: BTreeSet<String> = known.map(|dir| quote_path(&dir)).collect();
+        // If this node is a broker, a copy with its id is a backup, in which nothing is renamed.
+        let own_id = self.config.has_role(ProcessRole::Broker).then(|| self.config.node_id());
+        let others = self.copy.brokers.keys().filter(|broker| Some(**broker) != own_id);
+
+        let mut dirs = BTreeSet::from_iter(
+            others.filter_map(|broker| self.dir_of(broker.0)).map(|dir| quote_path(&dir)),
+        );
+        if own_id.is_some() {
+            dirs.extend(self.config.log_dirs().iter().map(|dir| quote_absolute(dir)));
+        }
         if dirs.is_empty() {
             dirs.insert(ANY_LOG_DIR.to_owned());
         }
@@ -280,6 +289,7 @@ impl Situation<'_> {
                 .to_owned(),
             &[
                 "A broker renames the partitions that the restored log does not expect there to *-stray. It does so within a minute after it follows the restored controller.",
+                "If a path here is that of a copy, use the directories of its broker instead.",
             ],
             dirs.iter().map(|dir| format!("find {dir} -maxdepth 1 -name '*-stray'")).collect(),
         )
