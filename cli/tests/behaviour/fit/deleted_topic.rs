@@ -2,31 +2,27 @@
 
 use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
 use super::stopped;
-use crate::support::{Place, Ran, election_batch};
-use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
-use kraftlog_codecs::metadata::{ConfigRecord, MetadataRecord, RemoveTopicRecord};
+use crate::support::{Place, Ran};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
-use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
-use kraftlog_io::BackendChoice;
 use serde_json::{Value, json};
 
 const BROKERS: [i32; 3] = [11, 12, 13];
 const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
-const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
-const AFTER_LAST_RECORD_MS: i64 = 1_798_447_940_000;
 
-struct Stopped(Place);
+pub(super) struct Stopped(pub(super) Place);
 
 impl Stopped {
     /// `more` is added to the configuration of each node.
-    fn new(more: &str) -> Stopped {
+    pub(super) fn new(more: &str) -> Stopped {
         let counts = ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
         let counts = counts.map(|topic| format!("{topic}.num.partitions=2\n")).concat();
         let more = format!("min.insync.replicas=2\n{counts}{more}");
         Stopped(stopped::unpack("deleted-topic-4.4.0/cluster", &BROKERS, &more))
     }
 
-    fn run(&self, line: &str) -> Ran {
+    pub(super) fn run(&self, line: &str) -> Ran {
         self.0.run(&Vec::from_iter(line.split_whitespace()))
     }
 
@@ -43,14 +39,14 @@ impl Stopped {
         flat(&succeeded(self.run(&format!("restore -c 1.properties {words}"))))
     }
 
-    fn restore(&self, words: &str) -> Value {
+    pub(super) fn restore(&self, words: &str) -> Value {
         let out =
             succeeded(self.run(&format!("restore -c 1.properties {SURVEYS} {words} --yes --output json")));
         serde_json::from_str(&out).unwrap()
     }
 }
 
-fn topic<'a>(report: &'a Value, name: &str) -> &'a Value {
+pub(super) fn topic<'a>(report: &'a Value, name: &str) -> &'a Value {
     report["fit"]["topics"].as_array().unwrap().iter().find(|topic| topic["name"] == name).unwrap()
 }
 
@@ -173,83 +169,6 @@ fn an_earlier_point_names_who_returns_and_shortens_no_retention_also_when_it_is_
             "compact",
             "{words}"
         );
-    }
-}
-
-/// Kafka has truncated the log in `1` at this offset and position, and these voters have elected a leader. `backup` has the whole log.
-fn truncated(offset: i64, position: usize, voters: &[i32]) -> Stopped {
-    let cluster = Stopped::new("");
-    succeeded(cluster.0.shell(&format!(
-        r#"cp -r 1 backup; cd 1/__cluster_metadata-0; rm *index *.snapshot; printf '0\n2\n1 0\n2 {offset}\n' >leader-epoch-checkpoint
-        sed -i 's/"leaderEpoch":1/"leaderEpoch":2/' quorum-state"#,
-    )));
-
-    let mut bytes = cluster.0.read(SEGMENT);
-    bytes.truncate(position);
-    bytes.extend(election_batch(offset, 2, AFTER_LAST_RECORD_MS, voters));
-    cluster.0.write(SEGMENT, bytes);
-    cluster
-}
-
-/// Only two no-ops are lost. The cluster has then stopped the retention of `audit`.
-fn truncated_and_continued(voters: &[i32]) -> Stopped {
-    let cluster = truncated(619, 45_130, voters);
-    let mut bytes = cluster.0.read(SEGMENT);
-
-    let config = ConfigRecord {
-        resource_type: 2,
-        resource_name: "audit",
-        name: "retention.ms",
-        value: Some("-1"),
-        ..Default::default()
-    };
-    let mut value = Vec::new();
-    MetadataRecord::from(config).encode(0, &mut value).unwrap();
-    let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(620, 2, AFTER_LAST_RECORD_MS));
-    batch.append(None, &value).unwrap();
-    batch.finish();
-    cluster.0.write(SEGMENT, bytes);
-    cluster
-}
-
-#[track_caller]
-fn assert_keeps_later_retention(cluster: &Stopped) {
-    cluster.run("verify 1 backup").expect(1, "has lost records, and then continued");
-    let report = cluster.restore("--older-copy backup");
-    assert_eq!(topic(&report, "audit")["earlierSettings"]["retention.ms"], "-1");
-}
-
-#[test]
-fn a_retention_that_was_set_on_a_truncated_log_is_not_shortened() {
-    assert_keeps_later_retention(&truncated_and_continued(&[1]));
-}
-
-#[test]
-fn a_later_retention_also_counts_if_only_the_committed_end_shows_the_truncation() {
-    let cluster = truncated_and_continued(&[1, 2, 3]);
-    cluster.run("verify 1 backup").expect(0, "after an election this is normal");
-
-    let dir = MetadataDir::open_blocking(&cluster.0.path("backup"), BackendChoice::Portable).unwrap();
-    let (log, _) = MetadataLog::open_blocking(dir, LogConfig::default()).unwrap();
-    log.update_high_watermark(log.end_offset());
-    log.close_blocking().unwrap();
-
-    assert_keeps_later_retention(&cluster);
-}
-
-/// After offset 422, `backup` gives `audit` a retention of 30 days, and creates a compacted topic. The plan read only the truncated log.
-#[test]
-fn the_retentions_in_the_records_that_a_truncated_log_has_lost_count_whichever_log_is_restored() {
-    for (voters, words) in [
-        (&[1][..], "--older-copy backup --at 422"),
-        (&[1, 2, 3][..], "--older-copy backup --at 422"),
-        (&[1][..], "backup --older-copy 1"),
-    ] {
-        let report = truncated(423, 31_567, voters).restore(words);
-        let setting = |name, key: &str| topic(&report, name)["earlierSettings"][key].clone();
-
-        assert_eq!(setting("audit", "retention.ms"), "2592000000", "{voters:?} {words}");
-        assert_eq!(setting("late-changelog", "cleanup.policy"), "compact", "{voters:?} {words}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! A restore with the surveys of the brokers, on files that a test writes. `tests/interop/drill` has the same with a live Kafka.
 
+mod branches;
 mod closing;
 mod cluster;
 mod compare;

@@ -28,16 +28,18 @@ impl<'a> TwoStates<'a> {
     }
 
     /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. Of two values, it gets
-    /// the one that keeps more. If that is not known, the key stays suspended. Returns true if anything has changed.
+    /// the one that keeps more. If that is not known, the key stays suspended.
     ///
-    /// `pending` is what ends the suspension of the later state, if that is the result of another fit.
+    /// `pending` is what ends the suspension of the later state, if that is the result of another fit. `original` is what `earlier`
+    /// was before any later state changed it.
     pub(super) fn keep_as_much(
         &self,
         topic: &str,
         configs: &TopicConfigs,
         pending: Option<&EarlierSettings>,
+        original: &EarlierSettings,
         earlier: &mut EarlierSettings,
-    ) -> bool {
+    ) {
         let before = earlier.clone();
         let later_configs = self.later.configs().get(&ConfigResource::topic(topic));
 
@@ -53,6 +55,12 @@ impl<'a> TwoStates<'a> {
                 Some(value) => value.as_deref(),
                 None => later_configs.and_then(|configs| configs.get(key)).map(ConfigValue::as_str),
             };
+
+            // A state that still has the restored value does not take back what another one has changed.
+            let is_unchanged = later_own == configs.get(key).map(ConfigValue::as_str);
+            if !is_suspended && is_unchanged && before.get(key) != original.get(key) {
+                continue;
+            }
 
             let pair = |broker: &Option<i32>| {
                 let default = |image: &'a Image| default_of(image, *broker, key);
@@ -80,7 +88,6 @@ impl<'a> TwoStates<'a> {
         if !earlier.contains_key(CLEANUP_POLICY) {
             earlier.retain(|key, _| key == UNCLEAN_ELECTION);
         }
-        *earlier != before
     }
 }
 

@@ -74,26 +74,24 @@ impl<'a> Fitter<'a> {
         let in_image =
             |image: &Image| has_topic(image, name, topic).then(|| configs::configs_in(image, name));
 
-        in_image(self.input.image)
-            .or_else(|| self.later_with(topic).find_map(in_image))
-            .or_else(|| Some(self.input.before_deletion.get(&topic.id)?.configs.clone()))
-    }
-
-    /// The later states, unless they have this topic only from a fit that did not know its configs.
-    fn later_with(&self, topic: &Candidate<'_>) -> impl Iterator<Item = &'a Image> {
+        // A later state may have this topic only from a fit that did not know its configs.
         let last = self.input.last_fit.topics.get(&topic.id);
-        self.input
-            .later_states()
-            .filter(move |_| last.is_none_or(|last| !last.is_adopted || last.has_last_configs))
+        let has_own_configs = last.is_none_or(|last| !last.is_adopted || last.has_last_configs);
+        let in_later = |later: &Image| in_image(later).filter(|_| has_own_configs);
+
+        // A branch may have ended long before the deletion.
+        in_image(self.input.image)
+            .or_else(|| self.input.later.and_then(in_later))
+            .or_else(|| Some(self.input.before_deletion.get(&topic.id)?.configs.clone()))
+            .or_else(|| self.input.branches.iter().copied().find_map(in_later))
     }
 
     /// The number of partitions that a log has for a topic that the copy lacks.
     fn last_partition_count(&self, topic: &Candidate<'_>) -> i64 {
-        let later = self.input.later_states().filter_map(|later| later.topics().by_id(topic.id));
+        let later = self.input.later_states().find_map(|later| later.topics().by_id(topic.id));
         let deleted = self.input.before_deletion.get(&topic.id).map(|deleted| deleted.partitions);
 
-        let count =
-            deleted.or(later.map(|later| later.partition_count()).max()).filter(|_| topic.known.is_none());
+        let count = deleted.or(later.map(|later| later.partition_count())).filter(|_| topic.known.is_none());
         count.and_then(|count| i64::try_from(count).ok()).unwrap_or(0)
     }
 
@@ -110,16 +108,17 @@ impl<'a> Fitter<'a> {
             return earlier;
         }
 
-        let mut has_changed = false;
-        for states in self.states.iter().filter(|states| has_topic(states.later, name, topic)) {
+        // If it is not known which value keeps more, the last state decides. So the newest one comes last.
+        let restored = earlier.clone();
+        for states in self.states.iter().rev().filter(|states| has_topic(states.later, name, topic)) {
             let pending = self
                 .input
                 .earlier_settings
                 .get(name)
                 .filter(|_| configs::is_suspended_in(states.later, name));
-            has_changed |= states.keep_as_much(name, configs, pending, &mut earlier);
+            states.keep_as_much(name, configs, pending, &restored, &mut earlier);
         }
-        if has_changed {
+        if earlier != restored {
             self.report.topics_with_later_retention.push(name.to_owned());
         }
         earlier
