@@ -4,7 +4,7 @@
 third=   # the node that is off at the end of `we_truncate`
 
 form_quorum() { # three controllers: node 1 has the process `first`, the others share `others`; node 1 leads
-    local id initial= election
+    local id initial= election fetch
     cluster=$work/diverge endpoints=()
     mkdir -p "$cluster"
     for id in 1 2 3; do
@@ -13,11 +13,12 @@ form_quorum() { # three controllers: node 1 has the process `first`, the others 
         initial=$initial${initial:+,}$id@127.0.0.1:$port:$("$kraftlog" random-uuid)
     done
     for id in 1 2 3; do
-        # Node 1 asks for votes before the others do.
-        election=5000
-        [ $id != 1 ] || election=500
+        # Node 1 asks for votes before the others do. After a restart, each node first waits for its old leader, and node 1 goes back to
+        # that wait after each failed attempt. So the others must wait for longer than two such rounds.
+        election=5000 fetch=15000
+        [ $id != 1 ] || election=500 fetch=5000
         properties $id controller "CONTROLLER://${endpoints[id]}" "$(bootstrap_servers)" "$cluster/$id" \
-            controller.quorum.election.timeout.ms=$election controller.quorum.fetch.timeout.ms=5000 >"$cluster/$id.properties"
+            controller.quorum.election.timeout.ms=$election controller.quorum.fetch.timeout.ms=$fetch >"$cluster/$id.properties"
     done
     format_nodes 1 2 3 --initial-controllers "$initial" || return 1
     first_leads 2 3
@@ -32,6 +33,8 @@ first_leads() { # ID...: starts node 1, and these nodes as `others`, until node 
         start_node others "${configs[@]}"
         wait_until first "a node becomes leader" has_leader || return 1
         ! grep -q 'Completed transition to Leader' "${node_log[first]}" || return 0
+        # Without the records of this leader, node 1 could win no later election.
+        wait_log others 'Activated periodic tasks' || return 1
         kill_node others
     done
     where=${node_log[first]} why="node 1 did not become leader in $attempt attempts"
