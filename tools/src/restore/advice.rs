@@ -207,6 +207,7 @@ fn next_step(error: &RestoreError) -> Option<&'static str> {
         | RestoreError::TransactionLeftOpen { .. }
         | RestoreError::DirectoryIdNotFound { .. }
         | RestoreError::PointInsideCreation { .. }
+        | RestoreError::PointInsideAclChange { .. }
         | RestoreError::NotUnderstood { .. } => None,
         #[cfg(feature = "image")]
         RestoreError::Fit(_) | RestoreError::NoSuchPoint { .. } | RestoreError::Report { .. } => None,

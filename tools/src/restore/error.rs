@@ -298,6 +298,11 @@ pub enum RestoreError {
     )]
     PointInsideCreation { topic: String, batch: Range<Offset> },
     #[error(
+        "the point is inside a change of ACLs, and that state may grant access that the cluster never granted; use --at {} for the state before that batch, or --at {} for the state after it",
+        batch.start - 1, batch.end - 1
+    )]
+    PointInsideAclChange { batch: Range<Offset> },
+    #[error(
         "the restored state cannot be written as a snapshot: {cause}; name another copy or another point"
     )]
     StateNotWritable { cause: String },

@@ -66,7 +66,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             costs_of_unknown_changes()
         ),
         RestoreWarning::PointInsideBatch { batch, .. } => format!(
-            "The point is inside the batch from offset {} to {last}, and the cluster never had only a part of it. A topic can lack a config, or an ACL that allows can lack one that denies. Use --at {before} for the state before the batch, or --at {last} for the state after it. Otherwise check what the batch changes (kraftlog dump) before clients connect.",
+            "The point is inside the batch from offset {} to {last}, and the cluster never had only a part of it. For example, a topic can lack a config or an ACL. Use --at {before} for the state before the batch, or --at {last} for the state after it. Otherwise check what the batch changes (kraftlog dump) before clients connect.",
             batch.start,
             before = batch.start - 1,
             last = batch.end - 1
