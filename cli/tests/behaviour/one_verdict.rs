@@ -371,7 +371,11 @@ fn the_epochs_of_a_lost_log_show_that_a_copy_has_another_history() {
     place.unpack("demo-d5ff223/killed-twice", "old");
     take_old_cluster_id(&place);
 
-    let ran = refused(&place, &["restore", "--from", "old"], &["d1 had reached offset", "another history"]);
+    let ran = refused(
+        &place,
+        &["restore", "--from", "old"],
+        &["d1 had reached offset", "the newest copy lacks", "another history"],
+    );
 
     // The same, if the lost log is on another machine.
     place.write("lost.json", place.run(&["info", "d1", "--output", "json"]).out);
