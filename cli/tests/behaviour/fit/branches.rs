@@ -3,10 +3,9 @@
 //! They are made from the files of `deleted_topic`. From offset 423 on, that log deletes `payments`, gives `audit` a retention of 30 days, and
 //! creates the compacted topic `late-changelog`.
 
-use super::cluster::succeeded;
+use super::cluster::{batch, succeeded};
 use super::deleted_topic::{Stopped, topic};
 use crate::support::election_batch;
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
     ArrayBuf, ConfigRecord, MetadataRecord, NoOpRecord, PartitionRecord, RemoveTopicRecord,
 };
@@ -62,13 +61,10 @@ impl<'a> Branch<'a> {
     }
 
     fn append<'r>(self, record: impl Into<MetadataRecord<'r>>) -> Branch<'a> {
-        let (mut value, mut bytes) = (Vec::new(), Vec::new());
+        let mut value = Vec::new();
         record.into().encode(0, &mut value).unwrap();
 
-        let mut batch =
-            BatchBuilder::new(&mut bytes, BatchOptions::data(self.end, self.epoch, AFTER_LAST_RECORD_MS));
-        batch.append(None, &value).unwrap();
-        batch.finish();
+        let bytes = batch(self.end, self.epoch, &value);
         self.add_batch(bytes)
     }
 
