@@ -65,6 +65,23 @@ fn stray_partitions_are_copied_and_stay_where_they_are() {
     }
 }
 
+#[test]
+fn the_search_in_a_copy_finds_stray_partitions_with_the_directory_of_its_broker() {
+    let place = lost_controller();
+    place.shell("cp -rp broker copy").expect(0, "");
+    let plan = json(&place, &["--from", "copy"]);
+
+    let stray = "broker/late-0.0123456789abcdef0123456789abcdef-stray";
+    place.write(&format!("{stray}/00000000000000000000.log"), "records");
+    let search = step(&plan, "Look for lost topics");
+    assert!(search["text"].to_string().contains("use the directories of its broker"), "{search}");
+    assert_eq!(carry_out(&place, search, ""), "");
+
+    let [copy, broker] = ["copy", "broker"].map(|dir| place.path(dir).display().to_string());
+    let found = place.shell(&commands(search)[0].replace(&copy, &broker));
+    assert_eq!(found.out.trim_end(), place.path(stray).to_str().unwrap());
+}
+
 /// The step looked into the backup, and so found nothing.
 #[test]
 fn a_node_that_is_also_a_broker_looks_for_stray_partitions_in_its_own_directories() {
