@@ -10,6 +10,7 @@ use super::load::Load;
 use super::progress::{Progress, Task};
 use super::state_files::StateFiles;
 use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::MetadataRecord;
 use kraftlog_core::snapshot::{SnapshotFault, inspect};
 use kraftlog_core::{Epoch, EpochEnd, Offset, SnapshotId};
 use kraftlog_image::{Image, ReplayError, Replayer};
@@ -56,6 +57,8 @@ pub struct State {
     pub cluster_id: Option<String>,
     /// The offsets of the batch, if the point is inside one. The cluster never had such a state.
     pub split_batch: Option<Range<Offset>>,
+    /// True if that batch changes ACLs both up to the point and after it.
+    pub(crate) splits_acl_changes: bool,
 }
 
 /// Why there is no state.
@@ -181,6 +184,7 @@ fn build<'a>(
             segment: PathBuf::new(),
             staged_epoch: i32::MIN,
             split_batch: None,
+            splits_acl_changes: false,
         };
         log.read(load, &chain).await.map_err(|error| match error {
             StateError::Missing { path, offsets, .. } => {
@@ -207,6 +211,7 @@ fn build<'a>(
             doubts,
             cluster_id,
             split_batch: log.split_batch,
+            splits_acl_changes: log.splits_acl_changes,
         })
     })
 }
@@ -270,6 +275,7 @@ struct Log {
     /// The epoch of the last staged batch that ends outside a transaction.
     staged_epoch: i32,
     split_batch: Option<Range<Offset>>,
+    splits_acl_changes: bool,
 }
 
 impl Log {
@@ -334,6 +340,7 @@ impl Log {
         }
         if self.end_offset() < header.next_offset() {
             self.split_batch = Some(Offset(header.base_offset)..Offset(header.next_offset()));
+            self.splits_acl_changes = changes_acls_around(batch, self.end_offset());
         }
         let applied = self.replayer.stage_batch_before(batch, self.end_offset());
         if self.replayer.open_transaction().is_none() {
@@ -341,4 +348,19 @@ impl Log {
         }
         applied.map_err(|source| StateError::Replay { path: path.to_path_buf(), source })
     }
+}
+
+/// True if the batch changes ACLs both before `offset` and from there on.
+fn changes_acls_around(batch: &Batch<'_>, offset: i64) -> bool {
+    let (mut before, mut after) = (false, false);
+
+    for record in batch.records().into_iter().flatten().map_while(Result::ok) {
+        let is_acl = matches!(
+            MetadataRecord::decode(record.payload()).map(|framed| framed.record),
+            Ok(MetadataRecord::AccessControlEntry(_) | MetadataRecord::RemoveAccessControlEntry(_))
+        );
+        before |= is_acl && record.offset < offset;
+        after |= is_acl && record.offset >= offset;
+    }
+    before && after
 }

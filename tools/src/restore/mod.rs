@@ -102,6 +102,8 @@ mod reach;
 #[cfg(feature = "image")]
 mod repetition;
 mod request;
+#[cfg(feature = "image")]
+mod resource_acls;
 mod result;
 #[cfg(feature = "image")]
 mod risks;
@@ -111,6 +113,8 @@ pub mod settings_script;
 mod snapshot_state;
 #[cfg(feature = "image")]
 mod source;
+#[cfg(feature = "image")]
+mod split_batch;
 mod state;
 mod static_join;
 #[cfg(feature = "image")]

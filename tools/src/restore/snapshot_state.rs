@@ -8,7 +8,8 @@ use super::error::RestoreError;
 use super::fit::{Doubt, Fit};
 use super::request::RestoreRequest;
 use super::source::Rebuild;
-use crate::offline::{Point, State, StateError, state_at};
+use super::split_batch::{refuse_half_changed_access, refuse_half_created_topic};
+use crate::offline::{Point, State, state_at};
 use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
 use kraftlog_codecs::meta_properties::{MetaProperties, MetaVersion};
 use kraftlog_codecs::names;
@@ -16,7 +17,7 @@ use kraftlog_core::format::{FormatRequest, QuorumArgument};
 use kraftlog_core::internal::{PRIVATE_MODE, SNAPSHOT_MODE, first_records, records_of_leader};
 use kraftlog_core::snapshot::{Head, SnapshotEncoder};
 use kraftlog_core::{Endpoint, Epoch, NodeId, Offset, SnapshotId};
-use kraftlog_image::{Acl, Image, Listener, Replayer};
+use kraftlog_image::{Image, Listener, Replayer};
 use kraftlog_io::access::FILE_MODE;
 use kraftlog_io::{Disk, OpenHow};
 use std::collections::BTreeMap;
@@ -30,14 +31,16 @@ pub(super) async fn at(
     point: Point,
 ) -> Result<(LogCopy, Image, Option<Range<Offset>>), RestoreError> {
     let state = state_at(disk, &copy.path, point, &|_| {}).await;
-    let State { image, split_batch, .. } = state
+    let State { image, split_batch, splits_acl_changes, .. } = state
         .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?;
     let at = image.provenance();
     // The image ends before an open transaction, so it may have no record of that batch.
     let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
     if let Some(batch) = &split_batch {
         refuse_half_created_topic(&image, batch)?;
-        refuse_half_changed_access(disk, copy, &image, batch).await?;
+        if splits_acl_changes {
+            refuse_half_changed_access(disk, &copy.path, &image, batch).await?;
+        }
     }
 
     let endpoints = |listeners: &BTreeMap<String, Listener>| {
@@ -60,50 +63,6 @@ pub(super) async fn at(
         earlier.brokers.entry(NodeId(*id)).or_insert_with(|| endpoints(&broker.listeners));
     }
     Ok((earlier, image, split_batch))
-}
-
-/// Kafka creates a topic in one batch: the topic, its configs, and then its partitions. The fit would add missing partitions from the
-/// disks, but without its configs, the topic gets the retention of the brokers.
-fn refuse_half_created_topic(image: &Image, batch: &Range<Offset>) -> Result<(), RestoreError> {
-    match image.topics().iter_by_name().find(|topic| topic.partition_count() == 0) {
-        Some(topic) => {
-            Err(RestoreError::PointInsideCreation { topic: topic.name().to_owned(), batch: batch.clone() })
-        }
-        None => Ok(()),
-    }
-}
-
-/// Refuses if `image` may grant more than the states both before and after its batch. For example, it has an ACL that allows, and lacks
-/// the next one, which denies. A state that cannot be replayed may grant less.
-async fn refuse_half_changed_access(
-    disk: &dyn Disk,
-    copy: &LogCopy,
-    image: &Image,
-    batch: &Range<Offset>,
-) -> Result<(), RestoreError> {
-    if batch.start == Offset::ZERO {
-        return Ok(());
-    }
-
-    for end in [batch.start, batch.end] {
-        match state_at(disk, &copy.path, Point::Offset(end - 1), &|_| {}).await {
-            Ok(state) if !may_grant_more(image, &state.image) => return Ok(()),
-            Err(StateError::Io(error)) => return Err(error.into()),
-            _ => {}
-        }
-    }
-    Err(RestoreError::PointInsideAclChange { batch: batch.clone() })
-}
-
-/// True if only `one` has an ACL that allows, or only `other` one that denies.
-fn may_grant_more(one: &Image, other: &Image) -> bool {
-    let has_own = |image: &Image, without: &Image, denies: bool| {
-        image
-            .acls()
-            .iter()
-            .any(|(id, acl)| (acl.permission_type == Acl::DENY) == denies && without.acls().get(id).is_none())
-    };
-    has_own(one, other, false) || has_own(other, one, true)
 }
 
 /// The state that the first leader of a new cluster would write, and a copy that stands for it.

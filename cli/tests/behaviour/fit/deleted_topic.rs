@@ -3,14 +3,13 @@
 use super::cluster::{Cluster, DELETE, again, commands, flat, option_with, run, succeeded, topic_id};
 use super::stopped;
 use crate::support::{Place, Ran};
-use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
-use kraftlog_codecs::metadata::{AccessControlEntryRecord, MetadataRecord, RemoveTopicRecord};
+use kraftlog_codecs::batch::Batch;
+use kraftlog_codecs::metadata::RemoveTopicRecord;
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
-use kraftlog_image::Acl;
 use serde_json::{Value, json};
 
 const BROKERS: [i32; 3] = [11, 12, 13];
-const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
+pub(super) const SURVEYS: &str = "--from broker-11.json broker-12.json broker-13.json";
 
 pub(super) struct Stopped(pub(super) Place);
 
@@ -36,7 +35,7 @@ impl Stopped {
         self.survey();
     }
 
-    fn plan(&self, words: &str) -> String {
+    pub(super) fn plan(&self, words: &str) -> String {
         flat(&succeeded(self.run(&format!("restore -c 1.properties {words}"))))
     }
 
@@ -188,52 +187,6 @@ fn a_point_inside_the_creation_of_a_topic_is_refused_and_both_named_offsets_have
         assert_eq!(advised.len(), 2, "{}", ran.err);
         for at in advised {
             assert!(!cluster.plan(&format!("{SURVEYS} --at {at}")).contains("inside the batch"), "{at}");
-        }
-    }
-}
-
-/// At the point, everybody could read `payments`. The cluster had denied that to one user in the same batch.
-#[test]
-fn a_point_between_an_acl_that_allows_and_one_that_denies_is_refused() {
-    const ALLOW: i8 = 3;
-    const READ: i8 = 3;
-    const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
-
-    for (permissions, is_refused) in
-        [([ALLOW, Acl::DENY], true), ([Acl::DENY, ALLOW], false), ([ALLOW, ALLOW], false)]
-    {
-        let cluster = Stopped::new("");
-        let mut bytes = cluster.0.read(SEGMENT);
-        let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(621, 1, 1_798_447_940_000));
-
-        for (number, (permission_type, principal)) in
-            (1..).zip(permissions.into_iter().zip(["User:*", "User:guest"]))
-        {
-            let acl = AccessControlEntryRecord {
-                id: topic_id(number),
-                resource_type: Acl::TOPIC,
-                resource_name: "payments",
-                pattern_type: Acl::LITERAL,
-                principal,
-                host: "*",
-                operation: READ,
-                permission_type,
-                ..Default::default()
-            };
-            let mut value = Vec::new();
-            MetadataRecord::from(acl).encode(0, &mut value).unwrap();
-            batch.append(None, &value).unwrap();
-        }
-        batch.finish();
-        cluster.0.write(SEGMENT, bytes);
-
-        let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at 621"));
-        assert_eq!(ran.code, if is_refused { 5 } else { 0 }, "{permissions:?}: {}{}", ran.out, ran.err);
-        if is_refused {
-            for at in ["--at 620", "--at 622"] {
-                assert!(ran.err.contains(at), "{}", ran.err);
-                assert!(!cluster.plan(&format!("{SURVEYS} {at}")).contains("inside the batch"), "{at}");
-            }
         }
     }
 }

@@ -16,6 +16,7 @@ mod plan;
 mod rules;
 mod script;
 mod sources;
+mod split_acls;
 mod stopped;
 mod survey;
 mod transactions;

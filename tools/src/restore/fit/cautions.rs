@@ -4,11 +4,9 @@ use super::configs::Internal;
 use super::input::FitInput;
 use super::report::{FitReport, FittedTopic, OpenTopics};
 use crate::offline::{Authorization, Survey};
+use crate::restore::resource_acls::ResourceAcls;
 use kraftlog_codecs::features::Feature;
-use kraftlog_image::effects::{Access, AccessRequest, access};
-use kraftlog_image::{Acl, Image};
-use std::collections::HashMap;
-use std::net::Ipv4Addr;
+use kraftlog_image::Acl;
 
 /// Comes after all topics.
 pub(super) fn add(input: &FitInput<'_>, report: &mut FitReport) {
@@ -28,44 +26,20 @@ fn open_topics(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<OpenTopic
     }
 
     let (restored, later) =
-        (TopicAcls::of(input.image), Vec::from_iter(input.later_states().map(TopicAcls::of)));
+        (ResourceAcls::of(input.image), Vec::from_iter(input.later_states().map(ResourceAcls::of)));
     let may_have_had_acls = |topic: &FittedTopic| {
         // The ACLs of a deleted topic may have been removed with it.
         let has_unknown_acls = topic.is_adopted && (topic.is_undeleted || !topic.has_last_configs);
 
         has_unknown_acls
             || input.last_fit.open_topics.contains(&topic.name)
-            || later.iter().any(|later| !later.is_open(&topic.name))
+            || later.iter().any(|later| !later.is_open(Acl::TOPIC, &topic.name))
     };
 
-    let open = topics.iter().filter(|topic| may_have_had_acls(topic) && restored.is_open(&topic.name));
+    let open =
+        topics.iter().filter(|topic| may_have_had_acls(topic) && restored.is_open(Acl::TOPIC, &topic.name));
     let topics: Vec<String> = open.map(|topic| topic.name.clone()).collect();
     (!topics.is_empty()).then_some(OpenTopics { topics, is_certain })
-}
-
-/// One ACL for each name and prefix of topics. That is enough to see whether a topic has any.
-struct TopicAcls<'a>(HashMap<(&'a str, i8), &'a Acl>);
-
-impl<'a> TopicAcls<'a> {
-    fn of(image: &'a Image) -> TopicAcls<'a> {
-        let acls = image.acls().values().filter(|acl| acl.resource_type == Acl::TOPIC);
-        TopicAcls(acls.map(|acl| ((acl.resource_name.as_str(), acl.pattern_type), acl)).collect())
-    }
-
-    fn is_open(&self, topic: &str) -> bool {
-        let prefixes = (0..=topic.len()).filter_map(|len| Some((topic.get(..len)?, Acl::PREFIXED)));
-        let keys = prefixes.chain([(topic, Acl::LITERAL), ("*", Acl::LITERAL)]);
-        let acls: Vec<&Acl> = keys.filter_map(|key| self.0.get(&key).copied()).collect();
-
-        let request = AccessRequest::new(
-            "User:anybody",
-            Ipv4Addr::LOCALHOST.into(),
-            AccessRequest::READ,
-            Acl::TOPIC,
-            topic,
-        );
-        access(acls, &request) == Access::NoAcl
-    }
 }
 
 /// Without a copy, only the configuration shows how many brokers there were.

@@ -1,0 +1,178 @@
+//! The points inside a batch that are refused, because their state can lose records or grant access.
+
+use super::error::RestoreError;
+use super::resource_acls::ResourceAcls;
+use crate::offline::{Point, StateError, state_at};
+use kraftlog_core::Offset;
+use kraftlog_image::{Acl, Image};
+use kraftlog_io::Disk;
+use std::ops::Range;
+use std::path::Path;
+
+/// Kafka creates a topic in one batch: the topic, its configs, and then its partitions. The fit would add missing partitions from the
+/// disks, but without its configs, the topic gets the retention of the brokers.
+pub(super) fn refuse_half_created_topic(image: &Image, batch: &Range<Offset>) -> Result<(), RestoreError> {
+    match image.topics().iter_by_name().find(|topic| topic.partition_count() == 0) {
+        Some(topic) => {
+            Err(RestoreError::PointInsideCreation { topic: topic.name().to_owned(), batch: batch.clone() })
+        }
+        None => Ok(()),
+    }
+}
+
+/// Refuses if `image` may grant what neither the state before its batch nor the state after it grants. `dir` has the log.
+pub(super) async fn refuse_half_changed_access(
+    disk: &dyn Disk,
+    dir: &Path,
+    image: &Image,
+    batch: &Range<Offset>,
+) -> Result<(), RestoreError> {
+    if batch.start == Offset::ZERO {
+        return Ok(());
+    }
+
+    let mut ends = Vec::new();
+    for end in [batch.start, batch.end] {
+        match state_at(disk, dir, Point::Offset(end - 1), &|_| {}).await {
+            Ok(state) => ends.push(state.image),
+            Err(StateError::Io(error)) => return Err(error.into()),
+            // This state is not known, so it does not show that anything was granted.
+            Err(_) => {}
+        }
+    }
+
+    if may_grant_more(image, &ends) {
+        return Err(RestoreError::PointInsideAclChange { batch: batch.clone() });
+    }
+    Ok(())
+}
+
+/// False only if one of the `ends` grants each request that `image` grants, with either value of `allow.everyone.if.no.acl.found`.
+fn may_grant_more(image: &Image, ends: &[Image]) -> bool {
+    let may_allow_more = |end: &Image| {
+        only_in(image, end).any(|acl| acl.permission_type != Acl::DENY)
+            || only_in(end, image).any(|acl| acl.permission_type == Acl::DENY)
+    };
+    ends.iter().all(may_allow_more) || opens_a_resource(image, ends)
+}
+
+/// True if a resource has ACLs in each of the `ends`, but none in `image`.
+///
+/// If two patterns have a resource in common, one of them has all resources of the other. So one example for each pattern is enough.
+fn opens_a_resource(image: &Image, ends: &[Image]) -> bool {
+    let (at_point, at_ends) = (ResourceAcls::of(image), Vec::from_iter(ends.iter().map(ResourceAcls::of)));
+
+    ends.iter().flat_map(|end| only_in(end, image)).any(|acl| {
+        let name = example_resource(acl);
+        at_point.is_open(acl.resource_type, &name)
+            && at_ends.iter().all(|end| !end.is_open(acl.resource_type, &name))
+    })
+}
+
+/// The name of a resource of `acl`. It has only the ACLs that all its resources have.
+fn example_resource(acl: &Acl) -> String {
+    const UNUSED: char = char::MAX;
+
+    match (acl.pattern_type, acl.resource_name.as_str()) {
+        (Acl::PREFIXED, prefix) => format!("{prefix}{UNUSED}"),
+        (_, "*") => UNUSED.to_string(),
+        (_, name) => name.to_owned(),
+    }
+}
+
+fn only_in<'a>(image: &'a Image, other: &'a Image) -> impl Iterator<Item = &'a Acl> {
+    image.acls().iter().filter(|(id, _)| other.acls().get(id).is_none()).map(|(_, acl)| acl)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kraftlog_codecs::metadata::{
+        AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
+    };
+    use kraftlog_codecs::uuid::Uuid;
+    use kraftlog_image::Replayer;
+    use kraftlog_image::effects::{AccessRequest, access};
+    use std::net::Ipv4Addr;
+
+    const ALLOW: i8 = 3;
+    /// No ACL of the test has this operation.
+    const WRITE: i8 = 4;
+    const PATTERNS: [(&str, i8); 6] = [
+        ("*", Acl::LITERAL),
+        ("pay", Acl::LITERAL),
+        ("payments", Acl::LITERAL),
+        ("orders", Acl::LITERAL),
+        ("p", Acl::PREFIXED),
+        ("pay", Acl::PREFIXED),
+    ];
+    const NAMES: [&str; 6] = ["pay", "payments", "payroll", "prices", "orders", "other"];
+    const TYPES: [i8; 2] = [Acl::TOPIC, Acl::GROUP];
+
+    /// Adds or removes some ACLs, and returns the state after that.
+    fn change(replayer: &mut Replayer, random: &mut fastrand::Rng) -> Image {
+        for _ in 0..random.usize(1..=2) {
+            let ids = Vec::from_iter(replayer.image().acls().iter().map(|(id, _)| *id));
+            let (resource_name, pattern_type) = random.choice(PATTERNS).unwrap();
+
+            let record: MetadataRecord<'_> = match random.choice(ids).filter(|_| random.bool()) {
+                Some(id) => RemoveAccessControlEntryRecord { id, ..Default::default() }.into(),
+                None => AccessControlEntryRecord {
+                    id: Uuid::from_halves(random.u64(..), random.u64(..)),
+                    resource_type: random.choice(TYPES).unwrap(),
+                    resource_name,
+                    pattern_type,
+                    principal: random.choice(["User:*", "User:guest"]).unwrap(),
+                    host: "*",
+                    operation: AccessRequest::READ,
+                    permission_type: random.choice([ALLOW, Acl::DENY]).unwrap(),
+                    ..Default::default()
+                }
+                .into(),
+            };
+            let mut value = Vec::new();
+            record.encode(0, &mut value).unwrap();
+            replayer.apply_record(replayer.next_offset(), &value).unwrap();
+        }
+        replayer.image().clone()
+    }
+
+    /// Asks the authorizer about each request.
+    fn grants_more(image: &Image, ends: &[Image], allows_everyone: bool) -> bool {
+        let resources = TYPES.into_iter().flat_map(|kind| NAMES.map(|name| (kind, name)));
+        let mut requests = resources.flat_map(|(kind, name)| {
+            [("User:guest", AccessRequest::READ), ("User:other", AccessRequest::READ), ("User:guest", WRITE)]
+                .map(|(user, operation)| {
+                    AccessRequest::new(user, Ipv4Addr::LOCALHOST.into(), operation, kind, name)
+                })
+        });
+
+        requests.any(|request| {
+            let grants = |image: &Image| access(image.acls().values(), &request).is_granted(allows_everyone);
+            grants(image) && !ends.iter().any(grants)
+        })
+    }
+
+    #[test]
+    fn each_point_that_grants_a_request_of_its_own_is_found() {
+        let (mut only_without_acl, mut accepted) = (0, 0);
+
+        for seed in 0..3000 {
+            let (mut replayer, mut random) = (Replayer::default(), fastrand::Rng::with_seed(seed));
+            let [before, image, after] = [(); 3].map(|()| change(&mut replayer, &mut random));
+            let ends = [before, after];
+
+            // The last one stands for a batch whose end cannot be replayed.
+            for known in [&ends[..], &ends[..1]] {
+                let [by_acl, by_default] = [false, true].map(|everyone| grants_more(&image, known, everyone));
+                let is_refused = may_grant_more(&image, known);
+
+                assert!(is_refused || !(by_acl || by_default), "seed {seed}");
+                assert!(by_default || !opens_a_resource(&image, known), "seed {seed}");
+                only_without_acl += usize::from(by_default && !by_acl);
+                accepted += usize::from(!is_refused);
+            }
+        }
+        assert!(only_without_acl > 100 && accepted > 100, "{only_without_acl}, {accepted}");
+    }
+}
