@@ -57,8 +57,8 @@ pub struct State {
     pub cluster_id: Option<String>,
     /// The offsets of the batch, if the point is inside one. The cluster never had such a state.
     pub split_batch: Option<Range<Offset>>,
-    /// True if that batch changes ACLs both up to the point and after it.
-    pub(crate) splits_acl_changes: bool,
+    /// True if that batch adds or removes an ACL.
+    pub(crate) split_batch_has_acls: bool,
 }
 
 /// Why there is no state.
@@ -184,7 +184,7 @@ fn build<'a>(
             segment: PathBuf::new(),
             staged_epoch: i32::MIN,
             split_batch: None,
-            splits_acl_changes: false,
+            split_batch_has_acls: false,
         };
         log.read(load, &chain).await.map_err(|error| match error {
             StateError::Missing { path, offsets, .. } => {
@@ -211,7 +211,7 @@ fn build<'a>(
             doubts,
             cluster_id,
             split_batch: log.split_batch,
-            splits_acl_changes: log.splits_acl_changes,
+            split_batch_has_acls: log.split_batch_has_acls,
         })
     })
 }
@@ -275,7 +275,7 @@ struct Log {
     /// The epoch of the last staged batch that ends outside a transaction.
     staged_epoch: i32,
     split_batch: Option<Range<Offset>>,
-    splits_acl_changes: bool,
+    split_batch_has_acls: bool,
 }
 
 impl Log {
@@ -340,7 +340,7 @@ impl Log {
         }
         if self.end_offset() < header.next_offset() {
             self.split_batch = Some(Offset(header.base_offset)..Offset(header.next_offset()));
-            self.splits_acl_changes = changes_acls_around(batch, self.end_offset());
+            self.split_batch_has_acls = changes_acls(batch);
         }
         let applied = self.replayer.stage_batch_before(batch, self.end_offset());
         if self.replayer.open_transaction().is_none() {
@@ -350,17 +350,11 @@ impl Log {
     }
 }
 
-/// True if the batch changes ACLs both before `offset` and from there on.
-fn changes_acls_around(batch: &Batch<'_>, offset: i64) -> bool {
-    let (mut before, mut after) = (false, false);
-
-    for record in batch.records().into_iter().flatten().map_while(Result::ok) {
-        let is_acl = matches!(
+fn changes_acls(batch: &Batch<'_>) -> bool {
+    batch.records().into_iter().flatten().map_while(Result::ok).any(|record| {
+        matches!(
             MetadataRecord::decode(record.payload()).map(|framed| framed.record),
             Ok(MetadataRecord::AccessControlEntry(_) | MetadataRecord::RemoveAccessControlEntry(_))
-        );
-        before |= is_acl && record.offset < offset;
-        after |= is_acl && record.offset >= offset;
-    }
-    before && after
+        )
+    })
 }

@@ -21,7 +21,8 @@
 //!
 //! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
 //! - `repetition`: whether the node has the result of this fit already;
-//! - `source`, `snapshot_state`: an earlier point, or no copy at all; `later`, `branches`: what the logs show beyond that state;
+//! - `source`, `snapshot_state`: an earlier point, or no copy at all; `split_batch`: the points that are refused;
+//! - `later`, `branches`: what the logs show beyond that state; `resource_acls`: which resources have no ACL in a state;
 //! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!

@@ -31,14 +31,14 @@ pub(super) async fn at(
     point: Point,
 ) -> Result<(LogCopy, Image, Option<Range<Offset>>), RestoreError> {
     let state = state_at(disk, &copy.path, point, &|_| {}).await;
-    let State { image, split_batch, splits_acl_changes, .. } = state
+    let State { image, split_batch, split_batch_has_acls, .. } = state
         .map_err(|cause| RestoreError::NoSuchPoint { dir: copy.path.clone(), cause: Box::new(cause) })?;
     let at = image.provenance();
     // The image ends before an open transaction, so it may have no record of that batch.
     let split_batch = split_batch.filter(|batch| batch.start < Offset(at.end_offset));
     if let Some(batch) = &split_batch {
         refuse_half_created_topic(&image, batch)?;
-        if splits_acl_changes {
+        if split_batch_has_acls {
             refuse_half_changed_access(disk, &copy.path, &image, batch).await?;
         }
     }

@@ -5,7 +5,7 @@ use super::resource_acls::ResourceAcls;
 use crate::offline::{Point, StateError, state_at};
 use kraftlog_core::Offset;
 use kraftlog_image::{Acl, Image};
-use kraftlog_io::Disk;
+use kraftlog_io::{Disk, IoError};
 use std::ops::Range;
 use std::path::Path;
 
@@ -27,19 +27,14 @@ pub(super) async fn refuse_half_changed_access(
     image: &Image,
     batch: &Range<Offset>,
 ) -> Result<(), RestoreError> {
+    // No earlier point could be advised. Kafka begins each log with a control batch.
     if batch.start == Offset::ZERO {
         return Ok(());
     }
 
-    let mut ends = Vec::new();
-    for end in [batch.start, batch.end] {
-        match state_at(disk, dir, Point::Offset(end - 1), &|_| {}).await {
-            Ok(state) => ends.push(state.image),
-            Err(StateError::Io(error)) => return Err(error.into()),
-            // This state is not known, so it does not show that anything was granted.
-            Err(_) => {}
-        }
-    }
+    // A state gives no access to the records of a topic that it lacks, whatever its ACLs are.
+    let mut ends = states_before_and_after(disk, dir, batch).await?;
+    ends.retain(|end| image.topics().iter().all(|topic| end.topics().by_id(topic.id()).is_some()));
 
     if may_grant_more(image, &ends) {
         return Err(RestoreError::PointInsideAclChange { batch: batch.clone() });
@@ -47,7 +42,25 @@ pub(super) async fn refuse_half_changed_access(
     Ok(())
 }
 
-/// False only if one of the `ends` grants each request that `image` grants, with either value of `allow.everyone.if.no.acl.found`.
+/// Leaves out a state that cannot be replayed.
+async fn states_before_and_after(
+    disk: &dyn Disk,
+    dir: &Path,
+    batch: &Range<Offset>,
+) -> Result<Vec<Image>, IoError> {
+    let mut states = Vec::new();
+    for end in [batch.start, batch.end] {
+        match state_at(disk, dir, Point::Offset(end - 1), &|_| {}).await {
+            Ok(state) => states.push(state.image),
+            Err(StateError::Io(error)) => return Err(error),
+            Err(_) => {}
+        }
+    }
+    Ok(states)
+}
+
+/// False only if, for each request that `image` grants, at least one of the `ends` grants it, too. That holds for both values of
+/// `allow.everyone.if.no.acl.found`.
 fn may_grant_more(image: &Image, ends: &[Image]) -> bool {
     let may_allow_more = |end: &Image| {
         only_in(image, end).any(|acl| acl.permission_type != Acl::DENY)
@@ -69,7 +82,7 @@ fn opens_a_resource(image: &Image, ends: &[Image]) -> bool {
     })
 }
 
-/// The name of a resource of `acl`. It has only the ACLs that all its resources have.
+/// A name to which `acl` applies, but no narrower pattern.
 fn example_resource(acl: &Acl) -> String {
     const UNUSED: char = char::MAX;
 
@@ -154,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn each_point_that_grants_a_request_of_its_own_is_found() {
+    fn each_point_that_grants_more_than_both_ends_is_found() {
         let (mut only_without_acl, mut accepted) = (0, 0);
 
         for seed in 0..3000 {

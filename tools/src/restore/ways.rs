@@ -243,9 +243,12 @@ impl<R: FnMut() -> u64> Planner<'_, R> {
         let mut source = &whole;
         // The newest log may begin after the point.
         for older in same_history(&compared).filter(|_| request.older_copy.is_none()) {
-            if matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
-                chosen = self.state.go_back(disk, older, point).await.or(chosen);
-                source = if chosen.is_ok() { older } else { source };
+            if !matches!(chosen, Err(RestoreError::NoSuchPoint { .. })) {
+                break;
+            }
+            match self.state.go_back(disk, older, point).await {
+                Err(RestoreError::NoSuchPoint { .. }) => {}
+                found => (chosen, source) = (found, older),
             }
         }
         // An empty state is before the first records, and a later point helps.

@@ -5,7 +5,9 @@ use super::stopped;
 use crate::support::{Place, Ran};
 use kraftlog_codecs::batch::Batch;
 use kraftlog_codecs::metadata::RemoveTopicRecord;
+use kraftlog_codecs::partition_metadata::PartitionMetadata;
 use kraftlog_codecs::transactions::{MARKER_BYTES, Marker};
+use kraftlog_codecs::uuid::Uuid;
 use serde_json::{Value, json};
 
 const BROKERS: [i32; 3] = [11, 12, 13];
@@ -26,7 +28,7 @@ impl Stopped {
         self.0.run(&Vec::from_iter(line.split_whitespace()))
     }
 
-    fn survey(&self) {
+    pub(super) fn survey(&self) {
         stopped::survey(&self.0, &BROKERS);
     }
 
@@ -44,6 +46,13 @@ impl Stopped {
             succeeded(self.run(&format!("restore -c 1.properties {SURVEYS} {words} --yes --output json")));
         serde_json::from_str(&out).unwrap()
     }
+}
+
+pub(super) fn id_of(cluster: &Stopped, name: &str) -> Uuid {
+    let is_its_file =
+        |path: &str| path.contains(&format!("/{name}-0")) && path.ends_with("/partition.metadata");
+    let (_, (_, bytes)) = cluster.0.tree().into_iter().find(|(path, _)| is_its_file(path)).unwrap();
+    PartitionMetadata::parse(&bytes.unwrap()).unwrap().topic_id
 }
 
 pub(super) fn topic<'a>(report: &'a Value, name: &str) -> &'a Value {

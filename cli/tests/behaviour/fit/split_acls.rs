@@ -1,18 +1,21 @@
 //! A restore to a point inside a batch that changes the ACLs of a real cluster.
 
-use super::cluster::topic_id;
-use super::deleted_topic::{SURVEYS, Stopped};
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
-use kraftlog_codecs::metadata::{AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord};
+use super::cluster::{batch, succeeded, topic_id};
+use super::deleted_topic::{SURVEYS, Stopped, id_of};
+use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
+use kraftlog_codecs::metadata::{
+    AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
+    RemoveAccessControlEntryRecord, RemoveTopicRecord,
+};
 use kraftlog_image::Acl;
 use kraftlog_image::effects::AccessRequest;
 
-const ALLOW: i8 = 3;
+pub(super) const ALLOW: i8 = 3;
 const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
 /// The first offset after the records of the fixture.
 const END: i64 = 621;
 
-fn add(
+pub(super) fn add_acl(
     number: u8,
     permission_type: i8,
     principal: &'static str,
@@ -31,17 +34,17 @@ fn add(
     })
 }
 
-fn remove(number: u8) -> MetadataRecord<'static> {
+pub(super) fn remove_acl(number: u8) -> MetadataRecord<'static> {
     RemoveAccessControlEntryRecord { id: topic_id(number), ..Default::default() }.into()
 }
 
-/// Appends a batch with `earlier`, and one with `split`. Returns whether the point between the last two records is refused.
-/// If so, it follows the advice.
-fn is_refused(earlier: MetadataRecord<'_>, split: [MetadataRecord<'_>; 2]) -> bool {
+/// The log gets a batch with an ACL for `audit` at `END`, and then one with the records that `split` returns.
+fn with_batch(split: impl FnOnce(&Stopped) -> Vec<MetadataRecord<'static>>) -> Stopped {
     let cluster = Stopped::new("");
     let mut bytes = cluster.0.read(SEGMENT);
 
-    for (base, records) in [(END, &[earlier][..]), (END + 1, &split)] {
+    for (base, records) in [(END, vec![add_acl(1, ALLOW, "User:admin", "audit")]), (END + 1, split(&cluster))]
+    {
         let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(base, 1, 1_798_447_940_000));
         for record in records {
             let mut value = Vec::new();
@@ -51,37 +54,90 @@ fn is_refused(earlier: MetadataRecord<'_>, split: [MetadataRecord<'_>; 2]) -> bo
         batch.finish();
     }
     cluster.0.write(SEGMENT, bytes);
+    cluster
+}
 
-    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 1));
-    if ran.code == 0 {
-        return false;
-    }
-
+/// The point is the first of two records. Both offsets in the message must work.
+#[track_caller]
+fn assert_refused(cluster: &Stopped, copies: &str) {
+    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} {copies} --at {}", END + 1));
     assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+
     for at in [END, END + 2].map(|offset| format!("--at {offset}")) {
         assert!(ran.err.contains(&at), "{}", ran.err);
-        assert!(!cluster.plan(&format!("{SURVEYS} {at}")).contains("inside the batch"), "{at}");
+        assert!(!cluster.plan(&format!("{SURVEYS} {copies} {at}")).contains("inside the batch"), "{at}");
     }
-    true
 }
 
-/// At the point, everybody could read `payments`. The cluster had denied that to one user in the same batch.
+#[track_caller]
+fn assert_accepted(cluster: &Stopped) {
+    assert!(cluster.plan(&format!("{SURVEYS} --at {}", END + 1)).contains("inside the batch"));
+}
+
+fn everybody() -> MetadataRecord<'static> {
+    add_acl(2, ALLOW, "User:*", "audit")
+}
+
+fn guest(permission: i8) -> MetadataRecord<'static> {
+    add_acl(3, permission, "User:guest", "audit")
+}
+
 #[test]
 fn a_point_between_an_acl_that_allows_and_one_that_denies_is_refused() {
-    let earlier = || add(1, ALLOW, "User:admin", "payments");
-    let everybody = || add(2, ALLOW, "User:*", "payments");
-    let guest = |permission| add(3, permission, "User:guest", "payments");
-
-    assert!(is_refused(earlier(), [everybody(), guest(Acl::DENY)]));
-    assert!(!is_refused(earlier(), [guest(Acl::DENY), everybody()]));
-    assert!(!is_refused(earlier(), [everybody(), guest(ALLOW)]));
+    assert_refused(&with_batch(|_| vec![everybody(), guest(Acl::DENY)]), "");
+    assert_accepted(&with_batch(|_| vec![guest(Acl::DENY), everybody()]));
+    assert_accepted(&with_batch(|_| vec![everybody(), guest(ALLOW)]));
 }
 
-/// With `allow.everyone.if.no.acl.found`, everybody could use `payments` at the point, but neither before nor after the batch.
+/// With `allow.everyone.if.no.acl.found`, everybody could use `audit` at the point, but neither before nor after the batch.
 #[test]
 fn a_point_between_the_last_acl_of_a_topic_and_its_next_one_is_refused() {
-    let earlier = || add(1, ALLOW, "User:admin", "payments");
+    assert_refused(&with_batch(|_| vec![remove_acl(1), guest(ALLOW)]), "");
+    assert_accepted(&with_batch(|_| vec![remove_acl(1), add_acl(2, ALLOW, "User:guest", "orders")]));
+}
 
-    assert!(is_refused(earlier(), [remove(1), add(2, ALLOW, "User:bank", "payments")]));
-    assert!(!is_refused(earlier(), [remove(1), add(2, ALLOW, "User:bank", "orders")]));
+#[test]
+fn a_point_between_the_removal_of_an_acl_and_that_of_its_topic_is_refused() {
+    let cluster = with_batch(|cluster| {
+        let removal = RemoveTopicRecord { topic_id: id_of(cluster, "audit"), ..Default::default() };
+        vec![remove_acl(1), removal.into()]
+    });
+
+    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 1));
+    assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+}
+
+/// The state at a point in a transaction is that before the transaction.
+#[test]
+fn a_point_in_a_transaction_that_begins_after_half_of_a_change_is_refused() {
+    let cluster = with_batch(|_| {
+        let (begin, end) = (BeginTransactionRecord::default(), EndTransactionRecord::default());
+        vec![everybody(), begin.into(), guest(Acl::DENY), end.into()]
+    });
+
+    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 3));
+    assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+}
+
+#[test]
+fn the_refusal_is_also_shown_if_only_an_older_copy_has_the_point() {
+    const LOG: &str = "1/__cluster_metadata-0";
+    let cluster = with_batch(|_| vec![everybody(), guest(Acl::DENY)]);
+    let mut value = Vec::new();
+    MetadataRecord::from(NoOpRecord::default()).encode(0, &mut value).unwrap();
+
+    // The content of the snapshot does not matter, so it is the zero checkpoint in epoch 1. No CRC covers the epoch.
+    let mut snapshot = cluster.0.read(&format!("{LOG}/00000000000000000000-0000000000.checkpoint"));
+    let mut position = 0;
+    while position < snapshot.len() {
+        let size = Batch::parse(&snapshot[position..]).unwrap().header().size();
+        snapshot[position + 12..position + 16].copy_from_slice(&1_i32.to_be_bytes());
+        position += size;
+    }
+
+    succeeded(cluster.0.shell(&format!("cp -r 1 backup && rm {LOG}/0*")));
+    cluster.0.write(&format!("{LOG}/leader-epoch-checkpoint"), "0\n1\n1 625\n");
+    cluster.0.write(&format!("{LOG}/00000000000000000625-0000000001.checkpoint"), snapshot);
+    cluster.0.write(&format!("{LOG}/00000000000000000625.log"), batch(625, 1, &value));
+    assert_refused(&cluster, "backup");
 }
