@@ -41,7 +41,8 @@ pub(super) async fn read<'a>(
     removals.await?;
 
     let mut replicas = request.surveys.iter().flat_map(Survey::replicas);
-    if input.is_earlier_state || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
+    let may_be_earlier = input.is_earlier_state || request.older_copy.is_some();
+    if may_be_earlier || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
         input.before_deletion = later::deleted_topics(disk, &request.usable()).await?;
     }
 

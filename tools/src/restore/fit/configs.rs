@@ -81,14 +81,10 @@ pub(super) fn suspended(name: &str) -> &'static [(&'static str, &'static str)] {
     if Internal::of(name).is_some() { &SUSPENDED_SETTINGS[..1] } else { &SUSPENDED_SETTINGS }
 }
 
-fn is_suspended(name: &str, configs: &TopicConfigs) -> bool {
+pub(super) fn is_suspended(name: &str, configs: &TopicConfigs) -> bool {
     suspended(name)
         .iter()
         .all(|(key, suspended)| configs.get(*key).is_some_and(|value| value.as_str() == *suspended))
-}
-
-pub(super) fn is_suspended_in(image: &Image, name: &str) -> bool {
-    is_suspended(name, &configs_in(image, name))
 }
 
 /// What ends the suspension of a topic that had `configs`. `before` is that of an earlier fit, which counts while its suspension lasts.

@@ -37,7 +37,7 @@ pub struct FitInput<'a> {
     pub brokers_without_later_log: BTreeSet<i32>,
     /// That of the controller. The surveys have those of the brokers.
     pub authorization: Option<Authorization>,
-    /// The last states of the logs that `later` does not continue. They are later states, too, but count after `later`.
+    /// The last states of the logs that `later` does not continue. Where only one state can decide, `later` has priority.
     pub(crate) branches: Vec<&'a Image>,
     /// `None` if the caller does the tasks, and cannot change the id of a directory.
     pub(crate) guard: Option<GuardRequest>,

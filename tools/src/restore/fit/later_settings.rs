@@ -1,16 +1,17 @@
 //! A restore of an earlier state gives no topic a shorter retention than it had later.
 //!
 //! The later state is the end of the log that has the restored point, or of a newer copy. If that log has a record that is damaged or cannot
-//! be replayed, it is the state before that record. If the logs have branches, the end of each is a later state.
+//! be replayed, it is the state before that record. If the logs have branches, the end of each is a later state. If a later
+//! state has deleted the topic, the configs at its deletion count.
 //!
 //! When the suspension ends, a topic gets the longer of its two retentions: 30 days, if it had 1 day in the restored state and 30 days in
 //! the later one. If it is not known which value keeps more, the setting stays suspended until the operator adds it to the script. That can
 //! happen if one value is a default from the file of a broker. If `cleanup.policy` is `delete` in one state and `compact` in the other, the
-//! retention stays suspended, too.
+//! retention stays suspended, too. So it does if two branches differ, and it is not known which of them keeps more.
 
 use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
 use kraftlog_image::effects::{CLEANUP_POLICY, RETENTION_SETTINGS, brokers_with_configs, may_delete_records};
-use kraftlog_image::{ConfigResource, ConfigValue, Image};
+use kraftlog_image::{ConfigValue, Image};
 use std::collections::BTreeSet;
 
 /// The restored state, and a later one of the same cluster.
@@ -26,22 +27,42 @@ impl<'a> TwoStates<'a> {
         let brokers = brokers_with_configs(&[restored, later]).into_iter().map(Some).chain([None]);
         TwoStates { restored, later, brokers: brokers.collect() }
     }
+}
 
-    /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. Of two values, it gets
-    /// the one that keeps more. If that is not known, the key stays suspended.
-    ///
-    /// `pending` is what ends the suspension of the later state, if that is the result of another fit. `original` is what `earlier`
-    /// was before any later state changed it.
-    pub(super) fn keep_as_much(
-        &self,
-        topic: &str,
-        configs: &TopicConfigs,
-        pending: Option<&EarlierSettings>,
-        original: &EarlierSettings,
-        earlier: &mut EarlierSettings,
-    ) {
+/// A topic in a later state.
+pub(super) struct LaterTopic<'a> {
+    pub(super) states: &'a TwoStates<'a>,
+    pub(super) configs: TopicConfigs,
+    /// What ends its suspension, if the later state is the result of another fit.
+    pub(super) pending: Option<&'a EarlierSettings>,
+}
+
+/// Changes `earlier` so that a topic with these `configs` keeps all records that it keeps in any of the `later` states.
+pub(super) fn keep_as_much_as_all(
+    configs: &TopicConfigs,
+    later: &[LaterTopic<'_>],
+    earlier: &mut EarlierSettings,
+) {
+    for topic in later {
+        topic.keep_as_much(configs, earlier);
+    }
+
+    // If it is not known which of two values keeps more, one state has replaced the value of another.
+    let is_replaced = |topic: &LaterTopic<'_>| {
+        let mut again = earlier.clone();
+        topic.keep_as_much(configs, &mut again);
+        again != *earlier
+    };
+    if later.iter().any(is_replaced) {
+        stay_suspended(earlier);
+    }
+}
+
+impl<'a> LaterTopic<'a> {
+    /// Of two values, the topic gets the one that keeps more. If that is not known, a suspended key stays suspended, and any other one
+    /// gets the later value.
+    fn keep_as_much(&self, configs: &TopicConfigs, earlier: &mut EarlierSettings) {
         let before = earlier.clone();
-        let later_configs = self.later.configs().get(&ConfigResource::topic(topic));
 
         for key in RETENTION_SETTINGS {
             let is_suspended = SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key);
@@ -51,22 +72,19 @@ impl<'a> TwoStates<'a> {
                 None => configs.get(key).map(ConfigValue::as_str),
             };
 
-            let later_own = match pending.and_then(|pending| pending.get(key)) {
+            let later_own = match self.pending.and_then(|pending| pending.get(key)) {
                 Some(value) => value.as_deref(),
-                None => later_configs.and_then(|configs| configs.get(key)).map(ConfigValue::as_str),
+                None => self.configs.get(key).map(ConfigValue::as_str),
             };
-
-            // A state that still has the restored value does not take back what another one has changed.
-            let is_unchanged = later_own == configs.get(key).map(ConfigValue::as_str);
-            if !is_suspended && is_unchanged && before.get(key) != original.get(key) {
-                continue;
-            }
 
             let pair = |broker: &Option<i32>| {
                 let default = |image: &'a Image| default_of(image, *broker, key);
-                (own.or_else(|| default(self.restored)), later_own.or_else(|| default(self.later)))
+                (
+                    own.or_else(|| default(self.states.restored)),
+                    later_own.or_else(|| default(self.states.later)),
+                )
             };
-            let pairs: BTreeSet<_> = self.brokers.iter().map(pair).collect();
+            let pairs: BTreeSet<_> = self.states.brokers.iter().map(pair).collect();
             let keeps_less = |new, old| new != old && may_delete_records(key, old, new);
             if !pairs.iter().any(|(restored, later)| keeps_less(*restored, *later)) {
                 continue;
@@ -86,9 +104,14 @@ impl<'a> TwoStates<'a> {
 
         // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
         if !earlier.contains_key(CLEANUP_POLICY) {
-            earlier.retain(|key, _| key == UNCLEAN_ELECTION);
+            stay_suspended(earlier);
         }
     }
+}
+
+/// With the suspended policy and retention, no record is removed.
+fn stay_suspended(earlier: &mut EarlierSettings) {
+    earlier.retain(|key, _| key == UNCLEAN_ELECTION);
 }
 
 /// The value for a topic without configs. No topic has the empty name.

@@ -6,6 +6,7 @@ use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
 use super::input::old_replicas;
+use super::later_settings::{LaterTopic, TwoStates, keep_as_much_as_all};
 use super::partition::Shape;
 use super::report::FittedTopic;
 use kraftlog_image::Image;
@@ -108,20 +109,28 @@ impl<'a> Fitter<'a> {
             return earlier;
         }
 
-        // If it is not known which value keeps more, the last state decides. So the newest one comes last.
         let restored = earlier.clone();
-        for states in self.states.iter().rev().filter(|states| has_topic(states.later, name, topic)) {
-            let pending = self
-                .input
-                .earlier_settings
-                .get(name)
-                .filter(|_| configs::is_suspended_in(states.later, name));
-            states.keep_as_much(name, configs, pending, &restored, &mut earlier);
-        }
+        keep_as_much_as_all(configs, &self.in_later_states(name, topic), &mut earlier);
         if earlier != restored {
             self.report.topics_with_later_retention.push(name.to_owned());
         }
         earlier
+    }
+
+    /// The topic in each later state. Where it is missing, it has the configs of its deletion.
+    fn in_later_states<'s>(&'s self, name: &str, topic: &Candidate<'_>) -> Vec<LaterTopic<'s>> {
+        let in_later = |states: &'s TwoStates<'s>| {
+            let configs = if has_topic(states.later, name, topic) {
+                configs::configs_in(states.later, name)
+            } else {
+                self.input.before_deletion.get(&topic.id)?.configs.clone()
+            };
+
+            let pending =
+                self.input.earlier_settings.get(name).filter(|_| configs::is_suspended(name, &configs));
+            Some(LaterTopic { states, configs, pending })
+        };
+        self.states.iter().filter_map(in_later).collect()
     }
 
     fn partition_count(&mut self, name: &str, topic: &Candidate<'_>) -> Result<i32, Doubt> {
