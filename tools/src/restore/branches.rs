@@ -3,8 +3,11 @@
 //! Usually that is only the newest one. But if Kafka has truncated a log and continued it, the cluster has run on two branches. A topic may
 //! have got a longer retention on either of them.
 
+use super::choice::histories_elsewhere;
 use super::copy::LogCopy;
+use super::request::RestoreRequest;
 use crate::offline::{Comparison, Relation};
+use kraftlog_core::Offset;
 
 /// The copy that goes furthest on each branch.
 pub(super) struct BranchEnds<'a> {
@@ -31,6 +34,24 @@ impl<'a> BranchEnds<'a> {
             }
         }
         BranchEnds { newest, branches }
+    }
+
+    /// The logs, also on other machines, whose last records are in none of these copies. Each has the offset from which `newest` replaces
+    /// them. They may have been committed, although nothing shows that.
+    pub(super) fn unread_branches(&self, request: &RestoreRequest) -> Vec<(String, Offset)> {
+        let here =
+            request.usable().into_iter().map(|copy| (copy.path.display().to_string(), &copy.report.history));
+        let elsewhere =
+            histories_elsewhere(request, self.newest).map(|(other, history)| (other.name.clone(), history));
+
+        let unread = here.chain(elsewhere).filter_map(|(name, history)| {
+            let has_it = |end: &&LogCopy| {
+                matches!(end.report.history.relation(history), Relation::Equal | Relation::Ahead)
+            };
+            let from = self.newest.report.history.replaces(history)?;
+            (!self.branches.iter().any(has_it)).then_some((name, from))
+        });
+        unread.collect()
     }
 }
 

@@ -73,7 +73,7 @@ impl Fitted {
         let mut input = fit_input::read(disk, request, &image, whole).await?;
         input.random = wanted.random;
         input.later = later.newest.image();
-        input.branches = later.branches.iter().filter_map(|last| last.image.as_ref()).collect();
+        input.branches = later.branch_images().map(|(_, image)| image).collect();
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
         let later_end = later.newest.image().map(|later| later.provenance().end_offset);

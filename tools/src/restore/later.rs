@@ -15,6 +15,7 @@ use kraftlog_image::{Change, ConfigResource, Difference, Event, Image};
 use kraftlog_io::{Disk, IoError};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
 
 /// How far a copy can be replayed.
 #[derive(Debug, Clone)]
@@ -40,15 +41,15 @@ pub(super) enum LaterState {
 #[derive(Debug, Clone)]
 pub(super) struct Later {
     pub(super) newest: LaterState,
-    /// The last states of the logs that the newest one does not continue.
-    pub(super) branches: Vec<LastState>,
+    /// The logs that the newest one does not continue, each with its last state.
+    pub(super) branches: Vec<(PathBuf, LastState)>,
     pub(super) unread: Option<UnreadLogs>,
 }
 
 /// The logs that may have changes which no state has: damaged copies, copies of another history, and those on other machines.
 #[derive(Debug, Clone)]
 pub(super) struct UnreadLogs {
-    /// The end of the last state that was read.
+    /// The end of the last state that was read, or where one of the logs leaves its branch.
     pub(super) from: Offset,
     pub(super) names: Vec<String>,
 }
@@ -90,15 +91,20 @@ impl Later {
     ) -> Result<Later, IoError> {
         let mut branches = Vec::new();
         for copy in &ends.branches {
-            branches.push(last_state(disk, copy, restored_end).await?);
+            branches.push((copy.path.clone(), last_state(disk, copy, restored_end).await?));
         }
 
-        Ok(Later { newest, branches, unread: unread_logs(disk, request, ends.newest).await? })
+        Ok(Later { newest, branches, unread: unread_logs(disk, request, ends, restored_end).await? })
     }
 
     /// The record at which one of the states stops, although its log goes on.
     pub(super) fn stopped_at(&self) -> Option<Offset> {
-        self.newest.last().into_iter().chain(&self.branches).find_map(|last| last.unknown_from)
+        let branches = self.branches.iter().map(|(_, last)| last);
+        self.newest.last().into_iter().chain(branches).find_map(|last| last.unknown_from)
+    }
+
+    pub(super) fn branch_images(&self) -> impl Iterator<Item = (&Path, &Image)> {
+        self.branches.iter().filter_map(|(path, last)| Some((path.as_path(), last.image.as_ref()?)))
     }
 }
 
@@ -126,13 +132,14 @@ pub(super) async fn last_state(
     }
 }
 
-/// `read` is the newest copy whose last state the plan has read.
+/// The plan has read the last states of `ends`.
 async fn unread_logs(
     disk: &dyn Disk,
     request: &RestoreRequest,
-    read: &LogCopy,
+    ends: &BranchEnds<'_>,
+    restored_end: Option<Offset>,
 ) -> Result<Option<UnreadLogs>, IoError> {
-    let position = last_change(read);
+    let position = last_change(ends.newest);
     let mut names = Vec::new();
 
     for found in &request.copies {
@@ -151,7 +158,17 @@ async fn unread_logs(
         let had_more = request.lost_ends.get(&other.name) > Some(&position.1);
         names.extend(((other.last_epoch, other.end) > position || had_more).then(|| other.name.clone()));
     }
-    Ok((!names.is_empty()).then_some(UnreadLogs { from: position.1, names }))
+
+    // Records that were replaced before the restored end have a warning of their own.
+    let mut from = position.1;
+    let branches = ends.unread_branches(request).into_iter();
+    for (name, replaced) in branches.filter(|(_, replaced)| Some(*replaced) >= restored_end) {
+        from = from.min(replaced);
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    Ok((!names.is_empty()).then_some(UnreadLogs { from, names }))
 }
 
 /// Where the changes of a cluster end in this copy. A restore that no controller has led has a high epoch, but knows only its own copy.

@@ -107,6 +107,12 @@ impl RestorePlan {
         self.fitting.fitted()?.later.newest.taken_back()
     }
 
+    /// The copies whose last records a newer log has replaced, each with its last state, if there are surveys. The cluster may have had
+    /// these states, too. So what differs in them is taken back, as for [`later_image`](RestorePlan::later_image).
+    pub fn branch_images(&self) -> impl Iterator<Item = (&std::path::Path, &kraftlog_image::Image)> {
+        self.fitting.fitted().into_iter().flat_map(|fitted| fitted.later.branch_images())
+    }
+
     /// The record at which the last known state stops: it is damaged, lost, or cannot be replayed, or only a log that was not read has it. The
     /// plan knows no change from there on: a later retention is not kept, and a user that was deleted later returns. Tell the operator.
     pub fn later_changes_unknown_from(&self) -> Option<kraftlog_core::Offset> {

@@ -7,6 +7,7 @@ use kraftlog_image::{Acl, Change, ConfigResource, Difference, Image};
 use kraftlog_tools::restore::RestorePlan;
 use serde::Serialize;
 use std::collections::BTreeSet;
+use std::path::Path;
 
 /// So many changes of configs and quotas are in the text. Users and ACLs are all there.
 const SETTINGS_MAX: usize = 20;
@@ -23,7 +24,23 @@ pub(super) struct TakenBack {
 impl TakenBack {
     /// `None` if no later state is known.
     pub(super) fn of(plan: &RestorePlan) -> Option<TakenBack> {
-        let (restored, later) = (plan.image()?, plan.later_image()?);
+        let restored = plan.image()?;
+        let mut all = plan.later_image().map(|later| TakenBack::between(plan, restored, later));
+
+        for (path, branch) in plan.branch_images() {
+            let TakenBack { access, settings } = TakenBack::between(plan, restored, branch);
+            if access.is_empty() && settings.is_empty() {
+                continue;
+            }
+
+            let all = all.get_or_insert_default();
+            add_of_branch(&mut all.access, access, path);
+            add_of_branch(&mut all.settings, settings, path);
+        }
+        all
+    }
+
+    fn between(plan: &RestorePlan, restored: &Image, later: &Image) -> TakenBack {
         let mut taken = TakenBack::default();
 
         // The plan has a line of its own for these.
@@ -62,7 +79,7 @@ impl TakenBack {
         taken
             .access
             .extend(now.difference(&then).map(|acl| format!("This ACL is lost: {}", values::acl(acl))));
-        Some(taken)
+        taken
     }
 
     pub(super) fn lines(&self) -> Vec<String> {
@@ -72,6 +89,14 @@ impl TakenBack {
 
         self.access.iter().chain(shown).cloned().chain(rest).collect()
     }
+}
+
+/// A branch also differs by what the restored log has changed after their last common record. So each line names its copy.
+fn add_of_branch(all: &mut Vec<String>, lines: Vec<String>, copy: &Path) {
+    let known = BTreeSet::from_iter(all.iter().cloned());
+    let new = lines.into_iter().filter(|line| !known.contains(line));
+
+    all.extend(new.map(|line| format!("Compared with the end of {}: {line}", copy.display())));
 }
 
 /// `change` goes from the later state to the restored one.

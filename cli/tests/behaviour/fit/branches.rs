@@ -4,13 +4,12 @@
 //! creates the compacted topic `late-changelog`.
 
 use super::cluster::{batch, succeeded};
-use super::deleted_topic::{Stopped, topic};
+use super::deleted_topic::{SURVEYS, Stopped, id_of, topic};
+use super::split_acls::{ALLOW, add_acl, remove_acl};
 use crate::support::election_batch;
 use kraftlog_codecs::metadata::{
     ArrayBuf, ConfigRecord, MetadataRecord, NoOpRecord, PartitionRecord, RemoveTopicRecord,
 };
-use kraftlog_codecs::partition_metadata::PartitionMetadata;
-use kraftlog_codecs::uuid::Uuid;
 use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
 use kraftlog_io::BackendChoice;
 use serde_json::Value;
@@ -84,13 +83,6 @@ impl<'a> Branch<'a> {
     }
 }
 
-fn id_of(cluster: &Stopped, name: &str) -> Uuid {
-    let is_its_file =
-        |path: &str| path.contains(&format!("/{name}-0")) && path.ends_with("/partition.metadata");
-    let (_, (_, bytes)) = cluster.0.tree().into_iter().find(|(path, _)| is_its_file(path)).unwrap();
-    PartitionMetadata::parse(&bytes.unwrap()).unwrap().topic_id
-}
-
 /// What the topic gets when the suspension ends.
 fn setting<'a>(report: &'a Value, name: &str, key: &str) -> &'a Value {
     topic(report, name)["earlierSettings"].get(key).unwrap_or_else(|| panic!("no {key}: {report:#}"))
@@ -127,7 +119,6 @@ fn a_later_retention_also_counts_if_only_the_committed_end_shows_the_truncation(
     assert_keeps_later_retention(&cluster);
 }
 
-/// The plan read only the truncated log.
 #[test]
 fn the_retentions_in_the_records_that_a_truncated_log_has_lost_count_whichever_log_is_restored() {
     for (voters, words) in [
@@ -178,19 +169,72 @@ fn a_record_that_an_election_has_replaced_adds_no_partition() {
     assert_eq!(topic(&report, "late-changelog")["ends"].as_array().unwrap().len(), 1, "{report:#}");
 }
 
-/// The default of this setting is in the files of the brokers, so it is not known which value keeps more.
 #[test]
-fn a_branch_that_has_not_changed_a_setting_does_not_take_back_the_change_of_the_other_one() {
+fn a_topic_that_was_deleted_after_the_restored_state_keeps_the_retention_of_its_deletion() {
+    for words in ["--at 620", "--older-copy backup --undelete audit", "--older-copy backup"] {
+        let cluster = with_backup();
+        let removal = RemoveTopicRecord { topic_id: id_of(&cluster, "audit"), ..Default::default() };
+        Branch::cut(&cluster, "1", END).set("audit", "retention.ms", Some("-1")).append(removal);
+
+        assert_eq!(setting(&cluster.restore(words), "audit", "retention.ms"), "-1", "{words}");
+    }
+}
+
+/// The default of this setting is in the files of the brokers, so it is not known whether a value keeps more than none.
+#[test]
+fn a_topic_gets_the_value_that_keeps_as_much_as_both_branches_or_stays_suspended() {
     const KEY: &str = "delete.retention.ms";
     const TOPIC: &str = "app-store-changelog";
 
-    for (of_backup, of_truncated) in [(Some("1000"), None), (None, Some("1000"))] {
+    for (of_backup, of_truncated, expected) in [
+        (Some("3000"), Some("2000"), Some("3000")),
+        (Some("1000"), Some("2000"), Some("2000")),
+        (Some("1000"), None, None),
+        (None, Some("1000"), None),
+    ] {
         let cluster = with_backup();
         let common = |dir| Branch::cut(&cluster, dir, END).set(TOPIC, KEY, Some("1000"));
         common("backup").set(TOPIC, KEY, of_backup);
         common("1").elect(ONLY_VOTER).set(TOPIC, KEY, of_truncated);
 
         let report = cluster.restore("--older-copy backup --at 621");
-        assert_eq!(*setting(&report, TOPIC, KEY), Value::Null, "{of_backup:?}");
+        let settings = &topic(&report, TOPIC)["earlierSettings"];
+        assert_eq!(settings[KEY].as_str(), expected, "{settings}");
+        assert_eq!(settings.get("cleanup.policy").is_some(), expected.is_some(), "{settings}");
     }
+}
+
+#[test]
+fn an_acl_that_only_one_branch_has_removed_is_listed_as_taken_back() {
+    for words in ["--older-copy backup --at 621", "backup --older-copy 1"] {
+        let cluster = with_backup();
+        let common = |dir| Branch::cut(&cluster, dir, END).append(add_acl(1, ALLOW, "User:fired", "audit"));
+        common("backup").append(remove_acl(1));
+        common("1").elect(ONLY_VOTER);
+
+        let access = &cluster.restore(words)["takenBack"]["access"];
+        let line = access[0].as_str().unwrap_or_else(|| panic!("{words}: {access}"));
+        assert!(line.starts_with("Compared with the end of backup: This ACL returns"), "{line}");
+        assert!(line.contains("User:fired") && access[1].is_null(), "{access}");
+    }
+}
+
+/// With three voters, nothing shows that the records in `backup` were committed.
+#[test]
+fn a_point_before_replaced_records_that_were_not_read_gives_a_warning() {
+    let cluster = with_backup();
+    Branch::cut(&cluster, "backup", END).set("audit", "retention.ms", Some("-1"));
+    Branch::cut(&cluster, "1", END).elect(THREE_VOTERS);
+    succeeded(cluster.0.shell(
+        "rm -r 13/__cluster_metadata-0 && cp -r backup/__cluster_metadata-0 13/ && rm 13/__cluster_metadata-0/quorum-state",
+    ));
+    cluster.survey();
+
+    let plan = cluster.plan(&format!("{SURVEYS} backup --at 620"));
+    let warning = "no change from offset 621 on, but the log may go on in backup, broker-13.json";
+    assert!(plan.contains(warning) && plan.contains("is short again"), "{plan}");
+
+    let plan = cluster.plan(&format!("{SURVEYS} --older-copy backup --at 620"));
+    assert!(!plan.contains("is short again"), "{plan}");
+    assert_eq!(setting(&cluster.restore("--older-copy backup --at 620"), "audit", "retention.ms"), "-1");
 }
