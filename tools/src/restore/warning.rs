@@ -51,7 +51,7 @@ pub enum RestoreWarning {
     #[non_exhaustive]
     NotUnderstood { finding: Box<Finding> },
     /// See [`RestorePlan::later_changes_unknown_from`](super::RestorePlan::later_changes_unknown_from). `unread` has the names of the
-    /// logs that may go on after the last state that was read. It is empty if the record at `offset` cannot be replayed.
+    /// logs that may have other records from there on than those that were read. It is empty if the record at `offset` cannot be replayed.
     #[non_exhaustive]
     LaterChangesUnknown { offset: Offset, unread: Vec<String> },
     /// The log `name` has records from `from` up to `end`, where the chosen copy has those of a later epoch. An election leaves that, but

@@ -58,12 +58,12 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
         }
         RestoreWarning::LaterChangesUnknown { offset, unread, .. } if unread.is_empty() => format!(
             "The record at offset {offset} cannot be replayed, so this plan knows no change after it. {}",
-            costs_of_unknown_changes()
+            costs_of_unknown_changes("later")
         ),
         RestoreWarning::LaterChangesUnknown { offset, unread, .. } => format!(
-            "This plan knows no change from offset {offset} on, but the log may go on in {}. {}",
+            "From offset {offset} on, the log may go on in {}, and this plan does not know those changes. {}",
             list(unread),
-            costs_of_unknown_changes()
+            costs_of_unknown_changes("there")
         ),
         RestoreWarning::PointInsideBatch { batch, .. } => format!(
             "The point is inside the batch from offset {} to {last}, and the cluster never had only a part of it. For example, a topic can lack a config or an ACL. Use --at {before} for the state before the batch, or --at {last} for the state after it. Otherwise check what the batch changes (kraftlog dump) before clients connect.",
@@ -103,9 +103,9 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
     }
 }
 
-fn costs_of_unknown_changes() -> String {
+fn costs_of_unknown_changes(when: &str) -> String {
     format!(
-        "Users and ACLs that were deleted later return, and are not listed. A retention that was raised later is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
+        "Users and ACLs that were deleted {when} return, and are not listed. A retention that was raised {when} is short again: correct it in {SETTINGS_SCRIPT} before you end the suspension."
     )
 }
 

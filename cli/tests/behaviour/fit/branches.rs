@@ -231,7 +231,7 @@ fn a_point_before_replaced_records_that_were_not_read_gives_a_warning() {
     cluster.survey();
 
     let plan = cluster.plan(&format!("{SURVEYS} backup --at 620"));
-    let warning = "no change from offset 621 on, but the log may go on in backup, broker-13.json";
+    let warning = "From offset 621 on, the log may go on in backup, broker-13.json, and";
     assert!(plan.contains(warning) && plan.contains("is short again"), "{plan}");
 
     let plan = cluster.plan(&format!("{SURVEYS} --older-copy backup --at 620"));

@@ -2,7 +2,7 @@
 
 use super::cluster::{batch, succeeded, topic_id};
 use super::deleted_topic::{SURVEYS, Stopped, id_of};
-use kraftlog_codecs::batch::{Batch, BatchBuilder, BatchOptions};
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
     RemoveAccessControlEntryRecord, RemoveTopicRecord,
@@ -126,14 +126,10 @@ fn the_refusal_is_also_shown_if_only_an_older_copy_has_the_point() {
     let mut value = Vec::new();
     MetadataRecord::from(NoOpRecord::default()).encode(0, &mut value).unwrap();
 
-    // The content of the snapshot does not matter, so it is the zero checkpoint in epoch 1. No CRC covers the epoch.
-    let mut snapshot = cluster.0.read(&format!("{LOG}/00000000000000000000-0000000000.checkpoint"));
-    let mut position = 0;
-    while position < snapshot.len() {
-        let size = Batch::parse(&snapshot[position..]).unwrap().header().size();
-        snapshot[position + 12..position + 16].copy_from_slice(&1_i32.to_be_bytes());
-        position += size;
-    }
+    // Only the topics of the snapshot matter, so it is that of an earlier state.
+    let earlier = Stopped::new("");
+    earlier.restore("--at 620");
+    let snapshot = earlier.0.read(&format!("{LOG}/00000000000000000621-0000000001.checkpoint"));
 
     succeeded(cluster.0.shell(&format!("cp -r 1 backup && rm {LOG}/0*")));
     cluster.0.write(&format!("{LOG}/leader-epoch-checkpoint"), "0\n1\n1 625\n");

@@ -29,7 +29,7 @@ fn damage(cluster: &Cluster, dir: &str, batch_position: usize) {
 #[track_caller]
 fn assert_warns(cluster: &Cluster, options: &str, last: i64, name: &str) {
     let plan = flat(&succeeded(cluster.run(options)));
-    let warning = format!("no change from offset {} on, but the log may go on in {name}.", last + 1);
+    let warning = format!("From offset {} on, the log may go on in {name}, and", last + 1);
     assert!(plan.contains(&warning) && plan.contains("is short again"), "{plan}");
 }
 
