@@ -31,6 +31,8 @@ fn an_earlier_point_gives_no_topic_less_than_it_keeps_at_the_end_of_the_log() {
         "cleanup.policy compact,delete compact - compact",
         "cleanup.policy delete compact - suspended",
         "delete.retention.ms 10 20 - 20",
+        "delete.retention.ms - 1 - suspended",
+        "min.compaction.lag.ms 20 - - suspended",
     ];
 
     for row in table {
@@ -51,6 +53,7 @@ fn an_earlier_point_gives_no_topic_less_than_it_keeps_at_the_end_of_the_log() {
         let settings = &report["fit"]["topics"][0]["earlierSettings"];
         assert_eq!(settings.get(key), (expected != "suspended").then_some(&json!(value(expected))), "{row}");
         assert!(settings.get("cleanup.policy").is_some() || settings.get("retention.ms").is_none(), "{row}");
+        assert_eq!(settings.get("retention.ms").is_none(), expected == "suspended", "{row}");
     }
 }
 

@@ -7,7 +7,8 @@
 //! When the suspension ends, a topic gets the longer of its two retentions: 30 days, if it had 1 day in the restored state and 30 days in
 //! the later one. If it is not known which value keeps more, the setting stays suspended until the operator adds it to the script. That can
 //! happen if one value is a default from the file of a broker. If `cleanup.policy` is `delete` in one state and `compact` in the other, the
-//! retention stays suspended, too. So it does if two branches differ, and it is not known which of them keeps more.
+//! retention stays suspended, too. If the setting is never suspended, such as `delete.retention.ms`, the policy and the retention stay
+//! suspended in its place.
 
 use super::configs::{EarlierSettings, SUSPENDED_SETTINGS, TopicConfigs, UNCLEAN_ELECTION};
 use kraftlog_image::effects::{CLEANUP_POLICY, RETENTION_SETTINGS, brokers_with_configs, may_delete_records};
@@ -37,31 +38,10 @@ pub(super) struct LaterTopic<'a> {
     pub(super) pending: Option<&'a EarlierSettings>,
 }
 
-/// Changes `earlier` so that a topic with these `configs` keeps all records that it keeps in any of the `later` states.
-pub(super) fn keep_as_much_as_all(
-    configs: &TopicConfigs,
-    later: &[LaterTopic<'_>],
-    earlier: &mut EarlierSettings,
-) {
-    for topic in later {
-        topic.keep_as_much(configs, earlier);
-    }
-
-    // If it is not known which of two values keeps more, one state has replaced the value of another.
-    let is_replaced = |topic: &LaterTopic<'_>| {
-        let mut again = earlier.clone();
-        topic.keep_as_much(configs, &mut again);
-        again != *earlier
-    };
-    if later.iter().any(is_replaced) {
-        stay_suspended(earlier);
-    }
-}
-
 impl<'a> LaterTopic<'a> {
-    /// Of two values, the topic gets the one that keeps more. If that is not known, a suspended key stays suspended, and any other one
-    /// gets the later value.
-    fn keep_as_much(&self, configs: &TopicConfigs, earlier: &mut EarlierSettings) {
+    /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. A value is only
+    /// replaced by one that is known to keep more, so the topic still keeps as much as in another later state.
+    pub(super) fn keep_as_much(&self, configs: &TopicConfigs, earlier: &mut EarlierSettings) {
         let before = earlier.clone();
 
         for key in RETENTION_SETTINGS {
@@ -90,28 +70,21 @@ impl<'a> LaterTopic<'a> {
                 continue;
             }
 
-            let longer = match Vec::from_iter(pairs)[..] {
-                [(restored, Some(later))] if !is_suspended || !keeps_less(Some(later), restored) => {
-                    Some(later)
+            match Vec::from_iter(pairs)[..] {
+                [(restored, Some(later))] if !keeps_less(Some(later), restored) => {
+                    earlier.insert(key.to_owned(), Some(later.to_owned()))
                 }
-                _ => None,
-            };
-            match longer {
-                None if is_suspended => earlier.remove(key),
-                longer => earlier.insert(key.to_owned(), longer.map(str::to_owned)),
+                _ if is_suspended => earlier.remove(key),
+                // This key removes no record while the policy and the retention are suspended.
+                _ => earlier.remove(CLEANUP_POLICY),
             };
         }
 
         // The suspended policy is `delete`, so a limit would remove records of a topic that was compacted.
         if !earlier.contains_key(CLEANUP_POLICY) {
-            stay_suspended(earlier);
+            earlier.retain(|key, _| key == UNCLEAN_ELECTION);
         }
     }
-}
-
-/// With the suspended policy and retention, no record is removed.
-fn stay_suspended(earlier: &mut EarlierSettings) {
-    earlier.retain(|key, _| key == UNCLEAN_ELECTION);
 }
 
 /// The value for a topic without configs. No topic has the empty name.

@@ -6,7 +6,7 @@ use super::doubt::Doubt;
 use super::fitter::{Fitter, TopicPast};
 use super::identity::Candidate;
 use super::input::old_replicas;
-use super::later_settings::{LaterTopic, TwoStates, keep_as_much_as_all};
+use super::later_settings::{LaterTopic, TwoStates};
 use super::partition::Shape;
 use super::report::FittedTopic;
 use kraftlog_image::Image;
@@ -110,7 +110,9 @@ impl<'a> Fitter<'a> {
         }
 
         let restored = earlier.clone();
-        keep_as_much_as_all(configs, &self.in_later_states(name, topic), &mut earlier);
+        for later in self.in_later_states(name, topic) {
+            later.keep_as_much(configs, &mut earlier);
+        }
         if earlier != restored {
             self.report.topics_with_later_retention.push(name.to_owned());
         }
