@@ -80,7 +80,7 @@ pub(super) fn sentence(warning: &RestoreWarning, address: &str) -> String {
             nodes("controller", controllers)
         ),
         RestoreWarning::ReplacedRecords { name, from, end, is_here, .. } => format!(
-            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal. But if a controller has truncated its log at damage, they may be committed, also a longer retention or the removal of an ACL. To keep them, {}name that log directory with --older-copy.",
+            "The records from offset {from} to {} in {name} do not come back: the chosen copy has a later epoch there. After an election, this is normal. But if a controller has truncated its log at damage, they may be committed. For example, they may have raised a retention or removed an ACL. To keep them, {}name that log directory with --older-copy.",
             end.0 - 1,
             if *is_here { "" } else { "copy the log of that report to this machine, and " }
         ),
