@@ -78,6 +78,8 @@ impl Acl {
     pub const PREFIXED: i8 = 4;
     /// The permission type that forbids.
     pub const DENY: i8 = 2;
+    /// The permission type that allows.
+    pub const ALLOW: i8 = 3;
 
     pub(crate) fn of(record: &AccessControlEntryRecord<'_>) -> Acl {
         Acl {

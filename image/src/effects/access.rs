@@ -3,8 +3,8 @@
 use crate::security::Acl;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-const ANY_NAME: &str = "*";
-const ANY_PRINCIPAL: &str = "User:*";
+pub(super) const ANY_NAME: &str = "*";
+pub(super) const ANY_PRINCIPAL: &str = "User:*";
 
 /// Kafka's codes of operations.
 const ALL: i8 = 2;

@@ -5,12 +5,12 @@
 //!
 //! To decide what is held, a resource without an ACL counts as closed. What happens only with `allow.everyone.if.no.acl.found` gets a mark.
 
-use super::acl_index::{AclIndex, Scope};
 use super::effect::Effect;
 use super::examples::Examples;
 use super::plan::Item;
 use super::stage::Stage;
 use crate::wire::Alteration;
+use kraftlog_core::image::effects::internal::{AclIndex, Scope};
 use kraftlog_core::image::effects::{Access, AccessRequest, access};
 use kraftlog_core::image::{Acl, Image};
 use std::collections::{BTreeSet, HashSet};

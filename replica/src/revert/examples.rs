@@ -3,15 +3,13 @@
 //! An effect needs a request to which certain ACLs apply, and others do not. Of the requests to which the first ones apply, the one
 //! with a name and a principal that no ACL has meets the fewest others. So only hosts and operations must be tried one by one.
 
-use super::acl_index::{AclIndex, Scope};
+use kraftlog_core::image::effects::internal::{AclIndex, Scope};
 use kraftlog_core::image::effects::{AccessRequest, HostRange};
 use kraftlog_core::image::{Acl, Image, Topic};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::ops::RangeInclusive;
 
-/// The only resource of its type.
-const CLUSTER_NAME: &str = "kafka-cluster";
 /// Kafka's codes from READ to TWO_PHASE_COMMIT.
 const OPERATIONS: RangeInclusive<i8> = 3..=15;
 /// A topic that exists is a better example, but is not needed to find an effect.
@@ -40,21 +38,12 @@ impl<'a> Examples<'a> {
 
     /// The names of some resources in `scope`. The last one has only the ACLs that all of them have.
     pub(super) fn names(&self, scope: Scope<'_>) -> Vec<String> {
-        if !scope.is_prefix {
-            return vec![scope.name.to_owned()];
-        }
-        if scope.resource_type == Acl::CLUSTER && scope.has_name(CLUSTER_NAME) {
-            return vec![CLUSTER_NAME.to_owned()];
-        }
-
-        let topics = if scope.resource_type == Acl::TOPIC { &self.topics[..] } else { &[] };
+        let has_topics = scope.is_prefix && scope.resource_type == Acl::TOPIC;
+        let topics = if has_topics { &self.topics[..] } else { &[] };
         let topics = topics[topics.partition_point(|name| *name < scope.name)..].iter().take(TOPICS_MAX);
         let topics = topics.filter(|name| scope.has_name(name)).map(|name| (*name).to_owned());
 
-        let endings = ('x'..='z').chain('0'..='9').chain('A'..='Z').chain('\u{c0}'..=char::MAX);
-        let is_unused =
-            |name: &String| self.states.iter().all(|state| !state.has_name_from(scope.resource_type, name));
-        topics.chain(endings.map(|ending| format!("{}{ending}", scope.name)).find(is_unused)).collect()
+        topics.chain(scope.plain_name(&self.states)).collect()
     }
 
     /// A request in `scope` that all of `acls` match, and that passes `test`.

@@ -42,7 +42,6 @@
 //! ```
 
 mod access;
-mod acl_index;
 mod acls;
 mod apply;
 mod binding;

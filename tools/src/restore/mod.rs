@@ -22,7 +22,7 @@
 //! - `fit/`: from an image and surveys to records, without I/O; `fit_input`: what it gets; `fitting`, `fitted`: its place in a plan;
 //! - `repetition`: whether the node has the result of this fit already;
 //! - `source`, `snapshot_state`: an earlier point, or no copy at all; `split_batch`: the points that are refused;
-//! - `later`, `branches`: what the logs show beyond that state; `resource_acls`: which resources have no ACL in a state;
+//! - `later`, `branches`: what the logs show beyond that state;
 //! - `summary`, `settings_script`, `json_file`: the files beside the restored log;
 //! - `broker/`: what each broker does before its start (`BrokerJoin`); `ends`: whether the running cluster has all records.
 //!
@@ -103,8 +103,6 @@ mod reach;
 #[cfg(feature = "image")]
 mod repetition;
 mod request;
-#[cfg(feature = "image")]
-mod resource_acls;
 mod result;
 #[cfg(feature = "image")]
 mod risks;

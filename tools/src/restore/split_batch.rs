@@ -1,9 +1,9 @@
 //! The points inside a batch that are refused, because their state can lose records or grant access.
 
 use super::error::RestoreError;
-use super::resource_acls::ResourceAcls;
 use crate::offline::{Point, StateError, state_at};
 use kraftlog_core::Offset;
+use kraftlog_image::effects::internal::{AclIndex, Scope};
 use kraftlog_image::{Acl, Image};
 use kraftlog_io::{Disk, IoError};
 use std::ops::Range;
@@ -33,30 +33,26 @@ pub(super) async fn refuse_half_changed_access(
     }
 
     // A state gives no access to the records of a topic that it lacks, whatever its ACLs are.
-    let mut ends = states_before_and_after(disk, dir, batch).await?;
-    ends.retain(|end| image.topics().iter().all(|topic| end.topics().by_id(topic.id()).is_some()));
+    let has_topics =
+        |end: &Image| image.topics().iter().all(|topic| end.topics().by_id(topic.id()).is_some());
 
-    if may_grant_more(image, &ends) {
-        return Err(RestoreError::PointInsideAclChange { batch: batch.clone() });
-    }
-    Ok(())
-}
-
-/// Leaves out a state that cannot be replayed.
-async fn states_before_and_after(
-    disk: &dyn Disk,
-    dir: &Path,
-    batch: &Range<Offset>,
-) -> Result<Vec<Image>, IoError> {
-    let mut states = Vec::new();
+    let mut ends = Vec::new();
     for end in [batch.start, batch.end] {
-        match state_at(disk, dir, Point::Offset(end - 1), &|_| {}).await {
-            Ok(state) => states.push(state.image),
-            Err(StateError::Io(error)) => return Err(error),
-            Err(_) => {}
+        ends.extend(state_before(disk, dir, end).await?.filter(has_topics));
+        if !may_grant_more(image, &ends) {
+            return Ok(());
         }
     }
-    Ok(states)
+    Err(RestoreError::PointInsideAclChange { batch: batch.clone() })
+}
+
+/// `None` if it cannot be replayed.
+async fn state_before(disk: &dyn Disk, dir: &Path, end: Offset) -> Result<Option<Image>, IoError> {
+    match state_at(disk, dir, Point::Offset(end - 1), &|_| {}).await {
+        Ok(state) => Ok(Some(state.image)),
+        Err(StateError::Io(error)) => Err(error),
+        Err(_) => Ok(None),
+    }
 }
 
 /// False only if, for each request that `image` grants, at least one of the `ends` grants it, too. That holds for both values of
@@ -73,24 +69,17 @@ fn may_grant_more(image: &Image, ends: &[Image]) -> bool {
 ///
 /// If two patterns have a resource in common, one of them has all resources of the other. So one example for each pattern is enough.
 fn opens_a_resource(image: &Image, ends: &[Image]) -> bool {
-    let (at_point, at_ends) = (ResourceAcls::of(image), Vec::from_iter(ends.iter().map(ResourceAcls::of)));
+    let at_point = AclIndex::new(image.acls().values());
+    let at_ends = Vec::from_iter(ends.iter().map(|end| AclIndex::new(end.acls().values())));
+    let states = Vec::from_iter(at_ends.iter().chain([&at_point]));
 
     ends.iter().flat_map(|end| only_in(end, image)).any(|acl| {
-        let name = example_resource(acl);
-        at_point.is_open(acl.resource_type, &name)
-            && at_ends.iter().all(|end| !end.is_open(acl.resource_type, &name))
+        let is_open_only_at_point = |name: String| {
+            at_point.is_open(acl.resource_type, &name)
+                && at_ends.iter().all(|end| !end.is_open(acl.resource_type, &name))
+        };
+        Scope::of(acl).plain_name(&states).is_none_or(is_open_only_at_point)
     })
-}
-
-/// A name to which `acl` applies, but no narrower pattern.
-fn example_resource(acl: &Acl) -> String {
-    const UNUSED: char = char::MAX;
-
-    match (acl.pattern_type, acl.resource_name.as_str()) {
-        (Acl::PREFIXED, prefix) => format!("{prefix}{UNUSED}"),
-        (_, "*") => UNUSED.to_string(),
-        (_, name) => name.to_owned(),
-    }
 }
 
 fn only_in<'a>(image: &'a Image, other: &'a Image) -> impl Iterator<Item = &'a Acl> {
@@ -108,7 +97,6 @@ mod tests {
     use kraftlog_image::effects::{AccessRequest, access};
     use std::net::Ipv4Addr;
 
-    const ALLOW: i8 = 3;
     /// No ACL of the test has this operation.
     const WRITE: i8 = 4;
     const PATTERNS: [(&str, i8); 6] = [
@@ -138,7 +126,7 @@ mod tests {
                     principal: random.choice(["User:*", "User:guest"]).unwrap(),
                     host: "*",
                     operation: AccessRequest::READ,
-                    permission_type: random.choice([ALLOW, Acl::DENY]).unwrap(),
+                    permission_type: random.choice([Acl::ALLOW, Acl::DENY]).unwrap(),
                     ..Default::default()
                 }
                 .into(),

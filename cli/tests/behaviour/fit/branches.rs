@@ -5,12 +5,13 @@
 
 use super::cluster::{batch, succeeded};
 use super::deleted_topic::{SURVEYS, Stopped, id_of, topic};
-use super::split_acls::{ALLOW, add_acl, remove_acl};
+use super::split_acls::{add_acl, remove_acl};
 use crate::support::election_batch;
 use kraftlog_codecs::metadata::{
     ArrayBuf, ConfigRecord, MetadataRecord, NoOpRecord, PartitionRecord, RemoveTopicRecord,
 };
 use kraftlog_core::{LogConfig, MetadataDir, MetadataLog};
+use kraftlog_image::Acl;
 use kraftlog_io::BackendChoice;
 use serde_json::Value;
 
@@ -208,7 +209,8 @@ fn a_topic_gets_the_value_that_keeps_as_much_as_both_branches_or_stays_suspended
 fn an_acl_that_only_one_branch_has_removed_is_listed_as_taken_back() {
     for words in ["--older-copy backup --at 621", "backup --older-copy 1"] {
         let cluster = with_backup();
-        let common = |dir| Branch::cut(&cluster, dir, END).append(add_acl(1, ALLOW, "User:fired", "audit"));
+        let common =
+            |dir| Branch::cut(&cluster, dir, END).append(add_acl(1, Acl::ALLOW, "User:fired", "audit"));
         common("backup").append(remove_acl(1));
         common("1").elect(ONLY_VOTER);
 

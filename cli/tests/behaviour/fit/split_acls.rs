@@ -10,7 +10,6 @@ use kraftlog_codecs::metadata::{
 use kraftlog_image::Acl;
 use kraftlog_image::effects::AccessRequest;
 
-pub(super) const ALLOW: i8 = 3;
 const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
 /// The first offset after the records of the fixture.
 const END: i64 = 621;
@@ -43,7 +42,8 @@ fn with_batch(split: impl FnOnce(&Stopped) -> Vec<MetadataRecord<'static>>) -> S
     let cluster = Stopped::new("");
     let mut bytes = cluster.0.read(SEGMENT);
 
-    for (base, records) in [(END, vec![add_acl(1, ALLOW, "User:admin", "audit")]), (END + 1, split(&cluster))]
+    for (base, records) in
+        [(END, vec![add_acl(1, Acl::ALLOW, "User:admin", "audit")]), (END + 1, split(&cluster))]
     {
         let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(base, 1, 1_798_447_940_000));
         for record in records {
@@ -75,7 +75,7 @@ fn assert_accepted(cluster: &Stopped) {
 }
 
 fn everybody() -> MetadataRecord<'static> {
-    add_acl(2, ALLOW, "User:*", "audit")
+    add_acl(2, Acl::ALLOW, "User:*", "audit")
 }
 
 fn guest(permission: i8) -> MetadataRecord<'static> {
@@ -86,14 +86,14 @@ fn guest(permission: i8) -> MetadataRecord<'static> {
 fn a_point_between_an_acl_that_allows_and_one_that_denies_is_refused() {
     assert_refused(&with_batch(|_| vec![everybody(), guest(Acl::DENY)]), "");
     assert_accepted(&with_batch(|_| vec![guest(Acl::DENY), everybody()]));
-    assert_accepted(&with_batch(|_| vec![everybody(), guest(ALLOW)]));
+    assert_accepted(&with_batch(|_| vec![everybody(), guest(Acl::ALLOW)]));
 }
 
 /// With `allow.everyone.if.no.acl.found`, everybody could use `audit` at the point, but neither before nor after the batch.
 #[test]
 fn a_point_between_the_last_acl_of_a_topic_and_its_next_one_is_refused() {
-    assert_refused(&with_batch(|_| vec![remove_acl(1), guest(ALLOW)]), "");
-    assert_accepted(&with_batch(|_| vec![remove_acl(1), add_acl(2, ALLOW, "User:guest", "orders")]));
+    assert_refused(&with_batch(|_| vec![remove_acl(1), guest(Acl::ALLOW)]), "");
+    assert_accepted(&with_batch(|_| vec![remove_acl(1), add_acl(2, Acl::ALLOW, "User:guest", "orders")]));
 }
 
 #[test]

@@ -4,9 +4,9 @@ use super::configs::Internal;
 use super::input::FitInput;
 use super::report::{FitReport, FittedTopic, OpenTopics};
 use crate::offline::{Authorization, Survey};
-use crate::restore::resource_acls::ResourceAcls;
 use kraftlog_codecs::features::Feature;
 use kraftlog_image::Acl;
+use kraftlog_image::effects::internal::AclIndex;
 
 /// Comes after all topics.
 pub(super) fn add(input: &FitInput<'_>, report: &mut FitReport) {
@@ -25,8 +25,8 @@ fn open_topics(input: &FitInput<'_>, topics: &[FittedTopic]) -> Option<OpenTopic
         return None;
     }
 
-    let (restored, later) =
-        (ResourceAcls::of(input.image), Vec::from_iter(input.later_states().map(ResourceAcls::of)));
+    let restored = AclIndex::new(input.image.acls().values());
+    let later = Vec::from_iter(input.later_states().map(|later| AclIndex::new(later.acls().values())));
     let may_have_had_acls = |topic: &FittedTopic| {
         // The ACLs of a deleted topic may have been removed with it.
         let has_unknown_acls = topic.is_adopted && (topic.is_undeleted || !topic.has_last_configs);

@@ -1,38 +1,40 @@
 //! Finds the ACLs that concern a resource or a principal, without a look at all others.
 
-use kraftlog_core::image::Acl;
+use super::access::{ANY_NAME, ANY_PRINCIPAL};
+use crate::security::Acl;
 use std::collections::{BTreeMap, BTreeSet};
 
-const ANY_NAME: &str = "*";
-const ANY_PRINCIPAL: &str = "User:*";
+/// The only resource of its type.
+const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// The principal, the type of the resource, and its name or prefix. Each ACL is there with its principal, and also without one.
 type Key<'a> = (Option<&'a str>, i8, &'a str);
 
-pub(super) struct AclIndex<'a> {
+#[derive(Debug)]
+pub struct AclIndex<'a> {
     acls: BTreeMap<Key<'a>, Vec<&'a Acl>>,
     prefix_lens: BTreeSet<usize>,
 }
 
 /// The resources and the principals to which an ACL applies, or several ACLs at once.
-#[derive(Clone, Copy)]
-pub(super) struct Scope<'a> {
-    pub(super) resource_type: i8,
-    pub(super) name: &'a str,
+#[derive(Debug, Clone, Copy)]
+pub struct Scope<'a> {
+    pub resource_type: i8,
+    pub name: &'a str,
     /// The name `*` is the empty prefix.
-    pub(super) is_prefix: bool,
+    pub is_prefix: bool,
     /// `None` for all.
-    pub(super) principal: Option<&'a str>,
+    pub principal: Option<&'a str>,
 }
 
 impl<'a> AclIndex<'a> {
-    pub(super) fn new(acls: impl IntoIterator<Item = &'a Acl>) -> AclIndex<'a> {
+    pub fn new(acls: impl IntoIterator<Item = &'a Acl>) -> AclIndex<'a> {
         let mut index = AclIndex { acls: BTreeMap::new(), prefix_lens: BTreeSet::new() };
         index.extend(acls);
         index
     }
 
-    pub(super) fn extend(&mut self, acls: impl IntoIterator<Item = &'a Acl>) {
+    pub fn extend(&mut self, acls: impl IntoIterator<Item = &'a Acl>) {
         for acl in acls {
             let scope = Scope::of(acl);
             for principal in [None, Some(acl.principal.as_str())] {
@@ -43,7 +45,7 @@ impl<'a> AclIndex<'a> {
     }
 
     /// The ACLs that apply to a part of `scope`, each with that part.
-    pub(super) fn overlapping<'s>(&'s self, scope: Scope<'s>) -> impl Iterator<Item = (&'a Acl, Scope<'s>)> {
+    pub fn overlapping<'s>(&'s self, scope: Scope<'s>) -> impl Iterator<Item = (&'a Acl, Scope<'s>)> {
         let acls: &'s BTreeMap<Key<'s>, Vec<&'a Acl>> = &self.acls;
         let Scope { resource_type, name, is_prefix, principal } = scope;
 
@@ -65,7 +67,7 @@ impl<'a> AclIndex<'a> {
     }
 
     /// The ACLs of one resource. With a principal, only those that apply to it.
-    pub(super) fn on<'s>(
+    pub fn on<'s>(
         &'s self,
         resource_type: i8,
         name: &'s str,
@@ -74,21 +76,26 @@ impl<'a> AclIndex<'a> {
         self.overlapping(Scope { resource_type, name, is_prefix: false, principal }).map(|(acl, _)| acl)
     }
 
+    /// True if no ACL applies to this resource. With `allow.everyone.if.no.acl.found`, everybody may use it.
+    pub fn is_open(&self, resource_type: i8, name: &str) -> bool {
+        !self.on(resource_type, name, None).any(|acl| acl.has_resource(resource_type, name))
+    }
+
     /// True if an ACL has a name or a prefix that begins like this.
-    pub(super) fn has_name_from(&self, resource_type: i8, start: &str) -> bool {
+    fn has_name_from(&self, resource_type: i8, start: &str) -> bool {
         let acls: &BTreeMap<Key<'_>, _> = &self.acls;
         let next = acls.range((None, resource_type, start)..).next();
         next.is_some_and(|(key, _)| (key.0, key.1) == (None, resource_type) && key.2.starts_with(start))
     }
 
-    pub(super) fn has_principal(&self, principal: &str) -> bool {
+    pub fn has_principal(&self, principal: &str) -> bool {
         let acls: &BTreeMap<Key<'_>, _> = &self.acls;
         acls.range((Some(principal), i8::MIN, "")..).next().is_some_and(|(key, _)| key.0 == Some(principal))
     }
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn of(acl: &'a Acl) -> Scope<'a> {
+    pub fn of(acl: &'a Acl) -> Scope<'a> {
         let is_prefix = acl.pattern_type == Acl::PREFIXED;
         let has_all = !is_prefix && acl.resource_name == ANY_NAME;
 
@@ -100,16 +107,31 @@ impl<'a> Scope<'a> {
         }
     }
 
-    pub(super) fn of_everybody(self) -> Scope<'a> {
+    pub fn of_everybody(self) -> Scope<'a> {
         Scope { principal: None, ..self }
     }
 
-    pub(super) fn has_name(self, name: &str) -> bool {
+    pub fn has_name(self, name: &str) -> bool {
         if self.is_prefix { name.starts_with(self.name) } else { name == self.name }
     }
 
+    /// The name of a resource that has, in each of the `states`, only the ACLs that all resources of this scope have.
+    pub fn plain_name(self, states: &[&AclIndex<'_>]) -> Option<String> {
+        if !self.is_prefix {
+            return Some(self.name.to_owned());
+        }
+        if self.resource_type == Acl::CLUSTER && self.has_name(CLUSTER_NAME) {
+            return Some(CLUSTER_NAME.to_owned());
+        }
+
+        let endings = ('x'..='z').chain('0'..='9').chain('A'..='Z').chain('\u{c0}'..=char::MAX);
+        let is_unused =
+            |name: &String| states.iter().all(|state| !state.has_name_from(self.resource_type, name));
+        endings.map(|ending| format!("{}{ending}", self.name)).find(is_unused)
+    }
+
     /// What both have. They are of one type of resources.
-    pub(super) fn shared(self, other: Scope<'a>) -> Option<Scope<'a>> {
+    pub fn shared(self, other: Scope<'a>) -> Option<Scope<'a>> {
         let includes = |outer: Scope<'_>, inner: Scope<'_>| {
             outer.has_name(inner.name) && (outer.is_prefix || !inner.is_prefix)
         };
