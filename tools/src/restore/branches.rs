@@ -3,11 +3,10 @@
 //! Usually that is only the newest one. But if Kafka has truncated a log and continued it, the cluster has run on two branches. A topic may
 //! have got a longer retention on either of them.
 
-use super::choice::histories_elsewhere;
+use super::choice::{ReplacedLog, replaced_logs};
 use super::copy::LogCopy;
 use super::request::RestoreRequest;
-use crate::offline::{Comparison, Relation};
-use kraftlog_core::Offset;
+use crate::offline::{Comparison, History, Relation};
 
 /// The copy that goes furthest on each branch.
 pub(super) struct BranchEnds<'a> {
@@ -36,22 +35,14 @@ impl<'a> BranchEnds<'a> {
         BranchEnds { newest, branches }
     }
 
-    /// The logs, also on other machines, whose last records are in none of these copies. Each has the offset from which `newest` replaces
-    /// them. They may have been committed, although nothing shows that.
-    pub(super) fn unread_branches(&self, request: &RestoreRequest) -> Vec<(String, Offset)> {
-        let here =
-            request.usable().into_iter().map(|copy| (copy.path.display().to_string(), &copy.report.history));
-        let elsewhere =
-            histories_elsewhere(request, self.newest).map(|(other, history)| (other.name.clone(), history));
-
-        let unread = here.chain(elsewhere).filter_map(|(name, history)| {
-            let has_it = |end: &&LogCopy| {
-                matches!(end.report.history.relation(history), Relation::Equal | Relation::Ahead)
-            };
-            let from = self.newest.report.history.replaces(history)?;
-            (!self.branches.iter().any(has_it)).then_some((name, from))
-        });
-        unread.collect()
+    /// The logs, also on other machines, whose last records `newest` replaces, and no branch has. These records may have been committed,
+    /// although nothing shows that.
+    pub(super) fn unread_branches(
+        &self,
+        request: &'a RestoreRequest,
+    ) -> impl Iterator<Item = ReplacedLog<'a>> {
+        replaced_logs(request, self.newest)
+            .filter(|log| !self.branches.iter().any(|end| has_last_record(end, log.history)))
     }
 }
 
@@ -63,11 +54,14 @@ pub(super) fn same_history<'a>(compared: &'a [(&LogCopy, Comparison)]) -> impl I
         .map(|(other, _)| *other)
 }
 
+/// True if the log of `copy` ends with the last record of `other`, or goes on after it.
+pub(super) fn has_last_record(copy: &LogCopy, other: &History) -> bool {
+    matches!(copy.report.history.relation(other), Relation::Equal | Relation::Ahead)
+}
+
 /// Also true if they end with the same record, or if `copy` ends before the log of `end` begins.
 fn continues(end: &LogCopy, copy: &LogCopy) -> bool {
-    match end.report.history.relation(&copy.report.history) {
-        Relation::Equal | Relation::Ahead => true,
-        Relation::Unknown => end.end >= copy.end,
-        _ => false,
-    }
+    let history = &copy.report.history;
+    has_last_record(end, history)
+        || (end.report.history.relation(history) == Relation::Unknown && end.end >= copy.end)
 }

@@ -154,7 +154,7 @@ async fn refuse_other_history(
 }
 
 /// The copies on other machines that may be of the same cluster as `copy`, and whose epochs are known.
-pub(super) fn histories_elsewhere<'a>(
+fn histories_elsewhere<'a>(
     request: &'a RestoreRequest,
     copy: &'a LogCopy,
 ) -> impl Iterator<Item = (&'a CopyPosition, &'a History)> {
@@ -163,6 +163,33 @@ pub(super) fn histories_elsewhere<'a>(
         .iter()
         .filter(|other| other.cluster_id.is_none() || other.cluster_id == copy.report.cluster_id)
         .filter_map(|other| Some((other, request.histories.get(&other.name)?)))
+}
+
+/// A log in place of whose last records another one has a later epoch.
+pub(super) struct ReplacedLog<'a> {
+    pub(super) name: String,
+    /// `None` if it is on another machine.
+    pub(super) copy: Option<&'a LogCopy>,
+    pub(super) history: &'a History,
+    /// Its first record that is replaced.
+    pub(super) from: Offset,
+}
+
+/// The logs whose last records `newer` replaces. Those on this machine come first.
+pub(super) fn replaced_logs<'a>(
+    request: &'a RestoreRequest,
+    newer: &'a LogCopy,
+) -> impl Iterator<Item = ReplacedLog<'a>> {
+    let here = request
+        .usable()
+        .into_iter()
+        .map(|copy| (copy.path.display().to_string(), Some(copy), &copy.report.history));
+    let elsewhere =
+        histories_elsewhere(request, newer).map(|(other, history)| (other.name.clone(), None, history));
+
+    here.chain(elsewhere).filter_map(|(name, copy, history)| {
+        Some(ReplacedLog { name, copy, history, from: newer.report.history.replaces(history)? })
+    })
 }
 
 /// Refuses if the files of another directory prove that it had records that the newest copy lacks.

@@ -3,7 +3,7 @@
 use super::copy::LogCopy;
 use super::error::RestoreError;
 use super::fit::{Fit, FitInput, GuardRequest, LastFit, NewDirectoryId};
-use super::later;
+use super::later::{self, Later};
 use super::request::RestoreRequest;
 use super::source::RestoreSource;
 use super::summary::FitSummary;
@@ -20,11 +20,14 @@ pub(super) async fn read<'a>(
     request: &'a RestoreRequest,
     image: &'a Image,
     whole: &LogCopy,
+    later: &'a Later,
 ) -> Result<FitInput<'a>, RestoreError> {
     let mut input = FitInput::new(image, &request.surveys);
     input.choices = request.choices.clone();
     input.is_earlier_state = matches!(request.source, RestoreSource::At(_));
     input.authorization = Authorization::of(&request.config);
+    input.later = later.newest.image();
+    input.branches = later.branch_images().map(|(_, image)| image).collect();
 
     let newest = request.usable().into_iter().take(1).chain([whole]).flat_map(|copy| copy.brokers.keys());
     input.other_brokers = newest.map(|id| id.0).chain(request.other_brokers.iter().map(|id| id.0)).collect();
@@ -41,8 +44,9 @@ pub(super) async fn read<'a>(
     removals.await?;
 
     let mut replicas = request.surveys.iter().flat_map(Survey::replicas);
-    let may_be_earlier = input.is_earlier_state || request.older_copy.is_some();
-    if may_be_earlier || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
+    let has_later = input.later.is_some() || !input.branches.is_empty();
+    let is_earlier = input.is_earlier_state || (request.older_copy.is_some() && has_later);
+    if is_earlier || !input.choices.undelete.is_empty() || replicas.any(Replica::is_set_aside) {
         input.before_deletion = later::deleted_topics(disk, &request.usable()).await?;
     }
 

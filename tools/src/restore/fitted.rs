@@ -70,10 +70,8 @@ impl Fitted {
 
         // The fit refuses an image without a metadata.version.
         let image = state.image().cloned().unwrap_or_default();
-        let mut input = fit_input::read(disk, request, &image, whole).await?;
+        let mut input = fit_input::read(disk, request, &image, whole, &later).await?;
         input.random = wanted.random;
-        input.later = later.newest.image();
-        input.branches = later.branch_images().map(|(_, image)| image).collect();
 
         let fit = fit(&input).map_err(RestoreError::Fit)?;
         let later_end = later.newest.image().map(|later| later.provenance().end_offset);

@@ -161,11 +161,10 @@ async fn unread_logs(
 
     // Records that were replaced before the restored end have a warning of their own.
     let mut from = position.1;
-    let branches = ends.unread_branches(request).into_iter();
-    for (name, replaced) in branches.filter(|(_, replaced)| Some(*replaced) >= restored_end) {
-        from = from.min(replaced);
-        if !names.contains(&name) {
-            names.push(name);
+    for log in ends.unread_branches(request).filter(|log| Some(log.from) >= restored_end) {
+        from = from.min(log.from);
+        if !names.contains(&log.name) {
+            names.push(log.name);
         }
     }
     Ok((!names.is_empty()).then_some(UnreadLogs { from, names }))

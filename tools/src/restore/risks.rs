@@ -1,6 +1,6 @@
 //! Decides what an operator must know about a plan that is not refused. It does no I/O, and has no words for the operator.
 
-use super::choice::histories_elsewhere;
+use super::choice::{ReplacedLog, replaced_logs};
 use super::copy::LogCopy;
 use super::fit::FitReport;
 use super::info_report::fields::OwnerRole;
@@ -169,42 +169,31 @@ fn warnings(
 
 /// The longest log whose last records the restored one replaces, unless the plan lists them as missing.
 fn replaced_records(plan: &RestorePlan, request: &RestoreRequest) -> Option<RestoreWarning> {
-    let elsewhere = histories_elsewhere(request, &plan.chosen)
-        .map(|(other, history)| (other.name.clone(), history, false));
-    let here = unlisted_copies(plan, request)
-        .map(|copy| (copy.path.display().to_string(), &copy.report.history, true));
+    // A restore to an earlier point takes the records after that point back in any case.
+    let ReplacedLog { name, copy, history, from } = replaced_logs(request, &plan.chosen)
+        .filter(|log| log.from < plan.chosen.end && !log.copy.is_some_and(|copy| is_listed(plan, copy)))
+        .max_by_key(|log| (log.history.position(), log.copy.is_some()))?;
 
-    let replaced = elsewhere.chain(here).filter_map(|(name, other, is_here)| {
-        // A restore to an earlier point takes these records back in any case.
-        let from = plan.chosen.report.history.replaces(other).filter(|from| *from < plan.chosen.end)?;
-        Some((other.position(), RestoreWarning::ReplacedRecords { name, from, end: other.end, is_here }))
-    });
-    replaced.max_by_key(|(position, _)| *position).map(|(_, warning)| warning)
+    Some(RestoreWarning::ReplacedRecords { name, from, end: history.end, is_here: copy.is_some() })
 }
 
 /// A plan lists what is missing against one copy. If that one has another end, it does not show what a continuation has.
 fn unlisted_continuation(plan: &RestorePlan, request: &RestoreRequest) -> Option<RestoreWarning> {
-    let missing = plan.missing()?;
-    let listed = request.usable().into_iter().find(|copy| copy.path == missing.newer)?;
+    let listed = request.usable().into_iter().find(|copy| is_listed(plan, copy))?;
     let is_unlisted_continuation = |copy: &&LogCopy| {
         let history = &copy.report.history;
-        history.relation(&plan.chosen.report.history) == Relation::Ahead
+        copy.path != listed.path
+            && history.relation(&plan.chosen.report.history) == Relation::Ahead
             && listed.report.history.common_end(history) < copy.end
     };
 
-    let copy = unlisted_copies(plan, request).find(is_unlisted_continuation)?;
+    let copy = request.usable().into_iter().find(is_unlisted_continuation)?;
     Some(RestoreWarning::UnlistedContinuation { dir: copy.path.clone(), end: copy.end })
 }
 
-/// The usable copies but the one against which the plan lists what is missing, newest first.
-fn unlisted_copies<'a>(
-    plan: &'a RestorePlan,
-    request: &'a RestoreRequest,
-) -> impl Iterator<Item = &'a LogCopy> {
-    request
-        .usable()
-        .into_iter()
-        .filter(|copy| plan.missing().is_none_or(|missing| missing.newer != copy.path))
+/// True for the copy against which the plan lists what is missing.
+fn is_listed(plan: &RestorePlan, copy: &LogCopy) -> bool {
+    plan.missing().is_some_and(|missing| missing.newer == copy.path)
 }
 
 /// Empty if the replay has stopped at a record, because the warning then names that one.

@@ -42,11 +42,9 @@ impl<'a> LaterTopic<'a> {
     /// Changes `earlier` so that the topic, which has `configs`, keeps all records that it keeps in the later state. A value is only
     /// replaced by one that is known to keep more, so the topic still keeps as much as in another later state.
     pub(super) fn keep_as_much(&self, configs: &TopicConfigs, earlier: &mut EarlierSettings) {
-        let before = earlier.clone();
-
         for key in RETENTION_SETTINGS {
             let is_suspended = SUSPENDED_SETTINGS.iter().any(|(suspended, _)| *suspended == key);
-            let own = match before.get(key) {
+            let own = match earlier.get(key) {
                 Some(value) => value.as_deref(),
                 None if is_suspended => continue,
                 None => configs.get(key).map(ConfigValue::as_str),
