@@ -102,6 +102,18 @@ fn the_way_replace_keeps_the_old_files_and_formats_a_new_directory() {
     assert_eq!(place.run(&["verify", "-c", "F"]).code, 0);
 }
 
+#[test]
+fn the_way_replace_moves_no_log_that_is_missing() {
+    let place = Place::new(&DYNAMIC.replace("node.id=1", "node.id=3"));
+    place.unpack("quorum-4.4.0/c3-stopped", "d1");
+    assert_eq!(place.shell("rm -r d1/__cluster_metadata-0 && mkdir d1/orders-0").code, 0);
+    imitate_kafkas_scripts(&place);
+
+    for command in way(&place, &["-c", "F"], "replace") {
+        follow(&place, &command);
+    }
+}
+
 /// Node 2 has a damaged vote. Its start and `check-start` both advise `repair`.
 fn quorum_with_a_damaged_vote(voters: i32) -> Quorum {
     const ADVICE: &str = "`kraftlog repair` prints the ways";

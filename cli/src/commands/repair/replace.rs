@@ -178,7 +178,10 @@ fn replace(node: &NodeReport, config: &str) -> Option<Way> {
                 "A static voter forgets its vote by this. Stop no other voter before this one has caught up.",
             );
         }
-        commands.extend([move_away(&file(METADATA_PARTITION_DIR)), start]);
+        if node.path.join(METADATA_PARTITION_DIR).exists() {
+            commands.push(move_away(&file(METADATA_PARTITION_DIR)));
+        }
+        commands.push(start);
     }
 
     commands.push(describe);
