@@ -3,10 +3,11 @@
 //! They are made from the files of `deleted_topic`. From offset 423 on, that log deletes `payments`, gives `audit` a retention of 30 days, and
 //! creates the compacted topic `late-changelog`.
 
-use super::cluster::{batch, succeeded};
+use super::cluster::succeeded;
 use super::deleted_topic::{SURVEYS, Stopped, id_of, topic};
 use super::split_acls::{add_acl, remove_acl};
 use crate::support::election_batch;
+use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
     ArrayBuf, ConfigRecord, MetadataRecord, NoOpRecord, PartitionRecord, RemoveTopicRecord,
 };
@@ -18,14 +19,14 @@ use serde_json::Value;
 /// Each is an offset with its position in the segment.
 const DELETION: (i64, usize) = (423, 31_567);
 const LAST_NO_OPS: (i64, usize) = (619, 45_130);
-const END: (i64, usize) = (621, 45_274);
+pub(super) const END: (i64, usize) = (621, 45_274);
 
 const ONLY_VOTER: &[i32] = &[1];
 const THREE_VOTERS: &[i32] = &[1, 2, 3];
 const AFTER_LAST_RECORD_MS: i64 = 1_798_447_940_000;
 
 /// The end of one of the two logs.
-struct Branch<'a> {
+pub(super) struct Branch<'a> {
     cluster: &'a Stopped,
     segment: String,
     end: i64,
@@ -42,7 +43,7 @@ fn with_backup() -> Stopped {
 }
 
 impl<'a> Branch<'a> {
-    fn cut(cluster: &'a Stopped, dir: &str, (end, position): (i64, usize)) -> Branch<'a> {
+    pub(super) fn cut(cluster: &'a Stopped, dir: &str, (end, position): (i64, usize)) -> Branch<'a> {
         let segment = format!("{dir}/__cluster_metadata-0/00000000000000000000.log");
         cluster.0.write(&segment, &cluster.0.read(&segment)[..position]);
         Branch { cluster, segment, end, epoch: 1 }
@@ -57,15 +58,25 @@ impl<'a> Branch<'a> {
         )));
 
         let batch = election_batch(self.end, 2, AFTER_LAST_RECORD_MS, voters);
-        Branch { epoch: 2, ..self.add_batch(batch) }
+        Branch { epoch: 2, ..self.add_batch(batch, 1) }
     }
 
-    fn append<'r>(self, record: impl Into<MetadataRecord<'r>>) -> Branch<'a> {
-        let mut value = Vec::new();
-        record.into().encode(0, &mut value).unwrap();
+    pub(super) fn append<'r>(self, record: impl Into<MetadataRecord<'r>>) -> Branch<'a> {
+        self.append_batch(vec![record.into()])
+    }
 
-        let bytes = batch(self.end, self.epoch, &value);
-        self.add_batch(bytes)
+    pub(super) fn append_batch(self, records: Vec<MetadataRecord<'_>>) -> Branch<'a> {
+        let mut bytes = Vec::new();
+        let mut batch =
+            BatchBuilder::new(&mut bytes, BatchOptions::data(self.end, self.epoch, AFTER_LAST_RECORD_MS));
+
+        for record in &records {
+            let mut value = Vec::new();
+            record.encode(0, &mut value).unwrap();
+            batch.append(None, &value).unwrap();
+        }
+        batch.finish();
+        self.add_batch(bytes, records.len())
     }
 
     fn set(self, topic: &str, name: &str, value: Option<&str>) -> Branch<'a> {
@@ -78,9 +89,9 @@ impl<'a> Branch<'a> {
         })
     }
 
-    fn add_batch(self, batch: Vec<u8>) -> Branch<'a> {
+    fn add_batch(self, batch: Vec<u8>, records: usize) -> Branch<'a> {
         self.cluster.0.write(&self.segment, [self.cluster.0.read(&self.segment), batch].concat());
-        Branch { end: self.end + 1, ..self }
+        Branch { end: self.end + records as i64, ..self }
     }
 }
 

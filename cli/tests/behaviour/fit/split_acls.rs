@@ -1,8 +1,8 @@
 //! A restore to a point inside a batch that changes the ACLs of a real cluster.
 
+use super::branches::{self, Branch};
 use super::cluster::{batch, succeeded, topic_id};
 use super::deleted_topic::{SURVEYS, Stopped, id_of};
-use kraftlog_codecs::batch::{BatchBuilder, BatchOptions};
 use kraftlog_codecs::metadata::{
     AccessControlEntryRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord,
     RemoveAccessControlEntryRecord, RemoveTopicRecord,
@@ -10,9 +10,8 @@ use kraftlog_codecs::metadata::{
 use kraftlog_image::Acl;
 use kraftlog_image::effects::AccessRequest;
 
-const SEGMENT: &str = "1/__cluster_metadata-0/00000000000000000000.log";
 /// The first offset after the records of the fixture.
-const END: i64 = 621;
+const END: i64 = branches::END.0;
 
 pub(super) fn add_acl(
     number: u8,
@@ -40,30 +39,25 @@ pub(super) fn remove_acl(number: u8) -> MetadataRecord<'static> {
 /// The log gets a batch with an ACL for `audit` at `END`, and then one with the records that `split` returns.
 fn with_batch(split: impl FnOnce(&Stopped) -> Vec<MetadataRecord<'static>>) -> Stopped {
     let cluster = Stopped::new("");
-    let mut bytes = cluster.0.read(SEGMENT);
-
-    for (base, records) in
-        [(END, vec![add_acl(1, Acl::ALLOW, "User:admin", "audit")]), (END + 1, split(&cluster))]
-    {
-        let mut batch = BatchBuilder::new(&mut bytes, BatchOptions::data(base, 1, 1_798_447_940_000));
-        for record in records {
-            let mut value = Vec::new();
-            record.encode(0, &mut value).unwrap();
-            batch.append(None, &value).unwrap();
-        }
-        batch.finish();
-    }
-    cluster.0.write(SEGMENT, bytes);
+    Branch::cut(&cluster, "1", branches::END)
+        .append(add_acl(1, Acl::ALLOW, "User:admin", "audit"))
+        .append_batch(split(&cluster));
     cluster
 }
 
 /// The point is the first of two records. Both offsets in the message must work.
 #[track_caller]
 fn assert_refused(cluster: &Stopped, copies: &str) {
-    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} {copies} --at {}", END + 1));
+    assert_refused_at(cluster, copies, END + 1, END + 2);
+}
+
+/// `last` is the last offset of the batch that has the point.
+#[track_caller]
+fn assert_refused_at(cluster: &Stopped, copies: &str, point: i64, last: i64) {
+    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} {copies} --at {point}"));
     assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
 
-    for at in [END, END + 2].map(|offset| format!("--at {offset}")) {
+    for at in [END, last].map(|offset| format!("--at {offset}")) {
         assert!(ran.err.contains(&at), "{}", ran.err);
         assert!(!cluster.plan(&format!("{SURVEYS} {copies} {at}")).contains("inside the batch"), "{at}");
     }
@@ -102,9 +96,7 @@ fn a_point_between_the_removal_of_an_acl_and_that_of_its_topic_is_refused() {
         let removal = RemoveTopicRecord { topic_id: id_of(cluster, "audit"), ..Default::default() };
         vec![remove_acl(1), removal.into()]
     });
-
-    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 1));
-    assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+    assert_refused(&cluster, "");
 }
 
 /// The state at a point in a transaction is that before the transaction.
@@ -114,9 +106,7 @@ fn a_point_in_a_transaction_that_begins_after_half_of_a_change_is_refused() {
         let (begin, end) = (BeginTransactionRecord::default(), EndTransactionRecord::default());
         vec![everybody(), begin.into(), guest(Acl::DENY), end.into()]
     });
-
-    let ran = cluster.run(&format!("restore -c 1.properties {SURVEYS} --at {}", END + 3));
-    assert!(ran.code == 5 && ran.err.contains("inside a change of ACLs"), "{}{}", ran.out, ran.err);
+    assert_refused_at(&cluster, "", END + 3, END + 4);
 }
 
 #[test]
